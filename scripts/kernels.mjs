@@ -7,16 +7,23 @@ import { fileURLToPath } from "node:url"
 import wabt from "wabt"
 
 const kernels = [
-  { folder: "protocols/sort", text: "radix.wat", module: "radixModule", file: "RadixModule.ts" },
-  { folder: "lab/checker/internal", text: "actions.wat", module: "actionsModule", file: "ActionsModule.ts" },
-  { folder: "lab/checker/internal", text: "visited.wat", module: "visitedModule", file: "VisitedModule.ts" }
+  { folder: "protocols/sort", texts: ["radix.wat"], module: "radixModule", file: "RadixModule.ts" },
+  {
+    folder: "lab/checker/internal",
+    texts: ["search.wat", "actions.wat", "systems.wat"],
+    module: "searchModule",
+    file: "SearchModule.ts"
+  },
+  { folder: "lab/checker/internal", texts: ["visited.wat"], module: "visitedModule", file: "VisitedModule.ts" },
+  { folder: "lab/checker/internal", texts: ["shared.wat"], module: "sharedModule", file: "SharedModule.ts" }
 ]
 
 const { parseWat } = await wabt()
 
-for (const { file, folder, module, text } of kernels) {
+for (const { file, folder, module, texts } of kernels) {
+  const text = texts.join(", ")
   const path = (name) => fileURLToPath(new URL(`../src/${folder}/${name}`, import.meta.url))
-  const parsed = parseWat(text, readFileSync(path(text), "utf8"))
+  const parsed = parseWat(text, texts.map((name) => readFileSync(path(name), "utf8")).join(""), { threads: true })
   const bytes = [...parsed.toBinary({}).buffer]
   parsed.destroy()
   const lines = []

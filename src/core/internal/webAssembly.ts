@@ -5,7 +5,9 @@ export interface Memory {
 }
 
 interface WebAssembly {
-  readonly Memory: new(options: { readonly initial: number }) => Memory
+  readonly Memory: new(
+    options: { readonly initial: number; readonly maximum?: number; readonly shared?: boolean }
+  ) => Memory
   readonly Module: new(bytes: Uint8Array) => object
   readonly Instance: new(module: object, imports: object) => { readonly exports: object }
 }
@@ -20,6 +22,12 @@ export const pageBytes = 65_536
 
 /** Returns a new memory of at least this size. The engine must be supported. */
 export const memory = (bytes: number): Memory => new engine!.Memory({ initial: Math.ceil(bytes / pageBytes) })
+
+/** Returns a new memory that threads can share. It cannot grow. The engine must be supported. */
+export const sharedMemory = (bytes: number): Memory => {
+  const pages = Math.ceil(bytes / pageBytes)
+  return new engine!.Memory({ initial: pages, maximum: pages, shared: true })
+}
 
 /** Runs a module that imports a memory as `js.memory`, and these functions. Returns its exports. */
 export const run = (module: Uint8Array, memory: Memory, functions: object = {}): object => {

@@ -272,6 +272,15 @@ describe("a worker that fails", () => {
 })
 
 describe("the shared table of states", () => {
+  const addInKernel = (table: SharedTable, low: number, high: number): boolean => {
+    const { close, functions, grow, open } = table.visited(() => true)!
+    const { size } = table
+    open()
+    while (functions.add(low, high) === 2) grow()
+    close()
+    return table.size > size
+  }
+
   it("law: of several workers that add a fingerprint one finds it new, and a larger table keeps all", () => {
     const key = FastCheck.tuple(FastCheck.integer({ min: -3, max: 3 }), FastCheck.integer({ min: -3, max: 3 }))
     FastCheck.assert(
@@ -290,7 +299,8 @@ describe("the shared table of states", () => {
           // 0 is stored as another word, which no other key here uses
           const isNew = !seen.has(`${low} ${high}`)
           seen.add(`${low} ${high}`)
-          expect(tables[worker]!.add(low, high)).toBe(isNew)
+          // the last worker has a kernel
+          expect(worker === 2 ? addInKernel(tables[2]!, low, high) : tables[worker]!.add(low, high)).toBe(isNew)
           if (i % 50 !== 49) continue
           shape = larger(shape)
           const next = tablesOf()

@@ -5,12 +5,12 @@
 import { encodeAs } from "../../../core/Canonical.js"
 import { isSupported } from "../../../core/internal/webAssembly.js"
 import type { Action, ActionModel } from "../../model/ActionModel.js"
-import { ActionKernel } from "./ActionKernel.js"
-import { largestPart } from "./ActionTables.js"
+import { actionTables } from "./ActionTables.js"
 import { declaredOnly } from "./Declared.js"
 import type { Entry } from "./Frontier.js"
 import { Grid } from "./Grid.js"
 import { assertUnchanged, Interner, SlotKeys } from "./Interner.js"
+import { Kernel, largestPart } from "./Kernel.js"
 import { Purity } from "./Purity.js"
 import { Refusal } from "./Refusal.js"
 import type { Batch, Course, Parts, Readable, Reader, Say, Sink, Space, Store } from "./Space.js"
@@ -148,11 +148,14 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
   batch(course: Course): Batch | undefined {
     const { compiled, components, keys, purity } = this
     if (purity.isOn || !isSupported || components.some(({ size }) => size > largestPart)) return undefined
-    return new ActionKernel({
-      slots: keys.map((keys, slot) => ({ keys, components: components[slot]! })),
-      groups: compiled.map(({ reads }) => reads),
-      outcomesOf: (group, vector) => compiled[group]!.outcomes[this.outcomesOf(compiled[group]!, vector)]!
-    }, course)
+    return new Kernel(
+      course,
+      actionTables({
+        slots: keys.map((keys, slot) => ({ keys, components: components[slot]! })),
+        groups: compiled.map(({ reads }) => reads),
+        outcomesOf: (group, vector) => compiled[group]!.outcomes[this.outcomesOf(compiled[group]!, vector)]!
+      })
+    )
   }
 
   private follow(state: Entry, outcome: Outcome, sink: Sink): void {
@@ -212,10 +215,12 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
   }
 
   private run({ members, reads }: Compiled, vector: Int32Array): ReadonlyArray<Outcome> {
-    return members.flatMap((member) => this.outcomesIn(member, this.valuesOf(reads, vector)))
+    const outcomes: Array<Outcome> = []
+    for (let m = 0; m < members.length; m++) this.addOutcomes(outcomes, members[m]!, this.valuesOf(reads, vector))
+    return outcomes
   }
 
-  private outcomesIn(member: Member, values: Values): ReadonlyArray<Outcome> {
+  private addOutcomes(outcomes: Array<Outcome>, member: Member, values: Values): void {
     const { action, label } = member
     const place = () => this.placeOf(member)
     const read = member.declared(values)
@@ -227,17 +232,21 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
         `${place()} has ${instances.length} instances in one state, more than ${maxInstances}`
       )
     }
-    return instances.map((assignment, instance) =>
-      Int32Array.from([
-        instance * this.model.actions.length + label,
-        label,
-        ...Object.entries(assignment).flatMap(([name, value]) => {
-          const slot = this.slotOf(`action ${action.name}`, name)
-          const component = guarded(place, () => this.components[slot]!.intern(value))
-          return [slot, component, this.keys[slot]!.low(component), this.keys[slot]!.high(component)]
-        })
-      ])
-    )
+    for (let instance = 0; instance < instances.length; instance++) {
+      const assignment = instances[instance]!
+      const names = Object.keys(assignment)
+      const outcome = new Int32Array(head + 4 * names.length)
+      outcome[0] = instance * this.model.actions.length + label
+      outcome[1] = label
+      for (let i = 0, at = head; i < names.length; i++) {
+        const name = names[i]!
+        const slot = outcome[at++] = this.slotOf(`action ${action.name}`, name)
+        const component = outcome[at++] = guarded(place, () => this.components[slot]!.intern(assignment[name]))
+        outcome[at++] = this.keys[slot]!.low(component)
+        outcome[at++] = this.keys[slot]!.high(component)
+      }
+      outcomes.push(outcome)
+    }
   }
 
   reader(reads: ReadonlyArray<string>, of: string): Reader<V> {
@@ -250,9 +259,13 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
     }
   }
 
-  private valuesOf(slots: Iterable<number>, vector: Int32Array): Values {
+  private valuesOf(slots: ArrayLike<number>, vector: Int32Array): Values {
     const values: Record<string, unknown> = {}
-    for (const slot of slots) values[this.names[slot]!] = this.components[slot]!.values[vector[slot]!]
+    const { components, names } = this
+    for (let i = 0; i < slots.length; i++) {
+      const slot = slots[i]!
+      values[names[slot]!] = components[slot]!.values[vector[slot]!]
+    }
     return values
   }
 

@@ -3,8 +3,11 @@ import * as WebAssembly from "../../../core/internal/webAssembly.js"
 
 const firstBytes = 1 << 20
 
-/** The least growth, because each one replaces `cells`. Memory that was never written takes none of the machine's. */
-const leastGrowth = 1 << 22
+/**
+ * The memory grows to four times its size, and by at most this much. Each growth may start a collection of the whole
+ * heap, and memory that was never written takes none of the machine's.
+ */
+const mostGrowth = 1 << 26
 
 export class Arena {
   readonly memory = WebAssembly.memory(firstBytes)
@@ -12,8 +15,8 @@ export class Arena {
   cells = new Int32Array(this.memory.buffer)
   /** The same memory in 16 bits each. */
   halves = new Uint16Array(this.memory.buffer)
-  /** In integers. The address 0 stands for nothing. */
-  private used = 2
+  /** In integers. The first ones stay 0. */
+  private used = 4
 
   get bytes(): number {
     return 4 * this.used
@@ -24,7 +27,7 @@ export class Arena {
     const at = this.used
     this.used += length + (length & 1)
     if (this.used > this.cells.length) {
-      WebAssembly.reserve(this.memory, 4 * this.used + leastGrowth)
+      WebAssembly.reserve(this.memory, 4 * this.used + Math.min(12 * this.used, mostGrowth))
       this.cells = new Int32Array(this.memory.buffer)
       this.halves = new Uint16Array(this.memory.buffer)
     }

@@ -54,7 +54,8 @@ const memoryOf = (bytes: number): Memory | undefined => {
 /** Returns false if the memory cannot have this size: its limit is 4 GiB. */
 const isGrown = (memory: Memory, bytes: number): boolean => {
   try {
-    WebAssembly.reserve(memory, bytes)
+    // each growth may start a collection of the whole heap, so a small memory grows ahead
+    if (bytes > memory.buffer.byteLength) WebAssembly.reserve(memory, bytes < 1 << 24 ? 3 * bytes : bytes)
     return true
   } catch {
     return false

@@ -5,7 +5,7 @@
 import type { Refusal } from "./Refusal.js"
 import type { End } from "./SearchOptions.js"
 import type { Shape } from "./Shape.js"
-import type { Room } from "./SharedTable.js"
+import type { Cells, Room } from "./SharedTable.js"
 import type { Waypoint } from "./Waypoints.js"
 
 export type Order =
@@ -17,7 +17,7 @@ export type Order =
    */
   | {
     readonly _tag: "Table"
-    readonly cells: Int32Array
+    readonly cells: Cells
     readonly shape: Shape
     readonly control: Int32Array
     readonly room: Room

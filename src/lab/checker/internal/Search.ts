@@ -204,6 +204,7 @@ export class Search implements Sink {
     this.generated += batch.edges
     this.generatedBefore = this.generated
     this.failure = batch.failure
+    this.isCut ||= batch.isCut
   }
 
   /**
@@ -219,10 +220,9 @@ export class Search implements Sink {
   private settle(arrivals: Arrivals): void {
     const { frontier, initial, states, trail } = this
     arrivals.warm(states)
-    const { cells } = arrivals
     try {
       for (; arrivals.size > 0; arrivals.drop()) {
-        const { begin, high, length, low } = arrivals
+        const { begin, cells, high, length, low } = arrivals
         if (!states.add(low, high, cells, length)) continue
         const { event, parent } = arrivals
         const number = states.last

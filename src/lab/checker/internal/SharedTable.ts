@@ -15,6 +15,8 @@
  * word. All pairs before the place of a key were full when it was added, and stay full, so two workers with the same
  * key reach the same place.
  *
+ * A kernel adds states with shared.wat, which claims and publishes in one step.
+ *
  * A worker that is terminated between claim and publish would block the workers that wait for it. So threads are
  * terminated only after the search.
  *
@@ -26,9 +28,12 @@
  * Making both words non-zero loses 2^33 of 2^64 fingerprints, which does not noticeably change the probability of a
  * collision.
  */
+import type { Global, Memory } from "../../../core/internal/webAssembly.js"
+import * as WebAssembly from "../../../core/internal/webAssembly.js"
 import type { Shape } from "./Shape.js"
 import { capacityOf, placeOf } from "./Shape.js"
-import type { States } from "./StateTable.js"
+import { sharedModule } from "./SharedModule.js"
+import type { States, Visited } from "./StateTable.js"
 
 /** Replaces a word that is 0. */
 const zero = 0x5bd1e995
@@ -79,22 +84,36 @@ export interface Room {
   readonly block: number
 }
 
+/** The cells of a table: in a memory of WebAssembly if possible. */
+export type Cells = Int32Array | Memory
+
+/** The exports of shared.wat. */
+type Exports = Readonly<Record<"end" | "factor" | "left" | "shift", Global>> & Visited["functions"]
+
 /** Creates empty cells for a shape. */
-export const cellsFor = (shape: Shape): Int32Array<SharedArrayBuffer> =>
-  new Int32Array(new SharedArrayBuffer(8 * capacityOf(shape)))
+export const cellsFor = (shape: Shape): Cells => {
+  const bytes = 8 * capacityOf(shape)
+  try {
+    return WebAssembly.sharedMemory(bytes)
+  } catch {
+    return new Int32Array(new SharedArrayBuffer(bytes)) // there is no WebAssembly, or the table is beyond 4 GiB
+  }
+}
 
 export class SharedTable implements States {
   /** The coordinator counts the memory of the shared cells. */
   readonly bytes = 0
   last = -1
   private left = 0
+  private readonly cells: Int32Array
+  private readonly kernel: Exports | undefined
   private readonly capacity: number
   private readonly factor: number
   private readonly shift: number
 
   /** `size` counts only the states of this worker. It is also the number of its next state. */
   constructor(
-    private readonly cells: Int32Array,
+    cells: Cells,
     shape: Shape,
     private readonly control: Control,
     private room: Room,
@@ -103,6 +122,31 @@ export class SharedTable implements States {
     this.capacity = capacityOf(shape)
     this.factor = shape.factor
     this.shift = shape.shift
+    this.cells = new Int32Array(cells.buffer, 0, 2 * this.capacity)
+    if (cells instanceof Int32Array) return
+    const kernel = this.kernel = WebAssembly.run(sharedModule, cells) as Exports // of shared.wat
+    kernel.factor.value = this.factor
+    kernel.shift.value = this.shift
+    kernel.end.value = 8 * this.capacity
+  }
+
+  /** Returns the table for a kernel, or undefined if it is not in a memory of WebAssembly. */
+  visited(isUsable: () => boolean): Visited | undefined {
+    const { kernel } = this
+    if (kernel === undefined) return undefined
+    const open = (): void => {
+      kernel.left.value = this.left
+    }
+    const close = (): void => {
+      this.size += this.left - kernel.left.value
+      this.left = kernel.left.value
+    }
+    const grow = (): void => {
+      close()
+      this.refill()
+      open()
+    }
+    return { functions: kernel, isUsable, open, close, grow }
   }
 
   add(low: number, high: number): boolean {
@@ -153,9 +197,13 @@ export class SharedTable implements States {
   /** Copies this worker's part of another table into this one. The copied states are not counted again. */
   move(from: SharedTable, index: number, workers: number): void {
     const { capacity, cells } = from
+    const { kernel } = this
+    if (kernel !== undefined) kernel.left.value = capacity
     const end = Math.floor((capacity * (index + 1)) / workers)
     for (let i = Math.floor((capacity * index) / workers); i < end; i++) {
-      if (cells[2 * i] !== 0) this.put(cells[2 * i]!, cells[2 * i + 1]!)
+      if (cells[2 * i] === 0) continue
+      if (kernel === undefined) this.put(cells[2 * i]!, cells[2 * i + 1]!)
+      else kernel.add(cells[2 * i]!, cells[2 * i + 1]!)
     }
   }
 

@@ -40,7 +40,9 @@ export interface Batch {
   readonly size: number
   /** Becomes false if the model gains nothing, or if the rest must be searched without the batch. */
   readonly isUseful: boolean
-  /** Whether the last visit ended within a state. `visit` must be called before the queue is used. */
+  /** Whether the boundary of the model excluded a successor. */
+  readonly isCut: boolean
+  /** Whether successors wait for room in the set of states. `visit` must be called before the queue is used. */
   readonly isPending: boolean
   readonly bytes: number
   /** Adds a waiting state. */
@@ -51,7 +53,7 @@ export interface Batch {
   readonly visit: (most: number) => void
   readonly expanded: number
   readonly edges: number
-  /** The error that a function of the model or the set of states threw, and the state that was being expanded. */
+  /** The error that the set of states threw, and the state that was being expanded. */
   readonly failure: { readonly number: number; readonly error: unknown } | undefined
 }
 

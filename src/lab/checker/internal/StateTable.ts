@@ -29,6 +29,20 @@ export interface States {
   readonly peek?: (low: number, high: number) => number
 }
 
+/** A set of states as a kernel uses it. */
+export interface Visited {
+  /** What the kernel imports. `add` returns 0 for a known state, 1 for a new one, and 2 if there is no room. */
+  readonly functions: Readonly<Record<"add" | "peek", (low: number, high: number) => number>>
+  /** Returns false if the functions can no longer be used. */
+  readonly isUsable: () => boolean
+  /** Call it before the functions are called, after other code has added states. */
+  readonly open: () => void
+  /** Call it before other code uses the set. */
+  readonly close: () => void
+  /** Makes room after `add` returned 2. Throws the error of the set if it cannot grow. */
+  readonly grow: () => void
+}
+
 export class StateTable implements States {
   size = 0
   /** Set only if states are numbered, or if the last state was new. */
@@ -100,7 +114,8 @@ export class StateTable implements States {
 
   /** Where a kernel finds a place for a state, and how many states there may be before the table grows. */
   get layout(): Shape & { readonly capacity: number; readonly most: number } {
-    return { ...this.shape, capacity: this.capacity, most: this.most }
+    const { capacity, most, shape: { factor, shift } } = this
+    return { factor, shift, capacity, most }
   }
 
   /** Counts the states that a kernel has added. */

@@ -34,7 +34,7 @@ export interface Conditions {
 type Watch<P extends Vocabulary> = (index: number, event: Event<P>) => void
 
 /** Timers have separate budgets. */
-type Fault = Exclude<keyof Used, "timers">
+export type Fault = Exclude<keyof Used, "timers">
 
 const faults: ReadonlyArray<Fault> = [
   "crashes",
@@ -62,8 +62,8 @@ export class Successor<P extends Vocabulary, H> {
   private readonly isOrdered: boolean
   private readonly isSet: boolean
   private readonly drops: boolean
-  private readonly keys: ReadonlyArray<SlotKeys>
-  private readonly envelopeKeys: SlotKeys
+  readonly keys: ReadonlyArray<SlotKeys>
+  readonly envelopeKeys: SlotKeys
   private readonly spent = new PairTable()
   private readonly fired = new PairTable()
   private readonly blocked: Array<Array<boolean | undefined>>
@@ -239,7 +239,11 @@ export class Successor<P extends Vocabulary, H> {
 
   /** Counts one more fault of this kind. */
   spend(fault: Fault): void {
-    const before = this.vector[this.conditionsAt]!
+    this.set(this.conditionsAt, this.afterFault(this.vector[this.conditionsAt]!, fault))
+  }
+
+  /** Returns the conditions after one more fault of this kind. */
+  afterFault(before: number, fault: Fault): number {
     const kind = faults.indexOf(fault)
     let after = this.spent.get(before, kind)
     if (after < 0) {
@@ -247,7 +251,7 @@ export class Successor<P extends Vocabulary, H> {
       after = this.conditions.intern({ cut, isStable, used: { ...used, [fault]: used[fault] + 1 } })
       this.spent.set(before, kind, after)
     }
-    this.set(this.conditionsAt, after)
+    return after
   }
 
   /** Returns the conditions after a timer of this budget has fired, or `none` if the budget is used up. */
@@ -264,6 +268,15 @@ export class Successor<P extends Vocabulary, H> {
   change(conditions: Partial<Conditions>): void {
     const before = this.conditions.values[this.vector[this.conditionsAt]!]!
     this.set(this.conditionsAt, this.conditions.intern({ ...before, ...conditions }))
+  }
+
+  mayDrop({ isStable, used }: Conditions): boolean {
+    const { faults, network } = this.moves.model
+    return network.lossy && !isStable && (faults.drops === 0 || used.drops < faults.drops)
+  }
+
+  mayRepeat({ isStable, used }: Conditions): boolean {
+    return !isStable && used.duplicates < this.moves.model.faults.duplicates
   }
 
   isBlocked(cut: number, envelope: number): boolean {

@@ -2,6 +2,7 @@
  * The state space of a system of nodes. A handler runs once for each pair of local state and event, and a global state
  * is a few integers. The semantics is that of `lab/model/Transitions`, and tests compare the two.
  */
+import { isSupported } from "../../../core/internal/webAssembly.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
 import type { Event } from "../../model/Event.js"
 import { describe } from "../../model/Event.js"
@@ -11,17 +12,19 @@ import type { System, SystemModel } from "../../model/SystemModel.js"
 import { noFaults } from "../../model/SystemModel.js"
 import { Clock } from "./Clock.js"
 import type { Entry } from "./Frontier.js"
+import { Kernel, largestPart } from "./Kernel.js"
 import { expectedKinds } from "./Kinds.js"
 import { Labels } from "./Labels.js"
 import type { Move } from "./Moves.js"
 import { ignored, Moves, none } from "./Moves.js"
 import { Purity } from "./Purity.js"
 import { Rounds } from "./Rounds.js"
-import type { Readable, Reader, Sink, Space, Store } from "./Space.js"
+import type { Batch, Course, Readable, Reader, Sink, Space, Store } from "./Space.js"
 import { storesOf } from "./Stores.js"
 import type { Conditions } from "./Successor.js"
 import { Successor } from "./Successor.js"
 import { SystemParts } from "./SystemParts.js"
+import { systemPrograms } from "./SystemPrograms.js"
 import { SystemStates } from "./SystemStates.js"
 import { guarded } from "./Thrown.js"
 
@@ -40,7 +43,7 @@ export class SystemSpace<P extends Vocabulary, H>
   /** Whether partitions or GST are possible. */
   private readonly hasWorld: boolean
 
-  constructor(private readonly model: SystemModel<P, H>, purity = new Purity()) {
+  constructor(private readonly model: SystemModel<P, H>, private readonly purity = new Purity()) {
     this.isOrdered = model.network.kind === "ordered"
     this.isSet = model.network.kind === "set"
     this.hasWorld = model.faults.partitions > 0 || model.time.kind === "partiallySynchronous"
@@ -105,11 +108,18 @@ export class SystemSpace<P extends Vocabulary, H>
     if (this.hasWorld) this.expandWorld(state, conditions)
   }
 
+  batch(course: Course): Batch | undefined {
+    const { model: { boundary, time }, moves, next, purity } = this
+    if (purity.isOn || !isSupported || time.kind !== "asynchronous" || boundary !== undefined) return undefined
+    if (this.stores().some(({ values }) => values.length > largestPart)) return undefined
+    return new Kernel(course, systemPrograms(moves, next))
+  }
+
   private expandMessages(state: Entry, conditions: Conditions): void {
     const { moves, next } = this
     const { length, vector } = state
-    const mayDrop = this.mayDrop(conditions)
-    const mayRepeat = this.mayRepeat(conditions)
+    const mayDrop = next.mayDrop(conditions)
+    const mayRepeat = next.mayRepeat(conditions)
     for (let at = next.head; at < length; at++) {
       const envelope = vector[at]!
       if (at > next.head && vector[at - 1] === envelope) continue // equal messages are one event
@@ -156,15 +166,6 @@ export class SystemSpace<P extends Vocabulary, H>
     this.next.end(this.next.isWatched && { _tag: "Drop", envelope: this.moves.envelopes.values[envelope]! })
   }
 
-  private mayDrop({ isStable, used }: Conditions): boolean {
-    const { faults, network } = this.model
-    return network.lossy && !isStable && (faults.drops === 0 || used.drops < faults.drops)
-  }
-
-  private mayRepeat({ isStable, used }: Conditions): boolean {
-    return !isStable && used.duplicates < this.model.faults.duplicates
-  }
-
   private expandChannels(state: Entry, conditions: Conditions): void {
     const { moves, next } = this
     const { vector } = state
@@ -189,12 +190,12 @@ export class SystemSpace<P extends Vocabulary, H>
         next.end(next.isWatched && { _tag: "Ignore", envelope: moves.envelopes.values[envelope]! })
       }
       if (moves.isOwn[envelope]!) continue
-      if (this.mayDrop(conditions)) {
+      if (next.mayDrop(conditions)) {
         next.from(state, none)
         next.set(at, rest)
         this.endDrop(envelope)
       }
-      if (this.mayRepeat(conditions)) {
+      if (next.mayRepeat(conditions)) {
         next.from(state, none)
         next.set(at, next.channels.repeat(vector[at]!))
         next.spend("duplicates")

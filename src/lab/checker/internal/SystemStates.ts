@@ -50,10 +50,15 @@ export class SystemStates<P extends Vocabulary, H> {
     const see = (part: object) => declared({ ...part }) as unknown as System<P, H> // reading a missing field throws
     switch (reads) {
       case "history":
-        return { key: (vector) => vector[historyAt]!, view: (vector) => see({ history: this.historyOf(vector) }) }
+        return {
+          slots: [historyAt],
+          key: (vector) => vector[historyAt]!,
+          view: (vector) => see({ history: this.historyOf(vector) })
+        }
       case "nodes": {
         const slots = Int32Array.from(this.moves.nodes.keys())
         return {
+          slots: [...slots],
           key: (vector) => this.tuples.of(vector, slots),
           view: (vector) => see({ nodes: this.localsOf(vector) })
         }

@@ -1,7 +1,8 @@
-/** The set of visited states as the kernel of `ActionKernel` calls it, with functions of WebAssembly if possible. */
+/** The set of visited states as `Kernel` calls it, with functions of WebAssembly if possible. */
 import type { Global } from "../../../core/internal/webAssembly.js"
 import * as WebAssembly from "../../../core/internal/webAssembly.js"
-import type { States } from "./StateTable.js"
+import { SharedTable } from "./SharedTable.js"
+import type { States, Visited } from "./StateTable.js"
 import { StateTable } from "./StateTable.js"
 import { visitedModule } from "./VisitedModule.js"
 
@@ -12,30 +13,17 @@ interface Exports extends Readonly<Record<"end" | "factor" | "most" | "shift" | 
   readonly peek: (low: number, high: number) => number
 }
 
-export interface Visited {
-  /** What the kernel imports. `add` returns 0 for a known state, 1 for a new one, and 2 if there is no room. */
-  readonly functions: Pick<Exports, "add" | "peek">
-  /** Becomes false if the functions can no longer be used. */
-  readonly isUsable: boolean
-  /** Call it before the functions are called, after other code has added states. */
-  readonly open: () => void
-  /** Call it before other code uses the set. */
-  readonly close: () => void
-  /** Makes room after `add` returned 2. Throws the error of the set if it cannot grow. */
-  readonly grow: () => void
-}
-
 const none = new Int32Array(0)
 
 /** `states` returns the set, which may be replaced by another one of the same class. */
 export const visitedOf = (states: () => States): Visited => {
   const table = states()
+  if (table instanceof SharedTable) return table.visited(() => states() === table) ?? inCode(states)
   return table instanceof StateTable && table.memory !== undefined ? new InTable(table) : inCode(states)
 }
 
 class InTable implements Visited {
   functions: Exports
-  isUsable = true
   private memory: WebAssembly.Memory
 
   constructor(private readonly table: StateTable) {
@@ -64,7 +52,10 @@ class InTable implements Visited {
 
   close(): void {
     this.table.count(this.functions.size.value)
-    this.isUsable = this.table.memory === this.memory // a table beyond 4 GiB has another memory
+  }
+
+  isUsable(): boolean {
+    return this.table.memory === this.memory // a table beyond 4 GiB has another memory
   }
 
   grow(): void {
@@ -85,7 +76,7 @@ const inCode = (states: () => States): Visited => {
   }
   return {
     functions: { add, peek: (low, high) => states().peek?.(low, high) ?? 0 },
-    isUsable: true,
+    isUsable: () => true,
     open: () => {},
     close: () => {},
     grow: () => {
