@@ -5,8 +5,9 @@
  * The 64-bit key of a component depends only on its content and its slot, not on its number. So all runs, workers and
  * machines use the same keys.
  */
-import { deepFreeze, Digest, encode } from "../../../core/Canonical.js"
+import { deepFreeze, Digest } from "../../../core/Canonical.js"
 import { Refusal } from "./Refusal.js"
+import { textOf } from "./Text.js"
 
 /** Mixes bits: every input bit affects every output bit. */
 const mix = (x: number): number => {
@@ -31,21 +32,21 @@ export class Interner<A> {
   }
 
   intern(value: A): number {
-    const text = encode(value)
+    const text = textOf(value)
     const known = this.numbers.get(text)
     if (known !== undefined) return known
     const number = this.values.length
-    const words = new Digest().string(text).toString()
+    const words = new Digest().string(text).lanes()
     this.values.push(this.isFrozen ? deepFreeze(value) : value)
-    this.low.push(Number.parseInt(words.slice(0, 8), 16) | 0)
-    this.high.push(Number.parseInt(words.slice(8), 16) | 0)
+    this.low.push(words[0])
+    this.high.push(words[1])
     this.numbers.set(text, number)
     return number
   }
 
   /** Whether a value has changed since it was stored. */
   isChanged(): boolean {
-    for (const [text, number] of this.numbers) if (encode(this.values[number]) !== text) return true
+    for (const [text, number] of this.numbers) if (textOf(this.values[number]) !== text) return true
     return false
   }
 }

@@ -68,12 +68,13 @@ export class Stories<P extends Vocabulary, H> {
   private readonly place = (): string => `history of ${this.model.name}`
 
   private told(history: number, hook: number): number {
-    let value = this.histories.values[history] as H
+    const first = this.histories.values[history] as H
+    let value = first
     for (const note of this.sequences[hook]!) {
       const before = value
       value = this.purity.call(this.place, before, () => this.tell(before, note))
     }
-    return this.histories.intern(value)
+    return Object.is(value, first) ? history : this.histories.intern(value)
   }
 
   private tell(history: H, note: Note<P>): H {
