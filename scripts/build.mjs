@@ -133,7 +133,9 @@ const bundle = () => {
     outfile: join(bin, "check.cjs"),
     format: "cjs",
     external: [...external, ...others.map((name) => `../${name}`), "./scenarioOptions.js", "./subjectOptions.js"],
-    define: { "import.meta.url": "bundleUrl" }
+    define: { "import.meta.url": "bundleUrl" },
+    banner: { js: "(require, module, bundleUrl) => {" },
+    footer: { js: "}" }
   })
   writeFileSync(join(bin, "LICENCES.txt"), licences(Object.keys(metafile.inputs)))
   mkdirSync(join(bin, "internal"))

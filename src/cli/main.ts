@@ -9,12 +9,12 @@
  *
  * @since 0.1.0
  */
-import process from "node:process"
 import { version } from "./internal/version.js"
 
+// `process` is the global one, because an import of node:process also opens the standard streams
 const words = process.argv.slice(2)
 // loading the commands takes most of the time of a short one
 if (words.length === 1 && words[0] === "--version") process.stdout.write(`${version}\n\n`)
 else if (words[0] === "check" && !words.some((word) => /^--coverage|[./]/.test(word))) {
-  void import("./internal/compiled.js").then(({ load }) => load().main())
+  void import("./internal/compiled.js").then(({ main }) => main())
 } else void import("./internal/commandLine.js").then(({ main }) => main()) // a model in a file needs modules

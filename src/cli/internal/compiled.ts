@@ -5,15 +5,18 @@
  *
  * @since 0.1.0
  */
-import { existsSync, readFileSync } from "node:fs"
 import { createRequire } from "node:module"
-import { fileURLToPath } from "node:url"
-import { setFlagsFromString } from "node:v8"
-import { Script } from "node:vm"
+import type { Script } from "node:vm"
+
+// an import of a module of Node.js also loads everything that the module would load on request
+const builtIn = createRequire(import.meta.url)
+const { existsSync, readFileSync } = builtIn("node:fs") as typeof import("node:fs")
+const { fileURLToPath } = builtIn("node:url") as typeof import("node:url")
+const vm = builtIn("node:vm") as typeof import("node:vm")
 
 type CommandLine = Pick<typeof import("./commandLine.js"), "main" | "run">
 
-/** The bundle that scripts/build.mjs makes of commandLine.ts. */
+/** The bundle that scripts/build.mjs makes of commandLine.ts: a function of `require`, `module` and its URL. */
 const file = fileURLToPath(new URL("./check.cjs", import.meta.url))
 
 /** The compiled code. */
@@ -21,14 +24,22 @@ const codeFile = `${file}.code`
 
 /** Returns the functions of the bundle, and its script. */
 export const load = (): CommandLine & { readonly script: Script } => {
-  // V8 optimises functions after more calls. By default, a short check spends a quarter of its processor time on that.
-  // Compiled code belongs to the flags with which it was compiled.
-  setFlagsFromString("--interrupt-budget=1000000")
-  const script = new Script(`(require, module, bundleUrl) => {${readFileSync(file, "latin1")}\n}`, {
+  const script = new vm.Script(readFileSync(file, "latin1"), {
     filename: file,
     cachedData: existsSync(codeFile) ? readFileSync(codeFile) : undefined
   })
   const module = {}
-  script.runInThisContext()(createRequire(file), module, import.meta.url)
+  script.runInThisContext()(builtIn, module, import.meta.url)
   return { ...(module as { readonly exports: CommandLine }).exports, script }
+}
+
+/** Runs the command of this process. */
+export const main = (): Promise<void> => {
+  const commandLine = load()
+  // Compiled code belongs to the flags with which it was compiled, also that of Node.js. So its modules come first.
+  for (const name of ["node:fs/promises", "node:net", "node:os"]) builtIn(name)
+  const { setFlagsFromString } = builtIn("node:v8") as typeof import("node:v8")
+  // V8 optimises functions after more calls. By default, a short check spends a quarter of its processor time on that.
+  setFlagsFromString("--interrupt-budget=1000000")
+  return commandLine.main()
 }
