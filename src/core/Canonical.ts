@@ -140,6 +140,29 @@ export class Digest {
     return this
   }
 
+  /**
+   * @internal Adds the bytes from `start` to `end` as `string` adds their text. Adds nothing and returns false unless
+   * they are ASCII. The steps are those of `int`, with the lanes in registers.
+   */
+  ascii(bytes: Uint8Array, start: number, end: number): boolean {
+    const { a: firstA, b: firstB } = this
+    let { a, b } = this.int(end - start)
+    let all = 0
+    for (let i = start; i < end; i++) {
+      const x = bytes[i]!
+      all |= x
+      let c = Math.imul(a ^ x, 0x85ebca6b)
+      c ^= c >>> 13
+      let d = Math.imul(b + x, 0xc2b2ae35)
+      d ^= d >>> 16
+      a = (Math.imul(c, 0x27d4eb2f) + d) | 0
+      b = (Math.imul(d, 0x165667b1) ^ c) | 0
+    }
+    this.a = all < 128 ? a : firstA
+    this.b = all < 128 ? b : firstB
+    return all < 128
+  }
+
   /** Adds bytes and their length: the first `length` bytes, or all. */
   bytes(bytes: Uint8Array, length = bytes.length): this {
     return this.int(length).part(bytes, 0, length)

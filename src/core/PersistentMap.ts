@@ -15,7 +15,7 @@
  */
 
 import type { Digest } from "./Canonical.js"
-import type { Add, Node, Owner } from "./internal/trie.js"
+import type { Add, Node, Owner, Packer } from "./internal/trie.js"
 import { Change, changed, collect, hashOf, insert, Leaf, leafOf, placed, remove, walk } from "./internal/trie.js"
 import { digested } from "./internal/trieDigest.js"
 
@@ -87,7 +87,7 @@ export class PersistentMap<out V> {
   set(key: string, value: V): PersistentMap<V> {
     const leaf = new Leaf(hashOf(key), key, value)
     if (this.root === undefined) return new PersistentMap<V>(leaf, 1)
-    const change = new Change(undefined)
+    const change = new Change<V>(undefined)
     const root = insert(this.root, leaf, 0, change)
     return root === this.root ? this : new PersistentMap(root, this.size + change.grown)
   }
@@ -162,6 +162,7 @@ export class Draft<in out V> {
   /** Number of keys. */
   size: number
   private isChanged = false
+  private packer: Packer<V> | undefined = undefined
 
   /** @internal */
   constructor(
@@ -173,13 +174,20 @@ export class Draft<in out V> {
     this.size = map.size
   }
 
+  /** @internal Lets a packer keep the entries that this draft writes as bytes. */
+  packedBy(packer: Packer<V> | undefined): this {
+    this.packer = packer
+    return this
+  }
+
   get(key: string): V | undefined {
     return leafOf(this.root, key)?.value
   }
 
   set(key: string, value: V): void {
     const leaf = new Leaf(hashOf(key), key, value)
-    const change = new Change(this.owner)
+    const { owner, packer, size } = this
+    const change = new Change(owner, packer !== undefined && size >= packer.fromSize ? packer : undefined)
     this.root = this.root === undefined ? placed(leaf, change) : insert(this.root, leaf, 0, change)
     this.isChanged ||= change.isMade
     this.size += change.grown

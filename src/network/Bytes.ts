@@ -10,7 +10,7 @@
  */
 import * as Data from "effect/Data"
 import { Buffer } from "node:buffer"
-import { copyOf } from "./internal/slab.js"
+import { bufferOf, copyOf } from "./internal/slab.js"
 
 /**
  * A value that cannot be encoded, or bytes that are not an encoding. `offset` is the position in the frame, or -1 when
@@ -366,7 +366,7 @@ export class Reader {
       }
       if (i === size) return out
     }
-    this.text ??= Buffer.from(this.bytes.buffer, this.bytes.byteOffset, this.bytes.byteLength)
+    this.text ??= bufferOf(this.bytes)
     const text = this.text.toString("utf8", at, at + size)
     // otherwise the character was in the text, or replaces bytes that are not UTF-8
     if (!text.includes(replacement)) return text

@@ -4,8 +4,8 @@
  * A branch can be unread: its content is in a page, and is read when it is needed. An unread branch has the bitmap 0,
  * which no other branch has. Therefore the search pays for unread branches only where it finds nothing.
  *
- * Single children can be packed: they stay in the bytes of the page, and the branch has only their places. A million
- * keys are then a few ten thousand arrays of bytes, which the garbage collector does not have to visit.
+ * Single children can be packed: they are encoded, and the garbage collector does not have to visit their parts. They
+ * either stay in the bytes of their page, or a `Packer` has made a string of each.
  *
  * @internal
  */
@@ -31,7 +31,7 @@ export class Branch<V> {
   known: Known | undefined = undefined
   /** The page that holds the same content. It stays valid for the same reason. */
   stored: Stored<V> | undefined = undefined
-  /** The bytes with the packed children. */
+  /** Set if the branch has packed children. */
   packed: Packed<V> | undefined = undefined
 
   /**
@@ -40,13 +40,33 @@ export class Branch<V> {
   constructor(public bitmap: number, public children: Array<Node<V> | Place>, readonly owner: Owner | undefined) {}
 }
 
-/** Where a packed child begins. */
-export type Place = number
+/** A packed child: where it begins in a page, or its bytes as the characters of a string. */
+export type Place = number | string
 
-/** Bytes that hold children of a branch. */
+/** Reads the packed children of a branch. */
 export interface Packed<V> {
   /** Reads the child at a place. `slot` are the five bits of its hash. Throws `PageLost`. */
   readonly read: (place: Place, slot: number) => Node<V>
+  /**
+   * Returns the node below the child `at` of a branch in which the search for a key continues, if there is one. The
+   * children of this child differ from the bit `shift` on.
+   */
+  search(branch: Branch<V>, at: number, key: string, hash: number, shift: number): Node<V> | undefined
+  /** Adds the child at a place to a digest. Returns false if the child has to be read for that. */
+  digest(place: Place, add: Add<V>, into: Digest): boolean
+}
+
+/** Packs the children that a draft writes. */
+export interface Packer<V> {
+  /** Maps with fewer keys are not packed. */
+  readonly fromSize: number
+  /**
+   * Returns a packed child with this leaf, or `undefined` if the child has to be read for that. Its children differ from
+   * the bit `shift` on.
+   */
+  insert(branch: Branch<V>, child: string, leaf: Leaf<V>, shift: number, change: Change<V>): string | undefined
+  /** Called after the child `at` has changed in a branch that no finished map contains. */
+  pack(branch: Branch<V>, at: number): void
 }
 
 /** A page that holds the content of a branch. */
@@ -74,9 +94,9 @@ export const loaded = <V>(node: Branch<V>): Branch<V> => {
 }
 
 /** Returns a child of a loaded branch. One that is packed stays so. */
-const childOf = <V>({ children, packed }: Branch<V>, at: number, slot: number): Node<V> => {
+export const childOf = <V>({ children, packed }: Branch<V>, at: number, slot: number): Node<V> => {
   const child = children[at]!
-  return typeof child === "number" ? packed!.read(child, slot) : child // only a branch with bytes has places
+  return typeof child !== "object" ? packed!.read(child, slot) : child // only a branch with bytes has places
 }
 
 /** Returns all children of a branch. Those that are packed stay so. */
@@ -85,7 +105,7 @@ export const childrenOf = <V>(node: Branch<V>): ReadonlyArray<Node<V>> => {
   if (packed === undefined) return children as Array<Node<V>>
   let bits = bitmap
   return children.map((_, at) => {
-    const slot = 31 - Math.clz32(bits & -bits)
+    const slot = lowestSlot(bits)
     bits &= bits - 1
     return childOf(node, at, slot)
   })
@@ -106,7 +126,7 @@ export const differing = <V>(
     const other = (b.bitmap & bit) === 0 ? undefined : j++
     if (one === undefined && other === undefined) continue
     if (one !== undefined && other !== undefined && a.children[one] === b.children[other]) {
-      if (typeof a.children[one] !== "number" || a.packed === b.packed) continue
+      if (typeof a.children[one] === "object" || a.packed === b.packed) continue
     }
     pairs.push([
       one === undefined ? undefined : childOf(a, one, slot),
@@ -130,13 +150,13 @@ export type Owner = object
 export type Node<V> = Leaf<V> | Collision<V> | Branch<V>
 
 /** The effect of an insertion. */
-export class Change {
+export class Change<V> {
   grown = 0
   isMade = false
-  constructor(readonly owner: Owner | undefined) {}
+  constructor(readonly owner: Owner | undefined, readonly packer?: Packer<V>) {}
 }
 
-export const placed = <A>(node: A, change: Change): A => {
+export const placed = <A, V>(node: A, change: Change<V>): A => {
   change.grown = 1
   change.isMade = true
   return node
@@ -152,34 +172,36 @@ export const leafOf = <V>(root: Node<V> | undefined, key: string): Leaf<V> | und
       if ((node.bitmap & bit) === 0 && (node.bitmap !== 0 || (loaded(node).bitmap & bit) === 0)) return undefined
       const at = ones(node.bitmap & (bit - 1))
       const child: Node<V> | Place = node.children[at]!
-      // what was read once is often read again
-      node = typeof child === "number" ? node.children[at] = childOf<V>(node, at, slot) : child
+      node = typeof child !== "object" ? node.packed!.search(node, at, key, hash, shift + 5) : child
     } else if (node instanceof Leaf) return node.key === key ? node : undefined
     else return node.leaves.find((leaf) => leaf.key === key)
   }
   return undefined
 }
 
-export const insert = <V>(node: Node<V>, leaf: Leaf<V>, shift: number, change: Change): Node<V> => {
+export const insert = <V>(node: Node<V>, leaf: Leaf<V>, shift: number, change: Change<V>): Node<V> => {
   if (node instanceof Branch) {
     const slot = (leaf.hash >>> shift) & 31
     const bit = 1 << slot
     if (node.bitmap === 0) loaded(node)
     const at = ones(node.bitmap & (bit - 1))
     const isOwn = node.owner !== undefined && node.owner === change.owner
+    let after = node
     if ((node.bitmap & bit) === 0) {
       placed(leaf, change)
-      if (!isOwn) return successor(node, node.bitmap | bit, inserted(node.children, at, leaf), change.owner)
-      node.bitmap |= bit
-      node.children = inserted(node.children, at, leaf)
-      return node
+      const children = inserted(node.children, at, leaf)
+      if (isOwn) {
+        node.bitmap |= bit
+        node.children = children
+      } else after = successor(node, node.bitmap | bit, children, change.owner)
+    } else {
+      const next = changedChild(node, at, slot, leaf, shift + 5, change)
+      if (next === undefined) return node
+      if (isOwn) node.children[at] = next
+      else after = successor(node, node.bitmap, replaced(node.children, at, next), change.owner)
     }
-    const child = childOf(node, at, slot)
-    const next = insert(child, leaf, shift + 5, change)
-    if (next === child) return node
-    if (!isOwn) return successor(node, node.bitmap, replaced(node.children, at, next), change.owner)
-    node.children[at] = next
-    return node
+    change.packer?.pack(after, at)
+    return after
   }
   if (node instanceof Leaf) {
     if (node.key === leaf.key) {
@@ -207,8 +229,25 @@ export const insert = <V>(node: Node<V>, leaf: Leaf<V>, shift: number, change: C
   return new Collision(node.hash, inserted(node.leaves, after < 0 ? node.leaves.length : after, leaf))
 }
 
+/** Returns the child `at` with this leaf, or `undefined` if it already has it. */
+const changedChild = <V>(
+  node: Branch<V>,
+  at: number,
+  slot: number,
+  leaf: Leaf<V>,
+  shift: number,
+  change: Change<V>
+): Node<V> | Place | undefined => {
+  const place = node.children[at]
+  const packed = typeof place === "string" ? change.packer?.insert(node, place, leaf, shift, change) : undefined
+  if (packed !== undefined) return change.isMade ? packed : undefined
+  const child = childOf(node, at, slot)
+  const next = insert(child, leaf, shift, change)
+  return next === child ? undefined : next
+}
+
 /** Returns the smallest tree that separates two different hashes, which differ in a bit from `shift` on. */
-const split = <V>(a: Leaf<V> | Collision<V>, b: Leaf<V>, shift: number, change: Change): Branch<V> => {
+const split = <V>(a: Leaf<V> | Collision<V>, b: Leaf<V>, shift: number, change: Change<V>): Branch<V> => {
   const i = (a.hash >>> shift) & 31
   const j = (b.hash >>> shift) & 31
   if (i === j) return new Branch<V>(1 << i, [split(a, b, shift + 5, change)], change.owner)
@@ -291,6 +330,9 @@ const replaced = <A>(items: ReadonlyArray<A>, at: number, item: A): Array<A> => 
 const inserted = <A>(items: ReadonlyArray<A>, at: number, item: A): Array<A> => items.toSpliced(at, 0, item)
 
 const without = <A>(items: ReadonlyArray<A>, at: number): Array<A> => items.toSpliced(at, 1)
+
+/** Returns the position of the lowest set bit. */
+export const lowestSlot = (bits: number): number => 31 - Math.clz32(bits & -bits)
 
 /** Returns the number of set bits. */
 export const ones = (bits: number): number => {

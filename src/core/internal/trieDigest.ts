@@ -6,7 +6,7 @@
 
 import { Digest } from "../Canonical.js"
 import type { Add, Node } from "./trie.js"
-import { Branch, childrenOf, Collision, Known, Leaf, loaded } from "./trie.js"
+import { Branch, childOf, childrenOf, Collision, Known, Leaf, loaded, lowestSlot } from "./trie.js"
 
 /** Below this level a branch has at most a thirty thousandth of the keys, and is digested without a pause. */
 const partLevel = 3
@@ -46,11 +46,18 @@ const digestNow = <V>(node: Node<V>, add: Add<V>, into: Digest): void => {
   if (node instanceof Leaf) digestLeaf(node, add, into)
   else if (node instanceof Collision) { for (const leaf of node.leaves) digestNow(leaf, add, into) }
   else if (node.known?.by === add) into.digest(node.known.digest)
-  else {
-    const own = new Digest().int(loaded(node).bitmap)
-    for (const child of childrenOf(node)) digestNow(child, add, own)
-    finish(node, add, own, into)
+  else finish(node, add, ofChildren(node, add), into)
+}
+
+const ofChildren = <V>(node: Branch<V>, add: Add<V>): Digest => {
+  const { bitmap, children, packed } = loaded(node)
+  const own = new Digest().int(bitmap)
+  for (let at = 0, left = bitmap; left !== 0; at++, left &= left - 1) {
+    const child = children[at]!
+    if (typeof child !== "object" && packed?.digest(child, add, own) === true) continue
+    digestNow(childOf(node, at, lowestSlot(left)), add, own)
   }
+  return own
 }
 
 const finish = <V>(node: Branch<V>, add: Add<V>, own: Digest, into: Digest): void => {
@@ -60,10 +67,6 @@ const finish = <V>(node: Branch<V>, add: Add<V>, own: Digest, into: Digest): voi
 
 /** Returns the digest of a branch, which remembers it whatever its size. */
 export const digestOf = <V>(node: Branch<V>, add: Add<V>): Digest => {
-  if (node.known?.by !== add) {
-    const own = new Digest().int(loaded(node).bitmap)
-    for (const child of childrenOf(node)) digestNow(child, add, own)
-    node.known = new Known(add, own)
-  }
+  if (node.known?.by !== add) node.known = new Known(add, ofChildren(node, add))
   return node.known.digest
 }

@@ -9,6 +9,7 @@ import { PersistentMap } from "../../core/PersistentMap.js"
 import { Writer } from "../Bytes.js"
 import type { Codec } from "../Codec.js"
 import { condensedMap } from "./mapCondensed.js"
+import type { Values } from "./mapEntries.js"
 import { pagedMap } from "./mapPages.js"
 
 /** A pause costs more than a small entry. */
@@ -20,7 +21,8 @@ export const mapCodec = <V>(
   value: Codec<V>
 ):
   & Codec<PersistentMap<V>>
-  & Required<Pick<Codec<PersistentMap<V>>, "condense" | "decodeSteps" | "digest" | "paged" | "steps">> =>
+  & Required<Pick<Codec<PersistentMap<V>>, "condense" | "decodeSteps" | "digest" | "paged" | "steps">>
+  & { readonly values: Values<V> } =>
 {
   const scratch = new Writer()
   const add = (one: V, into: Digest): void => {
@@ -32,6 +34,7 @@ export const mapCodec = <V>(
     value.encode(one, scratch)
     into.bytes(scratch.bytes, scratch.length)
   }
+  const values: Values<V> = { codec: value, add, age: 0 }
   return {
     encode: (map, writer) => {
       writer.varint(map.size)
@@ -75,6 +78,7 @@ export const mapCodec = <V>(
     },
     digest: (map, into) => map.digest(add, into),
     condense: condensedMap(value),
-    paged: pagedMap(value, add)
+    paged: pagedMap(values),
+    values
   }
 }

@@ -48,8 +48,8 @@ export interface Values<V> {
 export type Decode<V> = (reader: Reader) => V
 
 export const readLeaf = <V>(reader: Reader, decode: Decode<V>, level: number, path: number): Leaf<V> => {
-  const key = readKey(reader, level, path)
-  return new Leaf(hashOf(key), key, decode(reader))
+  const key = reader.string()
+  return new Leaf(hashAt(reader, key, level, path), key, decode(reader))
 }
 
 export const readCollision = <V>(reader: Reader, decode: Decode<V>, level: number, path: number): Collision<V> => {
@@ -61,10 +61,10 @@ export const readCollision = <V>(reader: Reader, decode: Decode<V>, level: numbe
     : reader.fail("a collision of keys with different hashes")
 }
 
-/** Reads the key of an entry that belongs to this place. */
-export const readKey = (reader: Reader, level: number, path: number): string => {
-  const key = reader.string()
+/** Returns the hash of a key that was read at this place. Throws `CodecError` if it belongs elsewhere. */
+export const hashAt = (reader: Reader, key: string, level: number, path: number): number => {
+  const hash = hashOf(key)
   const mask = level > deepest ? -1 : (1 << level * bits) - 1
-  if (((hashOf(key) ^ path) & mask) !== 0) reader.fail(`the key ${JSON.stringify(key)} is in the wrong branch`)
-  return key
+  if (((hash ^ path) & mask) !== 0) reader.fail(`the key ${JSON.stringify(key)} is in the wrong branch`)
+  return hash
 }

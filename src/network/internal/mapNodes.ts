@@ -5,7 +5,7 @@
  */
 import { Digest } from "../../core/Canonical.js"
 import type { Node, Stored } from "../../core/internal/trie.js"
-import { Branch, hashOf, Known, Leaf, unread } from "../../core/internal/trie.js"
+import { Branch, Known, Leaf, unread } from "../../core/internal/trie.js"
 import type { PageName, PageReader } from "../../core/Pages.js"
 import { PageLost } from "../../core/Pages.js"
 import type { Reader } from "../Bytes.js"
@@ -15,11 +15,11 @@ import {
   BRANCH,
   COLLISION,
   deepest,
+  hashAt,
   LEAF,
   LONG,
   PAGE,
   readCollision,
-  readKey,
   readLeaf,
   remember
 } from "./mapEntries.js"
@@ -139,10 +139,11 @@ const readLong = <V>(
   level: number,
   path: number
 ): Leaf<V> => {
-  const key = readKey(reader, level, path)
+  const key = reader.string()
+  const hash = hashAt(reader, key, level, path)
   const name = readName(reader)
   return readPage(name, pages, (content, { bytes }) => {
-    const leaf = new Leaf(hashOf(key), key, values.codec.decode(content))
+    const leaf = new Leaf(hash, key, values.codec.decode(content))
     remember(values, leaf, { name, bytes: bytes.length })
     return leaf
   })

@@ -8,16 +8,18 @@
  * @internal
  */
 import { Digest } from "../../core/Canonical.js"
-import type { Add, Node } from "../../core/internal/trie.js"
-import { Branch, childrenOf, Collision, Leaf } from "../../core/internal/trie.js"
+import type { Node } from "../../core/internal/trie.js"
+import { Branch, childOf, childrenOf, Collision, Known, Leaf, loaded, lowestSlot } from "../../core/internal/trie.js"
 import { digestLeaf, digestOf } from "../../core/internal/trieDigest.js"
 import type { PageName, PageWriter } from "../../core/Pages.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
 import type { Writer } from "../Bytes.js"
-import type { Codec, Paged } from "../Codec.js"
+import { Reader } from "../Bytes.js"
+import type { Paged } from "../Codec.js"
 import type { LongValue, Values } from "./mapEntries.js"
 import { bits, BRANCH, COLLISION, LEAF, LONG, PAGE, remember } from "./mapEntries.js"
 import { lowestBytesOf, pageOf, PageOfBranch, readNode } from "./mapNodes.js"
+import { digestOfBranch, isLowest, packedBy } from "./mapPacked.js"
 import { unload } from "./mapUnload.js"
 import { finished, writeName } from "./pageContent.js"
 
@@ -94,11 +96,15 @@ class MapWriter<V> {
       return
     }
     if (this.isReference(node)) return
-    const children = childrenOf(node)
-    const begun = this.begin(node.bitmap)
-    for (let slot = 0, at = 0; slot < 32; slot++) {
-      if ((node.bitmap & (1 << slot)) === 0) continue
-      this.write(children[at++]!, level + 1, path | slot << level * bits)
+    const { bitmap, children } = loaded(node)
+    const packed = packedBy(node, this.values)
+    const begun = this.begin(bitmap)
+    for (let at = 0, left = bitmap; left !== 0; at++, left &= left - 1) {
+      const child = children[at]!
+      const slot = lowestSlot(left)
+      // a packed child is shorter than a page, and refers to none
+      if (typeof child !== "object" && packed !== undefined) packed.copy(child, writer)
+      else this.write(childOf(node, at, slot), level + 1, path | slot << level * bits)
     }
     this.end(node, level, path, begun)
   }
@@ -158,6 +164,9 @@ class MapWriter<V> {
     const bytes = writer.bytes.slice(start, writer.length)
     const name = pages.write({ children, bytes })
     writer.truncate(start)
+    if (node.known?.by !== values.add && values.codec.pass !== undefined && isLowest(values, children)) {
+      node.known = new Known(values.add, digestOfBranch(new Reader(bytes, 1), values)) // the bytes are in the cache
+    }
     if (node.bitmap !== 0) {
       const lowestBytes = lowestBytesOf(node, values, bytes, children)
       node.stored = new PageOfBranch(values, name, level, path, lowestBytes, undefined)
@@ -184,9 +193,8 @@ class MapWriter<V> {
   }
 }
 
-/** How a map is divided into pages. `add` must be the function by which the map is digested. */
-export const pagedMap = <V>(codec: Codec<V>, add: Add<V>): Paged<PersistentMap<V>> => {
-  const values: Values<V> = { codec, add, age: 0 }
+/** How a map is divided into pages. */
+export const pagedMap = <V>(values: Values<V>): Paged<PersistentMap<V>> => {
   return {
     *write(map, writer, pages) {
       const root = PersistentMap.rootOf(map)

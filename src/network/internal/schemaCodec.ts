@@ -233,9 +233,12 @@ const compileStruct = (ast: AST.TypeLiteral, go: Compile): Node => {
     decode: (reader) => {
       const out = fixed.decode(reader)
       if (mask > 0) {
-        const present = reader.raw(mask)
+        const at = reader.offset
+        for (let i = 0; i < mask; i++) reader.u8()
         for (let i = 0; i < optional.length; i++) {
-          if ((present[i >> 3]! & (1 << (i & 7))) !== 0) out[optional[i]![0]] = optional[i]![1].decode(reader)
+          if ((reader.bytes[at + (i >> 3)]! & (1 << (i & 7))) !== 0) {
+            out[optional[i]![0]] = optional[i]![1].decode(reader)
+          }
         }
       }
       if (index === undefined) return out

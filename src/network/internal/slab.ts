@@ -1,8 +1,13 @@
 /**
- * Copies of short byte ranges.
+ * Copies and views of byte ranges.
  *
  * @internal
  */
+import { Buffer } from "node:buffer"
+
+/** Returns the same bytes as a Buffer, without a copy. */
+export const bufferOf = (bytes: Uint8Array): Buffer =>
+  bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 
 /**
  * Copies are parts of one slab. From 65 bytes on, V8 keeps an array outside its heap, and each allocation takes 0.4 to

@@ -6,6 +6,7 @@
  *
  * @since 0.1.0
  */
+import type { Packer } from "../../core/internal/trie.js"
 import type { Draft } from "../../core/PersistentMap.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
 import type { Claims } from "./Claims.js"
@@ -291,6 +292,16 @@ export class Counting {
 }
 
 /**
+ * How a large store keeps its entries as bytes. The content of the store does not depend on it.
+ *
+ * @internal
+ */
+export interface Packers {
+  readonly values: Packer<string>
+  readonly details: Packer<Details>
+}
+
+/**
  * A store in memory that counts, while commands change it.
  *
  * @since 0.1.0
@@ -301,12 +312,12 @@ export class CountingDraft extends Counting {
   private readonly claims: Draft<PersistentMap<true>> | undefined
 
   /** `revision` is that of the next command. For `series` see `PersistentMap.draft`. */
-  constructor(store: PersistentMap<string>, revision: number, series?: object) {
+  constructor(store: PersistentMap<string>, revision: number, series?: object, packers?: Packers) {
     const before = ledgerOf(store) ??
       { begun: revision, details: PersistentMap.empty<Details>(), leases: PersistentMap.empty<Lease>() }
     const [values, details, leases] = [
-      PersistentMap.draft(store, series),
-      PersistentMap.draft(before.details, series),
+      PersistentMap.draft(store, series).packedBy(packers?.values),
+      PersistentMap.draft(before.details, series).packedBy(packers?.details),
       PersistentMap.draft(before.leases)
     ]
     super(before.begun, values, details, leases)

@@ -7,7 +7,7 @@
 import { PersistentMap } from "../../core/PersistentMap.js"
 import { inJson } from "../replication/JsonImage.js"
 import type { StateMachine } from "../replication/Types.js"
-import type { Counting, Details, Table } from "./Entries.js"
+import type { Counting, Details, Packers, Table } from "./Entries.js"
 import { CountingDraft, CountingStore, ledgerOf } from "./Entries.js"
 import type { Leased, LeaseRequest } from "./Leases.js"
 import { lease } from "./Leases.js"
@@ -103,12 +103,13 @@ export const applyAll = (
   store: Store,
   commands: ReadonlyArray<Command>,
   revision = 1,
-  series?: object
+  series?: object,
+  packers?: Packers
 ): readonly [Store, ReadonlyArray<Result>] => {
   const results: Array<Result> = []
   let counting = store
   if (!(store instanceof CountingStore)) {
-    const draft = PersistentMap.draft(store, series)
+    const draft = PersistentMap.draft(store, series).packedBy(packers?.values)
     for (const command of commands) {
       const result = execute(draft, command)
       if (result === undefined) break
@@ -117,7 +118,7 @@ export const applyAll = (
     counting = draft.finish()
     if (results.length === commands.length) return [counting, results]
   }
-  const draft = new CountingDraft(counting, revision + results.length, series)
+  const draft = new CountingDraft(counting, revision + results.length, series, packers)
   for (let i = results.length; i < commands.length; i++) results.push(count(draft, commands[i]!, revision + i))
   return [draft.finish(), results]
 }

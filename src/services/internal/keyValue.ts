@@ -11,7 +11,7 @@ import type { Command, Result, Store } from "../../protocols/key-value/KeyValue.
 import * as Semantics from "../../protocols/key-value/KeyValue.js"
 import type { Operation } from "../../protocols/key-value/Transaction.js"
 import { firstKeyOf, leased, leaseRequest, transacted, transaction } from "./keyValueCommands.js"
-import { state } from "./keyValueState.js"
+import { packers, state } from "./keyValueState.js"
 
 const PUT = 0
 const DELETE = 1
@@ -169,7 +169,7 @@ export const definition = {
     _version?: number,
     revision?: number,
     series?: object
-  ) => Semantics.applyAll(store, commands, revision, series),
+  ) => Semantics.applyAll(store, commands, revision, series, packers),
   growth,
   command,
   result,

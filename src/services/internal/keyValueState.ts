@@ -10,7 +10,10 @@ import * as Schema from "effect/Schema"
 import type { PersistentMap } from "../../core/PersistentMap.js"
 import type { Codec, Paged, Reader } from "../../network/Codec.js"
 import { combine, fromSchema, persistentMap } from "../../network/Codec.js"
-import type { Details, Lease, Ledger } from "../../protocols/key-value/Entries.js"
+import { mapCodec } from "../../network/internal/mapCodec.js"
+import { MapPacker } from "../../network/internal/mapPacker.js"
+import { text } from "../../network/internal/textCodec.js"
+import type { Details, Lease, Ledger, Packers } from "../../protocols/key-value/Entries.js"
 import { CountingStore, ledgerOf } from "../../protocols/key-value/Entries.js"
 import type { Store } from "../../protocols/key-value/KeyValue.js"
 
@@ -19,20 +22,7 @@ const { Literal, Number, String, Struct, optional } = Schema
 /** An integer never has eight continuing bytes. */
 const mark = new Uint8Array(8).fill(255)
 
-const atOnce: Iterable<void> = []
-
-/** Computing the digest from the string takes half as long as from its bytes. */
-const value: Codec<string> = {
-  encode: (text, writer) => writer.string(text),
-  decode: (reader) => reader.string(),
-  pass: (reader) => reader.passString(),
-  digest: (text, into) => {
-    into.string(text)
-    return atOnce
-  }
-}
-
-const details: Schema.Schema<Details> = Struct({
+const detailsSchema: Schema.Schema<Details> = Struct({
   createRevision: Number,
   modRevision: Number,
   version: Number,
@@ -40,6 +30,36 @@ const details: Schema.Schema<Details> = Struct({
   contentType: optional(String),
   encoding: optional(Literal("base64"))
 })
+
+const anyDetails = fromSchema(detailsSchema)
+
+/** The byte after the three numbers says which optional fields follow. Most keys have none. */
+const hasNoMore = (reader: Reader, start: number): boolean => {
+  if (reader.u8() === 0) return true
+  reader.offset = start
+  return false
+}
+
+/** The same bytes as those of the Schema. Each put reads and writes them, so the usual case is written by hand. */
+const details: Codec<Details> = {
+  encode: (one, writer) => {
+    if ("lease" in one || "contentType" in one || "encoding" in one) return anyDetails.encode(one, writer)
+    writer.number(one.createRevision)
+    writer.number(one.modRevision)
+    writer.number(one.version)
+    writer.u8(0)
+  },
+  decode: (reader) => {
+    const start = reader.offset
+    const one = { createRevision: reader.number(), modRevision: reader.number(), version: reader.number() }
+    return hasNoMore(reader, start) ? one : anyDetails.decode(reader)
+  },
+  pass: (reader) => {
+    const start = reader.offset
+    for (let i = 0; i < 3; i++) reader.number()
+    if (!hasNoMore(reader, start)) anyDetails.decode(reader)
+  }
+}
 
 const present: Codec<true> = {
   encode: (_, writer) => writer.u8(1),
@@ -49,7 +69,8 @@ const present: Codec<true> = {
   }
 }
 
-const plain = persistentMap(value)
+const plain = mapCodec(text)
+const detailed = mapCodec(details)
 const keys = persistentMap(present)
 const term = fromSchema(Struct({ ttl: Number, renewals: Number }))
 const lease = combine<Lease, readonly [Pick<Lease, "renewals" | "ttl">, PersistentMap<true>]>(
@@ -59,13 +80,22 @@ const lease = combine<Lease, readonly [Pick<Lease, "renewals" | "ttl">, Persiste
 )
 
 const counting = combine<Store, readonly [number, PersistentMap<string>, Ledger["details"], Ledger["leases"]]>(
-  [fromSchema(Number), plain, persistentMap(fromSchema(details)), persistentMap(lease)],
+  [fromSchema(Number), plain, detailed, persistentMap(lease)],
   (store) => {
     const { begun, details, leases } = ledgerOf(store)! // chosen by `codecOf`
     return [begun, store, details, leases]
   },
   (begun, values, details, leases) => new CountingStore(values, { begun, details, leases })
 )
+
+/** The objects of fewer keys stay in the caches of the processor, and are faster than bytes. */
+const packedKeys = 32_768
+
+/** @internal */
+export const packers: Packers = {
+  values: new MapPacker(plain.values, packedKeys),
+  details: new MapPacker(detailed.values, packedKeys)
+}
 
 const codecOf = (store: Store) => ledgerOf(store) === undefined ? plain : counting
 
