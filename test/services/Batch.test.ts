@@ -147,3 +147,27 @@ describe("batches", () => {
     expect(result).toMatchObject({ revision: 1, executed: 2, results: [1, 3] })
   })
 })
+
+describe("a batch from a journal", () => {
+  const read = (bytes: Uint8Array, isJournal: boolean) => {
+    let decoded = 0
+    const command: Codec.Codec<string> = {
+      encode: (text, writer) => writer.string(text),
+      decode: (reader) => {
+        decoded++
+        return reader.string()
+      }
+    }
+    const layouts = { isJournal, usual: () => undefined, marked: () => undefined }
+    const { commands } = batchCodec(command, layouts).decode(new Reader(bytes))
+    return { commands, decoded }
+  }
+
+  it("is checked when it is read, and keeps only its bytes until it is applied", () => {
+    const bytes = Uint8Array.of(1, 2, 2, 97) // one command of two bytes, which is the string "a"
+    expect(read(bytes, false)).toEqual({ commands: ["a"], decoded: 1 })
+    expect(read(bytes, true)).toEqual({ commands: ["a"], decoded: 2 })
+    const layouts = { isJournal: true, usual: () => undefined, marked: () => undefined }
+    expect(() => batchCodec(Codec.fromSchema(Schema.Boolean), layouts).decode(new Reader(bytes))).toThrow(/neither/)
+  })
+})

@@ -116,6 +116,11 @@ export interface Layouts<C> {
   readonly usual: () => Foreign<C> | undefined
   /** The Schema of a mark. */
   readonly marked: (mark: string) => Foreign<C> | undefined
+  /**
+   * Whether the batches are read from a journal. Their commands are then checked and dropped, because a long log would
+   * be in memory twice until it is applied.
+   */
+  readonly isJournal?: boolean
 }
 
 const unmarked: Layouts<never> = {
@@ -135,13 +140,16 @@ const controlMark = "control"
  * entry (`control.ts`) is a batch without commands. It has a count of 0 and an empty mark, which old releases read as
  * an empty batch, or `controlMark` and the bytes of the entry, which they refuse.
  */
-export const batchCodec = <C>(command: Codec<C>, { marked, usual }: Layouts<C> = unmarked): Codec<Batch<C>> => {
+export const batchCodec = <C>(
+  command: Codec<C>,
+  { isJournal, marked, usual }: Layouts<C> = unmarked
+): Codec<Batch<C>> => {
   const decode = commandsOf(command)
   const read = (size: number, bytes: Uint8Array, foreign: Foreign<C> | undefined, reader: Reader): Batch<C> => {
     if (size > bytes.length && size > maxBatchCommands) reader.fail("more commands than bytes")
-    return foreign === undefined
-      ? new Batch(decode(bytes, size), bytes, decode)
-      : new Batch(size, bytes, foreign.decode, foreign)
+    if (foreign !== undefined) return new Batch(size, bytes, foreign.decode, foreign)
+    const commands = decode(bytes, size)
+    return new Batch(isJournal === true ? size : commands, bytes, decode)
   }
   return {
     encode: ({ bytes, foreign, size }, writer) => {

@@ -212,8 +212,9 @@ export class Written<S, C, R> implements Layout {
   }
 
   /** The codec of batches among records that were written under `usual`, or by this node if it is `undefined`. */
-  private batchesUnder(usual: () => Reading<C, R> | undefined): Codec<Batch<C>> {
+  private batchesUnder(usual: () => Reading<C, R> | undefined, isJournal = false): Codec<Batch<C>> {
     return batchCodec(this.machine.command, {
+      isJournal,
       usual: () => usual()?.command,
       marked: (mark) => {
         const isOlder = mark.startsWith(older)
@@ -224,7 +225,7 @@ export class Written<S, C, R> implements Layout {
 
   /** The codec of batches in the journal. */
   get batches(): Codec<Batch<C>> {
-    return this.batchesUnder(() => this.previous === undefined ? undefined : this.reading(this.previous))
+    return this.batchesUnder(() => this.previous === undefined ? undefined : this.reading(this.previous), true)
   }
 
   /**
