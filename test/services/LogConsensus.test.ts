@@ -30,6 +30,31 @@ describe("LogConsensus", () => {
       expect((yield* stores.a.replica.status).applied).toBeGreaterThan(0)
     })))
 
+  it.effect.each([
+    { what: "long commands in pages of few", length: 100_000, most: 4 },
+    { what: "short commands in pages of many", length: 10, most: 32 }
+  ])("a node that has fallen behind reads $what", ({ length, most }) =>
+    quiet(story(Effect.gen(function*() {
+      const engine = MemoryLog.make()
+      const pages: Array<number> = []
+      const watched = (log: SharedLog.Log): SharedLog.Log =>
+        log.name !== commands ? log : {
+          ...log,
+          read: (after, limit) => Effect.tap(log.read(after, limit), ({ entries }) => void pages.push(entries.length))
+        }
+      const own = engine.connect("c")
+      const watching = Layer.succeed(SharedLog.SharedLog, {
+        ...own,
+        open: (name) => Effect.map(own.open(name), watched)
+      })
+      const { stores } = yield* logCluster((name) => name === "c" ? watching : on(engine)(name))
+      yield* engine.cut("c")
+      for (let i = 0; i < 64; i++) yield* stores.a.put("k", String(i).padEnd(length))
+      yield* engine.heal
+      expect(yield* Effect.retry(stores.c.get("k"), { times: 20 })).toEqual(Option.some("63".padEnd(length)))
+      expect(Math.max(...pages)).toBe(most)
+    }))))
+
   it.effect("a linearizable history through lost connections, a crash, a cut and a restart", () =>
     quiet(story(
       Effect.gen(function*() {

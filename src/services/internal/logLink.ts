@@ -12,7 +12,7 @@ import * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
 import { NodeHalted } from "../../node/NodeError.js"
 import type { Message, Ticket } from "../../protocols/shared-log/Types.js"
-import type { Log } from "../SharedLog.js"
+import type { Entry, Log } from "../SharedLog.js"
 import type { LogCompacted, LogError, LogOutcomeUnknown } from "../SharedLogError.js"
 import { LogUnavailable } from "../SharedLogError.js"
 import type { Batch } from "./batch.js"
@@ -34,8 +34,20 @@ const isRequest = <C>(message: Received<C>): message is Requested<Batch<C>> =>
   message._tag === "Append" || message._tag === "Look" || message._tag === "Read" || message._tag === "Load" ||
   message._tag === "Save"
 
-/** The number of entries in one page. */
-const pageEntries = 256
+/**
+ * A node applies a page of entries in one step, and does nothing else meanwhile. So it asks for about this number of
+ * bytes, by the size of the entries that it read last.
+ */
+const pageBytes = 262_144
+const firstEntries = 4
+const mostEntries = 256
+
+/** Returns the number of entries for the page after this one. It at most doubles, because later entries may be longer. */
+const entriesAfter = (page: ReadonlyArray<Entry>, asked: number): number => {
+  if (page.length === 0) return asked
+  const bytes = page.reduce((sum, { data }) => sum + data.length, 1)
+  return Math.min(2 * asked, mostEntries, Math.ceil(page.length * pageBytes / bytes))
+}
 
 /** What a node knows of its log and of the other nodes that use it. */
 export interface Contact {
@@ -55,6 +67,7 @@ export const link = <S, C, R>(
 ): Effect.Effect<(message: Received<C>) => void, never, Scope.Scope> =>
   Effect.gen(function*() {
     const run = yield* FiberSet.makeRuntime<never, void, never>()
+    let pageEntries = firstEntries
 
     const execute = (
       request: Requested<Batch<C>>
@@ -70,6 +83,7 @@ export const link = <S, C, R>(
           return Effect.map(log.head, (position): Received<C> => ({ _tag: "Head", ticket, position }))
         case "Read":
           return Effect.flatMap(log.read(request.after, pageEntries), ({ entries: found, through }) => {
+            pageEntries = entriesAfter(found, pageEntries)
             if (request.after === 0 && found[0] !== undefined && isImport(found[0])) return imported(log, ticket)
             const operations = found.filter((entry) => !isImport(entry))
             return Effect.map(
