@@ -130,6 +130,22 @@ describe("a search that expands many states together", () => {
     expect(report.properties[0]!.trace).toHaveLength(size + 1)
   })
 
+  it("leaves a state with thousands of successors to the other search", () => {
+    const jumps = (sign: number) => ({
+      name: `jump ${sign}`,
+      reads: ["a"] as const,
+      step: ({ a }: { readonly a: number }) =>
+        a === 600 ? Array.from({ length: 4_000 }, (_, i) => ({ a: 700, b: sign * i })) : []
+    })
+    const model = ActionModel.make<{ readonly a: number; readonly b: number }>({
+      name: "jumps",
+      initial: [{ a: 0, b: 0 }],
+      actions: [{ name: "more", reads: ["a"], step: ({ a }) => a < 600 ? [{ a: a + 1 }] : [] }, jumps(1), jumps(-1)],
+      properties: []
+    })
+    expect(found(model)).toEqual(found(model, single))
+  })
+
   it("reports the state in which an action threw", () => {
     const model = ActionModel.make<{ readonly a: number; readonly b: number }>({
       name: "counters",

@@ -96,7 +96,7 @@ const counting = (
 describe("a search of a system with the kernel", () => {
   it("law: reports the counts, verdicts and traces of one without it, on every network and with every fault", () => {
     for (const network of networks) {
-      for (const blocked of ["delay", "drop"] as const) {
+      for (const blocked of network.lossy ? ["drop"] as const : ["delay", "drop"] as const) {
         const duplicates = network.kind === "set" ? 0 : 1
         const model = voting({
           candidates: [a, b],
@@ -106,7 +106,7 @@ describe("a search of a system with the kernel", () => {
           faults: {
             crashes: 1,
             restarts: 1,
-            drops: blocked === "drop" ? 0 : 1,
+            drops: network.kind === "set" ? 0 : 1,
             duplicates,
             partitions: 1,
             heals: 1,

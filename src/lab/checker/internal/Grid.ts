@@ -55,6 +55,7 @@ export class Grid {
 
   private each(visit: (a: number, b: number, result: number) => void): void {
     const mask = (1 << this.shift) - 1
-    for (const [at, result] of this.cells.entries()) if (result >= 0) visit(at >>> this.shift, at & mask, result)
+    const { cells, shift } = this
+    for (let at = 0; at < cells.length; at++) if (cells[at]! >= 0) visit(at >>> shift, at & mask, cells[at]!)
   }
 }

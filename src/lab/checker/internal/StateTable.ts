@@ -1,5 +1,5 @@
 /**
- * The set of visited states as 64-bit fingerprints. It takes 10.7 to 16 bytes per state (8 bytes per cell at a load of
+ * The set of visited states as 64-bit fingerprints. A large one takes 10.7 to 16 bytes per state (8 bytes per cell at a load of
  * 1/2 to 3/4), and half as much again if states are looked up by number. States are numbered from 0.
  *
  * The probability that two of n states share a fingerprint is about n^2 / 2^65.
@@ -12,10 +12,15 @@ import { capacityOf, larger, mostOf, placeOf, smallest } from "./Shape.js"
 /** Replaces the fingerprint (0, 0), because this marks an empty cell. */
 const zero = 0x5bd1e995
 
-/** A table with fewer places than this grows by a factor of 4, and takes at most 8 MB. */
-const fewest = 1 << 18
-
-const fourTimes = (shape: Shape): Shape => larger(larger(larger(larger(shape))))
+/**
+ * Returns the shape after a growth. Each growth moves all states, so a small table grows in large steps: by a factor of 4
+ * up to 2 MB, and by a factor of 2 up to 16 MB.
+ */
+const grown = (shape: Shape): Shape => {
+  const capacity = capacityOf(shape)
+  const twice = larger(larger(shape))
+  return capacity < 1 << 18 ? larger(larger(twice)) : capacity < 1 << 21 ? twice : larger(shape)
+}
 
 /** A set of states. Only exact sets use the vector. */
 export interface States {
@@ -135,7 +140,7 @@ export class StateTable implements States {
 
   private grow(): void {
     const before = this.capacity
-    const { factor, shift } = this.shape = before < fewest ? fourTimes(this.shape) : larger(this.shape)
+    const { factor, shift } = this.shape = grown(this.shape)
     const capacity = this.capacity = capacityOf(this.shape)
     this.most = mostOf(capacity)
     this.room.extend(2 * capacity)
