@@ -8,14 +8,15 @@
  * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
-import type { BuildFailure, Message, Plugin } from "esbuild"
-import { mkdtemp, rm, stat, writeFile } from "node:fs/promises"
+import type { BuildFailure, Message, OnResolveArgs, OnResolveResult, Plugin } from "esbuild"
+import { mkdtemp, readFile, rm, stat, writeFile } from "node:fs/promises"
 import { isBuiltin } from "node:module"
 import { tmpdir } from "node:os"
-import { basename, join, resolve } from "node:path"
+import { basename, dirname, join, resolve } from "node:path"
 import process from "node:process"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import { BadInput } from "../Errors.js"
+import { partOfIndex } from "./ownIndex.js"
 import { reasonOf } from "./reasons.js"
 
 /** What a module exports, by name. */
@@ -112,18 +113,39 @@ const compile = async (file: string): Promise<string> => {
 const packages: Plugin = {
   name: "packages",
   setup: (build) => {
-    build.onResolve({ filter: /^[^./]/ }, async ({ importer, kind, path: name, pluginData, resolveDir }) => {
-      if (kind === "entry-point" || pluginData === packages) return undefined
-      if (isBuiltin(name)) return { path: name, external: true }
+    /** The folder with the modules of `synod`, once it is known. */
+    let ours: string | undefined
+    const find = async ({ importer, kind, path: name, resolveDir }: OnResolveArgs): Promise<OnResolveResult> => {
       const from = (folder: string) => build.resolve(name, { importer, kind, resolveDir: folder, pluginData: packages })
       const found = await from(resolveDir)
       if (/^synod(\/|$)/.test(name)) {
         const isHere = found.errors.length === 0
         const { errors, path, sideEffects } = isHere ? found : await from(fileURLToPath(new URL(".", import.meta.url)))
+        ours ??= /^.*[\\/]dist[\\/]/.exec(path)?.[0]
         return errors.length === 0 ? { path, sideEffects } : found
       }
       const { errors, path } = found
       return errors.length === 0 && /\.[cm]?js$/.test(path) ? { path: pathToFileURL(path).href, external: true } : found
+    }
+    // esbuild reads the folders of a package again for each search, and all modules of `synod` find the same packages
+    const known = new Map<string, Promise<OnResolveResult>>()
+    /** The parts of the indexes of `synod` that were imported. */
+    const indexes: Array<string> = []
+    build.onResolve({ filter: /^[^./]/ }, async (given) => {
+      const { importer, kind, path: name, pluginData, resolveDir } = given
+      if (kind === "entry-point" || pluginData === packages) return undefined
+      if (isBuiltin(name)) return { path: name, external: true }
+      const key = [name, kind, ours !== undefined && importer.startsWith(ours) ? ours : resolveDir].join("\n")
+      if (!known.has(key)) known.set(key, find(given))
+      const found = await known.get(key)!
+      const { path = "" } = found
+      if (ours === undefined || !path.startsWith(ours) || dirname(path) !== resolve(ours)) return found
+      const contents = partOfIndex(await readFile(path, "utf8"), await readFile(importer, "utf8"), name)
+      return contents === undefined ? found : { ...found, suffix: `?${indexes.push(contents) - 1}` }
+    })
+    build.onLoad({ filter: /[\\/]dist[\\/]\w+\.js$/ }, ({ suffix }) => {
+      const contents = suffix === "" ? undefined : indexes[Number(suffix.slice(1))]
+      return contents === undefined ? undefined : { contents }
     })
   }
 }
