@@ -15,6 +15,9 @@ import * as Spin from "./spin.js"
 
 const run = promisify(execFile)
 
+/** Node.js reads the certificates that NODE_EXTRA_CA_CERTS names at each start. No search uses the network. */
+const env = { ...process.env, NODE_EXTRA_CA_CERTS: undefined, RUST_LOG: "off" }
+
 /** Runs a command for each search, and reads the counts from what it prints. */
 const searching =
   ({ states }: Size, file: string, options: ReadonlyArray<string>, sizeIn: (output: string) => Size) =>
@@ -22,7 +25,7 @@ const searching =
     run: async (n) => {
       const found: Array<Size> = []
       for (let i = 0; i < n / states; i++) {
-        found.push(sizeIn((await run(file, options, { env: { ...process.env, RUST_LOG: "off" } })).stdout))
+        found.push(sizeIn((await run(file, options, { env })).stdout))
       }
       return searcher(states, () => found.shift()!).run(n)
     }
