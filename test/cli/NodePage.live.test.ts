@@ -11,6 +11,7 @@ import { make } from "../../src/cli/internal/member.js"
 import { complete } from "../../src/cli/internal/nodeConfig.js"
 import * as Server from "../../src/cli/internal/server.js"
 import { Tokens } from "../../src/cli/internal/tokens.js"
+import { api } from "../../src/contract/api.js"
 import { quiet } from "../services/support.js"
 import { run } from "./support.js"
 
@@ -29,6 +30,17 @@ const blocksOf = (name: string): ReadonlyArray<Block> => {
 
 /** The answers that an example promises: comments that begin with a brace. */
 const promised = (text: string) => [...text.matchAll(/# (\{.*)$/gm)].map(([, answer]) => answer!)
+
+it("each route of the contract has an example for curl", () => {
+  const text = ["node", "clients"].flatMap(blocksOf).map(({ text }) => text.replaceAll("\\\n", "")).join("")
+  const shown = [...text.matchAll(/^curl .*?:810\d([^\s"?]*).*/gm)].map(([line, path]) =>
+    `${/-X (\w+)/.exec(line)?.[1] ?? (line.includes(" -d ") ? "POST" : "GET")} ${path}`
+  )
+  const routes = Object.values(api.groups).flatMap((group) =>
+    Object.values(group.endpoints as Record<string, { method: string; path: string }>)
+  ).map(({ method, path }) => new RegExp(`^${method} ${path.replace(/:\w+/g, "[^/]+")}$`))
+  assert.deepEqual(routes.filter((route) => !shown.some((one) => route.test(one))), [])
+})
 
 it.scopedLive.each([["node", 20], ["clients", 10]] as const)(
   "every example of docs/%s.md does what the page says",

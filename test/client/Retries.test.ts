@@ -296,3 +296,27 @@ describe("a client with several members", () => {
       )
     }))
 })
+
+describe("a lock of a client", () => {
+  it.scoped("is kept for many times its ttl, and is lost before its lease ends if no member renews it", () =>
+    Effect.gen(function*() {
+      let isSilent = false
+      const { asked, client } = yield* connect(({ target }) =>
+        isSilent
+          ? "silence"
+          : json(
+            target.startsWith("/locks") ? { key: "k", lease: 1, token: 2, value: "" } : { lease: 1, ttl: 3, ended: [] }
+          )
+      )
+      const lock = yield* client.locks.acquire("k", { ttl: "3 seconds" })
+      const lost = yield* Effect.fork(lock.lost)
+      const pass = (steps: number) => Effect.replicateEffect(TestClock.adjust("500 millis"), steps)
+      yield* pass(24)
+      assert.deepEqual(yield* Fiber.poll(lost), Option.none())
+      assert.isAtLeast(asked.filter(({ target }) => target.includes("keepalive")).length, 4)
+      isSilent = true
+      yield* pass(6)
+      isSilent = false
+      assert.isTrue(Option.isSome(yield* Fiber.poll(lost)))
+    }))
+})
