@@ -93,9 +93,9 @@ module.exports = {
     },
     {
       name: "browser",
-      comment: "The client and the contract also run in browsers, so they must not import modules of Node.",
+      comment: "The client and the contract also run in browsers, so only NodeHttp.ts may import modules of Node.",
       severity: "error",
-      from: { path: "^src/(client|contract)/" },
+      from: { path: "^src/(client|contract)/", pathNot: "^src/client/NodeHttp\\.ts$" },
       to: { path: ["^[^/.]+$", "^[^/.]+/promises$", "@effect/platform-node/"] }
     },
     {

@@ -106,6 +106,12 @@ const overHttp = (
 /** The client, and the same fibers in the process of the leader. */
 const fibers = (kind: Calls["kind"], expected: (n: number) => string): Group => {
   const inFlight = 256
+  const client = (name: string, http: "NodeHttp" | "layerUndici"): Implementation => ({
+    name,
+    role: "ours",
+    version: versionOf("effect"),
+    start: () => import("./overHttp.js").then((all) => byFibers(() => all.connectEffect(http), kind, inFlight)())
+  })
   return {
     name: `${kind} by fibers`,
     unit: `${kind}s per second`,
@@ -115,12 +121,8 @@ const fibers = (kind: Calls["kind"], expected: (n: number) => string): Group => 
     expected,
     settings: { "in flight": inFlight, processes: 3, keys: small.keys, "value bytes": small.valueBytes },
     implementations: [
-      {
-        name: "synod/client",
-        role: "ours",
-        version: versionOf("effect"),
-        start: () => import("./overHttp.js").then(({ connectEffect }) => byFibers(connectEffect, kind, inFlight)())
-      },
+      client("synod/client", "NodeHttp"),
+      client("synod/client over layerUndici", "layerUndici"),
       {
         name: "a member's own calls",
         role: "floor",

@@ -8,6 +8,7 @@ import * as Option from "effect/Option"
 import { rmSync } from "node:fs"
 import process from "node:process"
 import { Client as SynodClient } from "synod/client"
+import * as NodeHttp from "synod/client/NodeHttp"
 import { temporaryFolder } from "../../harness/Machine.js"
 import { freePorts } from "../../harness/Ports.js"
 import type { Client } from "./Client.js"
@@ -58,8 +59,10 @@ export const connectNodes = async (inFlight: number): Promise<Client> =>
 export const connectEtcd = async (inFlight: number): Promise<Client> =>
   clientOf(await Etcd.startMembers(), inFlight, Dialects.etcd)
 
+const httpClients = { NodeHttp: NodeHttp.layer(), layerUndici: NodeHttpClient.layerUndici }
+
 /** `synod/client` in this process. It stays with the leader, whose own calls are the other side of the comparison. */
-export const connectEffect = async (): Promise<Client> => {
+export const connectEffect = async (http: keyof typeof httpClients): Promise<Client> => {
   const { clientPorts, stop } = await startNodes()
   await Promise.all(clientPorts.map(ready))
   const origins = clientPorts.map((port) => `http://127.0.0.1:${port}`)
@@ -67,7 +70,7 @@ export const connectEffect = async (): Promise<Client> => {
   const leader = nodes.indexOf(status.leader)
   const runtime = ManagedRuntime.make(
     SynodClient.layer({ endpoints: [...origins.slice(leader), ...origins.slice(0, leader)] }).pipe(
-      Layer.provide(NodeHttpClient.layerUndici)
+      Layer.provide(httpClients[http])
     )
   )
   const store = await runtime.runPromise(SynodClient.Client)

@@ -119,7 +119,7 @@ const executeAll = (
   { isShort, refusal, timeoutMillis }: How,
   onDone: (outcomes: ReadonlyArray<Outcome>) => void
 ): void => {
-  const outcomes = Array.from<Outcome>({ length: operations.length })
+  const outcomes = operations.map((): Outcome => null)
   let left = operations.length
   if (left === 0) return onDone(outcomes)
   const tell = (i: number, outcome: Outcome): void => {

@@ -4,18 +4,16 @@
  *
  * @internal
  */
-import * as HttpBody from "@effect/platform/HttpBody"
-import * as HttpClientError from "@effect/platform/HttpClientError"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import type { Operation } from "../../contract/batch.js"
 import { Outcome, shortType } from "../../contract/batch.js"
-import type { Forbidden, TooLarge, Unauthorized, Unavailable } from "../ClientError.js"
 import { BadRequest } from "../ClientError.js"
-import { accepted, unknown } from "./failures.js"
+import { unknown } from "./failures.js"
 import type { Member } from "./members.js"
+import type { BatchError } from "./posting.js"
 
 export type Asked = typeof Operation.Type
 type Answer = typeof Outcome.Type
@@ -24,17 +22,8 @@ export type Refusal = Extract<Answer, Error>
 export type Done = Exclude<Answer, Error> | Short
 type Short = string | boolean | null
 
-/** The errors of a whole batch. */
-export type BatchError =
-  | BadRequest
-  | Forbidden
-  | HttpClientError.HttpClientError
-  | TooLarge
-  | Unauthorized
-  | Unavailable
-
 /** A member that does not know the short form sends the other one. */
-const accept = `${shortType}, application/json`
+const eitherForm = `${shortType}, application/json`
 
 const decode = Schema.decodeUnknownEither(Outcome)
 
@@ -75,50 +64,36 @@ const send = (
   isShort: boolean
 ): Effect.Effect<ReadonlyArray<unknown>, BatchError> => {
   const operations = batch.map(isShort ? inShort : ({ operation }) => operation)
-  const body = HttpBody.text(JSON.stringify({ operations }), "application/json")
-  const needsEntries = batch.some(({ needsEntry }) => needsEntry)
-  return member.http.post("/batch", needsEntries ? { body } : { body, accept }).pipe(
-    Effect.flatMap(accepted),
-    Effect.flatMap((response) => {
-      if (!isShort && response.headers["content-type"]?.startsWith(shortType) === true) modern.add(member)
-      return Effect.tryMap(response.arrayBuffer, {
-        try: outcomesIn,
-        catch: (cause) =>
-          new HttpClientError.ResponseError({ request: response.request, response, reason: "Decode", cause })
-      })
-    })
-  )
+  const accept = batch.some(({ needsEntry }) => needsEntry) ? "application/json" : eitherForm
+  return Effect.map(member.postBatch(JSON.stringify({ operations }), accept), ({ bytes, contentType }) => {
+    if (!isShort && contentType?.startsWith(shortType) === true) modern.add(member)
+    return outcomesIn(bytes)
+  })
 }
 
-/**
- * Executes operations at a member. Returns the outcomes in the same order. The request has no span, because it serves
- * operations of many callers.
- */
+/** Executes operations at a member. Returns the outcomes in the same order. */
 export const execute = (
   member: Member,
   batch: ReadonlyArray<Waiting>
 ): Effect.Effect<ReadonlyArray<unknown>, BatchError> => {
-  if (!modern.has(member)) return Effect.withTracerEnabled(send(member, batch, false), false)
+  if (!modern.has(member)) return send(member, batch, false)
   // an earlier release may run at this address by now, which refuses the whole batch
-  const inFull = Effect.suspend(() => {
+  return Effect.catchIf(send(member, batch, true), (error) => error instanceof BadRequest, () => {
     modern.delete(member)
     return send(member, batch, false)
   })
-  return send(member, batch, true).pipe(
-    Effect.catchIf((error) => error instanceof BadRequest, () => inFull),
-    Effect.withTracerEnabled(false)
-  )
 }
 
 const decoder = new TextDecoder()
 
-/**
- * Reads a body. A response remembers its body, and stays in memory until the next major collection. As text it would be
- * copied by each minor one, as bytes it is not.
- */
-const outcomesIn = (bytes: ArrayBuffer): ReadonlyArray<unknown> => {
-  const body: unknown = JSON.parse(decoder.decode(bytes))
-  return Predicate.isRecord(body) && Array.isArray(body["outcomes"]) ? body["outcomes"] : []
+/** Reads a body. One that cannot be read has no outcomes, so the outcome of each operation is unknown. */
+const outcomesIn = (bytes: Uint8Array): ReadonlyArray<unknown> => {
+  try {
+    const body: unknown = JSON.parse(decoder.decode(bytes))
+    return Predicate.isRecord(body) && Array.isArray(body["outcomes"]) ? body["outcomes"] : []
+  } catch {
+    return []
+  }
 }
 
 /** Reads the outcome of one operation. */

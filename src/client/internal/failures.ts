@@ -39,17 +39,17 @@ const isForeign = <E>(error: E | Foreign): error is Foreign => foreign.some((tag
 
 const Refused = Schema.Union(BadRequest, Forbidden, TooLarge, Unauthorized, Unavailable)
 
-/** Returns a response with status 200. Any other one is the refusal in its body, or an error with its status. */
+/** Returns a response with status 200. Any other one is a refusal. */
 export const accepted = (response: HttpClientResponse.HttpClientResponse) =>
-  response.status === 200
-    ? Effect.succeed(response)
-    : Effect.matchEffect(Effect.flatMap(response.json, Schema.decodeUnknown(Refused)), {
-      onFailure: () =>
-        Effect.fail(
-          new HttpClientError.ResponseError({ request: response.request, response, reason: "StatusCode" })
-        ),
-      onSuccess: (refusal): Effect.Effect<never, typeof Refused.Type> => Effect.fail(refusal)
-    })
+  response.status === 200 ? Effect.succeed(response) : refusalIn(response)
+
+/** Fails with the refusal in the body of a response, or with an error with its status. */
+export const refusalIn = (response: HttpClientResponse.HttpClientResponse) =>
+  Effect.matchEffect(Effect.flatMap(response.json, Schema.decodeUnknown(Refused)), {
+    onFailure: () =>
+      Effect.fail(new HttpClientError.ResponseError({ request: response.request, response, reason: "StatusCode" })),
+    onSuccess: (refusal): Effect.Effect<never, typeof Refused.Type> => Effect.fail(refusal)
+  })
 
 /** Converts an error of a request to `url` to one of the contract. */
 export const settle = <E>(url: string, error: E | Foreign): Settled<E> => {

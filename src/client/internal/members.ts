@@ -16,6 +16,7 @@ import * as Durations from "../../time/Durations.js"
 import { InvalidEndpoint, OutcomeUnknown, Unavailable } from "../ClientError.js"
 import type { Foreign, Settled } from "./failures.js"
 import { isRetryable, settle, unknown, Unreadable } from "./failures.js"
+import { directly, type Post, shortcuts, through } from "./posting.js"
 
 /** One request may take this long. By default a member itself answers earlier. */
 export const requestMillis = 6_000
@@ -29,11 +30,12 @@ const apiOf = (baseUrl: string, httpClient: HttpClient.HttpClient) =>
     )
   })
 
-/** One member. `http` sends the requests that `api` does not: batches and streams. Its paths begin with a slash. */
+/** One member. `http` requests the streams, which `api` does not. Its paths begin with a slash. */
 export interface Member {
   readonly url: string
   readonly api: Effect.Effect.Success<ReturnType<typeof apiOf>>
   readonly http: HttpClient.HttpClient
+  readonly postBatch: Post
 }
 
 /** How to ask a member. */
@@ -123,10 +125,9 @@ export const make = (
   { endpoints, timeoutMillis, token }: MembersOptions
 ): Effect.Effect<Members, InvalidEndpoint, HttpClient.HttpClient> =>
   Effect.gen(function*() {
-    const http = HttpClient.mapRequest(
-      yield* HttpClient.HttpClient,
-      token === undefined ? identity : HttpClientRequest.bearerToken(token)
-    )
+    const given = yield* HttpClient.HttpClient
+    const shortcut = shortcuts.get(given)
+    const http = HttpClient.mapRequest(given, token === undefined ? identity : HttpClientRequest.bearerToken(token))
     const members = yield* Effect.forEach(endpoints.length === 0 ? [""] : endpoints, (endpoint) =>
       Effect.gen(function*() {
         const parsed = URL.canParse(endpoint) ? new URL(endpoint) : undefined
@@ -134,10 +135,12 @@ export const make = (
           return yield* new InvalidEndpoint({ endpoint })
         }
         const url = endpoint.replace(/\/+$/, "")
+        const own = HttpClient.mapRequest(http, HttpClientRequest.prependUrl(url))
         return {
           url,
           api: yield* apiOf(url, http),
-          http: HttpClient.mapRequest(http, HttpClientRequest.prependUrl(url))
+          http: own,
+          postBatch: shortcut === undefined ? through(own) : directly(shortcut, url, token)
         }
       }))
     return new Members(members, timeoutMillis)

@@ -16,12 +16,13 @@ import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { maxBatch } from "../../contract/batch.js"
 import { OutcomeUnknown, Unavailable } from "../ClientError.js"
-import type { Asked, BatchError, Done, Refusal } from "./batching.js"
+import type { Asked, Done, Refusal } from "./batching.js"
 import { execute, outcomeOf } from "./batching.js"
 import { isRetryable, onlyRead, unavailable, unknown } from "./failures.js"
 import type { Settled } from "./failures.js"
 import type { Member, Members } from "./members.js"
 import { late, requestMillis } from "./members.js"
+import type { BatchError } from "./posting.js"
 
 const maxRequests = 2
 
@@ -225,12 +226,14 @@ export class Pipeline {
         Effect.exit(execute(member, batch)),
         (exit) => this.land(sender, exit)
       )
-    this.senders.push(sender)
-    sender.fiber = Runtime.runFork(this.runtime)(Effect.whileLoop({
+    const sendAll = Effect.whileLoop({
       while: () => sender.flight !== undefined || this.senders.length <= maxRequests,
       body: () => sender.flight === undefined ? idle : send(sender.flight),
       step: () => {}
-    }))
+    })
+    this.senders.push(sender)
+    // a request has no span, because it serves operations of many callers
+    sender.fiber = Runtime.runFork(this.runtime)(Effect.withTracerEnabled(sendAll, false))
     sender.fiber.addObserver((exit) => {
       this.senders.splice(this.senders.indexOf(sender), 1)
       if (Exit.isFailure(exit)) this.land(sender, Exit.failCause(exit.cause))
