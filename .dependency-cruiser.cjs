@@ -47,8 +47,8 @@ const fiberInternals = [
   "(^|/)effect/(internal|dist/[^/]+/internal)/"
 ]
 
-/** The files that may use fiber internals: one of the actor room, and the deterministic runtime of `lab/testing`. */
-const fiberOwners = "^src/(actor/internal/fiber\\.ts|lab/testing/internal/)"
+/** The files that may use fiber internals: one of the actors, one of the client, and the runtime of `lab/testing`. */
+const fiberOwners = "^src/(actor/internal/fiber\\.ts|client/internal/resuming\\.ts|lab/testing/internal/)"
 
 const direction = Object.entries(rooms).map(([room, allowed]) => ({
   name: `direction-${room.replace("/", "-")}`,
@@ -101,7 +101,7 @@ module.exports = {
     {
       name: "fiber-internals",
       comment:
-        "Only src/actor/internal/fiber.ts (and the deterministic runtime in lab/testing) imports fiber internals of Effect.",
+        "Only actor/internal/fiber.ts, client/internal/resuming.ts and the deterministic runtime in lab/testing import fiber internals of Effect.",
       severity: "error",
       from: { path: "^src/", pathNot: fiberOwners },
       to: { path: fiberInternals }

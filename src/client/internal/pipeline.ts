@@ -23,6 +23,7 @@ import type { Settled } from "./failures.js"
 import type { Member, Members } from "./members.js"
 import { late, requestMillis } from "./members.js"
 import type { BatchError } from "./posting.js"
+import { type Caller, currentCaller, park, type Resume, resumeHere } from "./resuming.js"
 
 const maxRequests = 2
 
@@ -73,7 +74,10 @@ export const writing = <A>(valueOf: (done: Done) => A): Kind<A, Failure> => ({
 interface Waiting {
   readonly operation: Asked
   readonly needsEntry: boolean
-  readonly end: (outcome: Outcome) => void
+  /** Undefined for a repetition, which gets its outcome as it is. */
+  readonly kind: Kind<unknown, unknown> | undefined
+  readonly caller: Caller
+  readonly resume: Resume
 }
 
 type Answers = ReadonlyArray<unknown>
@@ -129,36 +133,29 @@ export class Pipeline {
    * single step of its fiber, and everything else is made only for one that fails.
    */
   execute<A, E>(operation: Asked, kind: Kind<A, E>): Effect.Effect<A, E> {
-    return Effect.async((resume) =>
-      this.add(operation, kind.needsEntry, (outcome) =>
-        resume(
-          outcome instanceof Error
-            ? Effect.map(kind.settle(this.recover(operation, outcome, kind)), kind.valueOf)
-            : Exit.succeed(kind.valueOf(outcome))
-        ))
-    )
+    return park((resume) => this.add({ operation, needsEntry: kind.needsEntry, kind, caller: currentCaller(), resume }))
+  }
+
+  private add(waiting: Waiting): void {
+    if (this.isClosed) return this.end(waiting, closed)
+    this.waiting.push(waiting)
+    this.schedule()
+  }
+
+  private end({ caller, kind, operation, resume }: Waiting, outcome: Outcome): void {
+    if (!(outcome instanceof Error)) {
+      resumeHere(caller, resume, Exit.succeed(kind === undefined ? outcome : kind.valueOf(outcome)))
+    } else if (kind === undefined) resume(Effect.fail(outcome))
+    else resume(Effect.map(kind.settle(this.recover(operation, outcome, kind)), kind.valueOf))
   }
 
   private recover<A, E>(operation: Asked, failure: Failure, kind: Kind<A, E>): Effect.Effect<Done, Failure> {
-    return isRetryable(failure, kind.isRepeatable)
-      ? this.members.again(this.once(operation, kind.needsEntry), kind.isRepeatable)
-      : Effect.fail(failure)
-  }
-
-  private once(operation: Asked, needsEntry: boolean): Effect.Effect<Done, Failure> {
-    return Effect.async((resume) =>
-      this.add(
-        operation,
-        needsEntry,
-        (outcome) => resume(outcome instanceof Error ? Effect.fail(outcome) : Effect.succeed(outcome))
-      )
+    const { isRepeatable, needsEntry } = kind
+    if (!isRetryable(failure, isRepeatable)) return Effect.fail(failure)
+    const once = park<Done, Failure>((resume) =>
+      this.add({ operation, needsEntry, kind: undefined, caller: currentCaller(), resume })
     )
-  }
-
-  private add(operation: Asked, needsEntry: boolean, end: Waiting["end"]): void {
-    if (this.isClosed) return end(closed)
-    this.waiting.push({ operation, needsEntry, end })
-    this.schedule()
+    return this.members.again(once, isRepeatable)
   }
 
   private schedule(): void {
@@ -247,12 +244,12 @@ export class Pipeline {
     const { batch, checks, free, member } = flight
     if (Exit.isSuccess(exit)) {
       for (let i = 0; i < batch.length; i++) {
-        const { end, operation } = batch[i]!
-        end(this.settle(exit.value[i], operation, member))
+        const waiting = batch[i]!
+        this.end(waiting, this.settle(exit.value[i], waiting.operation, member))
       }
     } else {
       const failure = this.failureOf(exit.cause, member, checks)
-      for (const { end } of batch) end(failure)
+      for (const waiting of batch) this.end(waiting, failure)
     }
     free() // last, so that the next request has what these callers ask now
   }
@@ -291,7 +288,7 @@ export class Pipeline {
 
   private readonly close = Effect.suspend(() => {
     this.isClosed = true
-    for (const { end } of this.waiting.splice(0)) end(closed)
+    for (const waiting of this.waiting.splice(0)) this.end(waiting, closed)
     return Effect.forEach(
       [this.checker, ...this.senders.map(({ fiber }) => fiber)].flatMap((fiber) => fiber ?? []),
       (fiber) => Effect.zipRight(fiber.interruptAsFork(fiber.id()), fiber.await),
