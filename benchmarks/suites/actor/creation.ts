@@ -41,16 +41,20 @@ const waves = (wave: (from: number, to: number) => Promise<void> | void): Starte
 
 class One extends Actor.Message("One", { n: Schema.Int }) {}
 
-/** The actor stops itself after its message; its end is awaited. */
-export const synod = async (): Promise<Started> => {
-  const { await: ended, spawn } = await system()
-  const behavior = Actor.make("one", { messages: [One], initial: () => 0 }).on((self) => ({
+/** Stops itself after its message. A handler that returns an Effect starts the fiber of the actor, a plain one does not. */
+const oneOf = (hasFiber: boolean) =>
+  Actor.make("one", { messages: [One], initial: () => 0 }).on((self) => ({
     One: (state, { n }) => {
       add(n)
       self.stop()
-      return state + 1
+      return hasFiber ? Effect.sync(() => state + 1) : state + 1
     }
   }))
+
+/** The end of each actor is awaited. */
+export const synod = (hasFiber: boolean) => async (): Promise<Started> => {
+  const { await: ended, spawn } = await system()
+  const behavior = oneOf(hasFiber)
   const wave = (from: number, to: number): Effect.Effect<void> =>
     Effect.gen(function*() {
       const refs: Array<ActorRef.ActorRef<One>> = []
@@ -138,13 +142,7 @@ const heap = (): number => {
 /** Actors that end after their one message. */
 const crowd = async (): Promise<(n: number) => Promise<Crowd>> => {
   const { await: ended, spawn } = await system()
-  const behavior = Actor.make("one", { messages: [One], initial: () => 0 }).on((self) => ({
-    One: (state, { n }) => {
-      add(n)
-      self.stop()
-      return state + 1
-    }
-  }))
+  const behavior = oneOf(false)
   return async (n) => {
     // one fiber spawns them all: an actor keeps the references of its spawner, and a fiber each would be weighed with
     // it

@@ -236,7 +236,8 @@ export const actor: Suite = {
       expected: each,
       settings: { alive: 100 },
       implementations: [
-        row("spawn, one message, stop", "ours", undefined, effect, creation((all) => all.synod)),
+        row("spawn, one message, stop", "ours", undefined, effect, creation((all) => all.synod(false))),
+        row("the same with an Effect", "ours", undefined, effect, creation((all) => all.synod(true))),
         row("fiber with a Queue", "peer", "queue", effect, creation((all) => all.fiber)),
         row("xstate", "peer", "xstate", versionOf("xstate"), creation((all) => all.xstate)),
         row("nact", "peer", "nact", versionOf("nact"), creation((all) => all.nact), 0.2),

@@ -1,8 +1,8 @@
 /**
  * The hot path of an actor: mailbox, state and scheduling (`Status.ts`). `Life.ts` handles crashes and terminations.
  *
- * While the actor is IDLE, READY or RUNNING, its fiber is parked. The Effect of a handler runs in this fiber,
- * synchronously until it first waits. If it never waits, the fiber parks again and the batch continues.
+ * While the actor is IDLE, READY or RUNNING, its fiber is parked or has not started. The Effect of a handler runs in this
+ * fiber, synchronously until it first waits. If it never waits, the fiber parks again and the batch continues.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -15,6 +15,7 @@ import type { Children } from "./Children.js"
 import { Declared, declared, isRequest } from "./Declared.js"
 import type { DispatchLoop, Runnable } from "./DispatchLoop.js"
 import {
+  endLater,
   interruptBy,
   type LifeExit,
   type LifeFiber,
@@ -24,7 +25,6 @@ import {
   type References,
   type Resume,
   resumeHere,
-  resumeLater,
   withLife
 } from "./fiber.js"
 import type { GroupLife } from "./GroupLife.js"
@@ -86,6 +86,7 @@ export class Cell implements Runnable, LoopBody {
   private left = 0
   /** Resumes the parked fiber on interruption. Reused, because the garbage collector would copy a new function. */
   private interruptor: Resume | undefined = undefined
+  private parked: Effect.Effect<unknown, unknown> | undefined = undefined
 
   constructor(
     readonly system: SystemImpl,
@@ -212,7 +213,7 @@ export class Cell implements Runnable, LoopBody {
   private runHere(effect: Effect.Effect<unknown, unknown, unknown>): void {
     this.status = BUSY
     this.isHere = true
-    resumeHere(this.fiber!, effect)
+    resumeHere(this, effect)
     this.isHere = false
     if (this.status !== RUNNING) this.dispatch.waits++ // or the instance has ended
   }
@@ -224,7 +225,7 @@ export class Cell implements Runnable, LoopBody {
     if (effect !== undefined || this.isDone()) {
       this.status = BUSY
       this.alive = effect !== undefined // after a crash the supervision may restart the actor
-      resumeHere(this.fiber!, effect ?? wake)
+      resumeHere(this, effect ?? wake)
       return false
     }
     const hasMail = this.mailbox.length > 0
@@ -336,13 +337,11 @@ export class Cell implements Runnable, LoopBody {
 
   // ---- running, in the actor's fiber
 
-  readonly isAlive = (): boolean => this.alive
-
-  readonly next = (): Effect.Effect<unknown, unknown, unknown> => {
+  next(): Effect.Effect<unknown, unknown, unknown> {
     if (this.isHere) {
       const effect = this.take()
       this.status = BUSY
-      return effect ?? this.parked!
+      return effect ?? (this.parked ??= park(this.register.bind(this)))
     }
     if (this.extras !== undefined) Mail.admit(this, this.extras)
     const crash = this.afterBatch()
@@ -351,12 +350,10 @@ export class Cell implements Runnable, LoopBody {
       this.alive = false
       return wake
     }
-    return this.parked ??= park(this.register)
+    return this.parked ??= park(this.register.bind(this))
   }
 
-  private parked: Effect.Effect<unknown, unknown> | undefined = undefined
-
-  private readonly register = (resume: Resume): void => {
+  private register(resume: Resume): void {
     interruptBy(this.fiber!, this.interruptor ??= resume)
     if (this.isHere) this.status = RUNNING
     else if (this.mailbox.length > 0 || this.isDone()) { // Effect may have run other fibers since `next`
@@ -365,7 +362,7 @@ export class Cell implements Runnable, LoopBody {
     } else this.status = IDLE
   }
 
-  readonly settle = (value: unknown): void => {
+  settle(value: unknown): void {
     const letter = this.current
     if (value === woken || letter === undefined) return
     this.asking = undefined
@@ -376,8 +373,8 @@ export class Cell implements Runnable, LoopBody {
     else if (letter instanceof Ask) Mail.conclude(this, letter, value)
   }
 
-  /** Called when the fiber of the instance has ended. */
-  readonly onExit = (exit: LifeExit): void => {
+  /** Called when the instance has ended. */
+  onExit(exit: LifeExit): void {
     this.fiber = undefined
     this.interruptor = undefined
     this.scoped = false
@@ -395,6 +392,6 @@ export class Cell implements Runnable, LoopBody {
   endParked(): void {
     this.status = BUSY
     this.alive = false
-    resumeLater(this.fiber!, wake)
+    endLater(this, wake)
   }
 }

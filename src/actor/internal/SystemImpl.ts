@@ -178,7 +178,7 @@ export class SystemImpl {
     parent: Cell | undefined,
     behavior: Behavior<M, E, R>,
     options?: SpawnOptions,
-    prepare: (cell: Cell) => void = () => {}
+    prepare?: (cell: Cell) => void
   ): Effect.Effect<ActorRef<M>, E | SpawnError, R> {
     return Effect.withFiberRuntime<ActorRef<M>, E | SpawnError, R>((fiber) => {
       // checked at every 16th start, because reading the clock costs a thirtieth of a start
@@ -202,10 +202,11 @@ export class SystemImpl {
         cellOptions(options),
         this.inheritance.of(fiber as LifeFiber)
       )
-      prepare(cell)
+      const { isObserved } = this.inheritance
+      prepare?.(cell)
       const begin = this.begin(cell)
       const started = begin === undefined
-        ? this.startPlain(cell)
+        ? this.startPlain(cell, isObserved)
         : this.startAndWait(cell, begin)
       // the cell is the ref, and it can only fail to start with the declared error of its behaviour
       return started as unknown as Effect.Effect<ActorRef<M>, E | SpawnError, R>
@@ -234,9 +235,16 @@ export class SystemImpl {
     return cell
   }
 
-  private startPlain(cell: Cell): Effect.Effect<Cell> {
-    startLife(cell, undefined)
-    return Effect.succeed(cell)
+  /**
+   * An actor gets its fiber with its first Effect or crash, because the start and the end of a fiber cost as much as the
+   * rest of a short life. It gets one at once if the fiber is observed, or has something to do after `initial`.
+   */
+  private startPlain(cell: Cell, isObserved: boolean): Effect.Effect<Cell> {
+    const hasWork = cell.mailbox.length > 0 || cell.halt || cell.stopRequested ||
+      cell.definition.afterBatch !== undefined
+    if (isObserved || hasWork) startLife(cell, undefined)
+    else cell.status = IDLE
+    return Exit.succeed(cell)
   }
 
   /**
@@ -326,6 +334,7 @@ export class SystemImpl {
 
   await(ref: ActorRef<never>): Effect.Effect<Terminated> {
     const cell = ref as unknown as Cell // the cell is the ref (see ActorRef.ts)
+    if (cell.terminated !== undefined) return Exit.succeed(cell.terminated) // it never changes again
     return Effect.suspend(() =>
       cell.terminated !== undefined ? Effect.succeed(cell.terminated) : Effect.async<Terminated>((resume) => {
         // Effect may have run other fibers in between

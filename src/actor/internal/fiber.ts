@@ -5,7 +5,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as ExecutionStrategy from "effect/ExecutionStrategy"
-import type * as Exit from "effect/Exit"
+import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as FiberId from "effect/FiberId"
 import * as FiberRef from "effect/FiberRef"
@@ -58,7 +58,7 @@ class Life extends Context.Tag("synod/actor/Life")<Life, Cell>() {}
 
 /** The operations of an actor that its fiber calls. */
 export interface LoopBody {
-  readonly isAlive: () => boolean
+  readonly alive: boolean
   /** Returns the next effect to run. It is the parking effect if there is nothing to do. */
   readonly next: () => Effect.Effect<unknown, unknown, unknown>
   readonly settle: (value: unknown) => void
@@ -90,7 +90,7 @@ export const park = (register: (resume: Resume) => void): Effect.Effect<unknown,
 }
 
 const loop = (body: LoopBody): Effect.Effect<void, unknown, unknown> =>
-  Effect.whileLoop({ while: body.isAlive, body: body.next, step: body.settle })
+  Effect.whileLoop({ while: () => body.alive, body: () => body.next(), step: (value) => body.settle(value) })
 
 /** The constructor of Effect's fibers. */
 export type FiberClass = new(
@@ -111,7 +111,7 @@ export const startLife = (cell: Cell, begin: Effect.Effect<unknown, unknown, unk
   cell.fiber = fiber
   // arrays with room for one element, which is all that a parked actor needs: the first `push` would reserve 17, an
   // eighth of the memory of an idle actor
-  fiber._observers = [cell.onExit]
+  fiber._observers = [(exit) => cell.onExit(exit)]
   fiber._stack = [undefined]
   fiber._stack.pop()
   const { currentSupervisor } = fiber
@@ -123,18 +123,24 @@ export const startLife = (cell: Cell, begin: Effect.Effect<unknown, unknown, unk
 }
 
 /**
- * Resumes a parked actor with an effect, synchronously until it first waits. Through the scheduler a message took twice
+ * Resumes an actor with an effect, synchronously until it first waits. Through the scheduler a message took twice
  * the time. A pending interruption ends the fiber at this effect, so the interruptor of the parked fiber is removed.
  */
-export const resumeHere = (fiber: LifeFiber, effect: Effect.Effect<unknown, unknown, unknown>): void => {
-  const parked = internals(fiber)
+export const resumeHere = (cell: Cell, effect: Effect.Effect<unknown, unknown, unknown>): void => {
+  if (cell.fiber === undefined) return resumeWithoutFiber(cell, effect)
+  const parked = internals(cell.fiber)
   parked._asyncInterruptor = null
   parked.start(effect)
 }
 
-/** Resumes a parked actor with an effect, through the scheduler. */
-export const resumeLater = (fiber: LifeFiber, effect: Effect.Effect<unknown>): void => {
-  const parked = internals(fiber)
+/** The first Effect of an instance starts its fiber. An instance that ends before that needs none. */
+const resumeWithoutFiber = (cell: Cell, effect: Effect.Effect<unknown, unknown, unknown>): void =>
+  cell.alive ? startLife(cell, Effect.map(effect, (value) => cell.settle(value))) : cell.onExit(Exit.void)
+
+/** Ends an instance that runs no handler, through the scheduler. Its fiber, if it has one, is resumed with `effect`. */
+export const endLater = (cell: Cell, effect: Effect.Effect<unknown>): void => {
+  if (cell.fiber === undefined) return sharedQueue.scheduleTask(() => cell.onExit(Exit.void), 0)
+  const parked = internals(cell.fiber)
   parked._asyncInterruptor = null
   parked.resume(effect)
 }
@@ -151,6 +157,8 @@ export const interruptBy = (fiber: LifeFiber, resume: Resume): void => {
 export class Inheritance {
   private from: References | undefined = undefined
   private shared: References | undefined = undefined
+  /** Whether a Supervisor or a scheduler of the last spawner observes the fibers that it starts. */
+  isObserved = false
 
   /** `withSpan` is false if messages carry spans. Otherwise an actor would stay in the span of its spawner forever. */
   constructor(private readonly withSpan: boolean) {}
@@ -159,6 +167,9 @@ export class Inheritance {
     const refs = internals(fiber)._fiberRefs
     if (refs !== this.from || this.shared === undefined) {
       this.from = refs
+      const { currentScheduler, currentSupervisor } = internals(fiber)
+      this.isObserved = currentSupervisor !== Supervisor.none ||
+        (currentScheduler !== Scheduler.defaultScheduler && currentScheduler !== sharedQueue)
       const shared = inOneQueue(FiberRefs.forkAs(refs, fiber.id()), fiber.id())
       this.shared = this.withSpan ? shared : withoutSpan(shared, fiber.id())
     }

@@ -1,0 +1,88 @@
+/** An actor whose fiber starts with its first Effect, compared with its twin: an actor whose fiber starts with it. */
+import { describe, expect, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as FastCheck from "effect/FastCheck"
+import * as Logger from "effect/Logger"
+import * as Supervisor from "effect/Supervisor"
+import * as Actor from "synod/actor/Actor"
+import { unsafeTell } from "synod/actor/ActorRef"
+import * as ActorSystem from "synod/actor/ActorSystem"
+import type { Cell } from "synod/actor/internal/Cell"
+import type { Self } from "synod/actor/Self"
+import * as Supervision from "synod/actor/Supervision"
+import { crash, Do, hold, listen, local, pass, settle, type Step, type Words } from "./lives.js"
+
+const behaviorOf = (initial: (self: Self<Do>) => void = () => {}) =>
+  Actor.make("one", {
+    messages: [Do],
+    initial: (self: Self<Do>) => {
+      initial(self)
+      return 0
+    }
+  }).on((self) => ({ Do: (n, { step }) => step(n, self as Self<Words>) }))
+
+const hasFiber = (ref: unknown) => (ref as Cell).fiber !== undefined
+
+const stopping = (step: Step): Step => (n, self) => {
+  self.stop()
+  return step(n, self)
+}
+
+const commands = ["plain", "effect", "waits", "holds", "crash", "quit", "quitWaiting", "stop", "pause"] as const
+
+/** Everything that can be seen of an actor that gets these commands. */
+const story = (given: ReadonlyArray<typeof commands[number]>, options: ActorSystem.SpawnOptions, first: boolean) =>
+  Effect.gen(function*() {
+    const journal: Array<string> = []
+    const events = yield* listen((system) => system.events)
+    const letters = yield* listen((system) => system.deadLetters)
+    const steps: Record<string, Step> = {
+      plain: (n) => n + 1,
+      effect: (n) => Effect.sync(() => n + 1),
+      waits: (n) => Effect.as(Effect.sleep(300), n + 1),
+      holds: (n) => Effect.as(hold(journal, "resource"), n),
+      crash: crash().step,
+      quit: stopping((n) => n),
+      quitWaiting: stopping(() => Effect.never)
+    }
+    const message = (name: string) =>
+      new Do({
+        step: (n, self) => {
+          journal.push(`${name} ${n}`)
+          return steps[name]!(n, self)
+        }
+      })
+    const ref = yield* ActorSystem.spawn(behaviorOf((self) => first && unsafeTell(self.ref, message("plain"))), options)
+    for (const name of [...given, "pause", "stop", "pause", "pause"]) {
+      if (name === "stop") yield* Effect.forkScoped(ActorSystem.stop(ref))
+      else if (name === "pause") journal.push(`pause ${yield* Effect.as(pass(500), events.length)}`)
+      else journal.push(unsafeTell(ref, message(name)))
+    }
+    return { journal, events: events.map(({ _tag }) => _tag), letters: letters.map(({ reason }) => reason) }
+  }).pipe(Effect.scoped, local, Effect.provide(Logger.remove(Logger.defaultLogger)))
+
+describe("the fiber of an actor", () => {
+  it.effect.prop("can start with the first Effect without any visible difference", [
+    FastCheck.array(FastCheck.constantFrom(...commands), { maxLength: 5 }),
+    FastCheck.constantFrom(Supervision.stop, Supervision.resume, Supervision.restart()),
+    FastCheck.constantFrom("dead-letter" as const, "process" as const),
+    FastCheck.constantFrom(false, false, true)
+  ], ([given, supervision, drain, first]) =>
+    Effect.gen(function*() {
+      const told = story(given, { supervision, drain, shutdown: 400 }, first)
+      expect(yield* told).toEqual(yield* Effect.supervised(told, yield* Supervisor.track))
+    }), { fastCheck: { numRuns: 60 } })
+
+  it.effect("starts with the first Effect, or with the actor if a Supervisor observes it", () =>
+    Effect.gen(function*() {
+      const ref = yield* ActorSystem.spawn(behaviorOf())
+      const hasFiberAfter = (step: Step) =>
+        Effect.suspend(() => {
+          unsafeTell(ref, new Do({ step }))
+          return Effect.map(settle, () => hasFiber(ref))
+        })
+      expect(yield* hasFiberAfter((n) => n + 1)).toBe(false)
+      expect(yield* hasFiberAfter((n) => Effect.sync(() => n))).toBe(true)
+      expect(hasFiber(yield* Effect.supervised(ActorSystem.spawn(behaviorOf()), yield* Supervisor.track))).toBe(true)
+    }).pipe(local))
+})
