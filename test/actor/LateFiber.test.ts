@@ -3,6 +3,7 @@ import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as FastCheck from "effect/FastCheck"
 import * as Logger from "effect/Logger"
+import * as Scope from "effect/Scope"
 import * as Supervisor from "effect/Supervisor"
 import * as Actor from "synod/actor/Actor"
 import { unsafeTell } from "synod/actor/ActorRef"
@@ -10,7 +11,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Cell } from "synod/actor/internal/Cell"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
-import { crash, Do, hold, listen, local, pass, settle, type Step, type Words } from "./lives.js"
+import { crash, Do, hold, isDone, listen, local, pass, settle, type Step, type Words } from "./lives.js"
 
 const behaviorOf = (initial: (self: Self<Do>) => void = () => {}) =>
   Actor.make("one", {
@@ -84,5 +85,35 @@ describe("the fiber of an actor", () => {
       expect(yield* hasFiberAfter((n) => n + 1)).toBe(false)
       expect(yield* hasFiberAfter((n) => Effect.sync(() => n))).toBe(true)
       expect(hasFiber(yield* Effect.supervised(ActorSystem.spawn(behaviorOf()), yield* Supervisor.track))).toBe(true)
+    }).pipe(local))
+})
+
+describe("an actor that stops itself", () => {
+  it.effect.each<{ readonly when: string; readonly step: Step }>([
+    { when: "before", step: stopping(() => Effect.never) },
+    { when: "in", step: (_, self) => Effect.zipRight(Effect.sync(() => self.stop()), Effect.never) }
+  ])(
+    "law 45: $when an Effect that does not return is interrupted at the deadline",
+    ({ step }) =>
+      Effect.gen(function*() {
+        const ref = yield* ActorSystem.spawn(behaviorOf(), { shutdown: 400 })
+        const ended = yield* Effect.fork(ActorSystem.await(ref))
+        unsafeTell(ref, new Do({ step }))
+        yield* pass(399)
+        expect(yield* isDone(ended)).toBe(false)
+        yield* pass(1)
+        expect(yield* isDone(ended)).toBe(true)
+      }).pipe(local)
+  )
+
+  it.effect("closes its Scope also if it has no finalizers", () =>
+    Effect.gen(function*() {
+      const ref = yield* ActorSystem.spawn(behaviorOf())
+      const scopes: Array<Scope.Scope> = []
+      unsafeTell(ref, new Do({ step: stopping(() => Effect.map(Effect.scope, (scope) => scopes.push(scope))) }))
+      yield* ActorSystem.await(ref)
+      const exits: Array<string> = []
+      yield* Scope.addFinalizerExit(scopes[0]!, (exit) => Effect.sync(() => exits.push(exit._tag)))
+      expect(exits).toEqual(["Success"])
     }).pipe(local))
 })

@@ -81,7 +81,7 @@ export class Cell implements Runnable, LoopBody {
   notes = 0
   hasThrown = false // whether `afterBatch` threw; after a `resume` it is not called until another message was handled
   /** Whether the fiber runs on the dispatcher's stack. */
-  private isHere = false
+  isHere = false
   /** The number of messages that may still be handled in this batch. */
   private left = 0
   /** Resumes the parked fiber on interruption. Reused, because the garbage collector would copy a new function. */
@@ -215,7 +215,10 @@ export class Cell implements Runnable, LoopBody {
     this.isHere = true
     resumeHere(this, effect)
     this.isHere = false
-    if (this.status !== RUNNING) this.dispatch.waits++ // or the instance has ended
+    if (this.status === RUNNING) return
+    this.dispatch.waits++ // or the instance has ended
+    // only a handler that waits needs a deadline, which costs several times as much as a short-lived actor
+    if (this.stopRequested && this.status === BUSY) Life.armDeadline(this, this.options.shutdownMillis)
   }
 
   endBatch(): boolean {
@@ -303,7 +306,6 @@ export class Cell implements Runnable, LoopBody {
 
   /** Provides the Scope of the instance. It is created for the first Effect. */
   inLife(effect: Effect.Effect<unknown, unknown, unknown>): Effect.Effect<unknown, unknown, unknown> {
-    if (this.stopRequested) Life.armDeadline(this, this.options.shutdownMillis)
     if (this.scoped) return effect
     this.scoped = true
     return withLife(this, this.lifeScope(), effect)

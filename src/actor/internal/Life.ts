@@ -329,6 +329,7 @@ export const stop = (cell: Cell, millis: number): void => {
     return
   }
   if (halts && cell.status !== BUSY) return // the actor stops itself, and the dispatcher ends it after this message
+  if (halts && cell.isHere && millis === cell.options.shutdownMillis) return // `runHere` sets this deadline if it waits
   armDeadline(cell, millis)
 }
 

@@ -250,12 +250,16 @@ const newScope = Scope.make(ExecutionStrategy.sequential)
 
 /** Synchronously closes a Scope without finalizers. Returns false if it has finalizers. */
 export const closeEmpty = (scope: Scope.CloseableScope, exit: Exit.Exit<unknown, unknown>): boolean => {
-  // a closed Scope has no `finalizers`
-  const { state } = scope as unknown as { readonly state: { readonly finalizers?: ReadonlyMap<unknown, unknown> } }
-  if (state.finalizers !== undefined && state.finalizers.size > 0) return false
-  Effect.runSync(Scope.close(scope, exit))
+  const inner = scope as unknown as { state: ScopeState }
+  if (inner.state._tag === "Closed") return true
+  if (inner.state.finalizers.size > 0) return false
+  inner.state = { _tag: "Closed", exit } // all that `Scope.close` would do, in a fiber of its own
   return true
 }
+
+type ScopeState =
+  | { readonly _tag: "Open"; readonly finalizers: ReadonlyMap<unknown, unknown> }
+  | { readonly _tag: "Closed"; readonly exit: Exit.Exit<unknown, unknown> }
 
 /**
  * Adds the Scope and the actor to the context of the fiber, and runs `effect`. Needed once for each fiber, before its
