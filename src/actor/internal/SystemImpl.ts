@@ -237,7 +237,7 @@ export class SystemImpl {
 
   /**
    * An actor gets its fiber with its first Effect or crash, because the start and the end of a fiber cost as much as the
-   * rest of a short life. It gets one at once if the fiber is observed, or has something to do after `initial`.
+   * rest of a short-lived actor. It gets one at once if the fiber is observed, or has something to do after `initial`.
    */
   private startPlain(cell: Cell, isObserved: boolean): Effect.Effect<Cell> {
     const hasWork = cell.mailbox.length > 0 || cell.halt || cell.stopRequested ||
