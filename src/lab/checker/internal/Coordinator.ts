@@ -37,7 +37,7 @@ const largestBlock = 256
  * Up to this capacity the table doubles, because moving has a cost. Beyond it, the table grows in smaller steps to save
  * memory.
  */
-const large = 1 << 20
+const large = 1 << 24
 
 /** Number of states that the worker on this thread expands in one turn. Takes some tens of milliseconds. */
 const turnStates = 1 << 15
@@ -215,8 +215,9 @@ export class Coordinator<S> {
       return true
     }
     let shape = larger(this.shape!)
-    while (capacityOf(shape) < Math.min(2 * capacity, large)) shape = larger(shape)
-    if (this.counts.bytes + 8 * capacityOf(shape) > limits.maxBytes) return false
+    const fits = (shape: Shape): boolean => this.counts.bytes + 8 * capacityOf(shape) <= limits.maxBytes
+    if (!fits(shape)) return false
+    if (capacity < large && fits(larger(shape))) shape = larger(shape)
     await this.table(shape)
     return true
   }
