@@ -10,7 +10,7 @@ export interface Store {
   readonly pid: (member: number) => number
   /** The leader and its term. */
   readonly standing: () => Promise<{ readonly leader: number; readonly term: number }>
-  /** The longest turn of any member's event loop since this was last asked, in milliseconds of processor time. */
+  /** One call starts a measurement. The next returns the longest turn of any member's event loop, in CPU milliseconds. */
   readonly longestTurn?: () => Promise<number>
   readonly kill: (member: number) => Promise<void>
   /** Starts a killed member on its data. */
