@@ -159,6 +159,17 @@ const markdown = (head: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray
 /** Tables with more figures have one row for each figure. */
 const mostColumns = 4
 
+/** Names the processor of the first run, and each other one with its groups. Only ratios compare across them. */
+const processorsOf = (runs: ReadonlyArray<Run>): string => {
+  const processorOf = ({ machine }: Run): string => `${machine.cores} cores (${machine.cpu})`
+  const [usual, ...others] = new Set(runs.map(processorOf))
+  const groupsOn = (processor: string): string =>
+    runs.filter((run) => processorOf(run) === processor)
+      .map(({ against, group }) => `"${group}"${against.length === 0 ? "" : ` against ${against.join(" and ")}`}`)
+      .join(", ")
+  return [usual, ...others.map((processor) => `but on ${processor} for ${groupsOn(processor)}`)].join(", ")
+}
+
 /** The runs of a suite as Markdown tables, followed by the machine and its load. */
 export const tableOf = (runs: ReadonlyArray<Run>): string => {
   const isTall = runs.some((run) => figureNames(rowsOf(run)).length > mostColumns)
@@ -167,9 +178,9 @@ export const tableOf = (runs: ReadonlyArray<Run>): string => {
   const rounds = span(runs.map((run) => run.rounds))
   return [
     ...(isTall ? runs.map(tallTable) : [wideTable(runs)]),
-    `Medians of ${rounds} ${
-      rounds === "1" ? "round" : "rounds"
-    } on ${machine.cores} cores (${machine.cpu}), Node.js ${machine.node}, Effect ${machine.effect}, load average ${
+    `Medians of ${rounds} ${rounds === "1" ? "round" : "rounds"} on ${
+      processorsOf(runs)
+    }, Node.js ${machine.node}, Effect ${machine.effect}, load average ${
       span(loads)
     }. The file of results has each round, and the settings of each case.`
   ].join("\n\n")

@@ -82,6 +82,12 @@ describe("the page of the benchmarks", () => {
     ])
   })
 
+  it("names the groups that ran on another processor", () => {
+    const first = run("get", 2)
+    const other = run("put", 2, { against: ["etcd"], machine: { ...first.machine, cpu: "two" } })
+    expect(tableOf([first, other])).toContain(`on 2 cores (one), but on 2 cores (two) for "put" against etcd, Node.js`)
+  })
+
   it("has the latest run of each case in the order of the suite, and omits removed cases", () => {
     const kept = [run("put", 1), run("gone", 1), run("get", 1), run("get", 1, { against: ["etcd"] })]
     const merged = merge(["get", "put"], kept, [run("get", 7)])
