@@ -190,7 +190,8 @@ describe("memory for liveness", () => {
   it("a property of runs adds at most 7 bytes per edge to the memory of a search", () => {
     const model = twoPhaseCommit(5)
     const safety = model.properties.filter(({ kind }) => kind === "always")
-    const plain = check({ ...model, properties: safety })
+    // with `purity` this search runs without the kernel and its memory, as the one for liveness does
+    const plain = check({ ...model, properties: safety }, { purity: 1_000_000_000 })
     const report = check({
       ...model,
       properties: [...safety, {
