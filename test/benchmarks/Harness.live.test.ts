@@ -236,6 +236,8 @@ const isRunning = (pid: number): boolean => {
 describe("worker processes", () => {
   const worker = fileURLToPath(new URL("worker.fixture.mjs", import.meta.url))
   const command = (behaviour: string): ReadonlyArray<string> => [process.execPath, worker, behaviour]
+  // by default, `waitFor` gives up after one second, which a busy machine needs to start a process
+  const patience = { timeout: 20_000 }
 
   it("return the measurements of each round, and end on request", async () => {
     const session = await open("good", command("good"))
@@ -261,10 +263,15 @@ describe("worker processes", () => {
     const folder = mkdtempSync(join(tmpdir(), "synod-bench-"))
     vi.stubEnv("TMPDIR", folder)
     try {
-      const session = await open("hangs", command("hangs"), 0.02)
-      assert.include((await failureOf(session.run(1))).message, "no answer within 0.02 minutes")
+      const session = await open("hangs", command("hangs"), 5)
+      vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] })
+      const failure = failureOf(session.run(1))
+      await vi.waitFor(() => assert.lengthOf(readdirSync(join(folder, readdirSync(folder)[0]!)), 1), patience)
+      vi.advanceTimersByTime(5 * 60_000).useRealTimers()
+      assert.include((await failure).message, "no answer within 5 minutes")
       assert.deepStrictEqual(readdirSync(folder), [])
     } finally {
+      vi.useRealTimers()
       vi.unstubAllEnvs()
       rmSync(folder, { recursive: true })
     }
@@ -281,12 +288,12 @@ describe("worker processes", () => {
         const [pid] = readdirSync(join(folder, readdirSync(folder)[0]!))
         assert.isDefined(pid)
         return Number(pid)
-      })
+      }, patience)
       assert.isTrue(isRunning(server))
       interruption.abort("SIGTERM")
       assert.include((await failure).message, "serves: SIGTERM")
       assert.deepStrictEqual(readdirSync(folder), [])
-      await vi.waitFor(() => assert.isFalse(isRunning(server)))
+      await vi.waitFor(() => assert.isFalse(isRunning(server)), patience)
     } finally {
       vi.unstubAllEnvs()
       rmSync(folder, { recursive: true })
