@@ -1,8 +1,6 @@
-import { fileURLToPath } from "node:url"
 import { defineConfig } from "vitest/config"
+import { compiledFiles, compiledSource } from "./test/compiled.js"
 import { LongestFirst } from "./test/longestFirst.js"
-
-const src = fileURLToPath(new URL("./src", import.meta.url))
 
 const live = "test/**/*.live.test.ts"
 
@@ -10,20 +8,18 @@ const live = "test/**/*.live.test.ts"
 const alone = ["test/actor/RealTime.live.test.ts"]
 
 export default defineConfig({
-  resolve: {
-    alias: [
-      { find: /^synod\/(.*)$/, replacement: `${src}/$1.ts` },
-      { find: /^synod$/, replacement: `${src}/index.ts` }
-    ]
-  },
+  plugins: [compiledSource],
   test: {
+    globalSetup: ["test/compiled.ts"],
+    server: { deps: { external: [compiledFiles] } },
+    forceRerunTriggers: ["**/src/**/*.ts", "**/package.json"],
     setupFiles: ["test/setup.ts"],
     fakeTimers: { toFake: undefined },
     testTimeout: 60_000,
     sequence: { sequencer: LongestFirst },
     pool: "threads",
     // vitest leaves one processor free, which on two doubles the time, and loads Effect anew for each file: 459 s instead of 293
-    poolOptions: { threads: { maxThreads: 2, isolate: false }, forks: { minForks: 4, maxForks: 4, isolate: false } },
+    poolOptions: { threads: { maxThreads: 2, isolate: false }, forks: { minForks: 3, maxForks: 3, isolate: false } },
     projects: [
       {
         extends: true,
@@ -35,7 +31,7 @@ export default defineConfig({
         }
       },
       {
-        // sockets, disks, processes and real time: after the others, which need all processors. These also wait, so four run together
+        // sockets, disks, processes and real time: after the others, which need all processors. These also wait, so three run together
         extends: true,
         test: { name: "live", include: [live], exclude: alone, pool: "forks", sequence: { groupOrder: 1 } }
       },

@@ -193,10 +193,9 @@ export default ActionModel.make<{ readonly votes: PersistentMap<string>; readonl
     assert.match(await text("empty.ts", ""), /^empty\.ts: exports nothing; export a SystemModel, /)
     assert.match(await text("other.ts", "export const a = 1"), /^other\.ts: exports a, but no model; export a System/)
     assert.match(await text("made.ts", "export const model = () => 1"), /^made\.ts: model is a function; export the m/)
-    assert.strictEqual(
-      await text("throws.ts", "interface A {}\n\nthrow new Error(\"no\")\nexport {}"),
-      "throws.ts: line 3: no"
-    )
+    // in a process of its own, because vitest formats the stacks of this one
+    const throws = file("throws.ts", "interface A {}\n\nthrow new Error(\"no\")\nexport {}")
+    assert.strictEqual(refusal(await synod(["check", throws])), `synod: ${throws}: line 3: no`)
     assert.strictEqual(await refused(join(folder, "absent.ts")), "absent.ts: no such file")
     assert.match(await text("import.ts", "import \"./absent.js\""), /^import\.ts: line 1, column 8: Could not resolve/)
   })

@@ -64,6 +64,9 @@ const start = (kind: "Ed25519" | "Hmac", name: Name, ground: Ground, options: Pa
     )
   ).pipe(Effect.map((built) => Context.get(built, KeyValue.KeyValue)))
 
+/** For operations that must succeed. On a busy machine, a change of the primary can outlast the timeout of clients. */
+const patient = { timeout: "1 minute" } as const
+
 const story = <E, R>(kind: "Ed25519" | "Hmac", groundsOf: Effect.Effect<Record<Name, Ground>, E, R>, think: number) =>
   Effect.gen(function*() {
     const grounds = yield* groundsOf
@@ -73,7 +76,7 @@ const story = <E, R>(kind: "Ed25519" | "Hmac", groundsOf: Effect.Effect<Record<N
       c: yield* start(kind, "c", grounds.c),
       d: yield* start(kind, "d", grounds.d)
     }
-    yield* stores.a.put("warm", "up")
+    yield* stores.a.put("warm", "up", patient)
     const load = workload({ stores } as unknown as Cluster, Choice.random(7), think) // it asks only for stores
     let isOver = false
     const answered = (more: number) => {
@@ -96,10 +99,10 @@ const story = <E, R>(kind: "Ed25519" | "Hmac", groundsOf: Effect.Effect<Record<N
       concurrency: "unbounded"
     })
     expect(load.verdict()).toMatchObject({ verdict: "consistent" })
-    yield* stores.b.put("k9", "last")
+    yield* stores.b.put("k9", "last", patient)
     const contents = yield* Effect.forEach(
       names,
-      (name) => stores[name].replica.read((store) => JSON.stringify(store), { timeout: "20 seconds" })
+      (name) => stores[name].replica.read((store) => JSON.stringify(store), patient)
     )
     expect(new Set(contents).size).toBe(1)
     expect((yield* stores.b.replica.status).term).toBeGreaterThan(0)
