@@ -19,7 +19,9 @@
  * @category conversions
  */
 export const escape = (name: string, separator: string): string =>
-  name.replaceAll("%", "%25").replaceAll(separator, encodeURIComponent(separator))
+  name.includes("%") || name.includes(separator)
+    ? name.replaceAll("%", "%25").replaceAll(separator, encodeURIComponent(separator))
+    : name
 
 /**
  * Reverses `escape`.

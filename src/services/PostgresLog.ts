@@ -82,7 +82,10 @@ export interface Options {
  * @since 0.1.0
  * @category layers
  */
-export const layer = (options: Options = {}): Layer.Layer<SharedLog, LogError, PgClient> => {
+export const layer = (options: Options = {}): Layer.Layer<SharedLog, LogError, PgClient> => onPool(options, 10)
+
+/** A busy log returns its connection to the pool after `keepMillis`, so that others need not wait longer. */
+const onPool = (options: Options, keepMillis: number): Layer.Layer<SharedLog, LogError, PgClient> => {
   const schema = schemaOf(options)
   const tables = tablesOf(schema)
   const timeoutMillis = Duration.toMillis(options.timeout ?? "5 seconds")
@@ -96,7 +99,7 @@ export const layer = (options: Options = {}): Layer.Layer<SharedLog, LogError, P
       const sql = client.withoutTransforms()
       yield* prepare(sql, tables)
       const news = yield* News.make(client, `synod ${idOf(schema)}`)
-      const database = { sql, statements: statementsOf(tables), news, timeoutMillis, leaseMillis }
+      const database = { sql, statements: statementsOf(tables), news, timeoutMillis, leaseMillis, keepMillis }
       return { engine, open: (name) => open(database, name) }
     })
   )
@@ -144,7 +147,7 @@ export const layerConnect = (
   options: Options = {}
 ): Layer.Layer<SharedLog, LogError> =>
   Layer.provide(
-    layer(options),
+    onPool(options, 100), // the application does not use this pool
     Layer.mapError(PgClients.layer({ connectTimeout: "5 seconds", ...connection }), failure)
   )
 

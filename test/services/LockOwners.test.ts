@@ -146,6 +146,22 @@ for (const [ground, service] of grounds) {
       story: (locks: DistributedLockService) => Effect.Effect<unknown, unknown, Scope.Scope>
     ) => it.effect(`law: ${says}`, () => going(Effect.scoped(Effect.flatMap(service, story)), 20))
 
+    for (const onSessionLost of [undefined, "signal"] as const) {
+      law(
+        `a fiber is the same owner after a body${onSessionLost === undefined ? "" : " that it ran itself"}`,
+        (locks) =>
+          Effect.gen(function*() {
+            const owner = locks.withLock("x", { onSessionLost })((grant) => Effect.succeed(grant.owner))
+            const before = yield* owner
+            const forked = yield* locks.withLock("y", { onSessionLost })(() => Effect.forkDaemon(Effect.sleep(10)))
+            yield* Fiber.join(forked)
+            expect(yield* owner).toEqual(before)
+            const alone = yield* Fiber.join(yield* Effect.fork(owner))
+            expect(alone.holder).not.toContain("/")
+          })
+      )
+    }
+
     law(
       "readers share, and a reader that would write learns of the deadlock, in any fiber",
       (locks) =>

@@ -356,3 +356,7 @@ const cycle = (asker: Cell, target: Cell) => {
 }
 
 export type LifeExit = Exit.Exit<unknown, unknown>
+
+/** Sets a FiberRef of the current fiber. `Effect.locally` takes several times as long. */
+export const setFiberRef = <A>(fiber: LifeFiber, ref: FiberRef.FiberRef<A>, value: A): void =>
+  internals(fiber).setFiberRef(ref, value)

@@ -196,7 +196,8 @@ export class Driver<P extends Vocabulary> {
    */
   private endTimers(): void {
     if (this.ending.size === 0) return
-    for (const [key, slot] of Array.from(this.ending)) {
+    for (const key of Array.from(this.ending.keys())) {
+      const slot = this.ending.get(key)! // only this loop deletes
       this.ending.delete(key)
       if (slot.isArmed) this.fire(slot.timer)
     }

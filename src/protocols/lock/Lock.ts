@@ -386,9 +386,9 @@ class Step {
   }
 
   private setRequests({ holder, session }: Owner, requests: ReadonlyArray<Request>): void {
-    const before = this.sessions.get(String(session))!
-    const owners = requests.length === 0 ? before.owners.delete(holder) : before.owners.set(holder, requests)
-    this.sessions.set(String(session), { ...before, owners })
+    const { ended, floor, lease, node, owners: before } = this.sessions.get(String(session))!
+    const owners = requests.length === 0 ? before.delete(holder) : before.set(holder, requests)
+    this.sessions.set(String(session), { node, lease, owners, floor, ended })
   }
 
   /** Remembers the answer for a repetition of this Acquire, as long as one may still arrive. */

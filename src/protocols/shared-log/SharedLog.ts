@@ -258,18 +258,18 @@ const fetch = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, out: Out
 /** Sends the operations and reads that clients have requested in this batch. */
 const flush = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, out: Out<S, C, R>): void => {
   while (draft.forming.length > 0 && draft.appends.length < config.maxAppends) {
-    const open = ask(draft)
+    const { id, since } = ask(draft)
     const waiting = draft.forming.slice(0, countOf(config, draft.forming))
     draft.forming = draft.forming.slice(waiting.length)
-    draft.appends = [...draft.appends, { ...open, waiting }]
+    draft.appends = [...draft.appends, { id, since, waiting }]
     const operations = waiting.map(({ operation }) => operation)
-    out.send(config.log, { _tag: "Append", ticket: { life: draft.life, id: open.id }, operations })
+    out.send(config.log, { _tag: "Append", ticket: { life: draft.life, id }, operations })
   }
   if (draft.asking.length === 0) return
-  const open = ask(draft)
-  draft.looks = [...draft.looks, { ...open, reads: draft.asking }]
+  const { id, since } = ask(draft)
+  draft.looks = [...draft.looks, { id, since, reads: draft.asking }]
   draft.asking = []
-  out.send(config.log, { _tag: "Look", ticket: { life: draft.life, id: open.id } })
+  out.send(config.log, { _tag: "Look", ticket: { life: draft.life, id } })
 }
 
 /** Returns the number of operations for the next append, which is at least one. */

@@ -206,6 +206,12 @@ export const batched = <S, C, R>(
   const codec = imageCodec(machine, chronicle)
   let series = {}
   let marked: object | undefined
+  /** It remains decoded, because watchers read it next. */
+  let latest: Batch<C> | undefined
+  const applied = (batch: Batch<C>): void => {
+    if (latest !== batch) latest?.forget()
+    latest = batch
+  }
   return {
     initial: { state: machine.initial, revision: 0, version: 1 },
     series: () => series,
@@ -224,13 +230,13 @@ export const batched = <S, C, R>(
           const { executed, results } = oneByOne(machine, before, commands)
           return new Results(before.revision + 1, executed, results)
         })
-        batch.forget()
+        applied(batch)
         return { state: { ...before, revision: before.revision + result.executed }, result }
       }
       size?.applied(machine, before.state, commands, batch.bytes.length)
       const { executed, results, state } = together(machine, before, commands, given === marked ? series : given) ??
         oneByOne(machine, before, commands)
-      batch.forget()
+      applied(batch)
       return {
         state: { state, revision: before.revision + executed, version: before.version },
         result: new Results(before.revision + 1, executed, results)

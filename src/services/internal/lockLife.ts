@@ -71,8 +71,13 @@ export class Request {
   isEarly = false
   private onEnd: ((outcome: Outcome) => void) | undefined
 
+  /** The keys of its claims, one for each name. */
+  readonly keys: ReadonlyArray<string>
+
   /** A request that is repeated has a new number. */
-  constructor(public seq: number, readonly wish: Wish) {}
+  constructor(public seq: number, readonly wish: Wish) {
+    this.keys = wish.names.map((name) => join(" ", wish.holder, name))
+  }
 
   /** Calls back once, now or later. */
   listen(onEnd: (outcome: Outcome) => void): void {
@@ -94,9 +99,6 @@ export class Request {
 const mayFollow = ({ outcome, wish }: Request, next: Wish): boolean =>
   outcome?._tag === "Granted" && wish.names.length === 1 && next.names.length === 1 &&
   wish.names[0] === next.names[0] && isReentrant(wish.mode) && isReentrant(next.mode)
-
-const keyOf = (holder: string, name: string): string => join(" ", holder, name)
-const keysOf = ({ holder, names }: Wish): ReadonlyArray<string> => names.map((name) => keyOf(holder, name))
 
 /** What the log may know of an owner and a name. */
 interface Claims {
@@ -165,10 +167,10 @@ export class Life {
   }
 
   private begin(request: Request): void {
-    const { seq, wish } = request
+    const { keys, seq } = request
     this.waiting.set(seq, request)
     this.unanswered.add(seq)
-    for (const key of keysOf(wish)) {
+    for (const key of keys) {
       const { left, requests } = this.claims.get(key) ?? noClaims
       const isOutside = requests.every(({ afterwards }) => afterwards !== undefined)
       this.claims.set(key, {
@@ -226,7 +228,7 @@ export class Life {
 
   /** The log no longer knows a request. */
   private forget(request: Request): void {
-    for (const key of keysOf(request.wish)) {
+    for (const key of request.keys) {
       const { left, requests } = this.claims.get(key) ?? noClaims
       const others = requests.filter((one) => one !== request)
       if (others.length === 0) this.claims.delete(key)
@@ -263,10 +265,12 @@ export class Life {
   }
 
   /** Whether the log has seen a request before a release that precedes it. */
-  private isOvertaking({ isEarly, wish }: Request, outcome: Outcome): boolean {
+  private isOvertaking({ isEarly, keys, wish }: Request, outcome: Outcome): boolean {
     switch (outcome._tag) {
       case "Granted": // it has entered again what its owner has left
-        return outcome.grants.some(({ at, name }) => at <= (this.claims.get(keyOf(wish.holder, name))?.left ?? 0))
+        return outcome.grants.some(({ at, name }) =>
+          at <= (this.claims.get(keys[wish.names.indexOf(name)]!)?.left ?? 0)
+        )
       case "Busy":
       case "Deadlock":
       case "HoldLimit":
@@ -348,9 +352,9 @@ export class Life {
 
   /** If the owner has left a name that it held alone, the next one need not wait for the log. */
   private informSuccessor(request: Request): void {
-    const { outcome, wish: { holder, mode, names: [name = "", ...others] } } = request
-    if (outcome?._tag !== "Granted" || mode !== exclusive || others.length > 0) return
-    const requests = this.claims.get(keyOf(holder, name))?.requests ?? []
+    const { keys, outcome, wish: { mode } } = request
+    if (outcome?._tag !== "Granted" || mode !== exclusive || keys.length > 1) return
+    const requests = this.claims.get(keys[0]!)?.requests ?? []
     const isLast = requests.every((one) => one === request || one.afterwards !== undefined)
     if (isLast && requests.includes(request)) this.port.handOver(outcome.grants[0]!)
   }

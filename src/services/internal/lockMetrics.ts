@@ -72,12 +72,10 @@ const isTraced = (context: Context.Context<never>): boolean => {
 
 /** Runs an effect that holds a lock in its own span, if the caller's span is sampled. */
 export const inSpan = <A, E, R>(
+  caller: Tracer.AnySpan | undefined,
   held: Effect.Effect<A, E, R>,
   grants: ReadonlyArray<LockGrant>
-): Effect.Effect<A, E, R> =>
-  Effect.contextWithEffect((context: Context.Context<never>) =>
-    isTraced(context) ? Effect.withSpan(held, span, about(grants)) : held
-  )
+): Effect.Effect<A, E, R> => caller?.sampled === true ? Effect.withSpan(held, span, about(grants)) : held
 
 /** Releases a lock when the Scope closes, with a span until then if the caller's is sampled. */
 export const heldScoped = (

@@ -9,7 +9,9 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
 import * as FiberRef from "effect/FiberRef"
+import { setFiberRef } from "../../actor/internal/fiber.js"
 import { join } from "../../core/Names.js"
 import type { Entry, Grant, Mode } from "../../protocols/lock/index.js"
 import { isReentrant } from "../../protocols/lock/index.js"
@@ -83,7 +85,7 @@ interface Place {
   isOver: boolean
 }
 
-const current = FiberRef.unsafeMake<Place | undefined>(undefined)
+const current = FiberRef.unsafeMake<Place | undefined>(undefined, { join: (own) => own })
 
 /** The asking owner: a fiber, or a named owner. @internal */
 export interface Asker {
@@ -94,11 +96,10 @@ export interface Asker {
 const isNamed = (holder: string): boolean => holder.startsWith("=")
 
 /** @internal */
-export const asker = (name: string | undefined): Effect.Effect<Asker> =>
-  Effect.flatMap(FiberRef.get(current), (place) =>
-    name === undefined
-      ? Effect.fiberIdWith(({ id }) => Effect.succeed({ holder: holderOf(id, place), place }))
-      : Effect.succeed({ holder: `=${name}`, place }))
+export const askerOf = (fiber: Fiber.RuntimeFiber<unknown, unknown>, name: string | undefined): Asker => {
+  const place = fiber.getFiberRef(current)
+  return { holder: name === undefined ? holderOf(fiber.id().id, place) : `=${name}`, place }
+}
 
 /** Returns the same holder during the whole lifetime of a fiber. */
 const holderOf = (fiber: number, place: Place | undefined): string => {
@@ -137,14 +138,15 @@ export const roomOf = (leaving: Room["leaving"], { holder, place }: Asker, name:
 
 /**
  * Runs a body in a room. Its owner is the asking fiber. If the fiber named an owner, others may have the same name, so
- * the body gets its own owner. @internal
+ * the body gets its own owner. The caller must be uninterruptible. @internal
  */
 export const runIn = <A, E, R>(
   room: Room,
   { holder, place }: Asker,
   body: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
-  Effect.fiberIdWith(({ id }) => {
+  Effect.withFiberRuntime((fiber: Fiber.RuntimeFiber<A, E>) => {
+    const { id } = fiber.id()
     const here: Place = {
       fiber: id,
       holder: isNamed(holder) ? `#${id}/${holder}` : holder,
@@ -153,8 +155,10 @@ export const runIn = <A, E, R>(
       around: place,
       isOver: false
     }
-    const over = Effect.sync(() => {
+    setFiberRef(fiber, current, here)
+    return Effect.flatMap(Effect.exit(body), (exit) => {
       here.isOver = true
+      setFiberRef(fiber, current, place)
+      return exit
     })
-    return Effect.ensuring(Effect.locally(body, current, here), over)
   })

@@ -6,6 +6,7 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import type * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -24,8 +25,8 @@ import type { LockClient } from "./lockClient.js"
 import { Cohorts } from "./lockCohorts.js"
 import { heldScoped, inSpan } from "./lockMetrics.js"
 import { eventsOf, infoOf } from "./lockNews.js"
-import type { Held } from "./lockRoom.js"
-import { asker, Room, runIn } from "./lockRoom.js"
+import type { Asker, Held } from "./lockRoom.js"
+import { askerOf, Room, runIn } from "./lockRoom.js"
 
 /** How long a stopping node waits for the release of its locks. After that its lease ends them. */
 const closeMillis = 1_000
@@ -84,31 +85,49 @@ export const make = (client: LockClient): Effect.Effect<DistributedLockService, 
   )
 }
 
+/** Asks for locks on behalf of the current fiber, which is uninterruptible meanwhile. */
+const asking = <A, E, R>(
+  { options }: Ask,
+  then: (restore: Restore, who: Asker, fiber: Fiber.RuntimeFiber<A, E>) => Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
+  Effect.uninterruptibleMask((restore) =>
+    Effect.withFiberRuntime((fiber: Fiber.RuntimeFiber<A, E>) => then(restore, askerOf(fiber, options.owner), fiber))
+  )
+
 /** Holds the locks until the Scope closes. */
 const untilScopeCloses = (hold: Hold) => (ask: Ask) =>
-  Effect.uninterruptibleMask((restore) =>
-    Effect.flatMap(Effect.flatMap(asker(ask.options.owner), (who) => hold(restore, ask, who)), (held) => {
+  asking(ask, (restore, who) =>
+    Effect.flatMap(hold(restore, ask, who), (held) => {
       const grants = grantsTo(held)
       return Effect.as(heldScoped(grants, released(held)), grants)
-    })
-  )
+    }))
 
 /** Holds the lock while a body runs. */
 const aroundBody =
   (hold: Hold, leaving: Room["leaving"]) =>
   (ask: Ask) =>
   <A, E, R>(body: (grant: LockGrant) => Effect.Effect<A, E, R>) =>
-    Effect.uninterruptibleMask((restore) =>
-      Effect.flatMap(asker(ask.options.owner), (who) =>
-        Effect.flatMap(waiting(hold(restore, ask, who)), (held) => {
-          const [grant] = grantsTo(held)
-          const room = held.room ?? new Room(ask.names[0]!, ask.mode, held, leaving)
-          const run = runIn(room, who, Effect.suspend(() => body(grant!)))
-          const guarded = ask.options.onSessionLost === "signal" ? restore(run) : whileOpen(restore, held, grant!, run)
-          // the next request of this owner follows its release, so that both wait for the disk together
-          const left = released({ ...held, isLocal: true, release: (onDone) => room.leave(onDone) })
-          return inSpan(Effect.ensuring(guarded, left), [grant!])
-        }))
+    asking<A, E | LockError | SessionLost, R>(
+      ask,
+      (restore, who, fiber) =>
+        Effect.matchEffect(hold(restore, ask, who), {
+          onFailure: refused,
+          onSuccess: (held) => {
+            const grants = grantsTo(held)
+            const grant = grants[0]!
+            const room = held.room ?? new Room(ask.names[0]!, ask.mode, held, leaving)
+            const run = runIn(room, who, restore(Effect.suspend(() => body(grant))))
+            // the next request of this owner follows its release, so that both wait for the disk together
+            const leave = (): void => {
+              held.visit.left()
+              room.leave(() => {})
+            }
+            const guarded = ask.options.onSessionLost === "signal"
+              ? Effect.ensuring(run, Effect.sync(leave))
+              : whileOpen(restore, held, grant, run, leave)
+            return inSpan(fiber.currentSpan, guarded, grants)
+          }
+        })
     )
 
 const released = ({ isLocal, release, visit }: Held): Effect.Effect<void> => {
@@ -134,34 +153,49 @@ const closing = (client: LockClient): Effect.Effect<void> =>
     life.end()
   })
 
-/** Runs a body that ends with the session. It has its own fiber, which costs half of a race. */
+/** Runs a body that ends with the session, and then leaves. It has its own fiber, which costs half of a race. */
 const whileOpen = <A, E, R>(
   restore: Restore,
   { life }: Held,
   { name, token }: LockGrant,
-  body: Effect.Effect<A, E, R>
+  body: Effect.Effect<A, E, R>,
+  leave: () => void
 ): Effect.Effect<A, E | SessionLost, R> =>
-  Effect.flatMap(Effect.fork(restore(body)), (child) => {
+  Effect.flatMap(Effect.fork(body), (child) => {
     let isLost = false
     const forget = life.onOver(() => {
       isLost = true
       interrupt(child)
     })
-    const end = Effect.onInterrupt(restore(child.await), () =>
-      Effect.zipRight(Effect.sync(() => interrupt(child)), ended(child)))
-    return Effect.flatMap(end, (exit): Effect.Effect<A, E | SessionLost> => {
+    const end = (): void => {
       forget()
-      return isLost && Exit.isFailure(exit) && Cause.isInterruptedOnly(exit.cause)
-        ? Effect.fail(new SessionLost({ name, token }))
-        : Effect.zipRight(child.inheritAll, exit)
+      leave()
+    }
+    return Effect.matchCauseEffect(restore(child.await), {
+      onFailure: (cause) => { // the caller was interrupted
+        interrupt(child)
+        return Effect.flatMap(ended(child), () => {
+          end()
+          return Effect.failCause(cause)
+        })
+      },
+      onSuccess: (exit): Effect.Effect<A, E | SessionLost> => {
+        end()
+        return isLost && Exit.isFailure(exit) && Cause.isInterruptedOnly(exit.cause)
+          ? Effect.fail(new SessionLost({ name, token }))
+          : Effect.flatMap(child.inheritAll, () => exit)
+      }
     })
   })
 
 const modeOf = ({ mode }: LockOptions): Mode => mode === "shared" ? shared : exclusive
 
 /** Only `tryAcquire` reports a busy lock. */
+const refused = (error: LockError | "Busy"): Effect.Effect<never, LockError> =>
+  error === "Busy" ? Effect.die(error) : Effect.fail(error)
+
 const waiting = <A, R>(held: Effect.Effect<A, LockError | "Busy", R>): Effect.Effect<A, LockError, R> =>
-  Effect.catchAll(held, (error) => error === "Busy" ? Effect.die(error) : Effect.fail(error))
+  Effect.catchAll(held, refused)
 
 const grantsTo = ({ grants, holder, life }: Held): ReadonlyArray<LockGrant> =>
   grants.map((grant) => {

@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { Codec } from "../../network/Codec.js"
 import { Reader, Writer } from "../../network/Codec.js"
+import { copyOf } from "../../network/internal/slab.js"
 import { join } from "../../protocols/replication/Images.js"
 import type { Operation } from "../../protocols/replication/Types.js"
 import type { Entry as Written } from "../../protocols/shared-log/Types.js"
@@ -25,7 +26,7 @@ const format = 1
 const codecOf = <C>(command: Codec<Batch<C>>): Codec<Operation<Batch<C>>> => {
   const { decode, encode } = operationCodec(command)
   return {
-    encode: (operation, writer) => encode({ ...operation, term: 0 }, writer),
+    encode: (operation, writer) => encode({ term: 0, ...operation }, writer),
     decode: (reader) => decode(reader.u8(), reader.varint(), reader)
   }
 }
@@ -49,7 +50,7 @@ export class Entries<S, C, R> {
     writer.u8(format)
     writer.varint(this.schemas.own)
     this.codec.encode(operation, writer)
-    return writer.finish()
+    return copyOf(writer.bytes, 0, writer.length)
   }
 
   /**

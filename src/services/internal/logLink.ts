@@ -5,6 +5,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as FiberSet from "effect/FiberSet"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
@@ -16,6 +17,7 @@ import type { Entry, Log } from "../SharedLog.js"
 import type { LogCompacted, LogError, LogOutcomeUnknown } from "../SharedLogError.js"
 import { LogUnavailable } from "../SharedLogError.js"
 import type { Batch } from "./batch.js"
+import { directAppendOf } from "./directAppend.js"
 import type { Entries } from "./logEntries.js"
 import { isImport } from "./logImport.js"
 
@@ -127,16 +129,28 @@ export const link = <S, C, R>(
     )
     yield* Effect.forkScoped(leading(log, node, leads))
 
+    const append = directAppendOf(log)
     return (message) => {
       if (!isRequest(message)) {
+        return
+      }
+      if (message._tag === "Append" && append !== undefined) {
+        try {
+          append(message.operations.map((operation) => entries.encode(operation)), (result) => {
+            if (Either.isLeft(result)) return receive(failed(message, result.left))
+            contact.problem = undefined
+            const { positions, previous } = result.right
+            receive({ _tag: "Appended", ticket: message.ticket, positions, previous })
+          })
+        } catch (defect) {
+          receive({ _tag: "Halt", error: halted(defect) })
+        }
         return
       }
       run(
         execute(message).pipe(
           Effect.tap(() => Effect.sync(() => void (contact.problem = undefined))),
-          Effect.catchAllDefect((defect) =>
-            Effect.fail(defect instanceof NodeHalted ? defect : new NodeHalted({ detail: String(defect) }))
-          ),
+          Effect.catchAllDefect((defect) => Effect.fail(halted(defect))),
           Effect.match({
             onSuccess: receive,
             onFailure: (error) => receive(failed(message, error))
@@ -145,6 +159,9 @@ export const link = <S, C, R>(
       )
     }
   })
+
+const halted = (defect: unknown): NodeHalted =>
+  defect instanceof NodeHalted ? defect : new NodeHalted({ detail: String(defect) })
 
 /** The log starts with an imported state, which is in its snapshot. */
 const imported = (log: Log, ticket: Ticket): Effect.Effect<Received<never>, LogError> =>

@@ -9,7 +9,7 @@ import type { NodeId } from "../../core/NodeId.js"
 import type { Status } from "../ReplicatedStateMachine.js"
 
 export class Logbook {
-  private leadership = ""
+  private leadership: Pick<Status, "leader" | "term"> | undefined
   private members: Status["members"] | undefined
   /** The problem at the last check, and the one that was logged last. */
   private seen: string | undefined
@@ -31,11 +31,12 @@ export class Logbook {
   see({ leader, term }: Pick<Status, "leader" | "term">): void {
     const now = this.now()
     if (leader !== undefined) {
-      const leadership = `${leader} leads term ${term}`
       // after a problem the same leader is logged again, so that "cannot serve" is not the last message
-      if (leadership !== this.leadership || this.logged !== undefined) this.write(Effect.logInfo, leadership)
+      if (leader !== this.leadership?.leader || term !== this.leadership.term || this.logged !== undefined) {
+        this.write(Effect.logInfo, `${leader} leads term ${term}`)
+        this.leadership = { leader, term }
+      }
       this.seen = this.logged = undefined
-      this.leadership = leadership
     }
     if (now - this.looked < this.patienceMillis) return
     this.looked = now

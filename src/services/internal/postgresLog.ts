@@ -3,31 +3,30 @@
  *
  * @internal
  */
-import type * as SqlClient from "@effect/sql/SqlClient"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
-import type { Appended, Limits, Log, Page } from "../SharedLog.js"
+import type { Limits, Log, Page } from "../SharedLog.js"
 import type { LogError } from "../SharedLogError.js"
 import { LogCompacted, LogOutcomeUnknown, LogRefused, LogUnavailable, LogWentBack } from "../SharedLogError.js"
+import { appendBy } from "./directAppend.js"
 import { campaign } from "./lease.js"
 import { appendFailure, engine } from "./postgresErrors.js"
 import type { News } from "./postgresNews.js"
-import type { Row, Run } from "./postgresRunner.js"
-import { runner } from "./postgresRunner.js"
+import type { Pool, Row, Run } from "./postgresRunner.js"
+import { noAnswer, runner } from "./postgresRunner.js"
 import type { Statements } from "./postgresStatements.js"
 import { idOf } from "./postgresStatements.js"
 
 const limits: Limits = { appendBytes: 4_194_304, appendEntries: 4_096, pieceBytes: 1_048_576 }
 
 /** The state that the logs of a schema share. */
-interface Database {
-  readonly sql: SqlClient.SqlClient
+interface Database extends Pool {
   readonly statements: Statements
   readonly news: News
-  readonly timeoutMillis: number
   readonly leaseMillis: number
 }
 
@@ -41,11 +40,16 @@ const printable = (name: string): string =>
 /** The same bytes in the form that the client needs. */
 const viewOf = ({ buffer, byteLength, byteOffset }: Uint8Array): Buffer => Buffer.from(buffer, byteOffset, byteLength)
 
-export const open = (database: Database, name: string): Effect.Effect<Log, LogError> => {
+export const open = (database: Database, name: string): Effect.Effect<Log, LogError> =>
+  Effect.flatMap(Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER), (firstMark) => openAt(database, name, firstMark))
+
+/** Each append has a mark. Clients count their marks from different random numbers. */
+const openAt = (database: Database, name: string, firstMark: number): Effect.Effect<Log, LogError> => {
   const { leaseMillis, news, statements } = database
   const id = idOf(name)
   const { attempt, run } = runner(database)
   const last = new Last(name)
+  let nextMark = firstMark
 
   const head: Log["head"] = Effect.suspend(() => {
     const { position } = last // an append that is answered meanwhile may have moved the head after this was read
@@ -57,33 +61,30 @@ export const open = (database: Database, name: string): Effect.Effect<Log, LogEr
     })
   })
 
-  const append = (entries: ReadonlyArray<Uint8Array>): ReturnType<Log["append"]> =>
-    Effect.flatMap(Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER), (mark) => {
-      const lengths = entries.map(({ length }) => length)
-      let bytes = 0
-      const starts = lengths.map((length) => (bytes += length) - length)
-      if (entries.length === 0) return Effect.dieMessage("an append needs at least one entry")
-      if (bytes > limits.appendBytes || entries.length > limits.appendEntries) {
-        return tooLarge(`${entries.length} entries with ${bytes} bytes`)
-      }
-      const [statement, parameters] = entries.length === 1
-        ? [statements.appendOne, [id, viewOf(entries[0]!), mark, last.position]]
-        : [statements.append, [id, entries.length, Buffer.concat(entries), starts, lengths, mark, last.position]]
-      return attempt(
-        statement,
-        parameters,
-        appendFailure,
-        (detail) => new LogOutcomeUnknown({ engine, detail })
-      ).pipe(Effect.flatMap(([row]): Effect.Effect<Appended, LogError> => {
-        // nothing was appended: the head is gone, or below what was seen
-        if (row === undefined) return Effect.zipRight(head, last.gone)
-        const previous = Number(row["previous"])
-        const positions = entries.map((_, i) => previous + 1 + i)
-        last.saw(previous + entries.length, String(mark))
-        news.tell(id, previous + entries.length)
-        return Effect.succeed({ positions, previous })
-      }))
+  const append = appendBy((entries, onDone) => {
+    const mark = nextMark = (nextMark + 1) % Number.MAX_SAFE_INTEGER
+    const lengths = entries.map(({ length }) => length)
+    let bytes = 0
+    const starts = lengths.map((length) => (bytes += length) - length)
+    if (bytes > limits.appendBytes || entries.length > limits.appendEntries) {
+      onDone(Either.left(tooLarge(`${entries.length} entries with ${bytes} bytes`)))
+      return () => {}
+    }
+    const [statement, parameters] = entries.length === 1
+      ? [statements.appendOne, [id, viewOf(entries[0]!), mark, last.position]]
+      : [statements.append, [id, entries.length, Buffer.concat(entries), starts, lengths, mark, last.position]]
+    return attempt(statement, parameters, (result) => {
+      if (result === undefined) return onDone(Either.left(new LogOutcomeUnknown({ engine, detail: noAnswer })))
+      if (Either.isLeft(result)) return onDone(Either.left(appendFailure(result.left)))
+      const [row] = result.right
+      // nothing was appended: the head is gone, or below what was seen
+      if (row === undefined) return void Effect.runPromise(Effect.either(Effect.zipRight(head, last.gone))).then(onDone)
+      const previous = Number(row["previous"])
+      last.saw(previous + entries.length, String(mark))
+      news.tell(id, previous + entries.length)
+      onDone(Either.right({ positions: entries.map((_, i) => previous + 1 + i), previous }))
     })
+  })
 
   const read = (after: number, limit: number): ReturnType<Log["read"]> =>
     Effect.suspend(() => {

@@ -27,7 +27,8 @@ type Rows = ReadonlyArray<Row>
 /** The client below a connection. It can do more than `Connection`. */
 interface Client {
   readonly query: (
-    query: Prepared & { readonly values: ReadonlyArray<unknown> },
+    query: Prepared,
+    values: ReadonlyArray<unknown>,
     onDone: (error: Error | null | undefined, result: { readonly rows: Rows }) => void
   ) => void
   readonly connection?: { readonly stream?: Partial<Duplex> }
@@ -41,17 +42,24 @@ const clientOf = (connection: Connection): Client | undefined => (connection as 
  */
 const sever = (connection: Connection): void => void clientOf(connection)?.connection?.stream?.destroy?.()
 
-const noAnswer = "no answer in time"
+export const noAnswer = "no answer in time"
 
 /** A connection that is ended at the timeout reports it itself. */
 const graceMillis = 100
 const mostAttempts = 20
 
-/**
- * How long a connection is kept for further statements, because taking one from the pool needs as much processor time
- * as a short statement. It is short enough for others that wait for the pool.
- */
-const keepMillis = 10
+/** How long an unused connection is kept. */
+const idleMillis = 10
+
+export interface Pool {
+  readonly sql: SqlClient.SqlClient
+  readonly timeoutMillis: number
+  /**
+   * How long a connection is kept for further statements, because taking one from the pool needs as much processor
+   * time as a short statement. Others may wait for the pool meanwhile.
+   */
+  readonly keepMillis: number
+}
 
 /** A connection from the pool, which has it again when the Scope closes. */
 interface Kept {
@@ -73,14 +81,14 @@ class Connections {
   /** Whether a proxy gives each transaction another connection to the server, where nothing is prepared. */
   private isForgetful = false
 
-  constructor(private readonly sql: SqlClient.SqlClient, private readonly timeoutMillis: number) {}
+  constructor(private readonly pool: Pool) {}
 
   /** Runs a statement, and repeats it if the server has not executed it because of another one. */
   execute(statement: Prepared | string, values: ReadonlyArray<unknown>, done: Done, left = mostAttempts): void {
     this.take((taken) => {
       if (Either.isLeft(taken)) return done(Either.left(taken.left))
       const kept = taken.right
-      const timer = setTimeout(() => sever(kept.connection), this.timeoutMillis)
+      const timer = setTimeout(sever, this.pool.timeoutMillis, kept.connection)
       this.send(kept.connection, statement, values, (result) => {
         clearTimeout(timer)
         if (Either.isRight(result)) {
@@ -104,7 +112,7 @@ class Connections {
       return onTaken(Either.right(kept))
     }
     const scope = Effect.runSync(Scope.make())
-    Effect.runCallback(Scope.extend(this.sql.reserve, scope), {
+    Effect.runCallback(Scope.extend(this.pool.sql.reserve, scope), {
       onExit: (exit) => {
         if (Exit.isSuccess(exit)) {
           return onTaken(Either.right({ connection: exit.value, scope, since: performance.now() }))
@@ -117,7 +125,7 @@ class Connections {
   }
 
   private keep(kept: Kept): void {
-    if (performance.now() - kept.since >= keepMillis) return giveBack(kept)
+    if (performance.now() - kept.since >= this.pool.keepMillis) return giveBack(kept)
     this.idle = [...this.idle, kept]
     if (this.isSweeping) return
     this.isSweeping = true
@@ -126,7 +134,7 @@ class Connections {
       this.isSweeping = false
       this.idle = []
       idle.forEach(giveBack)
-    }, keepMillis)
+    }, idleMillis)
   }
 
   private send(
@@ -138,7 +146,8 @@ class Connections {
     const client = clientOf(connection)
     if (typeof statement !== "string" && !this.isForgetful && client !== undefined) {
       return client.query(
-        { ...statement, values },
+        Object.create(statement) as Prepared, // the client copies or changes the own properties of this object
+        values,
         (cause, result) =>
           done(
             cause
@@ -154,28 +163,35 @@ class Connections {
   }
 }
 
-export const runner = (
-  { sql, timeoutMillis }: { readonly sql: SqlClient.SqlClient; readonly timeoutMillis: number }
-) => {
-  const connections = new Connections(sql, timeoutMillis)
+export const runner = (pool: Pool) => {
+  const connections = new Connections(pool)
 
-  /** An interrupted caller does not wait for the statement. */
-  const attempt = <E, L>(
+  /** Calls back once, with `undefined` if the answer is late. Returns a function that ends the timeout. */
+  const attempt = (
     statement: Prepared | string,
     values: ReadonlyArray<unknown>,
-    failed: (error: SqlError) => E,
-    late: (detail: string) => L
-  ): Effect.Effect<Rows, E | L> =>
-    Effect.async((resume) => {
-      const timer = setTimeout(() => resume(Effect.fail(late(noAnswer))), timeoutMillis + graceMillis)
-      connections.execute(statement, values, (result) => {
-        clearTimeout(timer)
-        resume(Either.mapLeft(result, failed))
-      })
-      return Effect.sync(() => clearTimeout(timer))
-    })
+    onDone: (result: Either.Either<Rows, SqlError> | undefined) => void
+  ): () => void => {
+    let isDone = false
+    let timer: NodeJS.Timeout | undefined
+    const done: typeof onDone = (result) => {
+      if (isDone) return
+      isDone = true
+      clearTimeout(timer)
+      onDone(result)
+    }
+    connections.execute(statement, values, done)
+    if (!isDone) timer = setTimeout(done, pool.timeoutMillis + graceMillis, undefined) // while the server works
+    return () => clearTimeout(timer)
+  }
 
+  /** An interrupted caller does not wait for the statement. */
   const run: Run = (statement, ...parameters) =>
-    attempt(statement, parameters, failure, (detail) => new LogUnavailable({ engine, detail }))
+    Effect.async((resume) =>
+      Effect.sync(attempt(statement, parameters, (result) =>
+        resume(
+          result === undefined ? new LogUnavailable({ engine, detail: noAnswer }) : Either.mapLeft(result, failure)
+        )))
+    )
   return { attempt, run }
 }

@@ -9,7 +9,10 @@ import { join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
 import { promisify } from "node:util"
+import * as KeyValue from "synod/services/KeyValue"
+import * as LogConsensus from "synod/services/LogConsensus"
 import * as PostgresLog from "synod/services/PostgresLog"
+import type { Log } from "synod/services/SharedLog"
 import { SharedLog } from "synod/services/SharedLog"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
@@ -60,6 +63,28 @@ it.scopedLive.skipIf(!isInstalled)(
       yield* log.append([bytes])
       yield* Context.get(context, PgClient).unsafe("DEALLOCATE ALL")
       expect(yield* log.append([bytes])).toEqual({ positions: [2], previous: 1 })
+    }))
+)
+
+it.scopedLive.skipIf(!isInstalled)(
+  "a node appends through a wrapper of the log",
+  () =>
+    quiet(Effect.gen(function*() {
+      const inner = yield* engine.connect
+      let longest = 0
+      const wrapped = (log: Log): Log => ({
+        ...log,
+        append: (entries) => {
+          longest = Math.max(longest, ...entries.map(({ length }) => length))
+          return log.append(entries)
+        }
+      })
+      const store = KeyValue.layer.pipe(
+        Layer.provide(LogConsensus.layer({ node: "a", cluster: "wrapped", timeout: "1 minute" })),
+        Layer.provide(Layer.succeed(SharedLog, { ...inner, open: (name) => Effect.map(inner.open(name), wrapped) }))
+      )
+      yield* Effect.provide(KeyValue.put("k", "v".repeat(100_000)), store)
+      expect(longest).toBeGreaterThan(100_000)
     }))
 )
 
