@@ -5,8 +5,9 @@
  */
 import { Buffer } from "node:buffer"
 import { StorageTooLarge } from "../StorageError.js"
+import { checksum } from "./Checksum.js"
 import { type FileSystem, replaceFileBy, writePromise } from "./FileSystem.js"
-import { checkpointHeaderBytes, checksum, putCheckpointHead } from "./Format.js"
+import { checkpointHeaderBytes, putCheckpointHead } from "./Format.js"
 import { checkpointName } from "./Recovery.js"
 
 /** Takes about half a millisecond to checksum and copy, and is more than the file system copies on the event loop. */

@@ -4,13 +4,14 @@
  * An index in memory says where each page is. Packs that are mostly garbage are written again without it: the new pack
  * is durable before the old one is removed, so a crash in between leaves some pages twice.
  */
-import { PageLost, type PageName } from "../../core/Pages.js"
+import { Buffer } from "node:buffer"
+import { type Page, PageLost, type PageName } from "../../core/Pages.js"
 import { nextTurn } from "../../time/EventLoop.js"
 import type { PageStats } from "../Pages.js"
 import { StorageClosed, StorageFailed } from "../StorageError.js"
 import { codeOf, type FileSystem, syncDirectory } from "./FileSystem.js"
 import { openPack, type Pack, PackWriter } from "./Pack.js"
-import { isUnfinishedPack, nameOf, packName, packNumber } from "./PageFormat.js"
+import { contentOf, isUnfinishedPack, nameOf, packName, packNumber } from "./PageFormat.js"
 import { type Indexed, PageIndex } from "./PageIndex.js"
 import type { PageStore } from "./pageStore.js"
 
@@ -23,6 +24,8 @@ interface Stored extends Indexed {
 /** Between two pauses: pages of an index that are visited, and pages that are read and written again. */
 const pagesOfStep = 2_048
 const movedOfStep = 32
+
+const scratchBytes = 262_144
 
 /** More packs are merged, since each is an open file. */
 const maxPacks = 16
@@ -39,6 +42,8 @@ export class FilePages implements PageStore {
   private tidying: Promise<unknown> = Promise.resolve()
   private dead: StorageFailed | StorageClosed | undefined
   private writtenBytes = 0
+  /** Holds the page that is being written, until its pack has copied it. */
+  private scratch: Buffer | undefined
 
   private constructor(
     private readonly files: FileSystem,
@@ -111,7 +116,9 @@ export class FilePages implements PageStore {
     throw new PageLost(name, `${pack.path} at byte ${at}: ${detail}`)
   }
 
-  write(content: Buffer, children: ReadonlyArray<PageName>): PageName {
+  write(page: Page): PageName {
+    const { children } = page
+    const content = contentOf(page, this.scratch ??= Buffer.allocUnsafeSlow(scratchBytes))
     const name = nameOf(content)
     if (this.dead !== undefined || this.index.has(name)) return name
     const missing = children.find((child) => !this.index.has(child))

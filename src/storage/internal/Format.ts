@@ -14,8 +14,8 @@
  * into one sector they are written together, and a crash cannot separate them. Otherwise an idle journal writes the
  * mark later, without a sync.
  */
-import crc32c from "crc-32/crc32c.js"
 import { Buffer } from "node:buffer"
+import { checksum } from "./Checksum.js"
 
 export const formatVersion = 1
 export const frameHeaderBytes = 40
@@ -26,9 +26,6 @@ export const markBytes = 16
 /** The disk writes a sector completely or not at all. */
 export const sectorBytes = 512
 const two32 = 0x1_0000_0000
-
-/** Returns the checksum of `bytes`. The seed is the salt, or the checksum of the preceding bytes. */
-export const checksum = (bytes: Uint8Array, salt: number): number => crc32c.buf(bytes, salt | 0) >>> 0
 
 const putU64 = (view: DataView, value: number, at: number): void => {
   view.setUint32(at, value >>> 0, true) // modulo 2^32 for any value

@@ -1,9 +1,9 @@
 /** Pages on a memory disk. */
 import type { Buffer } from "node:buffer"
-import { PageLost, type PageName } from "../../core/Pages.js"
+import { type Page, PageLost, type PageName } from "../../core/Pages.js"
 import type { PageStats } from "../Pages.js"
 import { StorageClosed } from "../StorageError.js"
-import { nameOf } from "./PageFormat.js"
+import { contentOf, nameOf } from "./PageFormat.js"
 import { type Indexed, PageIndex } from "./PageIndex.js"
 import type { PageStore } from "./pageStore.js"
 
@@ -47,7 +47,9 @@ export class MemoryPages implements PageStore {
     return entry.content
   }
 
-  readonly write = (content: Buffer, children: ReadonlyArray<PageName>): PageName => {
+  readonly write = (page: Page): PageName => {
+    const { children } = page
+    const content = contentOf(page)
     const name = nameOf(content)
     if (this.closed !== undefined || this.index.has(name)) return name
     this.index.add(name, { content, children, total: this.index.totalOf(content.length, children), round: 0 })

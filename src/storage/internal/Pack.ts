@@ -6,8 +6,8 @@ import { Buffer } from "node:buffer"
 import type { PageName } from "../../core/Pages.js"
 import { nextTurn } from "../../time/EventLoop.js"
 import { StorageCorrupt } from "../StorageError.js"
+import { checksum } from "./Checksum.js"
 import { type FileSystem, syncDirectory, writePromise } from "./FileSystem.js"
-import { checksum } from "./Format.js"
 import {
   entriesOf,
   type Entry,
@@ -75,6 +75,8 @@ export class Pack {
 export class PackWriter {
   readonly pack: Pack
   private readonly index: Array<Piece> = []
+  /** Buffers that the disk no longer needs. New ones would start the garbage collector. */
+  private readonly spare: Array<Buffer> = []
   private position = packHeaderBytes
   private unsynced = 0
   /** Completes when everything that was handed to the disk so far is written. */
@@ -95,14 +97,14 @@ export class PackWriter {
   add(name: PageName, content: Buffer, total: number): number {
     const { pack, position: at } = this
     const size = content.length
-    const piece = roomIn(pack.pieces, at, size, (full) => this.hand(full))
+    const piece = roomIn(pack.pieces, at, size, this.spare, (full) => this.hand(full))
     content.copy(piece.buffer, piece.length)
     piece.length += size
     this.position += size
     pack.bytes += size
     pack.live += size
     const bytes = entryBytes(content.readUInt32LE(0))
-    const entries = roomIn(this.index, 0, bytes)
+    const entries = roomIn(this.index, 0, bytes, [])
     putEntry(entries.buffer, entries.length, { name, at, size, total }, content)
     entries.length += bytes
     return at
@@ -148,6 +150,7 @@ export class PackWriter {
     this.written = this.written.then(async () => {
       await writePromise(files, pack.fd, piece.buffer.subarray(0, piece.length), piece.at)
       pack.pieces.shift()
+      if (piece.buffer.length === pieceBytes && this.spare.length < maxWaiting) this.spare.push(piece.buffer)
       this.unsynced += piece.length
       if (this.unsynced < syncedBytes) return
       this.unsynced = 0
@@ -158,10 +161,17 @@ export class PackWriter {
 }
 
 /** Returns the last piece if it has room, or a new one at `at`. `full` is called for the last one if it has none. */
-const roomIn = (pieces: Array<Piece>, at: number, bytes: number, full?: (piece: Piece) => void): Piece => {
+const roomIn = (
+  pieces: Array<Piece>,
+  at: number,
+  bytes: number,
+  spare: Array<Buffer>,
+  full?: (piece: Piece) => void
+): Piece => {
   const last = pieces.at(-1)
   if (last !== undefined && last.length + bytes <= last.buffer.length) return last
-  const piece = { at, buffer: Buffer.allocUnsafeSlow(Math.max(pieceBytes, bytes)), length: 0 }
+  const buffer = (bytes <= pieceBytes ? spare.pop() : undefined) ?? Buffer.allocUnsafeSlow(Math.max(pieceBytes, bytes))
+  const piece = { at, buffer, length: 0 }
   if (last !== undefined) full?.(last)
   pieces.push(piece)
   return piece

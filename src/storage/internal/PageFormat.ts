@@ -11,7 +11,8 @@
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import type { Page, PageName } from "../../core/Pages.js"
-import { checksum, viewOf } from "./Format.js"
+import { checksum } from "./Checksum.js"
+import { viewOf } from "./Format.js"
 
 /** The length of a name in bytes. In hexadecimal it has twice as many characters. */
 export const nameBytes = 16
@@ -19,10 +20,11 @@ export const nameBytes = 16
 /** Returns the length of a page as it is stored. */
 export const sizeOf = ({ bytes, children }: Page): number => 4 + nameBytes * children.length + bytes.length
 
-/** Returns a page as it is stored. */
-export const contentOf = (page: Page): Buffer => {
+/** Returns a page as it is stored. The result is a part of `room` if it fits there. */
+export const contentOf = (page: Page, room?: Buffer): Buffer => {
   const { bytes, children } = page
-  const content = Buffer.allocUnsafe(sizeOf(page))
+  const size = sizeOf(page)
+  const content = room !== undefined && size <= room.length ? room.subarray(0, size) : Buffer.allocUnsafe(size)
   content.writeUInt32LE(children.length, 0)
   let at = 4
   for (const child of children) {

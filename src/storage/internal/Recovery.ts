@@ -6,11 +6,11 @@ import type { Buffer } from "node:buffer"
 import { nextTurn } from "../../time/EventLoop.js"
 import type { Frame } from "../Storage.js"
 import { StorageCorrupt } from "../StorageError.js"
+import { checksum } from "./Checksum.js"
 import { codeOf, type FileSystem } from "./FileSystem.js"
 import {
   asBuffer,
   checkpointHeaderBytes,
-  checksum,
   type FolderHeader,
   getCheckpoint,
   getFrame,

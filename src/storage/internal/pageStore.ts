@@ -1,10 +1,10 @@
 /** The public face of a store of pages, over files or memory. */
 import * as Effect from "effect/Effect"
 import type { Buffer } from "node:buffer"
-import { PageLost, type PageName, type PageReader } from "../../core/Pages.js"
+import { type Page, PageLost, type PageName, type PageReader } from "../../core/Pages.js"
 import type { Pages, PagesError, PageStats } from "../Pages.js"
 import { StorageClosed, StorageFailed } from "../StorageError.js"
-import { contentOf, pageOf } from "./PageFormat.js"
+import { pageOf } from "./PageFormat.js"
 
 /** What a store does with the content of pages. Promises fail with `PagesError` or `PageLost`. */
 export interface PageStore {
@@ -12,7 +12,7 @@ export interface PageStore {
   readonly sizeOf: (name: PageName) => number
   readonly hold: () => () => void
   readonly read: (name: PageName) => Buffer
-  readonly write: (content: Buffer, children: ReadonlyArray<PageName>) => PageName
+  readonly write: (page: Page) => PageName
   readonly room: () => Promise<void>
   readonly flush: () => Promise<void>
   /** `roots` is called when the search begins. */
@@ -41,7 +41,7 @@ export const pagesOf = (store: PageStore): Pages => {
   const read: PageReader["read"] = (name) => pageOf(store.read(name))
   return {
     read,
-    write: (page) => store.write(contentOf(page), page.children),
+    write: (page) => store.write(page),
     has: (name) => store.has(name),
     sizeOf: (name) => store.sizeOf(name),
     hold: () => store.hold(),
