@@ -122,7 +122,8 @@ describe("a node that lacks the pages of a state", () => {
     going(Effect.gen(function*() {
       const all = yield* meeting
       const [a, b] = [yield* all.start("a"), yield* all.start("b")]
-      const root = yield* write(a, large)
+      const larger = mapOf(20_000) // up to 1 MiB is in transit, and is lost with the connection
+      const root = yield* write(a, larger)
       const size = a.pages.stats().bytes
       all.links.travels = () => bytesOf(all) < size / 2
       const fetching = yield* Effect.fork(b.exchange.fetch(b.pages, wish(root, "a")))
@@ -132,9 +133,25 @@ describe("a node that lacks the pages of a state", () => {
       assert.isAbove(bytes, size / 4)
       all.links.travels = () => true
       yield* Fiber.join(fetching)
-      assert.deepStrictEqual([...fromPages(state, root, b.pages)], [...large])
+      assert.deepStrictEqual([...fromPages(state, root, b.pages)], [...larger])
       assert.isBelow(bytesOf(all), 1.5 * size)
       assert.isUndefined(b.exchange.progress)
+    })))
+
+  it.scoped("receives the other pages while one request is unanswered, and names few pages in vain", () =>
+    going(Effect.gen(function*() {
+      const all = yield* meeting
+      const [a, b] = [yield* all.start("a"), yield* all.start("b")]
+      const long = PersistentMap.from(Array.from({ length: 100 }, (_, i) => [`key ${i}`, `${i}`.padEnd(100_000)]))
+      const root = yield* write(a, long)
+      // the first long answer is lost
+      all.links.travels = (from) => from === "b" || all.sent.findIndex((bytes) => bytes > 1e5) !== all.sent.length - 1
+      const fetching = yield* Effect.fork(b.exchange.fetch(b.pages, wish(root, "a")))
+      yield* Effect.sleep("1 second")
+      assert.isAbove(b.exchange.progress!.bytes, 5_000_000)
+      yield* Fiber.join(fetching)
+      assert.deepStrictEqual([...fromPages(state, root, b.pages)], [...long])
+      assert.isBelow(bytesOf({ sent: all.sent.filter((bytes) => bytes < 1e5) }), 12_000)
     })))
 
   it.scoped("does not fetch pages again after a crash if they are on its disk", () =>

@@ -12,8 +12,8 @@
  *
  * @internal
  */
-import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../core/NodeId.js"
@@ -24,14 +24,15 @@ import type { Pages, PagesError } from "../../storage/Pages.js"
 import type { CatchUp } from "../ReplicaStatus.js"
 import { PageFetch } from "./PageFetch.js"
 import { PagesSent, PagesWanted } from "./pageMessages.js"
+import type { PageRequest } from "./PageRequests.js"
+import { PageRequests } from "./PageRequests.js"
 
 /** The size of the pages in one answer. A larger page is sent alone. */
 const answerBytes = 262_144
-const namesPerRequest = 128
-/** Maximum number of simultaneous requests, which limits the pages in transit to 1 MiB. */
-const maxRequests = 4
-/** Pages are made durable after this number of received bytes, so that a crash loses no more. */
-const flushBytes = 4_194_304
+/** Received pages are made durable in about this number of packs, so that a crash loses little. */
+const packs = 12
+const leastFlushBytes = 4_194_304
+const mostFlushBytes = 134_217_728
 /** The time without an answer after which pages are requested again. */
 const patienceMillis = 2_000
 /** A fetch fails if no reachable member had a missing page for this time. */
@@ -68,7 +69,7 @@ export class PageExchange {
   /** The progress of the current fetch. */
   progress: CatchUp | undefined
   private requests = 0
-  private readonly answers = new Map<number, Deferred.Deferred<PagesSent>>()
+  private readonly answers = new Map<number, (sent: PagesSent) => void>()
   /** For each root, a reader that keeps its pages, and the time of the last request. */
   private readonly leases = new Map<PageName, { readonly reader: PageReader; readonly since: number }>()
 
@@ -80,10 +81,8 @@ export class PageExchange {
   /** Handles a message of another member. Returns false if it is not about pages. */
   received(from: NodeId, message: unknown): boolean {
     if (message instanceof PagesWanted) Queue.unsafeOffer(this.waiting, [from, message])
-    else if (message instanceof PagesSent) {
-      const answer = this.answers.get(message.id)
-      if (answer !== undefined) Deferred.unsafeDone(answer, Effect.succeed(message))
-    } else return false
+    else if (message instanceof PagesSent) this.answers.get(message.id)?.(message)
+    else return false
     return true
   }
 
@@ -117,6 +116,7 @@ export class PageExchange {
       bytes += sizeOf(page)
       if (bytes > answerBytes && found.length > 0) break
       found.push([name, page])
+      if (bytes + sizeOf(page) > answerBytes) break // the next page is probably as long, and would be read in vain
     }
     return new PagesSent(id, found, absent)
   }
@@ -130,12 +130,17 @@ export class PageExchange {
   /**
    * Fetches the missing pages below a root, and makes them durable. Fails with `PageLost` if a page no longer exists at
    * any member. Call it during a `hold` of the store, which protects the received pages.
+   *
+   * A new request follows each answer, and the disk syncs meanwhile. So the sender, the network, this node and its disk
+   * all work at the same time.
    */
   readonly fetch = (pages: Pages, wish: Wish): Effect.Effect<void, PageLost | PagesError> =>
     Effect.gen(this, function*() {
       const fetch = new PageFetch(wish.root, pages)
-      /** For each page, the members that do not have it. */
-      const lacking = new Map<PageName, Set<NodeId>>()
+      const requests = new PageRequests(fetch, wish.from)
+      const answers = yield* Queue.unbounded<readonly [PageRequest, PagesSent | undefined]>()
+      const flushBytes = Math.min(Math.max(leastFlushBytes, wish.size / packs), mostFlushBytes)
+      let flushing: Effect.Effect<void, PagesError> = Effect.void
       let news = this.port.now()
       let durable = 0
       let told = -Infinity
@@ -146,15 +151,15 @@ export class PageExchange {
           told = this.port.now()
           this.port.tell(sentence(this.progress))
         }
-        const names = fetch.next(maxRequests * namesPerRequest)
-        const requests = this.distribute(names, lacking, wish.from)
-        yield* Effect.forEach(requests, ([to, some]) => this.ask(to, wish.root, some, fetch, lacking), {
-          concurrency: "unbounded"
-        })
-        fetch.again(names)
+        for (const request of requests.next(this.port.members())) {
+          yield* Effect.fork(Effect.map(this.ask(wish.root, request), (sent) => answers.unsafeOffer([request, sent])))
+        }
+        if (requests.open > 0) requests.answered(...yield* Queue.take(answers))
+        else yield* Effect.sleep(patienceMillis / 4)
         yield* pages.room
         if (fetch.bytes - durable >= flushBytes) {
-          yield* pages.flush
+          yield* flushing
+          flushing = Fiber.join(yield* Effect.fork(pages.flush))
           durable = fetch.bytes
         }
         if (fetch.bytes > (wish.most ?? Infinity)) {
@@ -162,9 +167,11 @@ export class PageExchange {
         }
         if (fetch.pages > count) news = this.port.now()
         else if (this.port.now() - news >= strandedMillis) {
-          return yield* Effect.fail(new PageLost(names[0] ?? wish.root, "no member that can be reached has it"))
-        } else if (requests.length === 0) yield* Effect.sleep(patienceMillis / 4)
+          const [name = wish.root] = fetch.next(1)
+          return yield* Effect.fail(new PageLost(name, "no member that can be reached has it"))
+        }
       }
+      yield* flushing
       yield* pages.flush
       if (fetch.pages > 0) {
         this.port.tell(`received the state of ${wish.from}: ${fetch.bytes} bytes in ${fetch.pages} pages`)
@@ -173,42 +180,18 @@ export class PageExchange {
       this.progress = undefined
     })))
 
-  /** Distributes names among the members that may have them. */
-  private distribute(
-    names: ReadonlyArray<PageName>,
-    lacking: ReadonlyMap<PageName, ReadonlySet<NodeId>>,
-    from: NodeId
-  ): ReadonlyArray<readonly [NodeId, ReadonlyArray<PageName>]> {
-    const members = this.port.members().toSorted((a, b) => Number(b === from) - Number(a === from))
-    const requests: Array<readonly [NodeId, Array<PageName>]> = []
-    for (const name of names) {
-      const to = members.find((member) => lacking.get(name)?.has(member) !== true)
-      if (to === undefined) continue
-      const open = requests.find(([member, some]) => member === to && some.length < namesPerRequest)
-      if (open !== undefined) open[1].push(name)
-      else if (requests.length < maxRequests) requests.push([to, [name]])
-    }
-    return requests
-  }
-
-  private ask(
-    to: NodeId,
-    root: PageName,
-    names: ReadonlyArray<PageName>,
-    fetch: PageFetch,
-    lacking: Map<PageName, Set<NodeId>>
-  ): Effect.Effect<void> {
+  /** Returns the answer, or `undefined` if it does not arrive in time. */
+  private ask(root: PageName, { names, to }: PageRequest): Effect.Effect<PagesSent | undefined> {
     const id = this.requests++
-    return Effect.gen(this, function*() {
-      const answer = yield* Deferred.make<PagesSent>()
-      this.answers.set(id, answer)
+    return Effect.async<PagesSent>((resume) => {
+      this.answers.set(id, (sent) => resume(Effect.succeed(sent)))
       this.port.send(to, new PagesWanted(id, root, names))
-      const sent = yield* Deferred.await(answer)
-      const isAbsent = new Set(sent.absent)
-      for (const [name, page] of sent.pages) if (!fetch.take(name, page)) isAbsent.add(name)
-      for (const name of isAbsent) lacking.set(name, new Set(lacking.get(name)).add(to))
     }).pipe(
-      Effect.timeoutTo({ duration: patienceMillis, onSuccess: () => {}, onTimeout: () => {} }),
+      Effect.timeoutTo({
+        duration: patienceMillis,
+        onSuccess: (sent): PagesSent | undefined => sent,
+        onTimeout: () => undefined
+      }),
       Effect.ensuring(Effect.sync(() => void this.answers.delete(id)))
     )
   }
