@@ -71,6 +71,11 @@ export interface NodeOptions<P extends Vocabulary> {
      * look. Notes are read before the other records of their frame.
      */
     readonly isNote?: ((record: P["record"]) => boolean) | undefined
+    /**
+     * Estimates the size of a checkpoint in bytes. With it, a checkpoint of more than 16 MiB is written only when the
+     * journal is more than twice as large. It may be called after each batch of steps, so it must be fast.
+     */
+    readonly sizeOf?: ((durable: P["durable"]) => number) | undefined
     /** Returns what the checkpoint of `durable` does not contain. These records are written again before it. */
     readonly uncheckpointed?: ((durable: P["durable"]) => ReadonlyArray<P["record"]>) | undefined
     /**
@@ -111,8 +116,8 @@ export interface NodeOptions<P extends Vocabulary> {
   /** For timers and `choose`. Defaults to a seed from Effect's Random. */
   readonly seed?: number | undefined
   /**
-   * A checkpoint is written when the journal exceeds this size, and twice the size of the last checkpoint. Defaults to
-   * 64 MiB.
+   * A checkpoint is written when the journal exceeds this size, and twice the size of the last checkpoint. See also
+   * `codecs.sizeOf`. Defaults to 64 MiB.
    */
   readonly checkpointBytes?: number | undefined
   /** Maximum number of requests in progress. Defaults to 65,536. */

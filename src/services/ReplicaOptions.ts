@@ -51,7 +51,10 @@ export interface ReplicaOptions {
    * 4,096.
    */
   readonly snapshotEvery?: number | undefined
-  /** The size of the journal at which a checkpoint is written. Defaults to 64 MiB. */
+  /**
+   * The size of the journal at which a checkpoint is written. Raft and Multi-Paxos postpone a checkpoint of more than
+   * 16 MiB until it halves the journal. Defaults to 64 MiB.
+   */
   readonly checkpointBytes?: number | undefined
   /**
    * Maximum size of a snapshot in bytes that is written as a whole. A larger one is written into pages, of which the

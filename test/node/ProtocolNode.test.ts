@@ -266,6 +266,21 @@ describe("ProtocolNode", () => {
       expect(yield* second.request(1)).toBe(201)
     }))
 
+  it.scoped("writes no checkpoint while it would be large and save nothing", () =>
+    Effect.gen(function*() {
+      const codecs = {
+        message: json<number>(),
+        record: json<number>(),
+        durable: json<number>(),
+        sizeOf: (total: number) => total < 100 ? 1e9 : 1
+      }
+      const first = yield* node(yield* ground(Storage.layerMemory), a, { checkpointBytes: 100, codecs })
+      for (let i = 0; i < 99; i++) yield* first.request(1)
+      expect((yield* first.stats).checkpoints).toBe(0)
+      for (let i = 0; i < 20; i++) yield* first.request(1)
+      expect((yield* first.stats).checkpoints).toBeGreaterThan(0)
+    }))
+
   it.scoped("data that the codecs cannot read are refused and not changed", () =>
     Effect.gen(function*() {
       const disk = MemoryDisk.make()

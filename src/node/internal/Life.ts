@@ -23,6 +23,7 @@ import type { AppendError, CheckpointError, OpenError } from "../../storage/Stor
 import * as Durations from "../../time/Durations.js"
 import type { RecoveryFailed } from "../NodeError.js"
 import type { NodeOptions } from "../ProtocolNode.js"
+import { CheckpointPlan } from "./CheckpointPlan.js"
 import { Driver } from "./Driver.js"
 import * as Fragments from "./Fragments.js"
 import type { Letter, Question } from "./Letters.js"
@@ -120,7 +121,7 @@ export class Life<P extends Vocabulary> {
   private isOver = false
   /** The number of bytes that the next open would replay. */
   private bytes: number
-  private checkpointAt: number
+  private readonly plan: CheckpointPlan<P["durable"]>
   private isCheckpointing = false
   checkpoints = 0
 
@@ -136,7 +137,7 @@ export class Life<P extends Vocabulary> {
     const { options } = shared
     this.sequenceDurable = this.sequenceNoted = journal.recovered.checkpointUpTo + journal.recovered.frames.length
     this.bytes = journal.size()
-    this.checkpointAt = options.checkpointBytes ?? defaultCheckpointBytes
+    this.plan = new CheckpointPlan(options.checkpointBytes, options.codecs.sizeOf)
     this.driver = new Driver<P>({
       protocol: options.protocol,
       self: { id: options.node, nodes: options.nodes },
@@ -280,8 +281,9 @@ export class Life<P extends Vocabulary> {
     if (this.driver.hasOwnWork) this.goOn(began)
     if (this.isPaused && !this.driver.isBlocked && this.shared.backlog < maxBacklog / 2) this.pause(false)
     // the first frame of a lifetime has the layout of its values, so a checkpoint must not precede it
-    const isDue = this.noted > 0 && this.bytes > this.checkpointAt && !this.isCheckpointing && this.offset === 0
-    if (isDue && this.driver.durableState.position === this.noted) {
+    const { durable, position } = this.driver.durableState
+    const isPossible = this.noted > 0 && !this.isCheckpointing && this.offset === 0 && position === this.noted
+    if (isPossible && this.plan.isDue(this.bytes, durable)) {
       this.isCheckpointing = true
       unsafeTell(this.ref, new Tick<P>(this, "checkpoint"))
     }
@@ -319,7 +321,6 @@ export class Life<P extends Vocabulary> {
     const { durable } = this.driver.durableState
     const pieces = new Pieces(codecs.durable, durable)
     const replaced = this.bytes
-    const usual = this.shared.options.checkpointBytes ?? defaultCheckpointBytes
     const replacing = this.journal.checkpoint(pieces, this.sequenceDurable)
     const done = (error?: AppendError) =>
       Deferred.unsafeDone(renewed, error === undefined ? Effect.void : Effect.fail(error))
@@ -333,8 +334,7 @@ export class Life<P extends Vocabulary> {
           this.isCheckpointing = false
           // frames that were being written count as replaced, although they stay; they are less than a batch
           this.bytes -= replaced
-          // a large state is written again only after the same number of bytes was appended
-          this.checkpointAt = Math.max(usual, 2 * pieces.written)
+          this.plan.wrote(pieces.written, durable)
         }),
       onFailure: (error) => this.failed(error)
     })
@@ -352,7 +352,7 @@ export class Life<P extends Vocabulary> {
         })
       case "StorageTooLarge":
         this.isCheckpointing = false
-        this.checkpointAt *= 2
+        this.plan.failed(this.bytes)
         return Effect.logWarning(
           `node ${this.shared.options.node} could not write a checkpoint, and tries again later: ${error.message}`
         )
@@ -373,9 +373,6 @@ export class Life<P extends Vocabulary> {
     this.pending.clear()
   }
 }
-
-/** With 16 MiB, a busy leader writes one every second: 44 k puts a second, against 51 k with 64 MiB, 54 k with 256. */
-const defaultCheckpointBytes = 67_108_864
 
 /** 64 batches of this duration fill a turn of 16 ms. */
 const longMillis = 0.25

@@ -18,6 +18,7 @@ import { batched } from "./applying.js"
 import type { Batch, Results } from "./batch.js"
 import { lengthOfLog } from "./batch.js"
 import { Capacity } from "./Capacity.js"
+import { durableSize } from "./durableSize.js"
 import { limitsOf } from "./limits.js"
 import { membersOf, waitingOf } from "./membership.js"
 import { durableCodec, entryCodec, messageCodec, recordCodec } from "./multiPaxosCodec.js"
@@ -65,6 +66,7 @@ export const multiPaxos = <S, C, R>(
         (record) => record._tag === "Snapshot" ? written.noted(record) : record
       ),
       durable: decodedBy(durableCodec(entry), written.noted),
+      sizeOf: durableSize(config),
       isNote: (record) => record._tag === "Disk"
     },
     layout: written,

@@ -71,6 +71,7 @@ export const withOrigin = <P extends Vocabulary>(
     record: recordCodec(codecs.record, name, layout),
     durable: durableCodec(codecs.durable, name, layout),
     isNote: (record) => isOrigin(record) ? record.layouts.length < 2 : codecs.isNote?.(record) === true,
+    ...(codecs.sizeOf && { sizeOf: ({ inner }) => codecs.sizeOf!(inner) }),
     uncheckpointed: ({ origin }) => origin === undefined ? [] : [origin],
     onRecovery: (frames) => {
       const first = firstWithLayout(frames, name)

@@ -17,6 +17,7 @@ import { batched } from "./applying.js"
 import type { Batch, Results } from "./batch.js"
 import { lengthOfLog } from "./batch.js"
 import { Capacity } from "./Capacity.js"
+import { durableSize } from "./durableSize.js"
 import { limitsOf } from "./limits.js"
 import { membersOf, waitingOf } from "./membership.js"
 import { PagedImages } from "./pagedImages.js"
@@ -66,7 +67,8 @@ export const raft = <S, C, R>(
         recordCodec(entry),
         (record) => record._tag === "Snapshot" ? written.noted(record) : record
       ),
-      durable: decodedBy(durableCodec(entry), written.noted)
+      durable: decodedBy(durableCodec(entry), written.noted),
+      sizeOf: durableSize(config)
     },
     layout: written,
     recovered: written.recovered,
