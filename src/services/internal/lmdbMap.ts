@@ -46,6 +46,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
   private commit: Promise<void> | undefined
   private timer: ReturnType<typeof setTimeout> | undefined
   private failure: StorageFailed | undefined
+  private isClosed = false
   /** How to undo the current transaction. `undefined` outside of one. */
   private undo: Array<Undo> | undefined
 
@@ -146,7 +147,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
   private begin(): void {
     clearTimeout(this.timer)
     this.timer = undefined
-    if (this.commit !== undefined || this.failure !== undefined) return
+    if (this.commit !== undefined || this.failure !== undefined || this.isClosed) return
     const { entries, notes } = this.committing = this.fresh
     if (entries.size + notes.size === 0) return
     this.fresh = { entries: new Map(), notes: new Map() }
@@ -187,6 +188,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
   readonly flush: Effect.Effect<void, StorageFailed> = Effect.tryPromise({
     try: async () => {
       while (this.commit !== undefined) await this.commit
+      if (this.isClosed) throw new Error("the map is closed")
       this.begin()
       await this.commit
       if (this.failure !== undefined) throw this.failure
@@ -219,7 +221,9 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
       return this.commit === undefined ? Effect.void : Effect.promise(() => this.commit ?? Promise.resolve())
     })
 
+  /** Changes that are not being committed are dropped, as in a crash. */
   async close(): Promise<void> {
+    this.isClosed = true
     clearTimeout(this.timer)
     await this.commit
     const closed = this.root.close()
