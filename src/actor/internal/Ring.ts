@@ -75,7 +75,8 @@ export class Ring<A extends {}> {
 
   private grow(): void {
     const size = this.buffer.length === 0 ? 8 : this.buffer.length * 2
-    const next: Array<A | undefined> = Array.from({ length: size })
+    // oxlint-disable-next-line unicorn/no-new-array -- `Array.from` takes ten times as long
+    const next = new Array<A | undefined>(size).fill(undefined)
     for (let i = 0; i < this.buffered; i++) next[i] = this.buffer[(this.head + i) & this.mask]
     this.buffer = next
     this.head = 0
