@@ -1,6 +1,7 @@
 /** The page of the benchmarks, which is generated from the stored results. */
 import { describe, expect, it } from "@effect/vitest"
 import fs from "node:fs"
+import { short } from "../../benchmarks/harness/Report.js"
 import { fill, merge, partOf, tableOf } from "../../benchmarks/harness/Results.js"
 import type { Run } from "../../benchmarks/harness/Results.js"
 
@@ -43,6 +44,24 @@ describe("the page of the benchmarks", () => {
       const suite = file.slice(0, -".json".length)
       expect(page, suite).toContain(`<!-- figures of ${suite} -->`)
       expect(fill(page, suite, JSON.parse(read(`results/${file}`)))).toBe(page)
+    }
+  })
+
+  it("is the source of the figures in the README, where losses are bold too", () => {
+    const stored = fs.readdirSync(new URL("results", folder)).filter((file) => /^[a-z-]+\.json$/.test(file))
+      .flatMap((file): ReadonlyArray<Run> => JSON.parse(read(`results/${file}`)))
+      .flatMap(({ lines }) => lines)
+      .flatMap(({ ours, ratio }) =>
+        ratio === undefined
+          ? []
+          : `${short(ours.median)} | ${ratio < 1 ? `**${ratio.toPrecision(2)}**` : ratio.toPrecision(2)}`
+      )
+    const rows = read("../README.md").split("## Speed")[1]!.split("\n").filter((line) => line.startsWith("| ")).slice(1)
+    expect(rows.length).toBeGreaterThan(5)
+    for (const [, name, figure, other, ratio] of rows.map((row) => row.split("|").map((cell) => cell.trim()))) {
+      // the table of redlock is not generated
+      if (other === "npm redlock") expect(read("README.md"), name).toContain(`| ${figure} | ${ratio} (`)
+      else expect(stored, name).toContain(`${figure} | ${ratio}`)
     }
   })
 
