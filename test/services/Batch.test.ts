@@ -56,8 +56,10 @@ describe("batches", () => {
     for (const batch of [batchOf(commands), batchCodec(sums.command).decode(new Reader(writer.finish()))]) {
       const before = batch.commands
       const first = machine.apply(machine.initial, batch)
+      expect(batch.commands).toBe(before) // watchers read the latest batch
+      machine.apply(first.state, batchOf([1]))
       expect(batch.commands).toEqual(commands)
-      expect(batch.commands).not.toBe(before) // the commands are not kept
+      expect(batch.commands).not.toBe(before) // the commands of earlier batches are not kept
       expect(machine.apply(machine.initial, batch)).toEqual(first)
     }
   })

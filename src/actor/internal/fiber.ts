@@ -357,6 +357,10 @@ const cycle = (asker: Cell, target: Cell) => {
 
 export type LifeExit = Exit.Exit<unknown, unknown>
 
+/** Continues with the current fiber. */
+export const withFiber = <A, E, R>(then: (fiber: LifeFiber) => Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.withFiberRuntime<A, E, R>(then)
+
 /** Sets a FiberRef of the current fiber. `Effect.locally` takes several times as long. */
 export const setFiberRef = <A>(fiber: LifeFiber, ref: FiberRef.FiberRef<A>, value: A): void =>
   internals(fiber).setFiberRef(ref, value)

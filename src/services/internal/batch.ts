@@ -25,9 +25,9 @@ export interface Foreign<C> {
  * client wrote them, even if this node has another Schema: a node that encoded them again could lose a part that others
  * know.
  *
- * The decoded commands are kept until they are applied, and decoded again for later requests. For the garbage
- * collector, a log of a million commands is then a few thousand arrays of bytes, and not a million objects with their
- * strings.
+ * The decoded commands are kept until the next batch is applied, and decoded again for later requests. For the
+ * garbage collector, a log of a million commands is then a few thousand arrays of bytes, and not a million objects with
+ * their strings.
  */
 export class Batch<out C> {
   readonly size: number

@@ -9,9 +9,9 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import type * as Fiber from "effect/Fiber"
 import * as FiberRef from "effect/FiberRef"
-import { setFiberRef } from "../../actor/internal/fiber.js"
+import type { LifeFiber } from "../../actor/internal/fiber.js"
+import { setFiberRef, withFiber } from "../../actor/internal/fiber.js"
 import { join } from "../../core/Names.js"
 import type { Entry, Grant, Mode } from "../../protocols/lock/index.js"
 import { isReentrant } from "../../protocols/lock/index.js"
@@ -96,7 +96,7 @@ export interface Asker {
 const isNamed = (holder: string): boolean => holder.startsWith("=")
 
 /** @internal */
-export const askerOf = (fiber: Fiber.RuntimeFiber<unknown, unknown>, name: string | undefined): Asker => {
+export const askerOf = (fiber: LifeFiber, name: string | undefined): Asker => {
   const place = fiber.getFiberRef(current)
   return { holder: name === undefined ? holderOf(fiber.id().id, place) : `=${name}`, place }
 }
@@ -145,7 +145,7 @@ export const runIn = <A, E, R>(
   { holder, place }: Asker,
   body: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
-  Effect.withFiberRuntime((fiber: Fiber.RuntimeFiber<A, E>) => {
+  withFiber((fiber) => {
     const { id } = fiber.id()
     const here: Place = {
       fiber: id,

@@ -6,11 +6,11 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import { ended, interrupt } from "../../actor/internal/fiber.js"
+import type { LifeFiber } from "../../actor/internal/fiber.js"
+import { ended, interrupt, withFiber } from "../../actor/internal/fiber.js"
 import type { Mode } from "../../protocols/lock/index.js"
 import { exclusive, permits, shared, tokenOf } from "../../protocols/lock/index.js"
 import type { DistributedLockService, HoldOrUnavailable, LockGrant, LockOptions } from "../DistributedLock.js"
@@ -88,11 +88,9 @@ export const make = (client: LockClient): Effect.Effect<DistributedLockService, 
 /** Asks for locks on behalf of the current fiber, which is uninterruptible meanwhile. */
 const asking = <A, E, R>(
   { options }: Ask,
-  then: (restore: Restore, who: Asker, fiber: Fiber.RuntimeFiber<A, E>) => Effect.Effect<A, E, R>
+  then: (restore: Restore, who: Asker, fiber: LifeFiber) => Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
-  Effect.uninterruptibleMask((restore) =>
-    Effect.withFiberRuntime((fiber: Fiber.RuntimeFiber<A, E>) => then(restore, askerOf(fiber, options.owner), fiber))
-  )
+  Effect.uninterruptibleMask((restore) => withFiber((fiber) => then(restore, askerOf(fiber, options.owner), fiber)))
 
 /** Holds the locks until the Scope closes. */
 const untilScopeCloses = (hold: Hold) => (ask: Ask) =>

@@ -13,7 +13,6 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../core/NodeId.js"
@@ -159,7 +158,7 @@ export class PageExchange {
         yield* pages.room
         if (fetch.bytes - durable >= flushBytes) {
           yield* flushing
-          flushing = Fiber.join(yield* Effect.fork(pages.flush))
+          flushing = Effect.flatten((yield* Effect.fork(pages.flush)).await)
           durable = fetch.bytes
         }
         if (fetch.bytes > (wish.most ?? Infinity)) {
