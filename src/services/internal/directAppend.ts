@@ -7,14 +7,14 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import type * as Either from "effect/Either"
+import type * as Exit from "effect/Exit"
 import type { Appended, Log } from "../SharedLog.js"
 import type { LogError, LogOutcomeUnknown } from "../SharedLogError.js"
 
 /** Calls back once. Returns a function for a caller that no longer waits. */
 export type DirectAppend = (
   entries: ReadonlyArray<Uint8Array>,
-  onDone: (result: Either.Either<Appended, LogError | LogOutcomeUnknown>) => void
+  onDone: (result: Exit.Exit<Appended, LogError | LogOutcomeUnknown>) => void
 ) => () => void
 
 const known = new WeakMap<Log["append"], DirectAppend>()

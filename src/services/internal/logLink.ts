@@ -4,8 +4,8 @@
  *
  * @internal
  */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as FiberSet from "effect/FiberSet"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
@@ -107,23 +107,6 @@ export const link = <S, C, R>(
       }
     }
 
-    const failed = (
-      { ticket }: Requested<Batch<C>>,
-      error: LogCompacted | LogError | LogOutcomeUnknown | NodeHalted
-    ): Received<C> => {
-      if (error._tag === "NodeHalted") {
-        return { _tag: "Halt", error }
-      }
-      if (error._tag === "LogWentBack") {
-        return { _tag: "Halt", error: new NodeHalted({ detail: error.message }) }
-      }
-      if (error._tag === "LogCompacted") {
-        return { _tag: "Compacted", ticket }
-      }
-      contact.problem = error.message
-      return { _tag: "Failed", ticket, isUnknown: error._tag === "LogOutcomeUnknown" }
-    }
-
     yield* Effect.forkScoped(
       Stream.runForEach(log.news, (position) => Effect.sync(() => receive({ _tag: "News", position })))
     )
@@ -137,9 +120,16 @@ export const link = <S, C, R>(
       if (message._tag === "Append" && append !== undefined) {
         try {
           append(message.operations.map((operation) => entries.encode(operation)), (result) => {
-            if (Either.isLeft(result)) return receive(failed(message, result.left))
+            if (result._tag === "Failure") {
+              if (Cause.isInterruptedOnly(result.cause)) return // the log was closed
+              const error = Option.getOrElse(
+                Cause.failureOption(result.cause),
+                () => halted(Cause.squash(result.cause))
+              )
+              return receive(failed(contact, message, error))
+            }
             contact.problem = undefined
-            const { positions, previous } = result.right
+            const { positions, previous } = result.value
             receive({ _tag: "Appended", ticket: message.ticket, positions, previous })
           })
         } catch (defect) {
@@ -153,12 +143,31 @@ export const link = <S, C, R>(
           Effect.catchAllDefect((defect) => Effect.fail(halted(defect))),
           Effect.match({
             onSuccess: receive,
-            onFailure: (error) => receive(failed(message, error))
+            onFailure: (error) => receive(failed(contact, message, error))
           })
         )
       )
     }
   })
+
+/** Returns the message for a request that failed, and notes the problem. */
+const failed = (
+  contact: Contact,
+  { ticket }: { readonly ticket: Ticket },
+  error: LogCompacted | LogError | LogOutcomeUnknown | NodeHalted
+): Received<never> => {
+  if (error._tag === "NodeHalted") {
+    return { _tag: "Halt", error }
+  }
+  if (error._tag === "LogWentBack") {
+    return { _tag: "Halt", error: new NodeHalted({ detail: error.message }) }
+  }
+  if (error._tag === "LogCompacted") {
+    return { _tag: "Compacted", ticket }
+  }
+  contact.problem = error.message
+  return { _tag: "Failed", ticket, isUnknown: error._tag === "LogOutcomeUnknown" }
+}
 
 const halted = (defect: unknown): NodeHalted =>
   defect instanceof NodeHalted ? defect : new NodeHalted({ detail: String(defect) })

@@ -5,6 +5,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
+import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Stream from "effect/Stream"
@@ -67,22 +68,22 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
     let bytes = 0
     const starts = lengths.map((length) => (bytes += length) - length)
     if (bytes > limits.appendBytes || entries.length > limits.appendEntries) {
-      onDone(Either.left(tooLarge(`${entries.length} entries with ${bytes} bytes`)))
+      onDone(Exit.fail(tooLarge(`${entries.length} entries with ${bytes} bytes`)))
       return () => {}
     }
     const [statement, parameters] = entries.length === 1
       ? [statements.appendOne, [id, viewOf(entries[0]!), mark, last.position]]
       : [statements.append, [id, entries.length, Buffer.concat(entries), starts, lengths, mark, last.position]]
     return attempt(statement, parameters, (result) => {
-      if (result === undefined) return onDone(Either.left(new LogOutcomeUnknown({ engine, detail: noAnswer })))
-      if (Either.isLeft(result)) return onDone(Either.left(appendFailure(result.left)))
+      if (result === undefined) return onDone(Exit.fail(new LogOutcomeUnknown({ engine, detail: noAnswer })))
+      if (Either.isLeft(result)) return onDone(Exit.fail(appendFailure(result.left)))
       const [row] = result.right
       // nothing was appended: the head is gone, or below what was seen
-      if (row === undefined) return void Effect.runPromise(Effect.either(Effect.zipRight(head, last.gone))).then(onDone)
+      if (row === undefined) return void Effect.runCallback(Effect.zipRight(head, last.gone), { onExit: onDone })
       const previous = Number(row["previous"])
       last.saw(previous + entries.length, String(mark))
       news.tell(id, previous + entries.length)
-      onDone(Either.right({ positions: entries.map((_, i) => previous + 1 + i), previous }))
+      onDone(Exit.succeed({ positions: entries.map((_, i) => previous + 1 + i), previous }))
     })
   })
 

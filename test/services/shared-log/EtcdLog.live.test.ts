@@ -163,6 +163,17 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       expect(yield* refusalOf({ endpoints: away })).toMatchObject({ _tag: "LogUnavailable" })
     }))
 
+  it.scopedLive("an append has an unknown outcome if only its repetition is answered, which finds another head", () =>
+    Effect.gen(function*() {
+      const proxy = yield* losing(shared.port)
+      const log = yield* open({ endpoints: proxy.url }, "one answer")
+      yield* log.append([bytes("1")])
+      let answers = 0
+      Object.defineProperty(proxy, "isLosing", { get: () => ++answers !== 2 })
+      expect(yield* Effect.flip(log.append([bytes("2")]))).toMatchObject({ _tag: "LogOutcomeUnknown" })
+      expect(dataOf(yield* readAll(yield* open({ endpoints: shared.url }, "one answer")))).toEqual(["1", "2"])
+    }))
+
   it.scopedLive("an append that used the last space of etcd is written once", () =>
     Effect.gen(function*() {
       const proxy = yield* filling(shared.url)

@@ -11,11 +11,13 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as FiberId from "effect/FiberId"
 import type * as Scope from "effect/Scope"
 import { Writer } from "../../../network/Bytes.js"
 import { turn } from "../../../time/EventLoop.js"
 import type { Appended, Limits, Log } from "../../SharedLog.js"
 import { type LogError, LogOutcomeUnknown, type LogRefused } from "../../SharedLogError.js"
+import { appendBy } from "../directAppend.js"
 import { engine, type EtcdClient, refusal, Unanswered, unavailable, unknownOr } from "./client.js"
 import { type Keys, nameAt, positionOf } from "./keys.js"
 import { countOf, get, is, put, textOf, type Txn, type TxnResponse } from "./requests.js"
@@ -25,10 +27,16 @@ interface Waiting {
   readonly entries: ReadonlyArray<Uint8Array>
   readonly bytes: number
   /** Answers the caller. */
-  readonly resume: (answer: Effect.Effect<Appended, LogError | LogOutcomeUnknown>) => void
+  readonly resume: (answer: Exit.Exit<Appended, LogError | LogOutcomeUnknown>) => void
 }
 
 export const formatVersion = 1
+
+/**
+ * After a conflict, this number of transactions also read the head if their comparison fails. Other transactions leave
+ * that to a second request, because etcd takes long to decode each operation.
+ */
+const waryAppends = 32
 
 const encode = (group: ReadonlyArray<Waiting>): Uint8Array => {
   const writer = new Writer(group.reduce((sum, { bytes, entries }) => sum + bytes + 4 * entries.length, 1))
@@ -47,10 +55,14 @@ export const makeAppend = (
 ): Effect.Effect<Log["append"], never, Scope.Scope> =>
   Effect.gen(function*() {
     const waiting: Array<Waiting> = []
+    /** The appends of the transaction that is under way. */
+    let sent: ReadonlyArray<Waiting> = []
     const news = Effect.unsafeMakeLatch()
     /** As the next append expects it. */
     let head: string | undefined
     let batches = 0
+    /** The number of appends until the log counts as uncontended again. */
+    let wary = 1
 
     /** Succeeds with the position before the first entry. */
     const commit = (group: ReadonlyArray<Waiting>): Effect.Effect<number, LogError | LogOutcomeUnknown> =>
@@ -61,19 +73,24 @@ export const makeAppend = (
           const before = positionOf(head)
           const batch = nameAt(before + count, `${own}-${batches++}`)
           const { check, operations } = view.look()
-          const answer = yield* write(client, keys, batch, {
+          const looks = () => [...operations(), get(keys.batches + batch, { count_only: true })]
+          const isWary = wary > 0
+          const written = yield* write(client, keys, batch, {
             compare: [is(keys.head, head)],
             success: [put(keys.head, batch), put(keys.batches + batch, value), put(keys.news + own, batch)],
-            failure: [...operations, get(keys.batches + batch, { count_only: true })]
+            ...(isWary && { failure: looks() })
           }).pipe(Effect.mapError((error) => error._tag === "Unanswered" ? unknownOr(error) : error))
-          if (answer.succeeded === true) {
+          if (written.succeeded === true) {
+            if (isWary) wary--
             head = batch
             view.saw(batch)
             return before
           }
+          wary = waryAppends
+          const answer = isWary ? written : yield* lookAfter(client, written, looks())
           const now = yield* check(answer)
           head = now.head
-          if (!answer.isRepeated) continue
+          if (!written.isRepeated) continue
           if (countOf(answer, viewed) > 0) return before // an earlier try of this request has written it
           if (now.floor >= before + count) {
             return yield* new LogOutcomeUnknown({ engine, detail: "the log has been compacted at this position" })
@@ -86,39 +103,47 @@ export const makeAppend = (
       yield* news.close
       while (waiting.length > 0) {
         const group = take(waiting, limits)
-        const exit = yield* commit(group).pipe(
-          Effect.onExit((exit) => Effect.sync(() => answer(group, exit))),
-          Effect.exit
-        )
+        const exit = yield* Effect.exit(commit(sent = group))
+        sent = []
+        answer(group, exit)
         if (Exit.isSuccess(exit)) yield* turn // a caller that was answered can append again before the next request leaves
         else { // a caller waits only once for an etcd that does not answer
-          const failure = Effect.fail(unavailable({ detail: "the request before this one failed" }))
+          const failure = Exit.fail(unavailable({ detail: "the request before this one failed" }))
           for (const { resume } of waiting.splice(0)) resume(failure)
         }
       }
     })
     yield* Effect.addFinalizer(() =>
-      Effect.sync(() => waiting.splice(0).forEach(({ resume }) => resume(Effect.interrupt)))
+      Effect.sync(() => [...sent, ...waiting.splice(0)].forEach(({ resume }) => resume(Exit.interrupt(FiberId.none))))
     )
     yield* Effect.forkScoped(Effect.forever(work))
 
-    const append: Log["append"] = (entries) =>
-      Effect.async((resume) => {
-        const bytes = entries.reduce((sum, { length }) => sum + length, 0)
-        if (entries.length === 0) return resume(Effect.dieMessage("an append needs at least one entry"))
-        if (entries.length > limits.appendEntries || bytes > limits.appendBytes) {
-          const most = `an append holds at most ${limits.appendEntries} entries and ${limits.appendBytes} bytes`
-          return resume(Effect.fail(refusal("TooLarge", `${entries.length} entries with ${bytes} bytes: ${most}`)))
-        }
-        const asked = { entries, bytes, resume }
+    return appendBy((entries, resume) => {
+      const bytes = entries.reduce((sum, { length }) => sum + length, 0)
+      const asked = { entries, bytes, resume }
+      if (entries.length > limits.appendEntries || bytes > limits.appendBytes) {
+        const most = `an append holds at most ${limits.appendEntries} entries and ${limits.appendBytes} bytes`
+        resume(Exit.fail(refusal("TooLarge", `${entries.length} entries with ${bytes} bytes: ${most}`)))
+      } else {
         waiting.push(asked)
         news.unsafeOpen()
-        return Effect.sync(() => {
-          const at = waiting.indexOf(asked)
-          if (at >= 0) waiting.splice(at, 1)
-        })
-      })
-    return append
+      }
+      return () => {
+        const at = waiting.indexOf(asked)
+        if (at >= 0) waiting.splice(at, 1)
+      }
+    })
+  })
+
+/** Reads what a transaction would have read after its comparison failed. A repeated one may have been executed. */
+const lookAfter = (
+  client: EtcdClient,
+  { isRepeated }: TxnResponse,
+  success: Txn["success"]
+): Effect.Effect<TxnResponse, LogError | LogOutcomeUnknown> =>
+  Effect.mapError(client.txn({ success }), (error) => {
+    if (isRepeated) return new LogOutcomeUnknown({ engine, detail: error.detail, cause: error })
+    return error._tag === "Unanswered" ? unavailable(error) : error
   })
 
 /** Writes a batch. If etcd answers that it is full, looks whether it has executed the write nevertheless. */
@@ -152,13 +177,13 @@ const take = (waiting: Array<Waiting>, limits: Limits): ReadonlyArray<Waiting> =
 /** Gives each append its positions, or the error of their request. */
 const answer = (group: ReadonlyArray<Waiting>, exit: Exit.Exit<number, LogError | LogOutcomeUnknown>): void => {
   if (Exit.isFailure(exit)) {
-    for (const { resume } of group) resume(Effect.failCause(exit.cause))
+    for (const { resume } of group) resume(Exit.failCause(exit.cause))
     return
   }
   let previous = exit.value
   for (const { entries, resume } of group) {
     const first = previous + 1
-    resume(Effect.succeed({ positions: entries.map((_, i) => first + i), previous }))
+    resume(Exit.succeed({ positions: entries.map((_, i) => first + i), previous }))
     previous += entries.length
   }
 }

@@ -156,7 +156,7 @@ export const makeClient = (
           termOfLeader = answer.header.raft_term
           isLeaderUnsure.unsafeOpen()
         }
-        return { ...answer, isRepeated }
+        return { isRepeated, ...answer }
       }),
     lines: (path, body) =>
       Stream.splitLines(Stream.suspend(() => transport.stream(to({ ...post(path, ""), body }, token)))),

@@ -39,7 +39,7 @@ export const openLog = (
 
     const head = Effect.suspend(() => {
       const { check, operations } = view.look()
-      return Effect.map(Effect.flatMap(txn({ success: operations }), check), (now) => positionOf(now.head))
+      return Effect.map(Effect.flatMap(txn({ success: operations() }), check), (now) => positionOf(now.head))
     })
 
     const read = (after: number, limit: number): Effect.Effect<Page, LogError | LogCompacted> =>
@@ -47,7 +47,7 @@ export const openLog = (
         const { check, operations } = view.look()
         const first = keys.batches + ordered(after + 1)
         const answer = yield* Effect.tapError(
-          txn({ success: [...operations, scan(keys.batches, first, Math.min(batches, limit))] }),
+          txn({ success: [...operations(), scan(keys.batches, first, Math.min(batches, limit))] }),
           () => Effect.sync(() => void (batches = 1))
         )
         const { floor, head } = yield* check(answer)

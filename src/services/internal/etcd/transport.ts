@@ -13,6 +13,7 @@ import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import * as Http from "node:http"
 import * as Https from "node:https"
+import { urlToHttpOptions } from "node:url"
 import type { Tls } from "../../EtcdLog.js"
 
 export interface Request {
@@ -70,11 +71,17 @@ export const overNode = (tls: Tls | undefined): Effect.Effect<Transport, never, 
     const settings = { keepAlive: true, noDelay: true, ...tls }
     const http = yield* closing(new Http.Agent(settings))
     const https = yield* closing(new Https.Agent(settings))
+    /** The parts of each URL. There are few URLs, and Node.js takes long to parse one. */
+    const targets = new Map<string, Http.RequestOptions>()
     const open = (request: Request, onResponse: (response: Http.IncomingMessage) => void) => {
-      const options = { method: request.method, headers: headersOf(request) }
-      const sent = request.url.startsWith("https:")
-        ? Https.request(request.url, { ...options, agent: https }, onResponse)
-        : Http.request(request.url, { ...options, agent: http }, onResponse)
+      const { method, url } = request
+      if (!targets.has(url)) targets.set(url, urlToHttpOptions(new URL(url)))
+      const { auth, hostname, path, port, protocol } = targets.get(url)!
+      const [client, agent] = protocol === "https:" ? [Https, https] : [Http, http]
+      const sent = client.request(
+        { agent, auth, hostname, port, path, method, headers: headersOf(request) },
+        onResponse
+      )
       sent.end(request.body)
       return sent
     }

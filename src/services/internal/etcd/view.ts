@@ -23,14 +23,14 @@ export class View {
 
   /** Reads the head, the floor, and whether the last seen batch exists. `check` must get the answer. */
   look(): {
-    readonly operations: ReadonlyArray<Operation>
+    readonly operations: () => ReadonlyArray<Operation>
     readonly check: (
       answer: TxnResponse
     ) => Effect.Effect<{ readonly head: string | undefined; readonly floor: number }, LogWentBack>
   } {
     const { keys, log, seen } = this
     return {
-      operations: [get(keys.head), get(keys.floor), get(keys.batches + (seen ?? ""), { count_only: true })],
+      operations: () => [get(keys.head), get(keys.floor), get(keys.batches + (seen ?? ""), { count_only: true })],
       check: (answer) => {
         const head = textOf(answer, 0)
         const floor = Number(textOf(answer, 1) ?? 0)
