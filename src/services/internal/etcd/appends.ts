@@ -11,7 +11,6 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as FiberId from "effect/FiberId"
 import type * as Scope from "effect/Scope"
 import { Writer } from "../../../network/Bytes.js"
 import { turn } from "../../../time/EventLoop.js"
@@ -114,7 +113,9 @@ export const makeAppend = (
       }
     })
     yield* Effect.addFinalizer(() =>
-      Effect.sync(() => [...sent, ...waiting.splice(0)].forEach(({ resume }) => resume(Exit.interrupt(FiberId.none))))
+      Effect.map(Effect.fiberId, (id) => {
+        for (const { resume } of [...sent, ...waiting.splice(0)]) resume(Exit.interrupt(id))
+      })
     )
     yield* Effect.forkScoped(Effect.forever(work))
 
