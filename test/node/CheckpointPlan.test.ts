@@ -1,9 +1,14 @@
 /** When a journal is replaced by a checkpoint. */
 import { describe, expect, it } from "@effect/vitest"
 import { Log } from "synod/core/Log"
+import * as NodeId from "synod/core/NodeId"
 import { CheckpointPlan } from "synod/node/internal/CheckpointPlan"
 import type { Entry } from "synod/protocols/replication/Applying"
 import { durableSize } from "synod/services/internal/durableSize"
+import { multiPaxos } from "synod/services/internal/multiPaxosReplica"
+import { withOrigin } from "synod/services/internal/origin"
+import { raft } from "synod/services/internal/raftReplica"
+import { KeyValue } from "synod/services/KeyValue"
 
 const mebibyte = 1_048_576
 
@@ -59,6 +64,19 @@ describe("checkpoints", () => {
 })
 
 describe("the estimate for a replica", () => {
+  const { machine } = KeyValue
+  const started = { node: NodeId.make("a"), nodes: [NodeId.make("a")] }
+  const ofRaft = { electionTimeout: 100, heartbeatInterval: 10, clockDrift: undefined, isJoining: false }
+  const ofPaxos = { beatInterval: 10, patience: 100, quorums: undefined }
+
+  it.each([
+    ["Raft", withOrigin(raft({ ...ofRaft, snapshotEvery: 9 }, machine), started)],
+    ["Multi-Paxos", withOrigin(multiPaxos({ ...ofPaxos, snapshotEvery: 9 }, machine), started)]
+  ])("reaches the node of %s", (_, { codecs }) => {
+    const inner = { log: Log.empty(), snapshot: { data: new Uint8Array(8_000) } }
+    expect(codecs.sizeOf?.({ inner, origin: undefined } as never)).toBe(8_000)
+  })
+
   it("follows appends, truncations, compactions and snapshots", () => {
     const entry = (command: number): Entry<number> => ({
       _tag: "Command",

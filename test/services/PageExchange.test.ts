@@ -151,7 +151,7 @@ describe("a node that lacks the pages of a state", () => {
       assert.isAbove(b.exchange.progress!.bytes, 5_000_000)
       yield* Fiber.join(fetching)
       assert.deepStrictEqual([...fromPages(state, root, b.pages)], [...long])
-      assert.isBelow(bytesOf({ sent: all.sent.filter((bytes) => bytes < 1e5) }), 12_000)
+      assert.isBelow(bytesOf({ sent: all.sent.filter((bytes) => bytes < 1e5) }), 10_000) // 11,947 with 128 names
     })))
 
   it.scoped("does not fetch pages again after a crash if they are on its disk", () =>
@@ -207,6 +207,20 @@ describe("a node that lacks the pages of a state", () => {
       assert.deepStrictEqual(fetch.next(9), [root])
       assert.strictEqual(fetch.bytes, 36)
     }))
+
+  it.scoped("ends with the defect if a request cannot be sent", () =>
+    going(Effect.gen(function*() {
+      const all = yield* meeting
+      const [a, b] = [yield* all.start("a"), yield* all.start("b")]
+      const root = yield* write(a, large)
+      const defect = new Error("a bug in the network")
+      all.links.travels = (from) => {
+        if (from === "b" && all.sent.length > 0) throw defect
+        return true
+      }
+      const fetching = Effect.timeout(b.exchange.fetch(b.pages, wish(root, "a")), "5 seconds")
+      assert.strictEqual(yield* Effect.catchAllDefect(fetching, Effect.succeed), defect)
+    })))
 
   it.scoped("fails with PageLost if no member has a page any more", () =>
     going(

@@ -361,6 +361,6 @@ export type LifeExit = Exit.Exit<unknown, unknown>
 export const withFiber = <A, E, R>(then: (fiber: LifeFiber) => Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.withFiberRuntime<A, E, R>(then)
 
-/** Sets a FiberRef of the current fiber. `Effect.locally` takes several times as long. */
+/** Sets a FiberRef of the current fiber without running an Effect. */
 export const setFiberRef = <A>(fiber: LifeFiber, ref: FiberRef.FiberRef<A>, value: A): void =>
   internals(fiber).setFiberRef(ref, value)

@@ -1,6 +1,6 @@
 /**
- * Decides when a node replaces its journal by a checkpoint. A checkpoint writes the whole durable state, so it must
- * save at least as much as it writes.
+ * Decides when a node replaces its journal by a checkpoint. A checkpoint writes the whole durable state, so a large
+ * one must save at least as much as it writes.
  *
  * @internal
  */
@@ -12,34 +12,30 @@ const defaultBytes = 67_108_864
 const cheapBytes = 16_777_216
 
 export class CheckpointPlan<Durable> {
-  /** The number of appended bytes from which a checkpoint is due if it is cheap, or if its size is unknown. */
-  private at: number
   /** The size of the last checkpoint of this lifetime. */
   private written = 0
   /** How much larger the last checkpoint was than its estimate. */
-  private error = 0
+  private underestimate = 0
   /** No checkpoint is due before this number of appended bytes. */
   private notBefore = 0
 
   /** `sizeOf` estimates the size of a checkpoint. */
-  constructor(private readonly usual = defaultBytes, private readonly sizeOf?: (durable: Durable) => number) {
-    this.at = usual
-  }
+  constructor(private readonly usual = defaultBytes, private readonly sizeOf?: (durable: Durable) => number) {}
 
   /** `appended` is the size of the journal without its checkpoint. */
   isDue(appended: number, durable: Durable): boolean {
     const total = this.written + appended
     if (total <= this.usual || appended <= this.notBefore) return false
-    if (this.sizeOf === undefined) return appended > this.at
-    const size = this.sizeOf(durable) + this.error
-    return (size <= cheapBytes && appended > this.at) || total > Math.max(this.usual, cheapBytes) + 2 * size
+    const hasGrown = appended > Math.max(this.usual, 2 * this.written)
+    if (this.sizeOf === undefined) return hasGrown
+    const size = this.sizeOf(durable) + this.underestimate
+    return (size <= cheapBytes && hasGrown) || total > Math.max(this.usual, cheapBytes) + 2 * size
   }
 
   /** A checkpoint of this state is on disk. */
   wrote(bytes: number, durable: Durable): void {
     this.written = bytes
-    this.error = Math.max(0, bytes - (this.sizeOf?.(durable) ?? bytes))
-    this.at = Math.max(this.usual, 2 * bytes)
+    this.underestimate = Math.max(0, bytes - (this.sizeOf?.(durable) ?? bytes))
     this.notBefore = 0
   }
 

@@ -6,6 +6,7 @@
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as FiberSet from "effect/FiberSet"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
@@ -13,7 +14,7 @@ import * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
 import { NodeHalted } from "../../node/NodeError.js"
 import type { Message, Ticket } from "../../protocols/shared-log/Types.js"
-import type { Entry, Log } from "../SharedLog.js"
+import type { Appended, Entry, Log } from "../SharedLog.js"
 import type { LogCompacted, LogError, LogOutcomeUnknown } from "../SharedLogError.js"
 import { LogUnavailable } from "../SharedLogError.js"
 import type { Batch } from "./batch.js"
@@ -70,6 +71,8 @@ export const link = <S, C, R>(
   Effect.gen(function*() {
     const run = yield* FiberSet.makeRuntime<never, void, never>()
     let pageEntries = firstEntries
+    const encoded = ({ operations }: Extract<Requested<Batch<C>>, { readonly _tag: "Append" }>) =>
+      operations.map((operation) => entries.encode(operation))
 
     const execute = (
       request: Requested<Batch<C>>
@@ -77,10 +80,7 @@ export const link = <S, C, R>(
       const { ticket } = request
       switch (request._tag) {
         case "Append":
-          return Effect.map(
-            Effect.suspend(() => log.append(request.operations.map((operation) => entries.encode(operation)))),
-            (appended): Received<C> => ({ _tag: "Appended", ticket, ...appended })
-          )
+          return Effect.map(Effect.suspend(() => log.append(encoded(request))), appendedOf(ticket))
         case "Look":
           return Effect.map(log.head, (position): Received<C> => ({ _tag: "Head", ticket, position }))
         case "Read":
@@ -112,43 +112,40 @@ export const link = <S, C, R>(
     )
     yield* Effect.forkScoped(leading(log, node, leads))
 
+    /** A defect halts the node. An interrupted request has no answer, because its log was closed. */
+    const answer = (
+      request: Requested<Batch<C>>,
+      exit: Exit.Exit<Received<C>, LogCompacted | LogError | LogOutcomeUnknown | NodeHalted>
+    ): void => {
+      if (Exit.isSuccess(exit)) {
+        contact.problem = undefined
+        receive(exit.value)
+      } else if (!Cause.isInterruptedOnly(exit.cause)) {
+        const error = Option.getOrElse(Cause.failureOption(exit.cause), () => halted(Cause.squash(exit.cause)))
+        receive(failed(contact, request, error))
+      }
+    }
+
     const append = directAppendOf(log)
     return (message) => {
-      if (!isRequest(message)) {
-        return
+      if (!isRequest(message)) return
+      if (message._tag !== "Append" || append === undefined) {
+        return void run(Effect.map(Effect.exit(execute(message)), (exit) => answer(message, exit)))
       }
-      if (message._tag === "Append" && append !== undefined) {
-        try {
-          append(message.operations.map((operation) => entries.encode(operation)), (result) => {
-            if (result._tag === "Failure") {
-              if (Cause.isInterruptedOnly(result.cause)) return // the log was closed
-              const error = Option.getOrElse(
-                Cause.failureOption(result.cause),
-                () => halted(Cause.squash(result.cause))
-              )
-              return receive(failed(contact, message, error))
-            }
-            contact.problem = undefined
-            const { positions, previous } = result.value
-            receive({ _tag: "Appended", ticket: message.ticket, positions, previous })
-          })
-        } catch (defect) {
-          receive({ _tag: "Halt", error: halted(defect) })
-        }
-        return
+      try {
+        append(encoded(message), (exit) => answer(message, Exit.map(exit, appendedOf(message.ticket))))
+      } catch (defect) {
+        answer(message, Exit.die(defect))
       }
-      run(
-        execute(message).pipe(
-          Effect.tap(() => Effect.sync(() => void (contact.problem = undefined))),
-          Effect.catchAllDefect((defect) => Effect.fail(halted(defect))),
-          Effect.match({
-            onSuccess: receive,
-            onFailure: (error) => receive(failed(contact, message, error))
-          })
-        )
-      )
     }
   })
+
+const appendedOf = (ticket: Ticket) => ({ positions, previous }: Appended): Received<never> => ({
+  _tag: "Appended",
+  ticket,
+  positions,
+  previous
+})
 
 /** Returns the message for a request that failed, and notes the problem. */
 const failed = (

@@ -13,6 +13,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../core/NodeId.js"
@@ -28,7 +29,7 @@ import { PageRequests } from "./PageRequests.js"
 
 /** The size of the pages in one answer. A larger page is sent alone. */
 const answerBytes = 262_144
-/** Received pages are made durable in about this number of packs, so that a crash loses little. */
+/** Received pages are made durable in about this number of packs. A crash loses at most the last two. */
 const packs = 12
 const leastFlushBytes = 4_194_304
 const mostFlushBytes = 134_217_728
@@ -137,7 +138,7 @@ export class PageExchange {
     Effect.gen(this, function*() {
       const fetch = new PageFetch(wish.root, pages)
       const requests = new PageRequests(fetch, wish.from)
-      const answers = yield* Queue.unbounded<readonly [PageRequest, PagesSent | undefined]>()
+      const answers = yield* Queue.unbounded<readonly [PageRequest, Exit.Exit<PagesSent | undefined>]>()
       const flushBytes = Math.min(Math.max(leastFlushBytes, wish.size / packs), mostFlushBytes)
       let flushing: Effect.Effect<void, PagesError> = Effect.void
       let news = this.port.now()
@@ -151,10 +152,13 @@ export class PageExchange {
           this.port.tell(sentence(this.progress))
         }
         for (const request of requests.next(this.port.members())) {
-          yield* Effect.fork(Effect.map(this.ask(wish.root, request), (sent) => answers.unsafeOffer([request, sent])))
+          const answer = Effect.exit(this.ask(wish.root, request))
+          yield* Effect.fork(Effect.map(answer, (exit) => answers.unsafeOffer([request, exit])))
         }
-        if (requests.open > 0) requests.answered(...yield* Queue.take(answers))
-        else yield* Effect.sleep(patienceMillis / 4)
+        if (requests.open > 0) {
+          const [request, exit] = yield* Queue.take(answers)
+          requests.answered(request, yield* exit)
+        } else yield* Effect.sleep(patienceMillis / 4)
         yield* pages.room
         if (fetch.bytes - durable >= flushBytes) {
           yield* flushing

@@ -10,6 +10,7 @@ import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
+import { bufferOf } from "../../network/internal/slab.js"
 import type { Limits, Log, Page } from "../SharedLog.js"
 import type { LogError } from "../SharedLogError.js"
 import { LogCompacted, LogOutcomeUnknown, LogRefused, LogUnavailable, LogWentBack } from "../SharedLogError.js"
@@ -37,9 +38,6 @@ const printable = (name: string): string =>
     /[^ -~]/g,
     (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`
   )
-
-/** The same bytes in the form that the client needs. */
-const viewOf = ({ buffer, byteLength, byteOffset }: Uint8Array): Buffer => Buffer.from(buffer, byteOffset, byteLength)
 
 export const open = (database: Database, name: string): Effect.Effect<Log, LogError> =>
   Effect.flatMap(Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER), (firstMark) => openAt(database, name, firstMark))
@@ -72,7 +70,7 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
       return () => {}
     }
     const [statement, parameters] = entries.length === 1
-      ? [statements.appendOne, [id, viewOf(entries[0]!), mark, last.position]]
+      ? [statements.appendOne, [id, bufferOf(entries[0]!), mark, last.position]]
       : [statements.append, [id, entries.length, Buffer.concat(entries), starts, lengths, mark, last.position]]
     return attempt(statement, parameters, (result) => {
       if (result === undefined) return onDone(Exit.fail(new LogOutcomeUnknown({ engine, detail: noAnswer })))
@@ -181,7 +179,7 @@ const snapshotsOf = (run: Run, statements: Statements, name: string): Log["snaps
       yield* Stream.runForEach(pieces, (piece) =>
         piece.length > limits.pieceBytes
           ? tooLarge(`a piece with ${piece.length} bytes`)
-          : run(statements.piece, id, snapshot, count++, viewOf(piece)))
+          : run(statements.piece, id, snapshot, count++, bufferOf(piece)))
       yield* run(statements.save, id, snapshot, position, count)
       yield* run(statements.clean, id)
     })

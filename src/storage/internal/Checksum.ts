@@ -1,4 +1,4 @@
-/** CRC32C. Long inputs use the instruction of the processor, which is six times as fast as JavaScript. */
+/** CRC32C. Long inputs use the instruction of the processor, which is four to six times as fast as JavaScript. */
 import crc32c from "crc-32/crc32c.js"
 import { createRequire } from "node:module"
 

@@ -71,7 +71,7 @@ export const overNode = (tls: Tls | undefined): Effect.Effect<Transport, never, 
     const settings = { keepAlive: true, noDelay: true, ...tls }
     const http = yield* closing(new Http.Agent(settings))
     const https = yield* closing(new Https.Agent(settings))
-    /** The parts of each URL. There are few URLs, and Node.js takes long to parse one. */
+    /** Each URL is parsed once. There is one for each endpoint and route. */
     const targets = new Map<string, Http.RequestOptions>()
     const open = (request: Request, onResponse: (response: Http.IncomingMessage) => void) => {
       const { method, url } = request
