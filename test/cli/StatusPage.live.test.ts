@@ -55,11 +55,15 @@ describe.skipIf(chromium === undefined)(`the status page in Chromium${skipped}`,
       // imitates a person who enters a token: this server adds a script to the page, and forwards everything else
       const typing = (token: string) =>
         `<script>
-        new MutationObserver((_, observer) => {
+        const type = () => {
           observer.disconnect()
           element("token").value = "${token}"
           element("access").requestSubmit()
-        }).observe(element("access"), { attributeFilter: ["hidden"] })
+        }
+        const observer = new MutationObserver(type)
+        // the page may have asked for the token before this script runs
+        if (element("access").hidden) observer.observe(element("access"), { attributeFilter: ["hidden"] })
+        else type()
       </script>`
       const visited = (token: string) =>
         Effect.gen(function*() {
