@@ -84,8 +84,8 @@ describe.each(algorithms)("synod node over %s", (algorithm) => {
           assert.deepStrictEqual([status, JSON.parse(text).limit], [413, maxValueBytes])
         }
         let refused: readonly [number, string] = [200, ""]
-        // until the state is measured, its size counts the replaced values too, and the store may refuse too early
-        for (let tries = 0, more = 0; tries < 5_000 && (refused[0] === 200 || more < 2); tries++) {
+        // until the state is measured, its size counts replaced values and recent results, and the store may refuse too early
+        for (let tries = 0, more = 0; tries < 500 && (refused[0] === 200 || more < 2); tries++) {
           refused = yield* ask(0, "PUT", `/kv/more${more}`, one)
           if (refused[0] === 200) more++
         }

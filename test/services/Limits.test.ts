@@ -16,6 +16,7 @@ import * as Network from "synod/network/Network"
 import * as TxIds from "synod/protocols/two-phase-commit/TxId"
 import type { TxId } from "synod/services/AtomicCommit"
 import { DistributedLock } from "synod/services/DistributedLock"
+import type { KeyValueService } from "synod/services/KeyValue"
 import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Pbft from "synod/services/Pbft"
 import * as Raft from "synod/services/Raft"
@@ -180,6 +181,31 @@ describe.each(algorithms)("limits over %s", (_, algorithm) => {
       const free = promised.map((_, i) => ({ _tag: "Delete" as const, key: `key ${i}` }))
       yield* store.commitOnePhase!(TxIds.make(id("a"), 1, 100), free)
       yield* prepare(1_000)
+    })))
+
+  it.scoped.each(
+    [
+      ["a snapshot contains a large result", (store: KeyValueService) =>
+        Effect.gen(function*() {
+          yield* store.transact({ success: Array.from({ length: 6 }, () => ({ _tag: "Get", key: "key0" })) })
+        })],
+      [
+        "concurrent commands add the same key",
+        (store: KeyValueService) =>
+          Effect.forEach([1, 2, 3, 4, 5, 6], () => store.put("same", "x".repeat(1_000)), { concurrency: "unbounded" })
+      ]
+    ] as const
+  )("a state with room is not full for good after %s", ([name, mislead]) =>
+    going(Effect.gen(function*() {
+      const snapshotEvery = name.includes("snapshot") ? 1 : 1_000
+      const options = { maxStateBytes: 20_000, maxCommandBytes: 2_000, snapshotEvery }
+      const { leader, stores } = yield* cluster(options, memoryGrounds(), algorithm)
+      const store = stores[yield* leader]
+      for (let i = 0; i < 14; i++) yield* store.put(`key${i}`, "x".repeat(1_000))
+      yield* mislead(store)
+      yield* Effect.sleep("1 second")
+      yield* Effect.retry(store.put("more", "x".repeat(1_000)), { times: 1 })
+      expect((yield* store.replica.status).sizes!.state.bytes).toBeLessThan(20_000)
     })))
 
   it.scoped("a state that was estimated as full is measured, and accepts commands if it has room", () =>

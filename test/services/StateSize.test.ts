@@ -37,15 +37,24 @@ describe("StateSize", () => {
     const size = new StateSize({ bytes: 1_000_000, option: "maxStateBytes" })
     const before = applied(size, Array.from({ length: 50 }, () => put("same", "value")))
     expect([size.bytes > 500, size.isGuessed]).toEqual([true, true])
-    const done = size.due()
+    const done = size.due("State")
     const surplus = size.bytes
     applied(size, [put("b", "c")], before)
     const later = size.bytes - surplus
     done(12)
     expect(size.bytes).toBe(12 + later)
-    const late = size.due()
+    const late = size.due("State")
     size.begin(7)
     late(1_000)
-    expect([size.bytes, size.isGuessed]).toEqual([7, false])
+    expect(size.bytes).toBe(7)
+  })
+
+  it.each([[0, 1], [1, 0]])("law: images that overlap correct it once, in the order %i, %i", (first, second) => {
+    const size = new StateSize({ bytes: 1_000_000, option: "maxStateBytes" })
+    size.begin(100)
+    const images = [size.due("State"), size.due("State")]
+    images[first]!(300)
+    images[second]!(300)
+    expect([size.bytes, size.isGuessed]).toEqual([300, false])
   })
 })

@@ -4,7 +4,8 @@
  *
  * The growth by a command is the result of `Definition.growth`, or the size of the command, which is too much if the
  * command replaces or removes something. Until the state reaches half of its limit, the size of the commands is used
- * for every machine, because it costs nothing. Then the state is measured once, and its size is exact from there on.
+ * for every machine, because it costs nothing. Then the state is measured once, and `growth` is used from there on.
+ * A size that may be too large is measured again when a command is refused, because no snapshot follows a refusal.
  *
  * @internal
  */
@@ -25,18 +26,25 @@ export class StateSize {
   bytes = 0
   /** The size of all commands that were applied. */
   appliedBytes = 0
-  /** The bytes that were added by the size of commands. If it is 0, `bytes` is exact. */
+  /** The growth by all commands that were applied. */
+  private grown = 0
+  /** The part of `grown` that is the size of commands, and how much of it the last image covered. */
   private guessed = 0
+  private guessedAtImage = 0
+  /** Counts what may have made `bytes` too large, and how much of it the last image of the state alone covered. */
+  private doubts = 0
+  private doubtsAtImage = 0
   private isExact = false
   /** Counts images that replaced the state. */
   private lifetime = 0
 
   constructor(readonly limit: Limit) {}
 
-  /** Starts with the state of an image of this size, or with the initial state. */
+  /** Starts with the state of a snapshot of this size, or with the initial state. */
   begin(length = 0): void {
     this.bytes = length
-    this.guessed = 0
+    this.guessedAtImage = this.guessed
+    this.doubts++
     this.isExact = false
     this.lifetime++
   }
@@ -46,21 +54,27 @@ export class StateSize {
     this.appliedBytes += length
     this.isExact ||= machine.growth !== undefined && machine.isGrowthVague !== true &&
       this.bytes + length > this.limit.bytes / 2
-    if (this.isExact) { for (const command of commands) this.bytes += growthOf(machine, state, command, length) }
-    else {
-      this.bytes += length
-      this.guessed += length
-    }
-    if (this.bytes < 0) this.bytes = 0
+    let growth = 0
+    if (this.isExact) { for (const command of commands) growth += growthOf(machine, state, command, length) }
+    else this.guessed += growth = length
+    // each command is compared with the state before the batch, so a key that two of them add counts twice
+    if (!this.isExact || commands.length > 1) this.doubts++
+    this.grown += growth
+    this.bytes = Math.max(0, this.bytes + growth)
   }
 
-  /** The current state will be encoded. Call the returned function once with the size. */
-  due(): (length: number) => void {
-    const { bytes, guessed, lifetime } = this
+  /**
+   * The current state will be encoded, alone or in a snapshot, which also contains recent results. Call the returned
+   * function once with the size. Several images may be in progress.
+   */
+  due(content: "State" | "Snapshot"): (length: number) => void {
+    const { doubts, grown, guessed, lifetime } = this
     return (length) => {
       if (lifetime !== this.lifetime) return
-      this.bytes = Math.max(0, this.bytes + length - bytes)
-      this.guessed -= guessed
+      this.bytes = Math.max(0, length + this.grown - grown)
+      this.guessedAtImage = guessed
+      if (content === "State") this.doubtsAtImage = doubts
+      else this.doubts++
     }
   }
 
@@ -71,7 +85,7 @@ export class StateSize {
 
   /** Whether the state may be smaller than its computed size. */
   get isGuessed(): boolean {
-    return this.guessed > 0
+    return this.doubts > this.doubtsAtImage
   }
 
   /**
@@ -80,6 +94,7 @@ export class StateSize {
    */
   get isDoubtful(): boolean {
     const { bytes } = this.limit
-    return this.isExact ? this.guessed > 0 : this.bytes > bytes * 0.75 && this.guessed > bytes / 16
+    const guessed = this.guessed - this.guessedAtImage
+    return this.isExact ? guessed > 0 : this.bytes > bytes * 0.75 && guessed > bytes / 16
   }
 }

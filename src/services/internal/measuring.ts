@@ -38,7 +38,7 @@ export const make = <S, C, R>(
     return () => {
       const state = stateOf()
       if (state === undefined || measured !== undefined) return
-      measured = size.due()
+      measured = size.due("State")
       imaging.heard({ _tag: "SnapshotDue", index: state.applied, image: { state: state.machine, sessions: [] } })
     }
   })

@@ -59,12 +59,12 @@ export const make = <S, C, R>(
     const runtime = yield* Effect.runtime<never>()
     // replicas with equal states need equal images, also if the data of one of them have had more Schemas
     const codec = imageCodec(machine, digests === undefined ? layout : undefined)
-    let measured = size.due()
+    let measured = size.due("Snapshot")
     let dueAt = now()
     let bytesAtDue = size.appliedBytes
     const { disk } = machine
     function* making(image: Image<Versioned<S>, Results<R>>): Imaging.Making<Digested> {
-      measured = size.due()
+      measured = size.due("Snapshot")
       dueAt = now()
       bytesAtDue = size.appliedBytes
       if (disk !== undefined) yield disk.flush // the image refers to the state
