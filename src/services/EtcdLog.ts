@@ -41,7 +41,7 @@ import type * as Scope from "effect/Scope"
 import { configured } from "../network/internal/configured.js"
 import { engine, makeClient, refusal, unavailable } from "./internal/etcd/client.js"
 import { openLog } from "./internal/etcd/log.js"
-import { overClient, overNode, type Transport } from "./internal/etcd/transport.js"
+import { overClient, overUndici, type Transport } from "./internal/etcd/transport.js"
 import type { Limits } from "./SharedLog.js"
 import { SharedLog } from "./SharedLog.js"
 import type { LogError } from "./SharedLogError.js"
@@ -153,7 +153,7 @@ const make = <E, R>(
  */
 export const layer = (
   { tls, ...options }: Options & { readonly tls?: Tls | undefined }
-): Layer.Layer<SharedLog, LogError> => make(options, overNode(tls))
+): Layer.Layer<SharedLog, LogError> => make(options, overUndici(tls))
 
 /**
  * `layer` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.

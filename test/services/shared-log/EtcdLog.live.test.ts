@@ -128,6 +128,17 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       expect(yield* readAll(log)).toHaveLength(2)
     }))
 
+  it.scopedLive("a proxy receives the path, the user and the password of the endpoint", () =>
+    Effect.gen(function*() {
+      const seen: Array<unknown> = []
+      const proxy = Http.createServer(({ headers, url }, response) => {
+        seen.push([url, headers.authorization])
+        response.end("{\"etcdserver\":\"3.5.0\"}")
+      })
+      yield* connect({ endpoints: `http://shop:p%40ss@127.0.0.1:${yield* listen(proxy)}/etcd/` })
+      expect(seen).toEqual([["/etcd/version", `Basic ${btoa("shop:p@ss")}`]])
+    }))
+
   it.scopedLive("requests go to the member that leads", () =>
     Effect.gen(function*() {
       const [follower, leader] = [yield* member(shared.url, "1"), yield* member(shared.url, "2")]

@@ -151,12 +151,12 @@ export const makeClient = (
     ask: <A>(path: string, body: unknown) => Effect.map(persist(post(path, body)), ({ text }) => JSON.parse(text) as A),
     txn: (txn) =>
       Effect.map(persist(post("/v3/kv/txn", txn)), ({ isRepeated, text }) => {
-        const answer = JSON.parse(text) as Omit<TxnResponse, "isRepeated">
-        if (answer.header.raft_term !== termOfLeader) {
-          termOfLeader = answer.header.raft_term
+        const { header, responses, succeeded } = JSON.parse(text) as TxnResponse
+        if (header.raft_term !== termOfLeader) {
+          termOfLeader = header.raft_term
           isLeaderUnsure.unsafeOpen()
         }
-        return { isRepeated, ...answer }
+        return { header, succeeded, responses, isRepeated }
       }),
     lines: (path, body) =>
       Stream.splitLines(Stream.suspend(() => transport.stream(to({ ...post(path, ""), body }, token)))),

@@ -21,8 +21,8 @@ interface Found {
 
 export interface TxnResponse {
   readonly header: { readonly revision: string; readonly raft_term: string }
-  readonly succeeded?: boolean
-  readonly responses?: ReadonlyArray<{ readonly response_range?: Found }>
+  readonly succeeded?: boolean | undefined
+  readonly responses?: ReadonlyArray<{ readonly response_range?: Found }> | undefined
   /** Whether an earlier try, whose answer was lost or said that etcd is full, may have been executed too. */
   readonly isRepeated: boolean
 }
@@ -62,11 +62,11 @@ export const watchOthers = (prefix: string, except: string): string =>
 
 export type Operation = ReturnType<typeof get | typeof scan | typeof put | typeof remove>
 
-/** Holds if the key has this value, or does not exist if that is undefined. */
+/** Holds if the key has this value, or does not exist if that is undefined. Equality is the default of `result`. */
 export const is = (key: string, value: string | undefined) =>
   value === undefined
-    ? { key: base64(key), target: "CREATE", create_revision: "0", result: "EQUAL" }
-    : { key: base64(key), target: "VALUE", value: base64(value), result: "EQUAL" }
+    ? { key: base64(key), target: "CREATE", create_revision: "0" }
+    : { key: base64(key), target: "VALUE", value: base64(value) }
 
 export interface Txn {
   readonly compare?: ReadonlyArray<ReturnType<typeof is>>

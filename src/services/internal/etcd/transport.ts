@@ -1,19 +1,18 @@
 /**
- * How requests reach an endpoint: through the `HttpClient` of the application, or through Node's own client, which
- * takes a third of the processor time.
+ * How requests reach an endpoint: through the `HttpClient` of the application, or through undici directly, which
+ * takes less processor time.
  *
  * @internal
  */
+import { Agent, type Dispatcher } from "@effect/platform-node/Undici"
 import * as HttpBody from "@effect/platform/HttpBody"
 import * as HttpClient from "@effect/platform/HttpClient"
 import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
-import * as Http from "node:http"
-import * as Https from "node:https"
-import { urlToHttpOptions } from "node:url"
 import type { Tls } from "../../EtcdLog.js"
 
 export interface Request {
@@ -40,12 +39,6 @@ export class Late extends Error {
   override message = "no answer in time"
 }
 
-const headersOf = ({ body, token }: Request): Record<string, string | number> => ({
-  "content-type": "application/json",
-  "content-length": Buffer.byteLength(body),
-  ...(token !== undefined && { authorization: token })
-})
-
 export const overClient = (client: HttpClient.HttpClient): Transport => {
   const http = client.pipe(HttpClient.withTracerDisabledWhen(() => true), HttpClient.withTracerPropagation(false))
   const execute = (request: Request) =>
@@ -66,64 +59,96 @@ export const overClient = (client: HttpClient.HttpClient): Transport => {
   }
 }
 
-export const overNode = (tls: Tls | undefined): Effect.Effect<Transport, never, Scope.Scope> =>
-  Effect.gen(function*() {
-    const settings = { keepAlive: true, noDelay: true, ...tls }
-    const http = yield* closing(new Http.Agent(settings))
-    const https = yield* closing(new Https.Agent(settings))
-    /** Each URL is parsed once. There is one for each endpoint and route. */
-    const targets = new Map<string, Http.RequestOptions>()
-    const open = (request: Request, onResponse: (response: Http.IncomingMessage) => void) => {
-      const { method, url } = request
-      if (!targets.has(url)) targets.set(url, urlToHttpOptions(new URL(url)))
-      const { auth, hostname, path, port, protocol } = targets.get(url)!
-      const [client, agent] = protocol === "https:" ? [Https, https] : [Http, http]
-      const sent = client.request(
-        { agent, auth, hostname, port, path, method, headers: headersOf(request) },
-        onResponse
-      )
-      sent.end(request.body)
-      return sent
+/** An idle connection stays open for this time, so that a quiet log does not repeat the handshake of TLS. */
+const idleMillis = 60_000
+
+/** What happens to a request. `onEnd` is called once, with an error unless the answer is complete. */
+interface Listener {
+  readonly onStatus?: (status: number) => void
+  readonly onData: (piece: Buffer) => void
+  readonly onEnd: (error?: Error) => void
+}
+
+/** The parts of a URL. Its user and password are for a proxy in front of etcd. */
+const targetOf = (url: string) => {
+  const { origin, password, pathname, search, username } = new URL(url)
+  const basic = username === "" && password === ""
+    ? undefined
+    : `Basic ${Buffer.from(decodeURIComponent(`${username}:${password}`)).toString("base64")}`
+  return { origin, path: pathname + search, basic }
+}
+
+/** Returns a function that starts a request. That returns a function that ends the request with an error. */
+const opening = (agent: Dispatcher) => {
+  /** Each URL is parsed once. There is one for each endpoint and route. */
+  const targets = new Map<string, ReturnType<typeof targetOf>>()
+  return ({ body, method, token, url }: Request, { onData, onEnd, onStatus }: Listener) => {
+    if (!targets.has(url)) targets.set(url, targetOf(url))
+    const { basic, origin, path } = targets.get(url)!
+    const authorization = token ?? basic
+    const headers = ["content-type", "application/json"]
+    if (authorization !== undefined) headers.push("authorization", authorization)
+    let started: Dispatcher.DispatchController | undefined
+    let isOver = false
+    const end = (error?: Error): void => {
+      if (isOver) return
+      isOver = true
+      onEnd(error)
     }
+    agent.dispatch({ origin, path, method, headers, body, headersTimeout: 0, bodyTimeout: 0 }, {
+      onRequestStart: (controller) => {
+        started = controller
+        if (isOver) controller.abort(new Late())
+      },
+      onResponseStart: (_, status) => onStatus?.(status),
+      onResponseData: (_, piece) => onData(piece),
+      onResponseEnd: () => end(),
+      // the code of an error may say that nothing was sent, which is true only before the start
+      onResponseError: (_, error) => end(started === undefined ? error : new Error(error.message))
+    })
+    return (error: Error): void => {
+      if (isOver) return
+      end(error)
+      started?.abort(error)
+    }
+  }
+}
+
+export const overUndici = (tls: Tls | undefined): Effect.Effect<Transport, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const open = opening(
+      yield* Effect.acquireRelease(
+        Effect.sync(() => new Agent({ connect: { ...tls }, keepAliveTimeout: idleMillis })),
+        (agent) => Effect.promise(() => agent.destroy())
+      )
+    )
     return {
       send: (request, timeoutMillis) =>
         Effect.async((resume) => {
-          const fail = (error: unknown): void => {
-            clearTimeout(timer)
-            resume(Effect.fail(error))
-          }
-          const sent = open(request, (response) => {
-            let text = ""
-            response.setEncoding("utf8")
-            response.on("data", (piece: string) => {
-              text += piece
-            })
-            response.on("error", fail)
-            response.on("end", () => {
+          const pieces: Array<Buffer> = []
+          let status = 0
+          const timer = setTimeout(() => abort(new Late()), timeoutMillis)
+          const abort = open(request, {
+            onStatus: (given) => {
+              status = given
+            },
+            onData: (piece) => void pieces.push(piece),
+            onEnd: (error) => {
               clearTimeout(timer)
-              resume(Effect.succeed({ status: response.statusCode ?? 0, text }))
-            })
+              if (error !== undefined) return resume(Exit.fail(error))
+              const text = (pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces)).toString()
+              resume(Exit.succeed({ status, text }))
+            }
           })
-          const timer = setTimeout(() => sent.destroy(new Late()), timeoutMillis)
-          sent.on("error", fail)
-          return Effect.sync(() => {
-            clearTimeout(timer)
-            sent.destroy()
-          })
+          return Effect.sync(() => abort(new Late()))
         }),
       stream: (request) =>
-        Stream.async((emit) => {
-          const sent = open(request, (response) => {
-            response.setEncoding("utf8")
-            response.on("data", (piece: string) => void emit.single(piece))
-            response.on("error", (error) => void emit.fail(error))
-            response.on("end", () => void emit.end())
+        Stream.decodeText(Stream.async<Uint8Array, Error>((emit) => {
+          const abort = open(request, {
+            onData: (piece) => void emit.single(piece),
+            onEnd: (error) => void (error === undefined ? emit.end() : emit.fail(error))
           })
-          sent.on("error", (error) => void emit.fail(error))
-          return Effect.sync(() => void sent.destroy())
-        })
+          return Effect.sync(() => abort(new Late()))
+        }))
     }
   })
-
-const closing = <A extends Http.Agent>(agent: A): Effect.Effect<A, never, Scope.Scope> =>
-  Effect.acquireRelease(Effect.succeed(agent), () => Effect.sync(() => agent.destroy()))
