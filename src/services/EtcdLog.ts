@@ -39,6 +39,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import { configured } from "../network/internal/configured.js"
+import { makeStopwatch } from "../time/Durations.js"
 import { engine, makeClient, refusal, unavailable } from "./internal/etcd/client.js"
 import { openLog } from "./internal/etcd/log.js"
 import { overClient, overUndici, type Transport } from "./internal/etcd/transport.js"
@@ -116,7 +117,8 @@ const make = <E, R>(
       // half of the time, since an append may wait for the one before it
       const client = makeClient(yield* transport, endpoints, {
         user: options.login,
-        timeoutMillis: timeoutMillis / 2
+        timeoutMillis: timeoutMillis / 2,
+        now: yield* makeStopwatch
       })
       const version = yield* Effect.catchTag(
         client.version,

@@ -11,9 +11,9 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as FiberSet from "effect/FiberSet"
 import type * as Scope from "effect/Scope"
 import { Writer } from "../../../network/Bytes.js"
-import { turn } from "../../../time/EventLoop.js"
 import type { Appended, Limits, Log } from "../../SharedLog.js"
 import { type LogError, LogOutcomeUnknown, type LogRefused } from "../../SharedLogError.js"
 import { appendBy } from "../directAppend.js"
@@ -44,6 +44,81 @@ const encode = (group: ReadonlyArray<Waiting>): Uint8Array => {
   return writer.bytes.subarray(0, writer.length)
 }
 
+/** The position before the first entry of a batch that was written. */
+type Outcome = Exit.Exit<number, LogError | LogOutcomeUnknown>
+
+/**
+ * Returns a function that writes the entries of a group as the next batch, and one that ends its request. A fiber is
+ * needed only after a conflict or a failure.
+ */
+const committing = (
+  client: EtcdClient,
+  keys: Keys,
+  view: View,
+  own: string,
+  run: (effect: Effect.Effect<void>) => void
+) => {
+  /** As the next append expects it. */
+  let head: string | undefined
+  let batches = 0
+  /** The number of appends until the log counts as uncontended again. */
+  let contended = 1
+  let abort = (): void => {}
+
+  const commit = (value: Uint8Array, count: number, onDone: (outcome: Outcome) => void): void => {
+    const before = positionOf(head)
+    const batch = nameAt(before + count, `${own}-${batches++}`)
+    const { check, operations } = view.look()
+    const looks = () => [...operations(), get(keys.batches + batch, { count_only: true })]
+    const isContended = contended > 0
+    const wrote = (): void => {
+      if (isContended) contended--
+      head = batch
+      view.saw(batch)
+    }
+    /** Succeeds with whether the batch was written. */
+    const conclude = (written: TxnResponse): Effect.Effect<boolean, LogError | LogOutcomeUnknown> =>
+      Effect.gen(function*() {
+        if (written.succeeded === true) {
+          wrote()
+          return true
+        }
+        contended = contendedAppends
+        const answer = isContended ? written : yield* lookAfter(client, written, looks())
+        const now = yield* check(answer)
+        head = now.head
+        if (!written.isRepeated) return false
+        if (countOf(answer, viewed) > 0) return true // an earlier try of this request has written it
+        if (now.floor < before + count) return false
+        return yield* new LogOutcomeUnknown({ engine, detail: "the log has been compacted at this position" })
+      })
+    abort = client.tryTxn({
+      compare: [is(keys.head, head)],
+      success: [put(keys.head, batch), put(keys.batches + batch, value), put(keys.news + own, batch)],
+      ...(isContended && { failure: looks() })
+    }, (rest) => {
+      if (isSucceeded(rest)) {
+        wrote()
+        return onDone(Exit.succeed(before))
+      }
+      const written = Effect.mapError(
+        whenFull(client, keys, batch, rest),
+        (error) => error._tag === "Unanswered" ? unknownOr(error) : error
+      )
+      run(
+        Effect.map(
+          Effect.exit(Effect.flatMap(written, conclude)),
+          (exit) => Exit.isSuccess(exit) && !exit.value ? commit(value, count, onDone) : onDone(Exit.as(exit, before))
+        )
+      )
+    })
+  }
+  return { commit, abort: () => abort() }
+}
+
+const isSucceeded = (rest: Effect.Effect<TxnResponse, unknown>): boolean =>
+  Exit.isExit(rest) && Exit.isSuccess(rest) && (rest.value as TxnResponse).succeeded === true
+
 export const makeAppend = (
   client: EtcdClient,
   keys: Keys,
@@ -56,78 +131,52 @@ export const makeAppend = (
     const waiting: Array<Waiting> = []
     /** The appends of the transaction that is under way. */
     let sent: ReadonlyArray<Waiting> = []
-    const news = Effect.unsafeMakeLatch()
-    /** As the next append expects it. */
-    let head: string | undefined
-    let batches = 0
-    /** The number of appends until the log counts as uncontended again. */
-    let contended = 1
+    let isBusy = false
+    /** Set when the Scope has closed. */
+    let closed: Outcome | undefined
+    const fork = yield* FiberSet.makeRuntime<never, void, never>()
+    const { abort, commit } = committing(client, keys, view, own, (effect) => void (closed ?? fork(effect)))
 
-    /** Succeeds with the position before the first entry. */
-    const commit = (group: ReadonlyArray<Waiting>): Effect.Effect<number, LogError | LogOutcomeUnknown> =>
-      Effect.gen(function*() {
-        const value = encode(group)
-        const count = group.reduce((sum, { entries }) => sum + entries.length, 0)
-        for (;;) {
-          const before = positionOf(head)
-          const batch = nameAt(before + count, `${own}-${batches++}`)
-          const { check, operations } = view.look()
-          const looks = () => [...operations(), get(keys.batches + batch, { count_only: true })]
-          const isContended = contended > 0
-          const written = yield* write(client, keys, batch, {
-            compare: [is(keys.head, head)],
-            success: [put(keys.head, batch), put(keys.batches + batch, value), put(keys.news + own, batch)],
-            ...(isContended && { failure: looks() })
-          }).pipe(Effect.mapError((error) => error._tag === "Unanswered" ? unknownOr(error) : error))
-          if (written.succeeded === true) {
-            if (isContended) contended--
-            head = batch
-            view.saw(batch)
-            return before
-          }
-          contended = contendedAppends
-          const answer = isContended ? written : yield* lookAfter(client, written, looks())
-          const now = yield* check(answer)
-          head = now.head
-          if (!written.isRepeated) continue
-          if (countOf(answer, viewed) > 0) return before // an earlier try of this request has written it
-          if (now.floor >= before + count) {
-            return yield* new LogOutcomeUnknown({ engine, detail: "the log has been compacted at this position" })
-          }
-        }
-      })
-
-    const work = Effect.gen(function*() {
-      yield* news.await
-      yield* news.close
-      while (waiting.length > 0) {
-        const group = take(waiting, limits)
-        const exit = yield* Effect.exit(commit(sent = group))
-        sent = []
-        answer(group, exit)
-        if (Exit.isSuccess(exit)) yield* turn // a caller that was answered can append again before the next request leaves
-        else { // a caller waits only once for an etcd that does not answer
-          const failure = Exit.fail(unavailable({ detail: "the request before this one failed" }))
-          for (const { resume } of waiting.splice(0)) resume(failure)
-        }
+    const next = (): void => {
+      isBusy = waiting.length > 0
+      if (!isBusy) return
+      sent = take(waiting, limits)
+      try {
+        commit(encode(sent), sent.reduce((sum, { entries }) => sum + entries.length, 0), done)
+      } catch (defect) {
+        done(Exit.die(defect))
       }
-    })
+    }
+    const done = (outcome: Outcome): void => {
+      const group = sent
+      sent = []
+      // a caller waits only once for an etcd that does not answer
+      const others = Exit.isSuccess(outcome) ? undefined : waiting.splice(0)
+      setImmediate(next) // a caller that was answered can append again before the next request leaves
+      answer(group, outcome)
+      if (others !== undefined) answer(others, Exit.fail(unavailable({ detail: "the request before this one failed" })))
+    }
     yield* Effect.addFinalizer(() =>
       Effect.map(Effect.fiberId, (id) => {
-        for (const { resume } of [...sent, ...waiting.splice(0)]) resume(Exit.interrupt(id))
+        const all = [...sent, ...waiting.splice(0)]
+        sent = []
+        closed = Exit.interrupt(id)
+        abort()
+        answer(all, closed)
       })
     )
-    yield* Effect.forkScoped(Effect.forever(work))
 
     return appendBy((entries, resume) => {
       const bytes = entries.reduce((sum, { length }) => sum + length, 0)
       const asked = { entries, bytes, resume }
-      if (entries.length > limits.appendEntries || bytes > limits.appendBytes) {
+      if (closed !== undefined) answer([asked], closed)
+      else if (entries.length > limits.appendEntries || bytes > limits.appendBytes) {
         const most = `an append holds at most ${limits.appendEntries} entries and ${limits.appendBytes} bytes`
         resume(Exit.fail(refusal("TooLarge", `${entries.length} entries with ${bytes} bytes: ${most}`)))
       } else {
         waiting.push(asked)
-        news.unsafeOpen()
+        if (!isBusy) queueMicrotask(next)
+        isBusy = true
       }
       return () => {
         const at = waiting.indexOf(asked)
@@ -147,14 +196,14 @@ const lookAfter = (
     return error._tag === "Unanswered" ? unavailable(error) : error
   })
 
-/** Writes a batch. If etcd answers that it is full, looks whether it has executed the write nevertheless. */
-const write = (
+/** If etcd answers that it is full, looks whether it has written the batch nevertheless. */
+const whenFull = (
   client: EtcdClient,
   keys: Keys,
   batch: string,
-  txn: Txn
+  write: Effect.Effect<TxnResponse, LogRefused | Unanswered>
 ): Effect.Effect<TxnResponse, LogRefused | Unanswered> =>
-  Effect.catchAll(client.txn(txn), (error) => {
+  Effect.catchAll(write, (error) => {
     if (error._tag === "LogRefused" || error.isFull !== true || error.isSent) return Effect.fail(error)
     return client.txn({ success: [get(keys.batches + batch, { count_only: true }), get(keys.floor)] }).pipe(
       Effect.mapError((cause) => new Unanswered({ isSent: true, detail: error.detail, cause })),
@@ -176,7 +225,7 @@ const take = (waiting: Array<Waiting>, limits: Limits): ReadonlyArray<Waiting> =
 }
 
 /** Gives each append its positions, or the error of their request. */
-const answer = (group: ReadonlyArray<Waiting>, exit: Exit.Exit<number, LogError | LogOutcomeUnknown>): void => {
+const answer = (group: ReadonlyArray<Waiting>, exit: Outcome): void => {
   if (Exit.isFailure(exit)) {
     for (const { resume } of group) resume(Exit.failCause(exit.cause))
     return

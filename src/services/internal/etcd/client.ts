@@ -10,8 +10,8 @@
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
+import * as Exit from "effect/Exit"
 import * as Stream from "effect/Stream"
-import { makeStopwatch } from "../../../time/Durations.js"
 import type { Options } from "../../EtcdLog.js"
 import { LogOutcomeUnknown, LogRefused, LogUnavailable } from "../../SharedLogError.js"
 import type { Txn, TxnResponse } from "./requests.js"
@@ -42,6 +42,14 @@ export interface EtcdClient {
   readonly timeoutMillis: number
   readonly ask: <A>(path: string, body: unknown) => Effect.Effect<A, LogRefused | Unanswered>
   readonly txn: (txn: Txn) => Effect.Effect<TxnResponse, LogRefused | Unanswered>
+  /**
+   * `txn` without a fiber if the first try is answered, which saves a twentieth of the time of a lone append. Then the
+   * argument of `onTried` is an `Exit`. Otherwise it makes the other tries. Returns a function that ends the first try.
+   */
+  readonly tryTxn: (
+    txn: Txn,
+    onTried: (rest: Effect.Effect<TxnResponse, LogRefused | Unanswered>) => void
+  ) => () => void
   /** The lines of an answer without an end. */
   readonly lines: (path: string, body: string) => Stream.Stream<string, unknown>
   readonly version: Effect.Effect<string, LogRefused | Unanswered>
@@ -67,14 +75,23 @@ const codeOf = (error: unknown): { readonly code: string; readonly message: stri
 const firstPauseMillis = 20
 const longestPauseMillis = 400
 
-export const makeClient = (
-  transport: Transport,
-  endpoints: ReadonlyArray<string>,
-  { timeoutMillis, user }: { readonly user: Options["login"]; readonly timeoutMillis: number }
-): EtcdClient => {
+interface Settings {
+  readonly user: Options["login"]
+  readonly timeoutMillis: number
+  readonly now: () => number
+}
+
+/** A try at one endpoint, with the token that it used. */
+interface Try {
+  readonly token: string | undefined
+  readonly begun: number
+  readonly answer: Effect.Effect<Answer, LogRefused | Unanswered>
+}
+
+/** Returns the functions that send a request to the current endpoint, and repeat it. */
+const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, timeoutMillis, user }: Settings) => {
   let current = 0
   let token: string | undefined
-  let termOfLeader: string | undefined
   const isLeaderUnsure = Effect.unsafeMakeLatch(true)
   const attemptMillis = timeoutMillis / 3
 
@@ -87,6 +104,7 @@ export const makeClient = (
   })
   const attempt = (request: Request, as: string | undefined): Effect.Effect<Answer, LogRefused | Unanswered> =>
     Effect.mapError(transport.send(to(request, as), attemptMillis), problemOf)
+  const tryOf = (request: Request): Try => ({ token, begun: now(), answer: attempt(request, token) })
 
   /** A token in the place of a stale one. Requests that run at the same time share it. */
   const renew = (stale: string | undefined) =>
@@ -100,22 +118,19 @@ export const makeClient = (
     }).pipe(login.withPermits(1))
 
   /** One request to one endpoint, and once more if it only lacked a valid token. */
-  const once = (request: Request) =>
-    Effect.suspend(() => {
-      const used = token
-      return Effect.flatMap(attempt(request, used), (answer) =>
-        lacksToken(answer)
-          ? Effect.flatMap(Effect.zipRight(renew(used), Effect.suspend(() => attempt(request, token))), checked)
-          : checked(answer))
-    })
+  const once = (request: Request, tried: Try) =>
+    Effect.flatMap(tried.answer, (answer) =>
+      lacksToken(answer)
+        ? Effect.flatMap(Effect.zipRight(renew(tried.token), Effect.suspend(() => attempt(request, token))), checked)
+        : checked(answer))
 
-  const persist = (request: Request) =>
+  const persist = (request: Request, made?: Try) =>
     Effect.gen(function*() {
-      const now = yield* makeStopwatch
+      const first = made ?? tryOf(request)
       let isSent = false
       let isFull = false
       for (let tries = 1, pause = firstPauseMillis;; tries++) {
-        const answer = yield* Effect.either(once(request))
+        const answer = yield* Effect.either(once(request, tries === 1 ? first : tryOf(request)))
         if (Either.isRight(answer)) return { text: answer.right, isRepeated: isSent || isFull }
         const error = answer.left
         if (error._tag === "LogRefused") {
@@ -126,7 +141,7 @@ export const makeClient = (
         isLeaderUnsure.unsafeOpen()
         isSent ||= error.isSent
         isFull ||= error.isFull === true
-        const isOver = now() + pause + attemptMillis > timeoutMillis
+        const isOver = now() - first.begun + pause + attemptMillis > timeoutMillis
         // what was never sent is not worth a wait: the caller knows better whether to try again
         if (isOver || (!isSent && tries >= endpoints.length)) {
           return yield* new Unanswered({ isSent, isFull, detail: error.detail, cause: error.cause })
@@ -145,21 +160,64 @@ export const makeClient = (
     if (leading.includes(true) && !leading[current % endpoints.length]!) current = leading.indexOf(true)
   })
 
+  /** Makes the first try without a fiber. */
+  const start = transport.start &&
+    ((request: Request, onDone: (exit: Exit.Exit<Answer, unknown>, made: Try) => void) => {
+      const [used, begun] = [token, now()]
+      return transport.start!(
+        to(request, used),
+        attemptMillis,
+        (exit) => onDone(exit, { token: used, begun, answer: Effect.mapError(exit, problemOf) })
+      )
+    })
+
   return {
-    timeoutMillis,
-    follow: endpoints.length > 1 ? Effect.forever(follow) : Effect.never,
+    persist,
+    start,
+    stream: (request: Request) => Stream.suspend(() => transport.stream(to(request, token))),
+    doubtLeader: () => isLeaderUnsure.unsafeOpen(),
+    follow: endpoints.length > 1 ? Effect.forever(follow) : Effect.never
+  }
+}
+
+export const makeClient = (transport: Transport, endpoints: ReadonlyArray<string>, settings: Settings): EtcdClient => {
+  const { doubtLeader, follow, persist, start, stream } = connect(transport, endpoints, settings)
+  let termOfLeader: string | undefined
+  const responseOf = ({ isRepeated, text }: { readonly isRepeated: boolean; readonly text: string }): TxnResponse => {
+    const { header, responses, succeeded } = JSON.parse(text) as TxnResponse
+    if (header.raft_term !== termOfLeader) {
+      termOfLeader = header.raft_term
+      doubtLeader()
+    }
+    return { header, succeeded, responses, isRepeated }
+  }
+  const parsed = (text: string): Exit.Exit<TxnResponse> => {
+    try {
+      return Exit.succeed(responseOf({ text, isRepeated: false }))
+    } catch (defect) {
+      return Exit.die(defect)
+    }
+  }
+  const txn = (txn: Txn) => Effect.map(persist(post("/v3/kv/txn", txn)), responseOf)
+  return {
+    timeoutMillis: settings.timeoutMillis,
+    follow,
     ask: <A>(path: string, body: unknown) => Effect.map(persist(post(path, body)), ({ text }) => JSON.parse(text) as A),
-    txn: (txn) =>
-      Effect.map(persist(post("/v3/kv/txn", txn)), ({ isRepeated, text }) => {
-        const { header, responses, succeeded } = JSON.parse(text) as TxnResponse
-        if (header.raft_term !== termOfLeader) {
-          termOfLeader = header.raft_term
-          isLeaderUnsure.unsafeOpen()
-        }
-        return { header, succeeded, responses, isRepeated }
-      }),
-    lines: (path, body) =>
-      Stream.splitLines(Stream.suspend(() => transport.stream(to({ ...post(path, ""), body }, token)))),
+    txn,
+    tryTxn: (asked, onTried) => {
+      if (start === undefined) {
+        onTried(txn(asked))
+        return () => {}
+      }
+      const request = post("/v3/kv/txn", asked)
+      return start(request, (exit, made) =>
+        onTried(
+          Exit.isSuccess(exit) && exit.value.status === 200
+            ? parsed(exit.value.text)
+            : Effect.map(persist(request, made), responseOf)
+        ))
+    },
+    lines: (path, body) => Stream.splitLines(stream({ ...post(path, ""), body })),
     version: Effect.flatMap(persist({ ...post("/version", ""), method: "GET", body: "" }), ({ text }) =>
       Effect.try({
         try: () => String((JSON.parse(text) as { readonly etcdserver: unknown }).etcdserver),

@@ -27,7 +27,12 @@ export interface Answer {
   readonly text: string
 }
 
+/** Calls back once. Returns a function that ends the request with a `Late`. */
+type Start = (request: Request, timeoutMillis: number, onDone: (exit: Exit.Exit<Answer, unknown>) => void) => () => void
+
 export interface Transport {
+  /** `send` without a fiber. */
+  readonly start?: Start
   /** Fails with the client's own error, or with a `Late`. */
   readonly send: (request: Request, timeoutMillis: number) => Effect.Effect<Answer, unknown>
   /** The text of an answer without an end, in pieces. */
@@ -122,26 +127,27 @@ export const overUndici = (tls: Tls | undefined): Effect.Effect<Transport, never
         (agent) => Effect.promise(() => agent.destroy())
       )
     )
+    const start: Start = (request, timeoutMillis, onDone) => {
+      const pieces: Array<Buffer> = []
+      let status = 0
+      const timer = setTimeout(() => abort(new Late()), timeoutMillis)
+      const abort = open(request, {
+        onStatus: (given) => {
+          status = given
+        },
+        onData: (piece) => void pieces.push(piece),
+        onEnd: (error) => {
+          clearTimeout(timer)
+          if (error !== undefined) return onDone(Exit.fail(error))
+          const text = (pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces)).toString()
+          onDone(Exit.succeed({ status, text }))
+        }
+      })
+      return () => abort(new Late())
+    }
     return {
-      send: (request, timeoutMillis) =>
-        Effect.async((resume) => {
-          const pieces: Array<Buffer> = []
-          let status = 0
-          const timer = setTimeout(() => abort(new Late()), timeoutMillis)
-          const abort = open(request, {
-            onStatus: (given) => {
-              status = given
-            },
-            onData: (piece) => void pieces.push(piece),
-            onEnd: (error) => {
-              clearTimeout(timer)
-              if (error !== undefined) return resume(Exit.fail(error))
-              const text = (pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces)).toString()
-              resume(Exit.succeed({ status, text }))
-            }
-          })
-          return Effect.sync(() => abort(new Late()))
-        }),
+      start,
+      send: (request, timeoutMillis) => Effect.async((resume) => Effect.sync(start(request, timeoutMillis, resume))),
       stream: (request) =>
         Stream.decodeText(Stream.async<Uint8Array, Error>((emit) => {
           const abort = open(request, {
