@@ -95,7 +95,7 @@ export const limitsOf = (
     ),
     batchBytes: Math.min(131_072, room),
     messageBytes: Math.min(262_144, room),
-    stepBytes: 65_536,
+    stepBytes: 16_384,
     resultBytes: room,
     chunkBytes: Math.min(65_536, room),
     snapshotBytes: 2 * third,
