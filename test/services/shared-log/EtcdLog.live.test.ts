@@ -1,5 +1,6 @@
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
+import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
@@ -137,6 +138,28 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       })
       yield* connect({ endpoints: `http://shop:p%40ss@127.0.0.1:${yield* listen(proxy)}/etcd/` })
       expect(seen).toEqual([["/etcd/version", `Basic ${btoa("shop:p@ss")}`]])
+    }))
+
+  it.scopedLive("a busy writer leaves out news, and reports its last batch afterwards", () =>
+    Effect.gen(function*() {
+      const stopped = Clock.make() // so every append comes shortly after the first one
+      stopped.unsafeCurrentTimeNanos = () => 0n
+      const log = yield* Effect.withClock(open({ endpoints: shared.url }, "busy"), stopped)
+      const other = yield* open({ endpoints: shared.url }, "busy")
+      yield* log.append([bytes("1")])
+      const news = yield* Stream.toQueueOfElements(other.news, { capacity: 64 })
+      // the keys before and after its own are two watches, and each begins with the head
+      expect([yield* news.take, yield* news.take]).toEqual([Exit.succeed(1), Exit.succeed(1)])
+      const revisionOf = (name: string) =>
+        Effect.promise(async () => {
+          const body = JSON.stringify({ key: btoa(`synod/busy/${name}`), range_end: btoa(`synod/busy/${name}~`) })
+          const answer = await fetch(`${shared.url}/v3/kv/range`, { method: "POST", body })
+          const { kvs } = await answer.json() as { readonly kvs: ReadonlyArray<{ readonly mod_revision: string }> }
+          return Number(kvs[0]!.mod_revision)
+        })
+      yield* log.append([bytes("2")])
+      expect(yield* news.take).toEqual(Exit.succeed(2))
+      expect(yield* revisionOf("news")).toBeGreaterThan(yield* revisionOf("head"))
     }))
 
   it.scopedLive("requests go to the member that leads", () =>

@@ -19,6 +19,7 @@ import { type LogError, LogOutcomeUnknown, type LogRefused } from "../../SharedL
 import { appendBy } from "../directAppend.js"
 import { engine, type EtcdClient, refusal, Unanswered, unavailable, unknownOr } from "./client.js"
 import { type Keys, nameAt, positionOf } from "./keys.js"
+import { News } from "./news.js"
 import { countOf, get, is, put, textOf, type Txn, type TxnResponse } from "./requests.js"
 import { type View, viewed } from "./view.js"
 
@@ -56,6 +57,7 @@ const committing = (
   keys: Keys,
   view: View,
   own: string,
+  news: News,
   run: (effect: Effect.Effect<void>) => void
 ) => {
   /** As the next append expects it. */
@@ -71,7 +73,9 @@ const committing = (
     const { check, operations } = view.look()
     const looks = () => [...operations(), get(keys.batches + batch, { count_only: true })]
     const isContended = contended > 0
+    const told = news.with(batch, isContended)
     const wrote = (): void => {
+      news.written(batch, told !== undefined)
       if (isContended) contended--
       head = batch
       view.saw(batch)
@@ -94,7 +98,7 @@ const committing = (
       })
     abort = client.tryTxn({
       compare: [is(keys.head, head)],
-      success: [put(keys.head, batch), put(keys.batches + batch, value), put(keys.news + own, batch)],
+      success: [put(keys.head, batch), put(keys.batches + batch, value), ...(told === undefined ? [] : [told])],
       ...(isContended && { failure: looks() })
     }, (rest) => {
       if (isSucceeded(rest)) {
@@ -135,7 +139,11 @@ export const makeAppend = (
     /** Set when the Scope has closed. */
     let closed: Outcome | undefined
     const fork = yield* FiberSet.makeRuntime<never, void, never>()
-    const { abort, commit } = committing(client, keys, view, own, (effect) => void (closed ?? fork(effect)))
+    const run = (effect: Effect.Effect<void>): void => {
+      if (closed === undefined) fork(effect)
+    }
+    const news = new News(keys.news + own, client.now, (told) => run(Effect.ignore(client.txn({ success: [told] }))))
+    const { abort, commit } = committing(client, keys, view, own, news, run)
 
     const next = (): void => {
       isBusy = waiting.length > 0
@@ -162,6 +170,7 @@ export const makeAppend = (
         sent = []
         closed = Exit.interrupt(id)
         abort()
+        news.close()
         answer(all, closed)
       })
     )

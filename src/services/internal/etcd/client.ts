@@ -39,6 +39,8 @@ export const unknownOr = (error: Unanswered): LogOutcomeUnknown | LogUnavailable
   error.isSent ? new LogOutcomeUnknown({ engine, detail: error.detail, cause: error.cause }) : unavailable(error)
 
 export interface EtcdClient {
+  /** Milliseconds of the monotonic clock. */
+  readonly now: () => number
   readonly timeoutMillis: number
   readonly ask: <A>(path: string, body: unknown) => Effect.Effect<A, LogRefused | Unanswered>
   readonly txn: (txn: Txn) => Effect.Effect<TxnResponse, LogRefused | Unanswered>
@@ -200,6 +202,7 @@ export const makeClient = (transport: Transport, endpoints: ReadonlyArray<string
   }
   const txn = (txn: Txn) => Effect.map(persist(post("/v3/kv/txn", txn)), responseOf)
   return {
+    now: settings.now,
     timeoutMillis: settings.timeoutMillis,
     follow,
     ask: <A>(path: string, body: unknown) => Effect.map(persist(post(path, body)), ({ text }) => JSON.parse(text) as A),
