@@ -6,6 +6,7 @@ import { spawnSync } from "node:child_process"
 import {
   chmodSync,
   closeSync,
+  copyFileSync,
   existsSync,
   mkdirSync,
   openSync,
@@ -75,6 +76,9 @@ const exclusively = (body) => {
 /** `scripts/kill-rounds.mjs` runs this module with its own copy of Effect. */
 const workload = join("internal", "workload.js")
 
+/** The script of the page `/docs`. It has 2 MB, so the bundles share one copy, and read it on request. */
+const swagger = "internal/httpApiSwagger.js"
+
 /** Returns the licences of the packages in a bundle, which must be distributed with their code. */
 const licences = (files) => {
   const folders = files.map((file) => /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(file)?.[1])
@@ -106,7 +110,8 @@ const bundle = () => {
     metafile: true,
     logLevel: "warning"
   }
-  const external = ["esbuild", "lmdb"] // they load other files from their own folders
+  // two packages load other files from their own folders
+  const external = ["esbuild", "lmdb", `./${swagger}`]
   const threads = ["checkWorker", "graphThread", "seedWorker", "sortThread"].map((name) =>
     path("dist", "cli", "internal", `${name}.js`)
   )
@@ -125,26 +130,37 @@ const bundle = () => {
         `import { createRequire as bundleRequire } from "node:module"; const require = bundleRequire(import.meta.url);`
     }
   })
-  // compiled.ts runs this file, which has only the command `check`
-  const others = readdirSync(path("dist", "cli")).filter((name) => !/^(Check|Errors|Output)\.js$/.test(name))
-  buildSync({
-    ...common,
-    entryPoints: [path("dist", "cli", "internal", "commandLine.js")],
-    outfile: join(bin, "check.cjs"),
-    format: "cjs",
-    external: [...external, ...others.map((name) => `../${name}`), "./scenarioOptions.js", "./subjectOptions.js"],
-    define: { "import.meta.url": "bundleUrl" },
-    banner: { js: "(require, module, bundleUrl) => {" },
-    footer: { js: "}" }
-  })
+  // compiled.ts runs these files, each of which has only one command
+  for (const command of ["Check", "Node"]) {
+    const others = readdirSync(path("dist", "cli")).filter((name) =>
+      !new RegExp(`^(${command}|Errors|Output)\\.js$`).test(name)
+    )
+    const unused = ["./scenarioOptions.js", "./subjectOptions.js"]
+    if (command === "Node") unused.push("./modelOptions.js", "./branches.js", "./wizard.js", "@nats-io/transport-node")
+    buildSync({
+      ...common,
+      entryPoints: [path("dist", "cli", "internal", "commandLine.js")],
+      outfile: join(bin, `${command.toLowerCase()}.cjs`),
+      format: "cjs",
+      external: [...external, ...others.map((name) => `../${name}`), ...unused],
+      supported: { "dynamic-import": false }, // a script of node:vm cannot import
+      define: { "import.meta.url": "bundleUrl" },
+      banner: { js: `(require, module, bundleUrl) => { "use strict";` },
+      footer: { js: "}" }
+    })
+  }
   writeFileSync(join(bin, "LICENCES.txt"), licences(Object.keys(metafile.inputs)))
   mkdirSync(join(bin, "internal"))
   renameSync(path("dist", "cli", workload), join(bin, workload))
+  copyFileSync(path("node_modules", "@effect", "platform", "dist", "esm", swagger), join(bin, swagger))
   rmSync(path("dist", "cli"), { recursive: true })
   renameSync(bin, path("dist", "cli"))
   chmodSync(main, 0o755)
-  const { status } = spawnSync(process.execPath, [path("scripts", "compiled.mjs")], { stdio: ["ignore", "ignore", 2] })
-  if (status !== 0) throw new Error("scripts/compiled.mjs failed")
+  for (const command of ["check", "node"]) {
+    const script = path("scripts", "compiled.mjs")
+    const { status, stderr } = spawnSync(process.execPath, [script, command], { encoding: "utf8", timeout: 120_000 })
+    if (status !== 0) throw new Error(`scripts/compiled.mjs ${command} failed: ${stderr}`)
+  }
 }
 
 const compile = () => {

@@ -107,6 +107,12 @@ describe.sequential("synod node", { timeout: 120_000 }, () => {
     assert.match(stderr, /synod: SIGTERM: a answers the requests in flight, and stops\n$/)
   })
 
+  it("serves the page of its API, whose script is not in its bundle", async () => {
+    await withNode(await alone("docs"), "SIGTERM", async (url) => {
+      assert.include(await (await fetch(`${url}/docs`)).text(), "webpackUniversalModuleDefinition")
+    })
+  })
+
   it("runs over Multi-Paxos as well", async () => {
     const args = await alone("paxos", { algorithm: "multi-paxos" })
     await withNode(args, "SIGKILL", async (url) => {

@@ -1,5 +1,5 @@
 /**
- * Starts `synod check` from one file, with the code that V8 has compiled for it during the build. Finding, reading and
+ * Starts `synod check` or `synod node` from one file, with the code that V8 has compiled for it during the build. Finding, reading and
  * compiling the modules would take more processor time than a short check. Another version of Node.js ignores the
  * compiled code, and compiles the file itself.
  *
@@ -16,14 +16,14 @@ const vm = builtIn("node:vm") as typeof import("node:vm")
 
 type CommandLine = Pick<typeof import("./commandLine.js"), "main" | "run">
 
-/** The bundle that scripts/build.mjs makes of commandLine.ts: a function of `require`, `module` and its URL. */
-const file = fileURLToPath(new URL("./check.cjs", import.meta.url))
+/** The commands that have a bundle of their own. */
+type Compiled = "check" | "node"
 
-/** The compiled code. */
-const codeFile = `${file}.code`
-
-/** Returns the functions of the bundle, and its script. */
-export const load = (): CommandLine & { readonly script: Script } => {
+/** Returns the functions of a bundle, and its script. */
+export const load = (command: Compiled): CommandLine & { readonly script: Script } => {
+  // scripts/build.mjs makes it of commandLine.ts: a function of `require`, `module` and its URL
+  const file = fileURLToPath(new URL(`./${command}.cjs`, import.meta.url))
+  const codeFile = `${file}.code`
   const script = new vm.Script(readFileSync(file, "latin1"), {
     filename: file,
     cachedData: existsSync(codeFile) ? readFileSync(codeFile) : undefined
@@ -34,8 +34,9 @@ export const load = (): CommandLine & { readonly script: Script } => {
 }
 
 /** Runs the command of this process. */
-export const main = (): Promise<void> => {
-  const commandLine = load()
+export const main = (command: Compiled): Promise<void> => {
+  const commandLine = load(command)
+  if (command === "node") return commandLine.main()
   // Compiled code belongs to the flags with which it was compiled, also that of Node.js. So its modules come first.
   for (const name of ["node:fs/promises", "node:net", "node:os"]) builtIn(name)
   const { setFlagsFromString } = builtIn("node:v8") as typeof import("node:v8")

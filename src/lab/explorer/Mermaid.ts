@@ -77,7 +77,7 @@ const escape = (text: string): string => {
   const letters = [...text]
   const short = letters.length > limit ? `${letters.slice(0, limit - 1).join("")}…` : text
   return short.trim() === "" ? code(" ") : short
-    .replace(/[^\p{L}\p{N}\p{M} .,:_()[\]{}|>"'=+/*?!@$^~…-]/gu, code)
+    .replace(/[^\p{L}\p{N}\p{M} .,:_()[\]{}|>"'=+/*?!@$^~\u2026-]/gu, code)
     .replace(/^\s*(?:no)?wrap:|\bend\b/gi, (word) => code(word[0]!) + word.slice(1))
 }
 
