@@ -45,8 +45,8 @@ export interface EtcdClient {
   readonly ask: <A>(path: string, body: unknown) => Effect.Effect<A, LogRefused | Unanswered>
   readonly txn: (txn: Txn) => Effect.Effect<TxnResponse, LogRefused | Unanswered>
   /**
-   * `txn` without a fiber if the first try is answered, which saves a twentieth of the time of a lone append. Then the
-   * argument of `onTried` is an `Exit`. Otherwise it makes the other tries. Returns a function that ends the first try.
+   * `txn` without a fiber if the first try is answered. Then the argument of `onTried` is an `Exit`. Otherwise it is an
+   * Effect that makes the other tries. Returns a function that ends the first try.
    */
   readonly tryTxn: (
     txn: Txn,

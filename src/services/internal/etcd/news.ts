@@ -1,15 +1,15 @@
 /**
  * Tells other clients of the batches that this client has written. They watch its key in `keys.news`.
  *
- * The key is written in the transaction of a batch. It adds a thirtieth to the time of a short one, and each change
- * makes all other clients read the log. So a writer that is busy and alone leaves it out between two news, and reports
- * its last batch by a request of its own.
+ * The key is written in the transaction of a batch. It took 0.15 of 3.3 ms in one trial, and each change makes all
+ * other clients read the log. So a writer that is busy and alone leaves it out of most transactions, and reports its
+ * last batch by a request of its own.
  *
  * @internal
  */
 import { type Operation, put } from "./requests.js"
 
-/** The least time between two news of such a writer, and the silence after which it reports its last batch. */
+/** The least time between two reports of such a writer, and the silence after which it reports its last batch. */
 const restMillis = 20
 
 export class News {
