@@ -36,7 +36,7 @@ class FakeCell implements Runnable {
   mail = 0
   queued = false
   handled = 0
-  private inBatch = 0
+  mostInOneRun = 0
   constructor(
     readonly loop: DispatchLoop,
     readonly order: Array<string>,
@@ -59,12 +59,12 @@ class FakeCell implements Runnable {
       this.handled++
       this.onMessage(this)
     }
-    this.inBatch += done
+    this.mostInOneRun = Math.max(this.mostInOneRun, done)
+    this.order.push(`${this.name}${done}`)
     return done
   }
   readonly endBatch = () => {
-    this.order.push(`${this.name}${this.inBatch}`, `${this.name}|`)
-    this.inBatch = 0
+    this.order.push(`${this.name}|`)
     this.queued = this.mail > 0
     return this.queued
   }
@@ -140,20 +140,6 @@ describe("DispatchLoop", () => {
       }
     }
   )
-
-  it.each([0, 1])("a few slow messages end a slice, also after a turn of fast ones and %i more fast ones", (fast) => {
-    const turns = new FakeTurns(512, 10_000, 5)
-    const loop = new DispatchLoop(turns)
-    const cell = new FakeCell(loop, [], "a", ({ handled }) => {
-      turns.time += handled > 1_000 + fast ? 10 : 0.0001
-    })
-    cell.tell(1_000)
-    turns.drainMicrotasks()
-    turns.turn()
-    cell.tell(fast + 20)
-    turns.drainMicrotasks()
-    expect(cell.handled - 1_000 - fast).toBe(1 + fast)
-  })
 
   it("the time limit applies to a turn of the event loop: many short drains end like one long drain", () => {
     const turns = new FakeTurns(512, 1_000, 10)

@@ -7,8 +7,7 @@
  * fire. The time limit belongs to the turn for the same reason.
  *
  * The number of messages between two readings of the clock follows from their duration. One reading costs as much as
- * two plain messages, but 64 slow messages are a long turn. Each turn begins with one message and at most doubles that
- * number, because the messages of the last turn say nothing about those that have arrived since.
+ * two plain messages, but 64 slow messages are a long turn.
  */
 import type { Turns } from "../Dispatcher.js"
 import { Ring } from "./Ring.js"
@@ -45,13 +44,13 @@ export class DispatchLoop {
    * The number of messages between two readings of the clock. They take a small part of a turn, at the speed of the
    * last messages.
    */
-  private stride = 1
+  private stride = chunk
   /** The last reading of the clock. */
   private seen = 0
 
   constructor(private readonly turns: Turns) {
     this.budget = turns.slice
-    this.checkAt = turns.slice - 1
+    this.checkAt = turns.slice - chunk
   }
 
   /** The number of ready actors. */
@@ -121,8 +120,7 @@ export class DispatchLoop {
     const { seen } = this
     this.seen = now()
     if (this.seen - began > maxMillis) this.budget = 0
-    const fitting = Math.floor(this.stride * maxMillis / (16 * (this.seen - seen)))
-    this.stride = Math.max(1, Math.min(chunk, 2 * this.stride, fitting))
+    this.stride = Math.max(1, Math.min(chunk, Math.floor(this.stride * maxMillis / (16 * (this.seen - seen)))))
     this.checkAt = this.budget - this.stride
   }
 
@@ -136,8 +134,7 @@ export class DispatchLoop {
     this.refilling = false
     this.began = undefined
     this.budget = this.turns.slice
-    this.stride = 1
-    this.checkAt = this.budget - 1
+    this.checkAt = this.budget - this.stride
     // `drain` is not called directly: V8 inlined it here and, in one process of three, compiled it without its callees
     // (12 M instead of 17 M round trips)
     if (this.armed) this.turns.soon(this.drain)

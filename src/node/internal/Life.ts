@@ -292,7 +292,7 @@ export class Life<P extends Vocabulary> {
 
   /**
    * Continues with own work. After a long batch it waits for the next turn of the event loop, because the dispatcher
-   * may read its clock only once in 64 messages.
+   * reads its clock only once in 64 messages.
    */
   private goOn(began = Infinity): void {
     if (this.now() - began < longMillis) unsafeTell(this.ref, new Tick<P>(this, "timer"))
