@@ -174,12 +174,13 @@ describe("damage", () => {
       const files = yield* life(storage, (journal) =>
         Effect.gen(function*() {
           yield* journal.append([text("durable")])
-          for (const value of ["b1", "b2"]) journal.unsafeAppend([text(value)], () => undefined)
-          yield* journal.append([text("b3"), new Uint8Array(600)]) // the batch spans two sectors
+          // a short text may also occur in the random bytes of a file
+          for (const value of ["b1", "in the gap"]) journal.unsafeAppend([text(value)], () => undefined)
+          yield* journal.append([text("after the gap"), new Uint8Array(600)]) // the batch spans two sectors
           return filesOf(directory)
         }))
       const bytes = Buffer.from(files.get(segment)!)
-      bytes[bytes.indexOf("b2")] = 0
+      bytes[bytes.indexOf("in the gap")] = 0
       restore(directory, files.set(segment, bytes))
       const path = `${directory}/${segment}`
       yield* life(storage, (journal) =>
@@ -188,7 +189,7 @@ describe("damage", () => {
           yield* journal.append([text("new")])
         }))
       expect(show((yield* recovered(storage)).frames)).toEqual(["durable", "b1", "new"])
-      expect(fs.readFileSync(path).includes("b3")).toBe(false)
+      expect(fs.readFileSync(path).includes("after the gap")).toBe(false)
     }))
 
   for (const end of ["closed", "killed"] as const) {
