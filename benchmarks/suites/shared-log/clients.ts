@@ -1,6 +1,6 @@
 /**
  * Key-value stores in the process of their client: `LogConsensus` on PostgreSQL and on etcd, and the loop that one
- * would write by hand on PostgreSQL.
+ * would write by hand on each.
  */
 import { PgClient } from "@effect/sql-pg"
 import * as Context from "effect/Context"
@@ -17,7 +17,7 @@ import type { SharedLog } from "synod/services/SharedLog"
 import type { LogError } from "synod/services/SharedLogError"
 import { start } from "../commit/postgres.js"
 import type { Client } from "../replicated/Client.js"
-import { startMembers } from "../replicated/etcd.js"
+import { call, field, start as startEtcd, startMembers } from "../replicated/etcd.js"
 
 export const connectOurs = async (): Promise<Client> => {
   const { host, port, stop, username } = await start({ fsync: true })
@@ -85,6 +85,48 @@ export const connectByHand = async (): Promise<Client> => {
   await query("INSERT INTO head VALUES (1, 0)")
   await query("CREATE TABLE entry (position bigint PRIMARY KEY, data bytea NOT NULL)")
   await query("ALTER TABLE entry ALTER data SET STORAGE EXTERNAL")
+  return looping({
+    write: (data) =>
+      query(
+        `WITH moved AS (UPDATE head SET position = position + 1 WHERE id = 1 RETURNING position)
+         INSERT INTO entry SELECT position, $1 FROM moved RETURNING position`,
+        [data]
+      ),
+    head: () => query("SELECT position FROM head WHERE id = 1"),
+    stop: async () => {
+      await Effect.runPromise(Scope.close(scope, Exit.void))
+      stop()
+    }
+  })
+}
+
+/** Each batch is one put over gRPC, and its revision is its position. */
+export const connectByHandToEtcd = async (): Promise<Client> => {
+  const { leader, stop } = await startEtcd()
+  const ask = (method: string, ...fields: ReadonlyArray<Buffer>) =>
+    new Promise((resolve, reject) =>
+      call(
+        leader,
+        `/etcdserverpb.KV/${method}`,
+        Buffer.concat(fields),
+        (error, reply) => error === undefined ? resolve(reply) : reject(error)
+      )
+    )
+  let batches = 0
+  return looping({
+    write: (data) => ask("Put", field(1, Buffer.from(`entries/${batches++}`)), field(2, data)),
+    head: () => ask("Range", field(1, Buffer.from("head"))), // each answer has the revision
+    stop
+  })
+}
+
+interface Engine {
+  readonly write: (batch: Buffer) => Promise<unknown>
+  readonly head: () => Promise<unknown>
+  readonly stop: () => Promise<void>
+}
+
+const looping = ({ head, stop, write }: Engine): Client => {
   const store = new Map<string, string>()
   const waiting: Array<Waiting> = []
   let open = 0
@@ -99,11 +141,7 @@ export const connectByHand = async (): Promise<Client> => {
   }
   const append = async (batch: ReadonlyArray<Waiting>): Promise<void> => {
     try {
-      await query(
-        `WITH moved AS (UPDATE head SET position = position + 1 WHERE id = 1 RETURNING position)
-         INSERT INTO entry SELECT position, $1 FROM moved RETURNING position`,
-        [Buffer.from(JSON.stringify(batch.map(({ key, value }) => [key, value])))]
-      )
+      await write(Buffer.from(JSON.stringify(batch.map(({ key, value }) => [key, value]))))
       for (const { done, key, value } of batch) {
         store.set(key, value)
         done()
@@ -123,13 +161,10 @@ export const connectByHand = async (): Promise<Client> => {
     },
     // a read that sees what others have written asks for the head
     get: (key, done) =>
-      void query("SELECT position FROM head WHERE id = 1").then(
+      void head().then(
         () => done(undefined, store.get(key)),
         (error: Error) => done(error, undefined)
       ),
-    stop: async () => {
-      await Effect.runPromise(Scope.close(scope, Exit.void))
-      stop()
-    }
+    stop
   }
 }

@@ -1,6 +1,6 @@
 /**
- * A key-value store with its log in PostgreSQL, compared with a loop that was written by hand and has the same batches.
- * Each has its own server with the same settings.
+ * A key-value store with its log in PostgreSQL or etcd, compared with a loop that was written by hand and has the same
+ * batches. Each has its own server with the same settings.
  */
 import { versionOf } from "../../harness/Checkout.js"
 import type { Group, Implementation, Suite } from "../../harness/Suite.js"
@@ -58,6 +58,10 @@ const onEtcd: Group = {
       requires: Etcd.requires,
       start: puts(() => clients().then(({ connectOverEtcd }) => connectOverEtcd()), 256)
     },
+    Etcd.peer(
+      "a loop by hand on etcd, gRPC",
+      puts(() => clients().then(({ connectByHandToEtcd }) => connectByHandToEtcd()), 256)
+    ),
     Etcd.peer("etcd's own puts", puts(Etcd.connect, 256))
   ]
 }
