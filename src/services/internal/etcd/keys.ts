@@ -18,7 +18,7 @@ export const keysOf = (prefix: string, log: string) => {
     floor: `${root}floor`,
     /** Before the names of batches. */
     batches: `${root}entries/`,
-    /** Before the names of clients. Each has its last batch. */
+    /** Before the names of clients. Each has the last batch that its client reported. */
     news: `${root}news/`,
     /** Names the newest snapshot, and says how many pieces it has. */
     snapshot: `${root}snapshot`,
