@@ -15,7 +15,7 @@ import * as PostgresNetwork from "../../src/network/PostgresNetwork.js"
 import { DistributedLock } from "../../src/services/DistributedLock.js"
 import * as Raft from "../../src/services/Raft.js"
 import * as Storage from "../../src/storage/Storage.js"
-import { postgresClient } from "./postgresClient.js"
+import { endingLogins, postgresClient } from "./postgresClient.js"
 import { a, b, c, serviceOf, text, until } from "./support.js"
 
 const isInstalled = binaries() !== undefined
@@ -51,6 +51,20 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
       endpoint.send(b, message)
       yield* until(() => got.length === 2)
       expect(got.every((bytes) => Buffer.from(message).equals(bytes))).toBe(true)
+    }))
+
+  // the first connection is that of the pool
+  it.scopedLive("a node listens again if the server ends its connection together with the login", () =>
+    Effect.gen(function*() {
+      const uncaught: Array<Error> = []
+      const note = (error: Error) => void uncaught.push(error)
+      process.on("uncaughtException", note)
+      yield* Effect.addFinalizer(() => Effect.sync(() => process.off("uncaughtException", note)))
+      const { ended, port } = yield* endingLogins(server.port, [2, 3])
+      const layer = PostgresNetwork.layer({ cluster: "ended", secret: "secret", node: a, peers: [a] })
+      yield* serviceOf(Layer.provide(layer, Layer.orDie(postgresClient({ ...server, port }))))
+      expect(ended()).toBeGreaterThan(0)
+      expect(uncaught).toEqual([])
     }))
 
   it.scopedLive("nodes of another cluster are unreachable, and an empty secret is refused", () =>

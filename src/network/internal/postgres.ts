@@ -5,7 +5,6 @@ import type * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import * as Durations from "../../time/Durations.js"
@@ -13,6 +12,7 @@ import type { BrokerOptions, NetworkService } from "../Network.js"
 import { BrokerError } from "../NetworkError.js"
 import { checkOptions, makeBrokered } from "./brokers.js"
 import { Packets } from "./packets.js"
+import { listen } from "./postgresListen.js"
 import type { Identified } from "./tcp.js"
 
 /** A notification has at most 7,999 bytes, and a packet is written in base64. */
@@ -108,10 +108,7 @@ export const makePostgres = (
       }
     }).pipe(Effect.ignore)
 
-    const hearing = Effect.catchAll(
-      Stream.runForEach(client.listen(address), (payload) => Effect.sync(() => hear(payload))),
-      failed
-    )
+    const hearing = Effect.catchAll(listen(client, address, hear), failed)
     /** Ends when a test cannot be sent, or when none has arrived for some time. */
     const testing = Effect.gen(function*() {
       for (heard = now(); now() - heard < lostMillis;) {
@@ -120,8 +117,7 @@ export const makePostgres = (
       }
     }).pipe(Effect.catchAll(failed))
     const listening = Effect.gen(function*() {
-      // closing a connection may take until the server answers
-      yield* Effect.raceFirst(Effect.disconnect(hearing), testing)
+      yield* Effect.raceFirst(hearing, testing)
       if (isConnected) yield* Effect.logWarning(`network: lost the connection to PostgreSQL at ${server}; reconnecting`)
       isConnected = false
       packets.reset()

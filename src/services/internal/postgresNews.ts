@@ -14,6 +14,7 @@ import * as Queue from "effect/Queue"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import { listen } from "../../network/internal/postgresListen.js"
 import * as Durations from "../../time/Durations.js"
 
 /** Between two notifications of one log, between two tests of the connection, and until a test must have arrived. */
@@ -119,11 +120,7 @@ export class News {
   readonly listening: Effect.Effect<never> = Effect.suspend(() =>
     Effect.forever(Effect.zipRight(
       Effect.raceFirst(
-        // closing a connection may take until the server answers
-        Effect.disconnect(Effect.catchAllCause(
-          Stream.runForEach(this.sql.listen(this.channel), (payload) => Effect.sync(() => this.heard(payload))),
-          () => Effect.void
-        )),
+        Effect.ignore(listen(this.sql, this.channel, (payload) => this.heard(payload))),
         Effect.zipRight(this.hello, this.testing)
       ),
       Durations.sleep(1_000)

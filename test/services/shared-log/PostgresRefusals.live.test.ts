@@ -66,12 +66,10 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
       yield* demandPassword("locked")
       const log = yield* open({}, { username: "locked", ...password("old") })
       yield* log.append([bytes])
-      yield* admin(
-        "ALTER ROLE locked PASSWORD 'new'",
-        "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'locked'"
-      )
-      // connections end one by one, so that some appends succeed
-      const refused = yield* Effect.repeat(Effect.merge(log.append([bytes])), {
+      yield* admin("ALTER ROLE locked PASSWORD 'new'")
+      // a login that began before the change succeeds, and may be listed only later
+      const endSessions = admin("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'locked'")
+      const refused = yield* Effect.repeat(Effect.zipRight(endSessions, Effect.merge(log.append([bytes]))), {
         until: (outcome) => "_tag" in outcome && outcome._tag === "LogRefused"
       })
       expect(refused).toMatchObject({ reason: "Authentication", detail: expect.stringContaining("locked") as string })
