@@ -1,5 +1,6 @@
 /**
- * Shared logs in an etcd cluster, through its JSON gateway. Needs etcd 3.4 or later.
+ * Shared logs in an etcd cluster. Needs etcd 3.4 or later, with its JSON gateway. `layer` sends transactions over gRPC
+ * to each endpoint that answers it, and uses the gateway for everything else.
  *
  * An append is one transaction with two writes, however many entries it has. Appends that come while one is under way
  * share the next one, up to the largest request that etcd accepts. A request whose answer was lost is repeated at the
@@ -41,6 +42,7 @@ import type * as Scope from "effect/Scope"
 import { configured } from "../network/internal/configured.js"
 import { makeStopwatch } from "../time/Durations.js"
 import { engine, makeClient, refusal, unavailable } from "./internal/etcd/client.js"
+import { overGrpc } from "./internal/etcd/grpc.js"
 import { openLog } from "./internal/etcd/log.js"
 import { overClient, overUndici, type Transport } from "./internal/etcd/transport.js"
 import type { Limits } from "./SharedLog.js"
@@ -154,8 +156,13 @@ const make = <E, R>(
  * @category layers
  */
 export const layer = (
-  { tls, ...options }: Options & { readonly tls?: Tls | undefined }
-): Layer.Layer<SharedLog, LogError> => make(options, overUndici(tls))
+  { grpc = true, tls, ...options }: Options & {
+    readonly tls?: Tls | undefined
+    /** Whether transactions use gRPC where an endpoint answers it. Defaults to true. */
+    readonly grpc?: boolean | undefined
+  }
+): Layer.Layer<SharedLog, LogError> =>
+  make(options, overUndici(tls, (gateway) => grpc ? overGrpc(tls, gateway) : Effect.succeed(gateway)))
 
 /**
  * `layer` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.
@@ -177,7 +184,7 @@ export const layerConfig = (
 
 /**
  * `layer` with the `HttpClient` of the context, which should keep its connections open. TLS and proxies are up to that
- * client. It needs more processor time.
+ * client. It uses only the gateway, and needs more processor time.
  *
  * @example
  * ```ts

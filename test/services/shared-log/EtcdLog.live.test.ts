@@ -108,14 +108,19 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
   })
   afterAll(() => Effect.runPromise(Scope.close(scope, Exit.void)))
 
-  laws(
-    "etcd",
-    (law, test) =>
-      it.scopedLive(
-        law,
-        () => Effect.suspend(() => test({ connect: connect({ endpoints: shared.url }), name: (test) => test }))
-      )
-  )
+  for (const grpc of [true, false]) {
+    laws(
+      grpc ? "etcd" : "etcd's gateway",
+      (law, test) =>
+        it.scopedLive(law, () =>
+          Effect.suspend(() =>
+            test({
+              connect: connect({ endpoints: shared.url, grpc }),
+              name: (test) => `${test} ${grpc}`
+            })
+          ))
+    )
+  }
 
   it.scopedLive("works with the HttpClient of the application", () =>
     Effect.gen(function*() {
@@ -200,7 +205,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
   it.scopedLive("an append has an unknown outcome if only its repetition is answered, which finds another head", () =>
     Effect.gen(function*() {
       const proxy = yield* losing(shared.port)
-      const log = yield* open({ endpoints: proxy.url }, "one answer")
+      const log = yield* open({ endpoints: proxy.url, grpc: false }, "one answer") // one packet an answer
       yield* log.append([bytes("1")])
       let answers = 0
       Object.defineProperty(proxy, "isLosing", { get: () => ++answers !== 2 })
@@ -229,10 +234,16 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
       expect(yield* Effect.flip(alone.append([bytes("2")]))).toMatchObject({ _tag: "LogOutcomeUnknown" })
     }))
 
-  it.scopedLive("a connection that breaks in any phase loses nothing, and writes nothing twice", () =>
-    Effect.suspend(() =>
-      everyPhase(shared.port, (port) => EtcdLog.layer({ endpoints: `http://127.0.0.1:${port}`, lease: "1 second" }))
-    ))
+  for (const grpc of [true, false]) {
+    const prefix = grpc ? "gRPC" : "the gateway"
+    it.scopedLive(`a connection to ${prefix} that breaks in any phase loses nothing, and writes nothing twice`, () =>
+      Effect.suspend(() =>
+        everyPhase(
+          shared.port,
+          (port) => EtcdLog.layer({ endpoints: `http://127.0.0.1:${port}`, lease: "1 second", grpc, prefix })
+        )
+      ))
+  }
 
   it.scopedLive("confirmed entries survive SIGKILL, in order and without duplicates, and clients reconnect by themselves", () =>
     Effect.gen(function*() {

@@ -20,7 +20,7 @@ import { appendBy } from "../directAppend.js"
 import { engine, type EtcdClient, refusal, Unanswered, unavailable, unknownOr } from "./client.js"
 import { type Keys, nameAt, positionOf } from "./keys.js"
 import { News } from "./news.js"
-import { countOf, get, is, put, textOf, type Txn, type TxnResponse } from "./requests.js"
+import { countOf, exists, get, is, put, textOf, type Txn, type TxnResponse } from "./requests.js"
 import { type View, viewed } from "./view.js"
 
 interface Waiting {
@@ -38,8 +38,9 @@ export const formatVersion = 1
  */
 const contendedAppends = 32
 
-const encode = (group: ReadonlyArray<Waiting>): Uint8Array => {
-  const writer = new Writer(group.reduce((sum, { bytes, entries }) => sum + bytes + 4 * entries.length, 1))
+/** The result is valid until the writer is used again. */
+const encode = (group: ReadonlyArray<Waiting>, writer: Writer): Uint8Array => {
+  writer.reset()
   writer.u8(formatVersion)
   for (const { entries } of group) for (const entry of entries) writer.blob(entry)
   return writer.bytes.subarray(0, writer.length)
@@ -71,7 +72,7 @@ const committing = (
     const before = positionOf(head)
     const batch = nameAt(before + count, `${own}-${batches++}`)
     const { check, operations } = view.look()
-    const looks = () => [...operations(), get(keys.batches + batch, { count_only: true })]
+    const looks = () => [...operations(), exists(keys.batches + batch)]
     const isContended = contended > 0
     const told = news.with(batch, isContended)
     const wrote = (): void => {
@@ -83,7 +84,7 @@ const committing = (
     /** Succeeds with whether the batch was written. */
     const conclude = (written: TxnResponse): Effect.Effect<boolean, LogError | LogOutcomeUnknown> =>
       Effect.gen(function*() {
-        if (written.succeeded === true) {
+        if (written.succeeded) {
           wrote()
           return true
         }
@@ -121,7 +122,7 @@ const committing = (
 }
 
 const isSucceeded = (rest: Effect.Effect<TxnResponse, unknown>): boolean =>
-  Exit.isExit(rest) && Exit.isSuccess(rest) && (rest.value as TxnResponse).succeeded === true
+  Exit.isExit(rest) && Exit.isSuccess(rest) && (rest.value as TxnResponse).succeeded
 
 export const makeAppend = (
   client: EtcdClient,
@@ -136,6 +137,7 @@ export const makeAppend = (
     /** The appends of the transaction that is under way. */
     let sent: ReadonlyArray<Waiting> = []
     let isBusy = false
+    const writer = new Writer()
     /** Set when the Scope has closed. */
     let closed: Outcome | undefined
     const fork = yield* FiberSet.makeRuntime<never, void, never>()
@@ -150,7 +152,7 @@ export const makeAppend = (
       if (!isBusy) return
       sent = take(waiting, limits)
       try {
-        commit(encode(sent), sent.reduce((sum, { entries }) => sum + entries.length, 0), done)
+        commit(encode(sent, writer), sent.reduce((sum, { entries }) => sum + entries.length, 0), done)
       } catch (defect) {
         done(Exit.die(defect))
       }
@@ -214,7 +216,7 @@ const whenFull = (
 ): Effect.Effect<TxnResponse, LogRefused | Unanswered> =>
   Effect.catchAll(write, (error) => {
     if (error._tag === "LogRefused" || error.isFull !== true || error.isSent) return Effect.fail(error)
-    return client.txn({ success: [get(keys.batches + batch, { count_only: true }), get(keys.floor)] }).pipe(
+    return client.txn({ success: [exists(keys.batches + batch), get(keys.floor)] }).pipe(
       Effect.mapError((cause) => new Unanswered({ isSent: true, detail: error.detail, cause })),
       Effect.filterOrFail((answer) => countOf(answer, 0) > 0, (answer) => {
         const isCompacted = Number(textOf(answer, 1) ?? 0) >= positionOf(batch) // with this batch, if it was written

@@ -1,5 +1,5 @@
 /**
- * Requests to an etcd cluster over HTTP: they go to one endpoint as long as it answers, then to the next, with a token
+ * Requests to an etcd cluster: they go to one endpoint as long as it answers, then to the next, with a token
  * that is renewed when etcd no longer knows it.
  *
  * Every request here may be executed twice without harm: it reads, or it compares first, or it writes the same again.
@@ -14,8 +14,9 @@ import * as Exit from "effect/Exit"
 import * as Stream from "effect/Stream"
 import type { Options } from "../../EtcdLog.js"
 import { LogOutcomeUnknown, LogRefused, LogUnavailable } from "../../SharedLogError.js"
+import { parseResult } from "./gateway.js"
 import type { Txn, TxnResponse } from "./requests.js"
-import type { Answer, Request, Transport } from "./transport.js"
+import { type Answer, type Request, type Transport, txnPath } from "./transport.js"
 
 export const engine = "etcd"
 
@@ -115,7 +116,7 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
       if (token !== stale) return Effect.void
       const credentials = { name: user.user, password: user.password }
       return Effect.flatMap(attempt(post("/v3/auth/authenticate", credentials), undefined), checked).pipe(
-        Effect.map((text) => void (token = (JSON.parse(text) as { readonly token: string }).token))
+        Effect.map(({ text }) => void (token = (JSON.parse(text) as { readonly token: string }).token))
       )
     }).pipe(login.withPermits(1))
 
@@ -133,7 +134,7 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
       let isFull = false
       for (let tries = 1, pause = firstPauseMillis;; tries++) {
         const answer = yield* Effect.either(once(request, tries === 1 ? first : tryOf(request)))
-        if (Either.isRight(answer)) return { text: answer.right, isRepeated: isSent || isFull }
+        if (Either.isRight(answer)) return { ...answer.right, isRepeated: isSent || isFull }
         const error = answer.left
         if (error._tag === "LogRefused") {
           if (!isSent && !isFull) return yield* error
@@ -184,23 +185,25 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
 
 export const makeClient = (transport: Transport, endpoints: ReadonlyArray<string>, settings: Settings): EtcdClient => {
   const { doubtLeader, follow, persist, start, stream } = connect(transport, endpoints, settings)
-  let termOfLeader: string | undefined
-  const responseOf = ({ isRepeated, text }: { readonly isRepeated: boolean; readonly text: string }): TxnResponse => {
-    const { header, responses, succeeded } = JSON.parse(text) as TxnResponse
-    if (header.raft_term !== termOfLeader) {
-      termOfLeader = header.raft_term
+  let termOfLeader: number | undefined
+  const responseOf = (
+    { isRepeated = false, result, text }: Answer & { readonly isRepeated?: boolean }
+  ): TxnResponse => {
+    const { found, revision, succeeded, term } = result ?? parseResult(text)
+    if (term !== termOfLeader) {
+      termOfLeader = term
       doubtLeader()
     }
-    return { header, succeeded, responses, isRepeated }
+    return { revision, term, succeeded, found, isRepeated }
   }
-  const parsed = (text: string): Exit.Exit<TxnResponse> => {
+  const parsed = (answer: Answer): Exit.Exit<TxnResponse> => {
     try {
-      return Exit.succeed(responseOf({ text, isRepeated: false }))
+      return Exit.succeed(responseOf(answer))
     } catch (defect) {
       return Exit.die(defect)
     }
   }
-  const txn = (txn: Txn) => Effect.map(persist(post("/v3/kv/txn", txn)), responseOf)
+  const txn = (txn: Txn) => Effect.map(persist(transaction(txn)), responseOf)
   return {
     now: settings.now,
     timeoutMillis: settings.timeoutMillis,
@@ -212,11 +215,11 @@ export const makeClient = (transport: Transport, endpoints: ReadonlyArray<string
         onTried(txn(asked))
         return () => {}
       }
-      const request = post("/v3/kv/txn", asked)
+      const request = transaction(asked)
       return start(request, (exit, made) =>
         onTried(
           Exit.isSuccess(exit) && exit.value.status === 200
-            ? parsed(exit.value.text)
+            ? parsed(exit.value)
             : Effect.map(persist(request, made), responseOf)
         ))
     },
@@ -260,6 +263,8 @@ const post = (path: string, body: unknown): Request => ({
   body: JSON.stringify(body)
 })
 
+const transaction = (body: Txn): Request => ({ url: txnPath, method: "POST", token: undefined, body })
+
 const problemOf = (error: unknown): LogRefused | Unanswered => {
   const { code, message } = codeOf(error) ??
     { code: "", message: error instanceof Error ? error.message : String(error) }
@@ -275,9 +280,10 @@ const problemOf = (error: unknown): LogRefused | Unanswered => {
 const lacksToken = ({ status, text }: Answer): boolean =>
   status === 401 || (status === 400 && /user name is empty|revision of auth store is old/.test(text))
 
-/** The text of a successful answer. Fails with the error that another answer means. */
-const checked = ({ status, text }: Answer): Effect.Effect<string, LogRefused | Unanswered> => {
-  if (status === 200) return Effect.succeed(text)
+/** Fails with the error that an unsuccessful answer means. */
+const checked = (answer: Answer): Effect.Effect<Answer, LogRefused | Unanswered> => {
+  const { status, text } = answer
+  if (status === 200) return Effect.succeed(answer)
   const detail = messageOf(text)
   if (/space exceeded/.test(detail)) return Effect.fail(new Unanswered({ isSent: false, isFull: true, detail }))
   if (/too large|larger than max|too many operations/.test(detail)) return Effect.fail(refusal("TooLarge", detail))

@@ -8,7 +8,7 @@ import type { Log } from "../../SharedLog.js"
 import { campaign } from "../lease.js"
 import { type EtcdClient, unavailable } from "./client.js"
 import type { Keys } from "./keys.js"
-import { get, is, put } from "./requests.js"
+import { get, is, pairOf, put } from "./requests.js"
 
 export const campaignFor = (client: EtcdClient, keys: Keys, millis: number): Log["campaign"] => (candidate) => {
   const leases = new Map<number, string>()
@@ -20,7 +20,7 @@ export const campaignFor = (client: EtcdClient, keys: Keys, millis: number): Log
 
   const acquire = Effect.gen(function*() {
     const holder = yield* txn({ success: [get(keys.leader)] })
-    if (holder.responses?.[0]?.response_range?.kvs !== undefined) return undefined
+    if (pairOf(holder, 0) !== undefined) return undefined
     const { ID: lease } = yield* ask<{ readonly ID: string }>("/v3/lease/grant", {
       TTL: String(Math.ceil(millis / 1_000))
     })
@@ -32,17 +32,16 @@ export const campaignFor = (client: EtcdClient, keys: Keys, millis: number): Log
       }),
       () => revoke(lease)
     )
-    const found = answer.responses?.[0]?.response_range?.kvs?.[0]
-    const revision = answer.succeeded === true
-      ? answer.header.revision
+    const found = pairOf(answer, 0)
+    const term = answer.succeeded
+      ? answer.revision
       : found?.lease === lease // an earlier try of this request was executed
-      ? found.create_revision
+      ? found.createRevision
       : undefined
-    if (revision === undefined) {
+    if (term === undefined) {
       yield* revoke(lease)
       return undefined
     }
-    const term = Number(revision)
     leases.set(term, lease)
     return term
   })

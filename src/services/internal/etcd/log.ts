@@ -11,9 +11,10 @@ import type { Entry, Limits, Log, Page } from "../../SharedLog.js"
 import { LogCompacted, type LogError } from "../../SharedLogError.js"
 import { formatVersion, makeAppend } from "./appends.js"
 import { type EtcdClient, refusal, unavailable } from "./client.js"
+import { newestOf, watchOthers } from "./gateway.js"
 import { keysOf, makeUnique, ordered, positionOf } from "./keys.js"
 import { campaignFor } from "./leadership.js"
-import { bytesOf, get, is, newestOf, put, remove, removeAll, scan, textOf, type Txn, watchOthers } from "./requests.js"
+import { get, is, put, remove, removeAll, scan, textOf, type Txn } from "./requests.js"
 import { makeSnapshots } from "./snapshots.js"
 import { View, viewed } from "./view.js"
 
@@ -52,15 +53,14 @@ export const openLog = (
         )
         const { floor, head } = yield* check(answer)
         if (after < floor) return yield* new LogCompacted({ log: name, floor })
-        const found = answer.responses?.[viewed]?.response_range
+        const found = answer.found[viewed]
         const entries: Array<Entry> = []
         let through = after
         let bytes = 0
-        for (const batch of found?.kvs ?? []) {
-          const last = Buffer.from(batch.key, "base64").toString().slice(keys.batches.length)
-          const data = bytesOf(batch)
-          bytes += data.length
-          const all = decode(data)
+        for (const { key, value } of found?.pairs ?? []) {
+          const last = key.slice(keys.batches.length)
+          bytes += value.length
+          const all = decode(value)
           if (all === undefined) return yield* refusal("Version", "a later release has written the log")
           view.saw(last)
           for (const [i, data] of all.entries()) {
@@ -72,7 +72,7 @@ export const openLog = (
           }
         }
         batches = bytes < goodPageBytes ? Math.min(2 * batches, mostBatches) : Math.max(1, batches >> 1)
-        return { entries, through: found?.more === true ? through : Math.max(after, positionOf(head)) }
+        return { entries, through: found?.hasMore === true ? through : Math.max(after, positionOf(head)) }
       })
 
     const compact = (through: number): Effect.Effect<void, LogError> =>
@@ -92,7 +92,7 @@ export const openLog = (
             removeAll(keys.news) // of clients that have ended, too
           ]
         })
-        if (succeeded !== true) yield* compact(through)
+        if (!succeeded) yield* compact(through)
       })
 
     const own = makeUnique()

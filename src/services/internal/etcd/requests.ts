@@ -1,95 +1,93 @@
 /**
- * The messages of etcd's JSON gateway that a shared log needs. Keys and values are base64, 64-bit numbers are text, and
- * zeros and empty values are left out.
+ * The transactions of etcd that a shared log needs. `gateway.ts` writes them as JSON, and `protobuf.ts` for gRPC.
  *
  * @internal
  */
-import { Buffer } from "node:buffer"
+import { bufferOf } from "../../../network/internal/slab.js"
 
-export interface KeyValue {
+export type Operation =
+  | {
+    readonly _tag: "Range"
+    readonly key: string
+    readonly end?: string
+    readonly limit?: number
+    readonly isCountOnly?: boolean
+  }
+  | { readonly _tag: "Put"; readonly key: string; readonly value: string | Uint8Array; readonly lease?: string }
+  | { readonly _tag: "Delete"; readonly key: string; readonly end: string }
+
+/** Holds if the key has this value, or does not exist if the value is undefined. */
+export interface Comparison {
   readonly key: string
-  readonly value?: string
-  readonly create_revision: string
-  readonly lease?: string
+  readonly value: string | undefined
 }
-
-interface Found {
-  readonly kvs?: ReadonlyArray<KeyValue>
-  readonly count?: string
-  readonly more?: boolean
-}
-
-export interface TxnResponse {
-  readonly header: { readonly revision: string; readonly raft_term: string }
-  readonly succeeded?: boolean | undefined
-  readonly responses?: ReadonlyArray<{ readonly response_range?: Found }> | undefined
-  /** Whether an earlier try, whose answer was lost or said that etcd is full, may have been executed too. */
-  readonly isRepeated: boolean
-}
-
-const base64 = (data: string | Uint8Array): string =>
-  (typeof data === "string" ? Buffer.from(data) : Buffer.from(data.buffer, data.byteOffset, data.length))
-    .toString("base64")
-
-/** The end of the range of all keys that begin with `prefix`, whose last character is ASCII. */
-const endOf = (prefix: string): string =>
-  prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)
-
-export const get = (key: string, options: { readonly count_only?: boolean } = {}) => ({
-  request_range: { key: base64(key), ...options }
-})
-
-/** At most `limit` keys from `first` on that begin with `prefix`. */
-export const scan = (prefix: string, first: string, limit: number) => ({
-  request_range: { key: base64(first), range_end: base64(endOf(prefix)), limit: String(limit) }
-})
-
-export const put = (key: string, value: string | Uint8Array, lease?: string) => ({
-  request_put: { key: base64(key), value: base64(value), ...(lease !== undefined && { lease }) }
-})
-
-/** Deletes the keys from `first` up to and without `end`. */
-export const remove = (first: string, end: string) => ({
-  request_delete_range: { key: base64(first), range_end: base64(end) }
-})
-
-export const removeAll = (prefix: string) => remove(prefix, endOf(prefix))
-
-/** Watches the keys that begin with `prefix`, without one of them. These are two messages. */
-export const watchOthers = (prefix: string, except: string): string =>
-  [{ key: base64(prefix), range_end: base64(except) }, { key: base64(`${except}\0`), range_end: base64(endOf(prefix)) }]
-    .map((range) => JSON.stringify({ create_request: range })).join("\n")
-
-export type Operation = ReturnType<typeof get | typeof scan | typeof put | typeof remove>
-
-/** Holds if the key has this value, or does not exist if that is undefined. Equality is the default of `result`. */
-export const is = (key: string, value: string | undefined) =>
-  value === undefined
-    ? { key: base64(key), target: "CREATE", create_revision: "0" }
-    : { key: base64(key), target: "VALUE", value: base64(value) }
 
 export interface Txn {
-  readonly compare?: ReadonlyArray<ReturnType<typeof is>>
+  readonly compare?: ReadonlyArray<Comparison>
   readonly success: ReadonlyArray<Operation>
   readonly failure?: ReadonlyArray<Operation>
 }
 
-export const bytesOf = ({ value = "" }: KeyValue): Uint8Array => Buffer.from(value, "base64")
-
-/** The value of the only key that the operation at `index` may have found. */
-export const textOf = ({ responses }: TxnResponse, index: number): string | undefined => {
-  const found = responses?.[index]?.response_range?.kvs?.[0]
-  return found === undefined ? undefined : Buffer.from(found.value ?? "", "base64").toString()
+export interface KeyValue {
+  readonly key: string
+  readonly value: Uint8Array
+  readonly createRevision: number
+  /** The decimal id of its lease, or "0". */
+  readonly lease: string
 }
 
-/** The newest value in a line of a watch. Undefined in a line without values, such as the first one. */
-export const newestOf = (line: string): string | undefined => {
-  const { result } = JSON.parse(line) as {
-    readonly result?: { readonly events?: ReadonlyArray<{ readonly kv: KeyValue }> }
-  }
-  const value = result?.events?.at(-1)?.kv.value
-  return value === undefined ? undefined : Buffer.from(value, "base64").toString()
+/** The result of an operation. That of a write is empty. */
+export interface Found {
+  readonly pairs: ReadonlyArray<KeyValue>
+  readonly count: number
+  readonly hasMore: boolean
 }
 
-export const countOf = ({ responses }: TxnResponse, index: number): number =>
-  Number(responses?.[index]?.response_range?.count ?? 0)
+export interface TxnResult {
+  readonly revision: number
+  readonly term: number
+  readonly succeeded: boolean
+  readonly found: ReadonlyArray<Found>
+}
+
+export interface TxnResponse extends TxnResult {
+  /** Whether an earlier try, whose answer was lost or said that etcd is full, may have been executed too. */
+  readonly isRepeated: boolean
+}
+
+/** The end of the range of all keys that begin with `prefix`, whose last character is ASCII. */
+export const endOf = (prefix: string): string =>
+  prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1)
+
+export const get = (key: string): Operation => ({ _tag: "Range", key })
+
+/** Counts a key without reading its value. */
+export const exists = (key: string): Operation => ({ _tag: "Range", key, isCountOnly: true })
+
+/** At most `limit` keys from `first` on that begin with `prefix`. */
+export const scan = (prefix: string, first: string, limit: number): Operation => ({
+  _tag: "Range",
+  key: first,
+  end: endOf(prefix),
+  limit
+})
+
+export const put = (key: string, value: string | Uint8Array, lease?: string): Operation =>
+  lease === undefined ? { _tag: "Put", key, value } : { _tag: "Put", key, value, lease }
+
+/** Deletes the keys from `first` up to and without `end`. */
+export const remove = (first: string, end: string): Operation => ({ _tag: "Delete", key: first, end })
+
+export const removeAll = (prefix: string): Operation => remove(prefix, endOf(prefix))
+
+export const is = (key: string, value: string | undefined): Comparison => ({ key, value })
+
+/** The only key that the operation at `index` may have found. */
+export const pairOf = ({ found }: TxnResult, index: number): KeyValue | undefined => found[index]?.pairs[0]
+
+export const textOf = (result: TxnResult, index: number): string | undefined => {
+  const pair = pairOf(result, index)
+  return pair === undefined ? undefined : bufferOf(pair.value).toString()
+}
+
+export const countOf = ({ found }: TxnResult, index: number): number => found[index]?.count ?? 0

@@ -11,7 +11,7 @@ import type { Limits, Log, Snapshot } from "../../SharedLog.js"
 import { LogCompacted, type LogError } from "../../SharedLogError.js"
 import { type EtcdClient, refusal, unavailable } from "./client.js"
 import { type Keys, makeUnique, nameAt, ordered, positionOf } from "./keys.js"
-import { bytesOf, get, is, type Operation, put, remove, removeAll, textOf } from "./requests.js"
+import { get, is, type Operation, pairOf, put, remove, removeAll, textOf } from "./requests.js"
 
 /** What the key `snapshot` holds: the name and the number of pieces. */
 const parse = (text: string): readonly [name: string, pieces: number] => {
@@ -45,7 +45,7 @@ export const makeSnapshots = (client: EtcdClient, log: string, keys: Keys, limit
         put(keys.snapshot, text)
       ]
       const answer = yield* txn(replaced, keys.snapshot, before)
-      const now = answer.succeeded === true ? text : textOf(answer, 0)
+      const now = answer.succeeded ? text : textOf(answer, 0)
       if (now === text) return
       if (isCovered(positionOf(name), now)) yield* txn([removeAll(`${keys.pieces}${name}/`)])
       else yield* publish(name, pieces, now)
@@ -68,10 +68,10 @@ export const makeSnapshots = (client: EtcdClient, log: string, keys: Keys, limit
         const [name, count] = parse(text)
         const piece = (index: number) =>
           Effect.flatMap(txn([get(pieceOf(name, index)), get(keys.snapshot)]), (answer) => {
-            const found = answer.responses?.[0]?.response_range?.kvs?.[0]
+            const found = pairOf(answer, 0)
             return found === undefined
               ? Effect.fail(new LogCompacted({ log, floor: positionOf(textOf(answer, 1)) }))
-              : Effect.succeed(bytesOf(found))
+              : Effect.succeed(found.value)
           })
         return {
           position: positionOf(name),

@@ -14,21 +14,31 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import type { Tls } from "../../EtcdLog.js"
+import { stringifyTxn } from "./gateway.js"
+import type { Txn, TxnResult } from "./requests.js"
+
+export const txnPath = "/v3/kv/txn"
 
 export interface Request {
   readonly url: string
   readonly method: "GET" | "POST"
   readonly token: string | undefined
-  readonly body: string
+  readonly body: string | Txn
 }
 
 export interface Answer {
   readonly status: number
   readonly text: string
+  /** The result of a transaction over gRPC, which has no text. */
+  readonly result?: TxnResult
 }
 
 /** Calls back once. Returns a function that ends the request with a `Late`. */
-type Start = (request: Request, timeoutMillis: number, onDone: (exit: Exit.Exit<Answer, unknown>) => void) => () => void
+export type Start = (
+  request: Request,
+  timeoutMillis: number,
+  onDone: (exit: Exit.Exit<Answer, unknown>) => void
+) => () => void
 
 export interface Transport {
   /** `send` without a fiber. */
@@ -44,13 +54,15 @@ export class Late extends Error {
   override message = "no answer in time"
 }
 
+const textOf = (body: Request["body"]): string => typeof body === "string" ? body : stringifyTxn(body)
+
 export const overClient = (client: HttpClient.HttpClient): Transport => {
   const http = client.pipe(HttpClient.withTracerDisabledWhen(() => true), HttpClient.withTracerPropagation(false))
   const execute = (request: Request) =>
     http.execute(
       HttpClientRequest.make(request.method)(request.url, {
         ...(request.token !== undefined && { headers: { authorization: request.token } }),
-        ...(request.method === "POST" && { body: HttpBody.text(request.body, "application/json") })
+        ...(request.method === "POST" && { body: HttpBody.text(textOf(request.body), "application/json") })
       })
     )
   return {
@@ -100,7 +112,7 @@ const opening = (agent: Dispatcher) => {
       isOver = true
       onEnd(error)
     }
-    agent.dispatch({ origin, path, method, headers, body, headersTimeout: 0, bodyTimeout: 0 }, {
+    agent.dispatch({ origin, path, method, headers, body: textOf(body), headersTimeout: 0, bodyTimeout: 0 }, {
       onRequestStart: (controller) => {
         started = controller
         if (isOver) controller.abort(new Late())
@@ -119,7 +131,11 @@ const opening = (agent: Dispatcher) => {
   }
 }
 
-export const overUndici = (tls: Tls | undefined): Effect.Effect<Transport, never, Scope.Scope> =>
+/** `before` returns the function that gets each request first. It may pass the request on to undici. */
+export const overUndici = (
+  tls: Tls | undefined,
+  before: (start: Start) => Effect.Effect<Start, never, Scope.Scope>
+): Effect.Effect<Transport, never, Scope.Scope> =>
   Effect.gen(function*() {
     const open = opening(
       yield* Effect.acquireRelease(
@@ -127,7 +143,7 @@ export const overUndici = (tls: Tls | undefined): Effect.Effect<Transport, never
         (agent) => Effect.promise(() => agent.destroy())
       )
     )
-    const start: Start = (request, timeoutMillis, onDone) => {
+    const start = yield* before((request, timeoutMillis, onDone) => {
       const pieces: Array<Buffer> = []
       let status = 0
       const timer = setTimeout(() => abort(new Late()), timeoutMillis)
@@ -144,7 +160,7 @@ export const overUndici = (tls: Tls | undefined): Effect.Effect<Transport, never
         }
       })
       return () => abort(new Late())
-    }
+    })
     return {
       start,
       send: (request, timeoutMillis) => Effect.async((resume) => Effect.sync(start(request, timeoutMillis, resume))),

@@ -6,7 +6,7 @@
 import * as Effect from "effect/Effect"
 import { LogWentBack } from "../../SharedLogError.js"
 import { type Keys, positionOf } from "./keys.js"
-import { countOf, get, type Operation, textOf, type TxnResponse } from "./requests.js"
+import { countOf, exists, get, type Operation, textOf, type TxnResponse } from "./requests.js"
 
 /** The operations of `View.operations` are the first ones of their transaction. */
 export const viewed = 3
@@ -30,7 +30,7 @@ export class View {
   } {
     const { keys, log, seen } = this
     return {
-      operations: () => [get(keys.head), get(keys.floor), get(keys.batches + (seen ?? ""), { count_only: true })],
+      operations: () => [get(keys.head), get(keys.floor), exists(keys.batches + (seen ?? ""))],
       check: (answer) => {
         const head = textOf(answer, 0)
         const floor = Number(textOf(answer, 1) ?? 0)
