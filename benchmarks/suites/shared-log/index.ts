@@ -46,7 +46,7 @@ const onEtcd: Group = {
   name: "put, 256 in flight, on etcd",
   unit: "puts per second",
   basis: "wall",
-  operations: 20_000,
+  operations: 100_000, // a round has several snapshots, and lasts some seconds
   quickOperations: 5_120,
   expected: (n) => expectedPuts(n),
   settings: { "in flight": 256, keys: small.keys, "value bytes": small.valueBytes, members: 3 },
@@ -62,7 +62,7 @@ const onEtcd: Group = {
       "a loop by hand on etcd, gRPC",
       puts(() => clients().then(({ connectByHandToEtcd }) => connectByHandToEtcd()), 256)
     ),
-    Etcd.peer("etcd's own puts", puts(Etcd.connect, 256))
+    Etcd.peer("etcd's own puts", puts(Etcd.connect, 256), 0.1)
   ]
 }
 
