@@ -44,6 +44,8 @@ export interface Pages extends PageReader, PageWriter {
    * damaged. A page can be read as soon as it was written.
    */
   readonly read: PageReader["read"]
+  /** `read` without the check of the bytes, for a page that is sent to a node that checks it. */
+  readonly readUnchecked: PageReader["read"]
   /**
    * Adds a page unless it exists, and returns its name. The page is durable when the next `flush` completes. Writing is
    * cheap, because the disk works outside the event loop: wait for `room` between two slices of writes.

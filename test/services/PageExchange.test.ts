@@ -184,6 +184,18 @@ describe("a node that lacks the pages of a state", () => {
       assert.deepStrictEqual([...fromPages(state, root, b.pages)], [...large])
     })))
 
+  it.scoped("fetches a page from another member if the disk of the sender has damaged it", () =>
+    going(Effect.gen(function*() {
+      const all = yield* meeting
+      const [a, b, c] = [yield* all.start("a"), yield* all.start("b"), yield* all.start("c")]
+      const root = yield* write(a, large)
+      yield* write(c, large)
+      // a page of a memory disk is a view of what the disk holds
+      for (const name of [root, a.pages.read(root).children[1]!]) a.pages.read(name).bytes[2]! ^= 1
+      yield* b.exchange.fetch(b.pages, wish(root, "a"))
+      assert.deepStrictEqual([...fromPages(state, root, b.pages)], [...large])
+    })))
+
   it.scoped("gets the pages of the snapshot that it fetches, although the sender has made a later one and deletes what only earlier ones need", () =>
     going(Effect.gen(function*() {
       const all = yield* meeting

@@ -180,9 +180,12 @@ describe(`pages in files (SYNOD_ROUNDS=${rounds})`, () => {
         return file
       }
       damage(() => 100)
+      damage(() => 48 + 3) // the highest byte of the first page's number of children
       yield* use(fileStorage(directory), (pages) =>
         Effect.sync(() => {
           expect(() => numbersOf(pages, root)).toThrow("its bytes are damaged")
+          const { bytes, children } = pages.readUnchecked(pages.read(root).children[0]!)
+          expect([children, bytes.length, bytes.indexOf(0)]).toEqual([[], 3_000, 100 - 48 - 4])
         }))
       const file = damage((size) => size - 1)
       const error = yield* Effect.flip(use(fileStorage(directory), () => Effect.void))

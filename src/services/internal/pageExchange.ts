@@ -8,6 +8,8 @@
  * and then from others that can be reached. It never requests pages that are in its store, so an interrupted fetch
  * continues where it stopped, even after a restart.
  *
+ * The receiver checks each page, and requests a damaged one from another member. So the sender does not check it.
+ *
  * A member keeps the pages of an image for some time after a request for them, even if it has a newer image by then.
  *
  * @internal
@@ -205,7 +207,7 @@ const sentence = ({ bytes, from, totalBytes }: CatchUp): string =>
 
 const readable = (pages: Pages, name: PageName): Page | undefined => {
   try {
-    return pages.read(name)
+    return pages.readUnchecked(name)
   } catch (error) {
     if (error instanceof PageLost) return undefined
     throw error

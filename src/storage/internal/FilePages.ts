@@ -11,7 +11,7 @@ import type { PageStats } from "../Pages.js"
 import { StorageClosed, StorageFailed } from "../StorageError.js"
 import { codeOf, type FileSystem, syncDirectory } from "./FileSystem.js"
 import { openPack, type Pack, PackWriter } from "./Pack.js"
-import { contentOf, isUnfinishedPack, nameOf, packName, packNumber } from "./PageFormat.js"
+import { bytesOf, contentOf, isUnfinishedPack, nameOf, packName, packNumber } from "./PageFormat.js"
 import { type Indexed, PageIndex } from "./PageIndex.js"
 import type { PageStore } from "./pageStore.js"
 
@@ -100,16 +100,27 @@ export class FilePages implements PageStore {
   }
 
   read(name: PageName): Buffer {
-    const entry = this.index.find(name)
-    if (entry === undefined) throw new PageLost(name, `it is not in ${this.directory}`)
-    return this.contentAt(name, entry)
+    return this.contentAt(name, this.entryOf(name))
   }
 
-  private contentAt(name: PageName, { at, pack, size }: Stored): Buffer {
+  /** The children are those of the index, which was checked. A damaged page could claim billions of them. */
+  readUnchecked(name: PageName): Page {
+    const entry = this.entryOf(name)
+    const { children } = entry
+    return { children, bytes: bytesOf(this.contentAt(name, entry, false), children.length) }
+  }
+
+  private entryOf(name: PageName): Stored {
+    const entry = this.index.find(name)
+    if (entry === undefined) throw new PageLost(name, `it is not in ${this.directory}`)
+    return entry
+  }
+
+  private contentAt(name: PageName, { at, pack, size }: Stored, isChecked = true): Buffer {
     let detail = "its bytes are damaged"
     try {
       const content = pack.read(at, size)
-      if (nameOf(content) === name) return content
+      if (isChecked ? nameOf(content) === name : content.length === size) return content
     } catch (error) {
       detail = String(error)
     }

@@ -3,7 +3,7 @@ import type { Buffer } from "node:buffer"
 import { type Page, PageLost, type PageName } from "../../core/Pages.js"
 import type { PageStats } from "../Pages.js"
 import { StorageClosed } from "../StorageError.js"
-import { contentOf, nameOf } from "./PageFormat.js"
+import { contentOf, nameOf, pageOf } from "./PageFormat.js"
 import { type Indexed, PageIndex } from "./PageIndex.js"
 import type { PageStore } from "./pageStore.js"
 
@@ -46,6 +46,8 @@ export class MemoryPages implements PageStore {
     if (entry === undefined) throw new PageLost(name, `it is not on the memory disk of ${this.node}`)
     return entry.content
   }
+
+  readonly readUnchecked = (name: PageName): Page => pageOf(this.read(name))
 
   readonly write = (page: Page): PageName => {
     const { children } = page

@@ -40,8 +40,14 @@ export const nameOf = (content: Uint8Array): PageName =>
 
 /** Reads what `contentOf` made. The bytes are a view of `content`. */
 export const pageOf = (content: Buffer): Page => {
-  const [children, at] = namesAt(content, 0)
-  return { children, bytes: new Uint8Array(content.buffer, content.byteOffset + at, content.length - at) }
+  const [children] = namesAt(content, 0)
+  return { children, bytes: bytesOf(content, children.length) }
+}
+
+/** Returns a view of the bytes of a page that has this number of children. */
+export const bytesOf = (content: Buffer, children: number): Uint8Array => {
+  const at = 4 + nameBytes * children
+  return new Uint8Array(content.buffer, content.byteOffset + at, content.length - at)
 }
 
 /** Reads a counted list of names. Also returns where it ends. */

@@ -12,6 +12,7 @@ export interface PageStore {
   readonly sizeOf: (name: PageName) => number
   readonly hold: () => () => void
   readonly read: (name: PageName) => Buffer
+  readonly readUnchecked: (name: PageName) => Page
   readonly write: (page: Page) => PageName
   readonly room: () => Promise<void>
   readonly flush: () => Promise<void>
@@ -41,6 +42,7 @@ export const pagesOf = (store: PageStore): Pages => {
   const read: PageReader["read"] = (name) => pageOf(store.read(name))
   return {
     read,
+    readUnchecked: (name) => store.readUnchecked(name),
     write: (page) => store.write(page),
     has: (name) => store.has(name),
     sizeOf: (name) => store.sizeOf(name),
