@@ -8,29 +8,18 @@ import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import { setFlagsFromString } from "node:v8"
 import type { NetworkListenError, TlsOptions } from "../../network/Network.js"
 import type { StartError } from "../../services/ReplicatedStateMachine.js"
 import { BadInput, CheckFailed } from "../Errors.js"
 import { printNote } from "../Output.js"
 import { cannotListen, formatAddress } from "./address.js"
 import { refuseUnfinished } from "./admin/folder.js"
+import * as Heap from "./heap.js"
 import * as Member from "./member.js"
 import type { NodeConfig } from "./nodeConfig.js"
 import * as Secrets from "./secrets.js"
 import * as Server from "./server.js"
 import { type StopSignal, stopSignal } from "./signals.js"
-
-/**
- * Settings of V8 for a node with many keys.
- *
- * - The heap may grow after a collection by 50 % of the live objects. On a machine with much memory V8 lets it grow up
- *   to four times, and the node would hold more garbage than data.
- * - Every object begins in the young generation. While a store is filled, V8 sees that most objects of the same kind
- *   stay, and creates all further ones in the old generation, those of short requests too. Only a major collection
- *   removes them there, and a put to a million keys took 1.5 times the CPU time.
- */
-const settings = ["--heap-growing-percent=50", "--no-allocation-site-pretenuring"]
 
 /** Runs a member until a signal or a failed disk stops it. */
 export const serve = (config: NodeConfig): Effect.Effect<void, BadInput | CheckFailed, Scope.Scope> =>
@@ -58,7 +47,7 @@ const run = (
 ): Effect.Effect<void, BadInput | CheckFailed, Scope.Scope> =>
   Effect.gen(function*() {
     yield* refuseUnfinished(config.data)
-    for (const setting of settings) setFlagsFromString(setting)
+    yield* Heap.tune
     const secrets = yield* Secrets.read(config)
     const renewed = yield* Queue.unbounded<TlsOptions>()
     const member = yield* Effect.mapError(
