@@ -88,6 +88,26 @@ describe("the image of a snapshot", () => {
       assert.strictEqual(yield* millisOf(true, true), alone)
     }))
 
+  it.scoped("works as long as it has paused if it is behind, but only for a part of a long pause", () =>
+    Effect.gen(function*() {
+      /** The milliseconds of the slice after a pause. Each step takes one. */
+      const sliceAfter = (pause: number, isBehind: boolean) =>
+        Effect.gen(function*() {
+          let now = 0
+          function* endless() {
+            for (;;) yield void now++
+          }
+          const port = { ask: () => "accepted" as const, fail: () => {}, isBehind: () => isBehind, now: () => now }
+          const imaging = yield* make(endless, port)
+          imaging.heard({ _tag: "SnapshotDue", index: 1, image: {} })
+          const before = now += pause
+          yield* TestClock.adjust(8)
+          return now - before
+        })
+      assert.deepStrictEqual([yield* sliceAfter(12, false), yield* sliceAfter(100, false)], [4, 4])
+      assert.deepStrictEqual([yield* sliceAfter(12, true), yield* sliceAfter(100, true)], [12, 16])
+    }))
+
   it.scoped("is abandoned if the incarnation that requested it has ended, or if a later image was installed", () =>
     Effect.gen(function*() {
       const { due, imaging, made } = yield* start()

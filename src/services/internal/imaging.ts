@@ -20,6 +20,12 @@ const sliceMillis = 4
 const pauseMillis = 8
 const busyPauseMillis = 32
 
+/**
+ * An image that falls behind the commands uses half of the time: its slice is as long as the pause before it, up to this
+ * limit. Otherwise each image would take longer than the one before, and the log would grow as long as the load lasts.
+ */
+const longestSliceMillis = 16
+
 /** Bytes that are collected in one array, and copied between two pauses. */
 const pieceBytes = 1_048_576
 
@@ -89,6 +95,8 @@ export interface Port<A> {
    * it never slows down.
    */
   readonly isLate?: () => boolean
+  /** Whether the commands must slow down for the image, because the log becomes too long. By default they never do. */
+  readonly isBehind?: () => boolean
   /** Called for an image that is complete when the protocol no longer waits for it. */
   readonly drop?: (made: A) => void
   /** The image cannot be made. */
@@ -101,6 +109,8 @@ class Work<A> {
   made: { readonly image: A } | undefined
   /** What the next slice waits for, besides a pause. */
   next: Effect.Effect<void, unknown> = Effect.void
+  /** When the last slice ended. */
+  pausedAt: number | undefined
 
   /** `applied` is the index of the newest command that was applied before the last pause. */
   constructor(private readonly index: number, readonly steps: Making<A>, public applied: number) {}
@@ -171,7 +181,9 @@ export class Imaging<S, R, A> {
     if (this.current !== work) return true
     try {
       const { onLast } = this
-      if (!work.advance(this.port, onLast === undefined ? sliceMillis : Infinity, () => onLast?.())) return false
+      const isDone = work.advance(this.port, onLast === undefined ? this.sliceOf(work) : Infinity, () => onLast?.())
+      work.pausedAt = this.port.now()
+      if (!isDone) return false
       this.current = undefined
     } catch (defect) {
       this.failed(defect)
@@ -183,6 +195,11 @@ export class Imaging<S, R, A> {
     this.forget()
     this.port.fail(error)
     this.onLast?.()
+  }
+
+  private sliceOf({ pausedAt }: Work<A>): number {
+    if (pausedAt === undefined || this.port.isBehind?.() !== true) return sliceMillis
+    return Math.min(this.port.now() - pausedAt, longestSliceMillis)
   }
 
   private pauseOf(work: Work<A>): number {

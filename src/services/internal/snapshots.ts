@@ -29,6 +29,9 @@ const times = Metric.histogram(
 /** An image is late if this part of the state was applied since it was requested. A restart applies it again. */
 const latePart = 0.25
 
+/** A late image is behind from the first number of applied bytes on. Any image is behind from the second one on. */
+const [leastBehindBytes, mostBehindBytes] = [16 * 1024 * 1024, 64 * 1024 * 1024]
+
 /** The functions of its replica that the images need. */
 export interface Host {
   readonly request: (
@@ -77,6 +80,8 @@ export const make = <S, C, R>(
         if (digest === undefined) made.release()
       }
     }
+    const isPast = (bytes: number): boolean => size.appliedBytes - bytesAtDue > bytes
+    const lateBytes = (): number => Math.min(size.bytes * latePart, mostBehindBytes)
     return yield* Imaging.make(making, {
       ask: (index, made, onReply) => {
         const { data, digest } = made
@@ -100,9 +105,10 @@ export const make = <S, C, R>(
       },
       // the members that prove their states wait for the image
       isLate: () =>
-        digests !== undefined || size.appliedBytes - bytesAtDue > size.bytes * latePart,
-      drop: (made) =>
-        made.release(),
+        digests !== undefined || isPast(lateBytes()),
+      isBehind: () =>
+        isPast(Math.max(lateBytes(), leastBehindBytes)),
+      drop: (made) => made.release(),
       fail: (error) => {
         // the storage is closed, so this image is no longer needed
         if (!(error instanceof StorageClosed)) {
