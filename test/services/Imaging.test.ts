@@ -99,7 +99,7 @@ describe("the image of a snapshot", () => {
           }
           const port = { ask: () => "accepted" as const, fail: () => {}, isBehind: () => isBehind, now: () => now }
           const imaging = yield* make(endless, port)
-          imaging.heard({ _tag: "SnapshotDue", index: 1, image: {} })
+          imaging.heard({ _tag: "SnapshotDue", index: 1, image: { state: 0, sessions: [] } })
           const before = now += pause
           yield* TestClock.adjust(8)
           return now - before
