@@ -71,12 +71,18 @@ export class LockClient {
     this.attempt()
   }
 
-  private attempt(): void {
+  /**
+   * The lease counts from the request. After a long wait, such as for an election, the session could end before its
+   * first keep-alive and interrupt the first holder. So it is replaced once, and ends with its lease.
+   */
+  private attempt(isFirst = true): void {
     const sentAt = this.port.now()
     this.port.machine.unsafePropose({ _tag: "Open", node: this.node, lease: this.lease }, (outcome) => {
+      const answer = Exit.isSuccess(outcome) ? outcome.value.answer : undefined
+      const isOld = answer?._tag === "Opened" && this.port.now() - sentAt > this.lease / 2
+      if (isOld && isFirst && !this.isClosed) return this.attempt(false)
       const waiting = this.opening ?? []
       this.opening = undefined
-      const answer = Exit.isSuccess(outcome) ? outcome.value.answer : undefined
       if (answer?._tag === "Opened") {
         this.life = new Life(answer.session, this.port, this.until(sentAt))
         for (const onOpened of waiting) onOpened(this.life)
