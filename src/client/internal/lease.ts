@@ -65,7 +65,7 @@ export const hold = (members: Members, ttl: number): Effect.Effect<Lease, WriteE
     )
     const renew: Effect.Effect<void> = Effect.suspend(() => {
       const end = sent + trusted * ttl * 1_000
-      return Effect.delay(renewed, ttl * 1_000 / 3).pipe(
+      return Effect.delay(renewed, Math.max(0, sent + ttl * 1_000 / 3 - now())).pipe(
         Effect.timeoutTo({ duration: Math.max(0, end - now()), onSuccess: (is) => is, onTimeout: () => false }),
         Effect.flatMap((isRenewed) => isRenewed ? renew : Effect.asVoid(Deferred.succeed(lost, undefined)))
       )

@@ -46,9 +46,9 @@ export const campaign = (
       (held) => Effect.ignore(release(held.term))
     )
     const lost = yield* Deferred.make<void>()
-    const hold = (until: number): Effect.Effect<void> =>
+    const hold = (until: number, lastAsked: number): Effect.Effect<void> =>
       Effect.gen(function*() {
-        yield* Durations.sleep(Math.max(0, Math.min(millis / 3, until - now())))
+        yield* Durations.sleep(Math.max(0, Math.min(lastAsked + millis / 3, until) - now()))
         const asked = now()
         if (asked >= until) return
         const answer = yield* Effect.option(renew(term)).pipe(
@@ -58,8 +58,8 @@ export const campaign = (
             onTimeout: () => undefined
           })
         )
-        if (answer !== false) yield* hold(answer === true ? asked + heldPart * millis : until)
+        if (answer !== false) yield* hold(answer === true ? asked + heldPart * millis : until, asked)
       })
-    yield* Effect.forkScoped(Effect.zipRight(hold(begun + heldPart * millis), Deferred.succeed(lost, undefined)))
+    yield* Effect.forkScoped(Effect.zipRight(hold(begun + heldPart * millis, begun), Deferred.succeed(lost, undefined)))
     return { term, lost: Deferred.await(lost) }
   })
