@@ -7,7 +7,9 @@ import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Redacted from "effect/Redacted"
 import { Buffer } from "node:buffer"
+import { readFileSync, writeFileSync } from "node:fs"
 import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
 import * as Codec from "../../src/network/Codec.js"
 import type { BrokerOptions } from "../../src/network/Network.js"
@@ -92,6 +94,22 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
         reason: "forbidden",
         detail: "permission denied for function pg_notify"
       })
+    }))
+
+  it.scopedLive("a node listens with the user and the password of its client", () =>
+    Effect.gen(function*() {
+      const sql = Context.get(yield* Layer.build(postgresClient(server)), PgClient.PgClient)
+      yield* sql.unsafe("CREATE ROLE guarded LOGIN SUPERUSER PASSWORD 'p@ss'")
+      const [{ hba_file: rules }] = (yield* sql.unsafe("SHOW hba_file")) as [{ readonly hba_file: string }]
+      writeFileSync(rules, `host all guarded 127.0.0.1/32 scram-sha-256\n${readFileSync(rules, "utf8")}`)
+      yield* sql.unsafe("SELECT pg_reload_conf()")
+      const client = (login: string) =>
+        PgClient.layer({ url: Redacted.make(`postgres://${login}@${server.host}:${server.port}/postgres`) })
+      yield* Effect.eventually(Effect.flip(Effect.scoped(Layer.build(client("guarded:wrong"))))) // the rule applies
+      const layer = PostgresNetwork.layer({ cluster: "guarded", secret: "secret", node: a, peers: [a] })
+      yield* serviceOf(Layer.provide(layer, Layer.orDie(client("guarded:p%40ss"))))
+      const listeners = "SELECT 1 FROM pg_stat_activity WHERE usename = 'guarded' AND query LIKE 'LISTEN %'"
+      expect(yield* sql.unsafe(listeners)).toHaveLength(1)
     }))
 
   it.scopedLive("distributed locks work over it", () =>
