@@ -110,6 +110,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
   private scope: Scope.Scope | undefined
   /** The state that the node uses. */
   private current = 0
+  /** The highest folder that was dropped. Its deletion may be in progress, so no later copy takes its number. */
+  private dropped = 0
   private readonly exchange = new DiskExchange(() => this.opened.get(this.current)?.ledger.state.copy())
   private root = ""
   private node = ""
@@ -242,7 +244,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
   }
 
   *receive({ bytes, least }: Held<T>, from: NodeId, index: number): Making<Received<Held<T>>> {
-    const folder = Math.max(this.current, ...this.opened.keys()) + 1
+    const folder = Math.max(this.current, this.dropped, ...this.opened.keys()) + 1
     const release = () => {
       if (folder !== this.current) Effect.runFork(Effect.ignore(this.drop(folder)))
     }
@@ -295,6 +297,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       const state = this.opened.get(folder)
       if (state === undefined) return Effect.void
       this.opened.delete(folder)
+      this.dropped = Math.max(this.dropped, folder)
       return Effect.zipRight(
         Scope.close(state.scope, Exit.void),
         this.files(() => rm(`${this.root}/${folder}`, { recursive: true, force: true }))

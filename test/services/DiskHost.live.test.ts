@@ -1,0 +1,38 @@
+/** The folders of the states that a node receives. */
+import { expect, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as fs from "node:fs"
+import * as os from "node:os"
+import * as path from "node:path"
+import * as NodeId from "synod/core/NodeId"
+import * as DiskMap from "synod/services/DiskMap"
+import { DiskHost } from "synod/services/internal/diskHost"
+import type { Journal } from "synod/storage/Storage"
+
+it.scopedLive("a copy that starts again does not use the folder that is being deleted", () =>
+  Effect.gen(function*() {
+    const folder = yield* Effect.acquireRelease(
+      Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "synod-disk-"))),
+      (directory) => Effect.promise(() => fs.promises.rm(directory, { recursive: true, force: true, maxRetries: 5 }))
+    )
+    const opened: Array<string> = []
+    const { engine } = DiskMap
+    const host = new DiskHost({
+      ...engine,
+      open: (directory: string) => Effect.tap(engine.open(directory), () => opened.push(path.basename(directory)))
+    })
+    yield* host.open({ folder, recovered: { incarnation: 1 } } as Journal, "a")
+    for (let attempt = 1; attempt <= 2; attempt++) {
+      const steps = host.receive(host.initial, NodeId.make("b"), 1)
+      const copying = yield* Effect.fork(steps.next().value as Effect.Effect<void, unknown>)
+      yield* Effect.raceFirst(
+        Effect.repeat(Effect.sleep(1), { until: () => host.progress() !== undefined }),
+        Fiber.join(copying)
+      )
+      yield* Fiber.interrupt(copying)
+      steps.return(undefined as never)
+    }
+    expect(opened).toEqual(["0", "1", "2"])
+    yield* Effect.repeat(Effect.sleep(1), { until: () => fs.readdirSync(`${folder}/state`).length === 1 })
+  }))
