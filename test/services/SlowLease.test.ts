@@ -29,6 +29,13 @@ it.scoped("a leadership that was granted late is kept, unless its time is over",
     expect([yield* isLost(grantedAfter(2_000)), yield* isLost(grantedAfter(2_800))]).toEqual([false, true])
   }))
 
+it.scoped("a leadership is kept if each renewal takes more than a third of its time", () =>
+  Effect.gen(function*() {
+    const renew = () => Effect.delay(Effect.succeed(true), 1_200)
+    const lease = { millis: 3_000, acquire: Effect.succeed(1), renew, release: () => Effect.void }
+    expect(yield* isLost(campaign(lease))).toBe(false)
+  }))
+
 it.scoped("a lease of a client that was granted late is kept, unless the renewal is late too", () =>
   Effect.gen(function*() {
     const renewedAfter = (millis: number) => {

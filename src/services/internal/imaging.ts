@@ -21,8 +21,8 @@ const pauseMillis = 8
 const busyPauseMillis = 32
 
 /**
- * An image that falls behind the commands uses half of the time: its slice is as long as the pause before it, up to this
- * limit. Otherwise each image would take longer than the one before, and the log would grow as long as the load lasts.
+ * An image that falls behind the commands uses up to half of the time: its slice is as long as the pause before it, up
+ * to this limit. This slows the growth of the log under a heavy load, but does not bound it.
  */
 const longestSliceMillis = 16
 

@@ -29,7 +29,7 @@ const times = Metric.histogram(
 /** An image is late if this part of the state was applied since it was requested. A restart applies it again. */
 const latePart = 0.25
 
-/** A late image is behind from the first number of applied bytes on. Any image is behind from the second one on. */
+/** An image is behind when `latePart` of the state was applied since its request, within these limits. */
 const [leastBehindBytes, mostBehindBytes] = [16 * 1024 * 1024, 64 * 1024 * 1024]
 
 /** The functions of its replica that the images need. */

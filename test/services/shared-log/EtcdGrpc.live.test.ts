@@ -167,6 +167,18 @@ describe.skipIf(!isInstalled)(`etcd over gRPC${isInstalled ? "" : " (etcd is not
       }))
   }
 
+  it.scopedLive("transactions use the gateway until the connection has answered", () =>
+    Effect.gen(function*() {
+      let gateway = 0
+      const start = yield* overGrpc(undefined, () => {
+        gateway++
+        return () => {}
+      })
+      const request = { url: shared.url + txnPath, method: "POST", token: undefined, body: { success: [] } } as const
+      for (let i = 0; i < 3; i++) start(request, 30_000, () => {}) // in one turn, so that no answer has arrived
+      expect(gateway).toBe(3)
+    }))
+
   it.scopedLive("no gRPC is tried if it is turned off, or if the endpoint has a user", () =>
     Effect.gen(function*() {
       const proxy = yield* proxyOf(shared.port)
