@@ -16,6 +16,8 @@ export default defineConfig({
     setupFiles: ["test/setup.ts"],
     fakeTimers: { toFake: undefined },
     testTimeout: 60_000,
+    // hooks stop servers and delete folders, while other test files keep the disk busy
+    hookTimeout: 120_000,
     sequence: { sequencer: LongestFirst },
     pool: "threads",
     // vitest leaves one processor free, which on two doubles the time, and loads Effect anew for each file: 459 s instead of 293
