@@ -1,3 +1,4 @@
+import { setFlagsFromString } from "node:v8"
 import { defineConfig } from "vitest/config"
 import { compiledFiles, compiledSource } from "./test/compiled.js"
 import { LongestFirst } from "./test/longestFirst.js"
@@ -7,6 +8,16 @@ const live = "test/**/*.live.test.ts"
 /** These files replace clocks and timers of the whole process. */
 const alone = ["test/actor/RealTime.live.test.ts"]
 
+/**
+ * Most functions of a test run too briefly to repay their optimization, which took a fifth of the processor time.
+ * Searches allocate fast. Worker threads have the flags of this process, and forks get them as arguments.
+ */
+const flags = ["--interrupt-budget=1000000", "--min-semi-space-size=64", "--max-semi-space-size=64"]
+for (const flag of flags) setFlagsFromString(flag)
+
+// Node.js would read these certificates at the start of each process, and the tests reach only the loopback interface
+delete process.env["NODE_EXTRA_CA_CERTS"]
+
 export default defineConfig({
   plugins: [compiledSource],
   test: {
@@ -15,13 +26,16 @@ export default defineConfig({
     forceRerunTriggers: ["**/src/**/*.ts", "**/package.json"],
     setupFiles: ["test/setup.ts"],
     fakeTimers: { toFake: undefined },
-    testTimeout: 60_000,
-    // hooks stop servers and delete folders, while other test files keep the disk busy
-    hookTimeout: 120_000,
+    // These limits only end a test that hangs. Tests share processors, and hooks delete folders on a busy disk.
+    testTimeout: 180_000,
+    hookTimeout: 180_000,
     sequence: { sequencer: LongestFirst },
     pool: "threads",
     // vitest leaves one processor free, which on two doubles the time, and loads Effect anew for each file: 459 s instead of 293
-    poolOptions: { threads: { maxThreads: 2, isolate: false }, forks: { minForks: 3, maxForks: 3, isolate: false } },
+    poolOptions: {
+      threads: { maxThreads: 2, isolate: false },
+      forks: { minForks: 3, maxForks: 3, isolate: false, execArgv: flags }
+    },
     projects: [
       {
         extends: true,

@@ -6,6 +6,9 @@ import { spawnSync } from "node:child_process"
 import fs from "node:fs"
 import path from "node:path"
 import { fileURLToPath } from "node:url"
+import { ensureBuilt } from "./build.mjs"
+
+if (!ensureBuilt()) throw new Error("the build failed, see above") // the examples use its declarations
 
 const root = fileURLToPath(new URL("..", import.meta.url))
 const out = path.join(root, "build", "docs")
@@ -109,7 +112,7 @@ fs.writeFileSync(
       incremental: false,
       tsBuildInfoFile: null,
       types: ["node"],
-      paths: { synod: ["../../src/index.ts"], "synod/*": ["../../src/*.ts"] }
+      paths: { synod: ["../../dist/index.d.ts"], "synod/*": ["../../dist/*.d.ts"] }
     }
   })
 )

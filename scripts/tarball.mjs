@@ -3,7 +3,8 @@
 // 1. internal modules cannot be imported (ERR_PACKAGE_PATH_NOT_EXPORTED), public ones can, and the command can be run;
 // 2. a program that imports all public modules type-checks with each installed compiler, with the module resolutions
 //    NodeNext and Bundler, and once without skipLibCheck;
-// 3. every link in the package's pages leads to a file of the package.
+// 3. every link in the package's pages leads to a file of the package;
+// 4. publint and attw find no fault.
 // usage: node scripts/tarball.mjs, after a build
 import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs"
@@ -24,14 +25,19 @@ const run = (command, args, cwd) => {
   return { status, text: `${stdout}${stderr}`, stdout }
 }
 
-/** Unpacks the tarball to node_modules/synod of the temporary folder. All other packages there are links. */
-const install = () => {
+/** Returns the path of the tarball. */
+const pack = () => {
   const packed = run("npm", ["pack", "--json", "--ignore-scripts", "--pack-destination", temporary], root)
   if (packed.status !== 0) throw new Error(`npm pack failed: ${packed.text}`)
   const [{ filename }] = JSON.parse(packed.stdout)
+  return join(temporary, filename)
+}
+
+/** Unpacks the tarball to node_modules/synod of the temporary folder. All other packages there are links. */
+const install = (tarball) => {
   const modules = join(temporary, "node_modules")
   mkdirSync(join(modules, manifest.name), { recursive: true })
-  const unpacked = run("tar", ["-xzf", filename, "--strip-components=1", "-C", join(modules, manifest.name)], temporary)
+  const unpacked = run("tar", ["-xzf", tarball, "--strip-components=1", "-C", join(modules, manifest.name)], temporary)
   if (unpacked.status !== 0) throw new Error(`tar failed: ${unpacked.text}`)
   for (const name of readdirSync(join(root, "node_modules")).filter((entry) => !entry.startsWith("."))) {
     symlinkSync(join(root, "node_modules", name), join(modules, name), "dir")
@@ -101,9 +107,28 @@ const typeCheck = (compiler, module, moduleResolution, skipLibCheck = true) => {
     )}
 }
 
+/** Runs a linter of packages. */
+const lint = (command, ...args) => {
+  const { status, text } = run(join(root, "node_modules", ".bin", command), args, temporary)
+  if (status === 0) console.log(`${command}: ok`)
+  else failures.push(`${command}:\n${text}`)
+}
+
+/** Returns one module for each entry of the exports. attw creates a TypeScript program for each module. */
+const samples = (open) =>
+  Object.entries(manifest.exports).flatMap(([path, to]) => {
+    if (to?.types === undefined) return []
+    if (!path.endsWith("*")) return [path]
+    const folder = to.default.slice("./dist/".length, -"*.js".length)
+    const first = open.find((name) => name.startsWith(folder))
+    if (first === undefined) throw new Error(`the export ${path} matches no module`)
+    return [path.replace("*", first.slice(folder.length))]
+  })
+
 try {
   if (!existsSync(join(root, "dist"))) throw new Error("dist is missing: run npm run build first")
-  const installed = install()
+  const tarball = pack()
+  const installed = install(tarball)
   const modules = modulesOf(join(installed, "dist"))
   const hidden = modules.filter(isHidden)
   const open = modules.filter((name) => !isHidden(name))
@@ -155,6 +180,9 @@ try {
     typeCheck(compiler, "ESNext", "Bundler")
   }
   typeCheck("node_modules/@typescript/native/bin/tsc", "NodeNext", "NodeNext", false)
+
+  lint("publint", installed, "--strict", "--pack", "false")
+  lint("attw", tarball, "--profile", "esm-only", "--entrypoints", ...samples(open))
 
   const links = brokenLinks(installed)
   if (links.length > 0) failures.push(`links that lead nowhere in the package:\n${links.join("\n")}`)

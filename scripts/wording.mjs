@@ -31,7 +31,8 @@ const rules = [
   advice
 }))
 
-const blank = (text) => text.replaceAll(/[^\n]/g, " ")
+/** Keeps only the line ends. One space replaces each line, because the rules are slow on long runs of spaces. */
+const blank = (text) => text.replaceAll(/[^\n]+/g, " ")
 
 /** Matches a comment, a string or a template. An escape outside of them belongs to a regular expression. */
 const tokens = /\/\*[\s\S]*?\*\/|\/\/[^\n]*|\\.|"(?:\\.|[^"\\\n])*"|`(?:\\.|[^`\\])*`/g
@@ -42,13 +43,15 @@ const tokens = /\/\*[\s\S]*?\*\/|\/\/[^\n]*|\\.|"(?:\\.|[^"\\\n])*"|`(?:\\.|[^`\
  */
 const proseOf = (program) => {
   let prose = ""
+  let end = 0
   for (const { 0: token, index } of program.matchAll(tokens)) {
     const text = token.startsWith("/")
       ? token.replaceAll(/```[^]*?```|`[^`\n]+`/g, blank)
       : token.startsWith("\\") || !token.includes(" ")
       ? blank(token)
       : token.replaceAll(/\$\{[^}]*\}/g, blank)
-    prose += blank(program.slice(prose.length, index)) + text
+    prose += blank(program.slice(end, index)) + text
+    end = index + token.length
   }
   return prose
 }

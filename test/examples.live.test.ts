@@ -31,7 +31,7 @@ beforeAll(async () => {
     },
     logLevel: "error"
   })
-}, 60_000)
+})
 afterAll(() => fs.rmSync(built, { recursive: true, force: true }))
 
 /** Returns the expected output from the last comment. */

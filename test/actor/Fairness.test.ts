@@ -63,8 +63,7 @@ describe("fairness", () => {
           expect(after).toBeGreaterThan(before)
           // the actor can also be stopped
           yield* ActorSystem.stop(ref)
-        })),
-      20_000
+        }))
     )
   }
 

@@ -333,8 +333,7 @@ describe("backoff", () => {
         yield* tell(ref, crash())
         yield* pass("100 millis")
         expect(began.slice(6)).toEqual([10_799])
-      }).pipe(local),
-    { timeout: 20_000 }
+      }).pipe(local)
   )
 
   it.effect("law 20: the jitter stays within the Schedule's bounds", () =>

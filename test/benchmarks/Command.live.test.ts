@@ -68,7 +68,7 @@ describe.sequential("synod bench", () => {
   })
 
   it("reports in one line that a package has no benchmarks", () => {
-    cpSync(join(root, "dist"), join(folder, "dist"), { recursive: true })
+    cpSync(join(root, "dist", "cli"), join(folder, "dist", "cli"), { recursive: true })
     cpSync(join(root, "package.json"), join(folder, "package.json"))
     symlinkSync(join(root, "node_modules"), join(folder, "node_modules"))
     const { status, stderr, stdout } = spawnSync(process.execPath, [join(folder, "dist", "cli", "main.js"), "bench"], {

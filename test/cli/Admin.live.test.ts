@@ -62,8 +62,7 @@ describe("synod admin", () => {
           status: 1,
           stderr: `synod: ${fourth.url}: the members and the leader have not changed: only a voter can lead\n`
         })
-      })),
-    60_000
+      }))
   )
 
   it.scopedLive(
@@ -114,8 +113,7 @@ describe("synod admin", () => {
           assert.include(stderr, complaint)
           assert.strictEqual(stderr.split("\n").length, 2, stderr)
         }
-      })),
-    60_000
+      }))
   )
 
   it("refuses invalid usage in one line", async () => {

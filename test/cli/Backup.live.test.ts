@@ -96,8 +96,7 @@ describe("a backup", () => {
           assert.strictEqual((yield* contentOf(restored!.store)).revision, report.revision + 1)
           // a lease has its whole time again, and then ends with its keys
           yield* eventually(Effect.map(restored!.store.get("worker"), Option.isNone))
-        })),
-      120_000
+        }))
     )
   }
 
@@ -116,7 +115,7 @@ describe("a backup", () => {
       const [one] = yield* Effect.forEach("ab", (id) => next.start(id), { concurrency: "unbounded" })
       assert.deepEqual(yield* one!.store.get("k"), Option.some("v"))
       yield* one!.store.put("k", "w")
-    })), 60_000)
+    })))
 
   it.scopedLive(
     "that is damaged, cut off or foreign is refused before anything is written",
@@ -154,8 +153,7 @@ describe("a backup", () => {
         for (const [name, text, complaint] of cases) assert.include(refusal(yield* restore(name, text)), complaint)
         // as editors and file transfers leave it
         assert.strictEqual((yield* restore("edited", `\ufeff${whole.replaceAll("\n", "\r\n")}\r\n`)).status, 0)
-      })),
-    60_000
+      }))
   )
 
   it.scopedLive(
@@ -182,8 +180,7 @@ describe("a backup", () => {
         assert.strictEqual((yield* admin("restore", file, ...words)).status, 0)
         assert.deepEqual(readdirSync(data), ["journal-key-value"])
         assert.deepEqual(yield* (yield* next.start("a")).store.get("k"), Option.some("v"))
-      })),
-    60_000
+      }))
   )
 
   it.scopedLive(
@@ -227,7 +224,6 @@ describe("a backup", () => {
         const full = yield* admin("backup", "/dev/full", "--overwrite", "--endpoint", member.url)
         assert.deepInclude(full, { status: 1, stdout: "" })
         assert.match(full.stderr, /^synod: backup: \/dev\/full: no space left on the disk\n$/)
-      })),
-    60_000
+      }))
   )
 })

@@ -46,8 +46,7 @@ describe("synod admin check", () => {
             content: { keys: 200, revision: 200 }
           })
           assert.deepEqual(contentOf(join(folder, "a")), before)
-        })),
-      60_000
+        }))
     )
   }
 
@@ -64,7 +63,7 @@ describe("synod admin check", () => {
       assert.deepInclude(found, { isWhole: true, store: "disk", members: ["a"] })
       assert.isUndefined(found.content)
       assert.deepEqual(contentOf(join(folder, "a")), before)
-    })), 60_000)
+    })))
 
   it.scopedLive("names the damaged file and the position in it", () =>
     quiet(Effect.gen(function*() {
@@ -96,5 +95,5 @@ describe("synod admin check", () => {
       )
       assert.include(refusal(yield* check(files)), "is not a data folder")
       assert.include(refusal(yield* check(join(folder, "none"))), "no such file")
-    })), 60_000)
+    })))
 })

@@ -5,7 +5,7 @@ import { buildFirst, refusal, synod } from "./support.js"
 
 buildFirst()
 
-describe.sequential("synod demo", { timeout: 120_000 }, () => {
+describe.sequential("synod demo", () => {
   it("crashes a leader and isolates a node under load, and the history is linearizable", async () => {
     const { status, stderr, stdout } = await synod(["demo", "--json"])
     assert.strictEqual(status, 0, stderr)

@@ -54,7 +54,7 @@ describe.skipIf(!hasSystemd)(`the unit${hasSystemd ? "" : " (skipped: no systemd
       writeFileSync(file, example("synod.service").replace("/usr/bin/synod", process.execPath))
       const { status, stderr } = yield* Effect.promise(() => run("systemd-analyze", ["verify", "--man=no", file]))
       assert.deepEqual([status, stderr.split("\n").filter((line) => line.includes("synod.service"))], [0, []])
-    }), 60_000)
+    }))
 })
 
 describe.skipIf(!hasNamespaces)(`a container${hasNamespaces ? "" : " (skipped: no namespaces here)"}`, () => {
@@ -115,7 +115,6 @@ describe.skipIf(!hasNamespaces)(`a container${hasNamespaces ? "" : " (skipped: n
         )
         assert.include(shown, "SIGTERM: synod-0 answers the requests in flight, and stops")
         assert.isTrue(existsSync(join(data, "member")) && readdirSync(join(data, "member")).length > 0)
-      }),
-    120_000
+      })
   )
 })

@@ -18,7 +18,7 @@ const inFolder = async (run: (folder: string) => Promise<void>) => {
 
 const corpus = fileURLToPath(new URL("../../../shared/corpora/graphs/graphalytics", import.meta.url))
 
-describe("synod graph", { timeout: 60_000 }, () => {
+describe("synod graph", () => {
   it("writes a line for each vertex, and prints a summary", () =>
     inFolder(async (folder) => {
       const [vertices, edges, output] = ["g.v", "g.e", "out"].map((name) => join(folder, name)) as [

@@ -82,7 +82,6 @@ describe("members that join one by one", () => {
         yield* eventually(Effect.map(memberOf("f").store.get("k"), (value) => Option.contains(value, "after")))
         yield* memberOf("e").store.put("k", "again")
         assert.strictEqual(yield* votersOf(memberOf("e")), "def")
-      }),
-    120_000
+      })
   )
 })

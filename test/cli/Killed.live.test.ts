@@ -12,7 +12,7 @@ buildFirst()
 const folder = mkdtempSync(join(tmpdir(), "synod-killed-"))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-describe.sequential("three processes under SIGKILL", { timeout: 180_000 }, () => {
+describe.sequential("three processes under SIGKILL", () => {
   it("lose no acknowledged write, and the history of the HTTP clients is linearizable", async () => {
     const script = fileURLToPath(new URL("../../scripts/kill-rounds.mjs", import.meta.url))
     const data = join(folder, "rounds")

@@ -106,7 +106,6 @@ describe.each(algorithms)("synod node over %s", (algorithm) => {
           assert.deepStrictEqual(yield* ask(0, "DELETE", `/kv/${key}`), [200, `{"key":"${key}","existed":true}`])
         }
         assert.deepStrictEqual(yield* ask(0, "PUT", "/kv/again", one), [200, "{\"key\":\"again\"}"])
-      }),
-    120_000
+      })
   )
 })

@@ -46,7 +46,7 @@ const start = (
 const put = async (url: string | undefined, value: string): Promise<number | undefined> =>
   url === undefined ? undefined : (await fetch(`${url}/kv/x`, { method: "PUT", body: value })).status
 
-describe("a member that is restarted", { timeout: 120_000 }, () => {
+describe("a member that is restarted", () => {
   for (const algorithm of ["multi-paxos", "raft"]) {
     it(`with only itself in --peers, it acknowledges nothing without the others: ${algorithm}`, async () => {
       const ids = ["a", "b", "c"]

@@ -91,6 +91,5 @@ it.scopedLive.each([["node", 20], ["clients", 10]] as const)(
         commands += text.split("curl ").length - 1
       }
       assert.isAtLeast(commands, least)
-    })),
-  60_000
+    }))
 )

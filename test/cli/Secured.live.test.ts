@@ -56,4 +56,4 @@ it.scopedLive("members with tokens, HTTPS and TLS connections form a cluster", (
     assert.strictEqual(yield* ask(a, "PUT", "/kv/x", "1"), `200 {"key":"x"}`)
     assert.strictEqual(yield* ask(b, "GET", "/kv/x"), `200 {"key":"x","value":"1"}`)
     assert.include(yield* ask(b, "GET", "/kv/x", "", "Bearer of-something-else"), "401")
-  })), 60_000)
+  })))

@@ -11,7 +11,7 @@ buildFirst()
 const folder = mkdtempSync(join(tmpdir(), "synod-stdout-"))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-describe("a result on standard output", { timeout: 120_000 }, () => {
+describe("a result on standard output", () => {
   it("is not mixed with the report, which goes to standard error", async () => {
     for (const json of [[], ["--json"]]) {
       const { stderr, stdout } = await synod(["check", "two-phase-commit", "--trace", "-", ...json])

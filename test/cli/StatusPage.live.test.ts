@@ -44,7 +44,7 @@ describe.skipIf(chromium === undefined)(`the status page in Chromium${skipped}`,
       assert.include(dom, "&lt;b&gt;no majority&lt;/b&gt;")
       assert.match(dom, /<li>\S+ {2}a leads term 3<\/li>/)
       assert.match(dom, /<dt>HTTP requests a second<\/dt><dd>\d+\.\d<\/dd>/)
-    })), 60_000)
+    })))
 
   it.scopedLive("asks for a token, and shows the data with a valid one", () =>
     quiet(Effect.gen(function*() {
@@ -87,7 +87,7 @@ describe.skipIf(chromium === undefined)(`the status page in Chromium${skipped}`,
       const wrong = yield* visited("another-token-of-16")
       assert.include(wrong.dom, "This token is not valid.")
       assert.match(wrong.dom, /<form id="access">/)
-    })), 90_000)
+    })))
 })
 
 it("events report changes of the leader and of the members", () => {

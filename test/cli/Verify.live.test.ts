@@ -3,7 +3,7 @@ import { buildFirst, call, refusal, synod } from "./support.js"
 
 buildFirst()
 
-describe.sequential("synod verify", { timeout: 60_000 }, () => {
+describe.sequential("synod verify", () => {
   it("shows every cell, and ends with status 0 if each is as documented", async () => {
     const { status, stdout } = await synod(["verify", "flood-set", "--json"])
     assert.strictEqual(status, 0)

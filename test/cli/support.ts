@@ -21,9 +21,9 @@ interface RunOptions {
   readonly timeout?: number
 }
 
-/** Runs `synod` to its end. */
+/** Runs `synod` to its end. Needs `buildFirst`. */
 export const synod = (args: ReadonlyArray<string>, options: RunOptions = {}): Promise<Ended> =>
-  run(process.execPath, [main, ...args], options)
+  run(process.execPath, [built, ...args], options)
 
 /**
  * Runs the command as a function of this process, which costs a fraction of a start. Run one command at a time.
@@ -70,7 +70,7 @@ export const run = (program: string, args: ReadonlyArray<string>, options: RunOp
 /** Builds the command before the tests of a file, so that no test of them pays for it with its own time. */
 export const buildFirst = (): void =>
   beforeAll(async () => {
-    const { status, stderr } = await synod(["--version"], { timeout: 280_000 })
+    const { status, stderr } = await run(process.execPath, [main, "--version"], { timeout: 280_000 })
     if (status !== 0) throw new Error(`the command does not run: ${stderr}`)
   }, 300_000)
 

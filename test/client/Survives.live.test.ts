@@ -153,6 +153,5 @@ it.scopedLive(
         entries.map(({ key, value }) => [key, value])
       )
       assert.deepEqual(revisions, [...new Set(revisions)].toSorted((one, other) => one - other))
-    }),
-  170_000
+    })
 )

@@ -31,7 +31,7 @@ const hasPostgres = binaries() !== undefined
 let database: Server
 beforeAll(async () => {
   if (hasPostgres) database = await start()
-}, 180_000)
+})
 afterAll(() => database?.stop())
 
 const overPostgres: Pair = Effect.gen(function*() {

@@ -26,7 +26,7 @@ describe.skipIf(!isInstalled)(`PostgresNetwork${isInstalled ? "" : " (PostgreSQL
   let server: Server
   beforeAll(async () => {
     server = await start()
-  }, 180_000)
+  })
   afterAll(() => server?.stop())
 
   const network = (node: string, options: Partial<BrokerOptions> = {}) =>

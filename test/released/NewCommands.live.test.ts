@@ -61,6 +61,5 @@ it.scopedLive(
       yield* Scope.close(scope, Exit.void)
       const back = yield* Effect.promise(() => run(process.execPath, earlier))
       assert.strictEqual(back.status, 2, back.stderr)
-    })),
-  60_000
+    }))
 )

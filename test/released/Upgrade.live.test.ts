@@ -26,7 +26,7 @@ const alone = async () => {
   return { args: ["node", ...args], status: `http://${http}/status` }
 }
 
-describe.sequential("a data folder", { timeout: 60_000 }, () => {
+describe.sequential("a data folder", () => {
   it.each([["7ab07b2", "this version", earlier, main], ["this version", "7ab07b2", main, earlier]])(
     "that %s holds is refused by %s",
     async (_, __, holder, other) => {
@@ -51,7 +51,7 @@ describe.sequential("a data folder", { timeout: 60_000 }, () => {
   )
 })
 
-describe.sequential("three members of 7ab07b2", { timeout: 180_000 }, () => {
+describe.sequential("three members of 7ab07b2", () => {
   it("are upgraded and rolled back one by one while clients write: nothing is lost, and the history is linearizable", async () => {
     const script = fileURLToPath(new URL("../../scripts/kill-rounds.mjs", import.meta.url))
     // snapshots and checkpoints of each version are read by the other; leaders that are replaced too soon would only

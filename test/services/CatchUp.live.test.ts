@@ -57,6 +57,5 @@ it.scopedLive(
       for (const i of [0, 50, 99]) {
         assert.deepStrictEqual(yield* again.store.get(`key ${i}`, { level: "stale" }), Option.some(value(i)))
       }
-    })),
-  60_000
+    }))
 )

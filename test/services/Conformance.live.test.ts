@@ -175,7 +175,7 @@ describe.skipIf(!isInstalled)("KeyValue over a shared log in PostgreSQL: conform
   let server: Server
   beforeAll(async () => {
     server = await start()
-  }, 180_000)
+  })
   afterAll(() => server?.stop())
 
   it.scopedLive(

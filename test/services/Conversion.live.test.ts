@@ -118,4 +118,4 @@ it.live("law: a conversion that is killed at any moment loses no acknowledged wr
     } finally {
       rmSync(folder, { recursive: true, force: true })
     }
-  }), 60_000)
+  }))

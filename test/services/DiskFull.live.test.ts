@@ -74,4 +74,4 @@ it.scopedLive.skipIf(process.getuid?.() !== 0)("a full disk", (context) =>
       expect(yield* store.get(`key ${i}`)).toEqual(Option.some(`${i}`.padEnd(20_000)))
     }
     yield* store.put("last", "1")
-  })), 120_000)
+  })))

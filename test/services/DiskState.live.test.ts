@@ -223,8 +223,7 @@ describe("a copy of a state on disk", () => {
           ),
           { until: (folders) => folders.length === 1 }
         )
-      })),
-    120_000
+      }))
   )
 })
 
@@ -256,8 +255,7 @@ describe("leases of keys on disk", () => {
         for (const name of names) expect(yield* stores[name].entry("long")).toMatchObject({ value: { lease: long } })
         expect(yield* stores.c.leases.revoke(long)).toMatchObject({ ended: ["long"] })
         for (const name of names) expect(yield* stores[name].get("long")).toEqual(Option.none())
-      })),
-    120_000
+      }))
   )
 })
 

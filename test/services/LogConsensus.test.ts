@@ -97,7 +97,7 @@ describe("LogConsensus", () => {
         expect(new Set(contents).size).toBe(1)
       }),
       50
-    )), 60_000)
+    )))
 
   it.effect("a node that joins late begins with a snapshot, and the log stays short", () =>
     story(Effect.gen(function*() {

@@ -64,6 +64,5 @@ it.scopedLive.each(
       expect(seen.size).toBe(10)
       yield* Scope.close(scope, Exit.void)
       expect(yield* count(yield* start("after"))).toBe(length)
-    })),
-  60_000
+    }))
 )

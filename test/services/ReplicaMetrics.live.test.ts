@@ -66,4 +66,4 @@ it.scopedLive("a replica has metrics of Effect, and the same ones for Prometheus
         else assert.isTrue(line.startsWith(family), line)
       }
     }).pipe(Effect.provide(context))
-  })), 30_000)
+  })))

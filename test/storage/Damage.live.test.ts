@@ -106,8 +106,7 @@ describe("damage", () => {
           expect(verdicts.whole).toBeGreaterThan(10)
           if (isCut) expect(verdicts.cut).toBeGreaterThan(20)
           else expect(verdicts.cut).toBe(0)
-        }),
-      60_000
+        })
     )
   }
 
@@ -331,8 +330,7 @@ describe("a failing file system", () => {
           failures++
         }
         expect(failures).toBeGreaterThan(25)
-      }),
-    60_000
+      })
   )
 })
 

@@ -149,8 +149,7 @@ describe(`real processes (SYNOD_ROUNDS=${rounds})`, () => {
           }
         }
         expect(checkpoints).toBeGreaterThan(rounds / 3)
-      }),
-    120_000
+      })
   )
 
   it.scoped("a folder that a running process holds is refused", () =>
@@ -190,8 +189,7 @@ describe(`real processes (SYNOD_ROUNDS=${rounds})`, () => {
         for (const count of held) expect(count).toBeGreaterThan(20)
         // at most the last generations are left
         expect(fs.readdirSync(directory).filter((name) => name.startsWith("LOCK")).length).toBeLessThanOrEqual(2)
-      }),
-    60_000
+      })
   )
 
   it.scoped("a file system without space fails the journal with its error code, and acknowledged frames remain", () =>

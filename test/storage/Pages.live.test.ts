@@ -109,8 +109,7 @@ describe(`pages in files (SYNOD_ROUNDS=${rounds})`, () => {
               expect(pages.stats().pages).toBe(301)
             }))
         }
-      }),
-    60_000
+      })
   )
 
   it.scoped("deleted pages free their space, and few files remain", () =>

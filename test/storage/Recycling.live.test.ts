@@ -241,7 +241,6 @@ describe("a crash between the steps of recycling", () => {
           expect(fs.readdirSync(folder).filter((name) => name.endsWith(".tmp")), where).toEqual([])
           fs.rmSync(folder, { recursive: true })
         }
-      }),
-    60_000
+      })
   )
 })

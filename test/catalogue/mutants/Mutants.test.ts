@@ -51,7 +51,7 @@ describe("planted bugs of the catalogue", () => {
 
   for (const of of planted) {
     const { entry, mutant } = of
-    it(`${entry.name} with ${mutant} is found as the page says`, { timeout: 120_000 }, () => {
+    it(`${entry.name} with ${mutant} is found as the page says`, () => {
       const line = lineOf(entry.name, mutant)
       expect(line).toContain(entry.mutants[mutant])
       expect(line).toContain(boundsOf(entry, mutant))

@@ -8,4 +8,4 @@ it.each([0, 1])("every replica keeps the true state with a certificate, after %i
   expect(properties.filter(({ verdict }) => verdict !== "holds")).toEqual([])
   expect(end).toBe("exhausted")
   expect(distinctStates).toBeGreaterThan(1_000)
-}, 120_000)
+})

@@ -10,7 +10,6 @@ import type { SystemModel } from "synod/lab/model/SystemModel"
 import { asOne } from "../../catalogue/mutants/finding.js"
 import { agree } from "./twin.js"
 
-const minutes = 60_000
 const crash = { crashes: 1, restarts: 1 }
 
 describe("Raft, the production code, to exhaustion", () => {
@@ -39,21 +38,17 @@ describe("Raft, the production code, to exhaustion", () => {
     return coveredStates ?? distinctStates
   }
 
-  it("two nodes, two elections, a crash with restart, one proposal: writes are delayed, with and without symmetry", {
-    timeout: minutes
-  }, () => {
+  it("two nodes, two elections, a crash with restart, one proposal: writes are delayed, with and without symmetry", () => {
     const options = { nodes: 2, elections: 2, faults: crash, proposals: 1 }
     expect(statesOf(options, true)).toBe(statesOf(options))
   })
 
-  it("three nodes, one election, a crash with restart, one proposal: writes are delayed", {
-    timeout: 2 * minutes
-  }, () => {
+  it("three nodes, one election, a crash with restart, one proposal: writes are delayed", () => {
     expect(statesOf({ nodes: 3, elections: 1, voteLease: false, faults: crash, proposals: 1 }, true))
       .toBeGreaterThan(1_000_000)
   })
 
-  it("three nodes, two elections, ordered channels: writes are atomic", { timeout: 2 * minutes }, () => {
+  it("three nodes, two elections, ordered channels: writes are atomic", () => {
     const options = { durability: "atomic", network: NetworkModel.ordered() } as const
     expect(statesOf({ nodes: 3, elections: 2, voteLease: false, ...options })).toBeGreaterThan(10_000)
   })

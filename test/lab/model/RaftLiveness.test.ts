@@ -4,8 +4,6 @@ import { raftLivenessEntry } from "synod/catalogue/checked/RaftLiveness"
 import { checkSystem } from "synod/lab/checker/Checker"
 import { agree } from "./twin.js"
 
-const minute = 60_000
-
 const settles = "everybody follows a leader and has committed its log"
 const answers = "a request is answered"
 
@@ -32,7 +30,6 @@ const none = {
 describe("Raft, the production code, makes progress", () => {
   it(
     "two nodes, messages that get lost until GST: all that a leader appended is committed",
-    { timeout: minute },
     () => expect(checked({ network: "lossy", proposals: 0 })).toEqual([])
   )
 

@@ -49,7 +49,7 @@ const brief = (out: Outbox<Words>, isBehind: boolean): Outbox<Words> => {
 
 const single = { maxAppliedBytes: 1 }
 
-describe("every claim holds in every state", { timeout: 120_000 }, () => {
+describe("every claim holds in every state", () => {
   const bounds = { nodes: 3, voters: 2, durability: "atomic", network: NetworkModels.ordered(), ...single } as const
 
   /** Checks a model, and that some node has applied only a part in some state. */
@@ -251,9 +251,7 @@ describe("a replica of PBFT that starts again", () => {
   })
 })
 
-describe("with every fault, every invariant holds after every step, and all nodes apply everything in the end", {
-  timeout: 180_000
-}, () => {
+describe("with every fault, every invariant holds after every step, and all nodes apply everything in the end", () => {
   const members = { nodes: 3, joiners: 2, operators: 2, imaging: 80, ...single }
   it.each([
     ["Raft", RaftKeyValue.make({ nodes: 3, ...single })],

@@ -50,7 +50,7 @@ const killed = (cluster: Cluster, node: Name, moment: string): Effect.Effect<voi
 let built = ""
 beforeAll(() => {
   built = build()
-}, 120_000)
+})
 afterAll(() => rmSync(built, { recursive: true, force: true }))
 
 const cluster = (layer: Cluster["layer"]): Effect.Effect<Cluster, never, Scope.Scope> =>

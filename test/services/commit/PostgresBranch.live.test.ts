@@ -30,7 +30,7 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       const sql = yield* connect(server.port, "postgres")
       yield* sql`CREATE TABLE item (name text PRIMARY KEY, after text REFERENCES item DEFERRABLE INITIALLY DEFERRED)`
     })))
-  }, 180_000)
+  })
 
   afterAll(() => server?.stop())
 

@@ -57,7 +57,7 @@ describe.skipIf(!isInstalled)(
           yield* own`CREATE TABLE account (total int NOT NULL CHECK (total >= 0))`
         }
       })))
-    }, 180_000)
+    })
 
     afterAll(() => {
       server?.stop()
@@ -129,8 +129,7 @@ describe.skipIf(!isInstalled)(
           yield* node(directory, [east.account, west.account])
           yield* settled(prepared)
           expect(yield* totals).toEqual(expected)
-        }),
-      180_000
+        })
     )
 
     it.scopedLive("a server without prepared transactions is refused with advice", () =>

@@ -94,5 +94,5 @@ describe("a full disk", () => {
       yield* Effect.retry(log.append([next]), { times: 20 })
       const found = yield* numbers(log)
       expect(found.filter((number) => number < count)).toEqual(upTo(count))
-    })), 60_000)
+    })))
 })

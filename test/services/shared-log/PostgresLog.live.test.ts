@@ -28,7 +28,7 @@ let server: Server
 
 beforeAll(async () => {
   if (isInstalled) server = await start()
-}, 180_000)
+})
 
 afterAll(() => server?.stop())
 
@@ -39,7 +39,7 @@ const engine: Engine = {
   name: (test) => test
 }
 
-laws("PostgreSQL", (law, test) => it.scopedLive.skipIf(!isInstalled)(law, () => quiet(test(engine)), 60_000))
+laws("PostgreSQL", (law, test) => it.scopedLive.skipIf(!isInstalled)(law, () => quiet(test(engine))))
 
 it.scopedLive.skipIf(!isInstalled)(
   "a connection that breaks in any phase loses nothing, and writes nothing twice",
@@ -49,8 +49,7 @@ it.scopedLive.skipIf(!isInstalled)(
         { host: server.host, port, username: server.username, database: "postgres" },
         // one of them creates the tables while its connection breaks
         { schema: use === "use 11" ? "created" : "phases", timeout: "20 seconds", lease: "200 millis" }
-      ))),
-  120_000
+      )))
 )
 
 it.scopedLive.skipIf(!isInstalled)(
@@ -145,12 +144,11 @@ it.scopedLive.skipIf(!isInstalled)(
       const total = yield* propose(1_000_000)
       expect(total - 2_000_000).toBeGreaterThanOrEqual(answers())
       expect(total - 2_000_000).toBeLessThanOrEqual(answers() + 1)
-    })),
-  60_000
+    }))
 )
 
 it.skipIf(!isInstalled)("examples/move.ts moves a machine from Raft to PostgreSQL", async () => {
   const url = `postgres://${server.username}@${server.host}:${server.port}/postgres`
   const { stdout } = await promisify(execFile)(process.execPath, ["scripts/example.mjs", "move", url])
   expect(stdout).toBe("embedded: 7\non the shared log: 12\n")
-}, 60_000)
+})

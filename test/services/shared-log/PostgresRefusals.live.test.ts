@@ -21,7 +21,7 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
   let server: Server
   beforeAll(async () => {
     server = await start()
-  }, 180_000)
+  })
   afterAll(() => server?.stop())
 
   const admin = (...statements: ReadonlyArray<string>) =>
@@ -58,7 +58,7 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
       yield* admin(`GRANT DELETE ON ${tables} TO app`)
       const log = yield* open({ schema: "rights" }, { username: "app" })
       expect(yield* log.append([bytes])).toEqual({ positions: [1], previous: 0 })
-    })), 60_000)
+    })))
 
   it.scopedLive("a password that is no longer valid", () =>
     quiet(Effect.gen(function*() {
@@ -73,7 +73,7 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
         until: (outcome) => "_tag" in outcome && outcome._tag === "LogRefused"
       })
       expect(refused).toMatchObject({ reason: "Authentication", detail: expect.stringContaining("locked") as string })
-    })), 60_000)
+    })))
 
   it.scopedLive(
     "an invalid login, an unknown database, and a missing server",
@@ -93,8 +93,7 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
         expect(missing).toMatchObject({ _tag: "LogRefused", reason: "Configuration" })
         expect(missing.message).toContain("database \"nowhere\" does not exist")
         expect(yield* connect({ port: yield* freePort })).toMatchObject({ _tag: "LogUnavailable" })
-      }),
-    60_000
+      })
   )
 
   it.scopedLive("a server that is too old, and tables of a later release", () =>
@@ -107,7 +106,7 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
       yield* open({ schema: "later" })
       yield* admin("INSERT INTO later.version VALUES (99)")
       expect(yield* Effect.flip(open({ schema: "later" }))).toMatchObject({ _tag: "LogRefused", reason: "Version" })
-    })), 60_000)
+    })))
 
   it.scopedLive(
     "to continue after the server has lost entries, even if others have written since",
@@ -122,7 +121,6 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
         expect(yield* Effect.flip(log.append([bytes]))).toMatchObject({ _tag: "LogWentBack", seen: 3 })
         yield* other.append([bytes, bytes, bytes])
         expect(yield* Effect.flip(log.read(3, 10))).toMatchObject({ _tag: "LogWentBack", seen: 3, head: undefined })
-      })),
-    60_000
+      }))
   )
 })
