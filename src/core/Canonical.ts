@@ -4,6 +4,8 @@
  *
  * @since 0.1.0
  */
+import { canonicalText } from "./internal/canonicalText.js"
+import { quickText } from "./internal/quickText.js"
 
 /**
  * Returns the canonical encoding of a plain value. Supported are records, arrays, Map and Set, bytes and other typed
@@ -25,7 +27,7 @@
  * @since 0.1.0
  * @category encoding
  */
-export const encode = (value: unknown): string => write(value, "$", JSON.stringify)
+export const encode = (value: unknown): string => quickText(value)
 
 /**
  * Returns the canonical encoding, in which `say` writes every string and every key of a record. Symmetry reduction uses
@@ -42,59 +44,7 @@ export const encode = (value: unknown): string => write(value, "$", JSON.stringi
  * @since 0.1.0
  * @category encoding
  */
-export const encodeAs = (value: unknown, say: (text: string) => string): string => write(value, "$", say)
-
-type Say = (text: string) => string
-
-const write = (value: unknown, path: string, say: Say): string => {
-  switch (typeof value) {
-    case "string":
-      return say(value)
-    case "number":
-      return Object.is(value, -0) ? "-0" : String(value)
-    case "boolean":
-    case "undefined":
-      return String(value)
-    case "bigint":
-      return `${value}n`
-    case "object":
-      return value === null ? "null" : writeObject(value, path, say)
-    default:
-      throw new TypeError(`${path}: a ${typeof value} has no canonical encoding`)
-  }
-}
-
-const hasToJSON = (value: object): value is { toJSON(): unknown } =>
-  "toJSON" in value && typeof value.toJSON === "function"
-
-const writeObject = (value: object, path: string, say: Say): string => {
-  if (Array.isArray(value)) return `[${value.map((item, i) => write(item, `${path}[${i}]`, say)).join()}]`
-  if (value instanceof Uint8Array) return `b"${hex(value)}"`
-  if (value instanceof Int32Array || value instanceof Uint32Array || value instanceof Float64Array) {
-    return `${value.constructor.name}${write(Array.from(value), path, say)}`
-  }
-  if (value instanceof Map) {
-    const members = [...value].map(([k, v]) => `${write(k, `${path}(key)`, say)}=>${write(v, `${path}(value)`, say)}`)
-    return `M{${members.sort().join()}}`
-  }
-  if (value instanceof Set) return `S{${[...value].map((v) => write(v, `${path}(member)`, say)).sort().join()}}`
-  if (hasToJSON(value)) return `J${write(value.toJSON(), path, say)}`
-  const prototype: unknown = Object.getPrototypeOf(value)
-  if (prototype !== Object.prototype && prototype !== null) {
-    throw new TypeError(`${path}: a ${value.constructor.name} has no canonical encoding`)
-  }
-  const parts: Array<string> = []
-  for (const [key, item] of Object.entries(value)) {
-    if (item !== undefined) parts.push(`${say(key)}:${write(item, `${path}.${key}`, say)}`)
-  }
-  return `{${parts.sort().join()}}`
-}
-
-const hex = (bytes: Uint8Array): string => {
-  let text = ""
-  for (const byte of bytes) text += byte.toString(16).padStart(2, "0")
-  return text
-}
+export const encodeAs = (value: unknown, say: (text: string) => string): string => canonicalText(value, say)
 
 /**
  * A 64-bit running digest, in two 32-bit lanes with different multipliers. It is not cryptographic. The probability

@@ -5,9 +5,8 @@
  * The 64-bit key of a component depends only on its content and its slot, not on its number. So all runs, workers and
  * machines use the same keys.
  */
-import { deepFreeze, Digest } from "../../../core/Canonical.js"
+import { deepFreeze, Digest, encode } from "../../../core/Canonical.js"
 import { Refusal } from "./Refusal.js"
-import { textOf } from "./Text.js"
 
 /** Mixes bits: every input bit affects every output bit. */
 const mix = (x: number): number => {
@@ -32,7 +31,7 @@ export class Interner<A> {
   }
 
   intern(value: A): number {
-    const text = textOf(value)
+    const text = encode(value)
     const known = this.numbers.get(text)
     if (known !== undefined) return known
     const number = this.values.length
@@ -46,7 +45,7 @@ export class Interner<A> {
 
   /** Whether a value has changed since it was stored. */
   isChanged(): boolean {
-    for (const [text, number] of this.numbers) if (textOf(this.values[number]) !== text) return true
+    for (const [text, number] of this.numbers) if (encode(this.values[number]) !== text) return true
     return false
   }
 }

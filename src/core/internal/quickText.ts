@@ -1,10 +1,12 @@
 /**
- * The canonical encoding of the values that models use most. `Canonical.encode` is the slow twin, and encodes all other
+ * The canonical encoding of the values that models use most. `canonicalText` is the slow twin, and encodes all other
  * values. This function builds no path for an error message, and sorts the fields once for all objects that have them.
  *
- * With `Canonical.encode`, a quarter of a check of Paxos with 3 clients is the encoding of states.
+ * With `canonicalText`, a quarter of a check of Paxos with 3 clients is the encoding of states.
+ *
+ * @internal
  */
-import { encode } from "../../../core/Canonical.js"
+import { canonicalText } from "./canonicalText.js"
 
 /** The objects whose fields begin with the same names in the same order. */
 interface Layout {
@@ -19,24 +21,27 @@ const mostLayouts = 1 << 12
 const empty: Layout = { longer: new Map(), fields: undefined }
 let layouts = 0
 
-/** Returns what `Canonical.encode` returns, and throws what it throws. */
-export const textOf = (value: unknown): string => {
+/** Returns what `canonicalText` returns, and throws what it throws. */
+export const quickText = (value: unknown): string => {
   try {
     return write(value)
   } catch {
-    return encode(value) // its error names the path to the part
+    return canonicalText(value) // its error names the path to the part
   }
 }
 
 const write = (value: unknown): string => {
-  if (typeof value === "string") return JSON.stringify(value)
-  if (typeof value === "number" && value !== 0) return `${value}`
-  if (typeof value !== "object" || value === null) return encode(value)
+  if (typeof value === "string") return isPlain(value) ? `"${value}"` : JSON.stringify(value)
+  if (typeof value === "number") return Object.is(value, -0) ? "-0" : `${value}`
+  if (typeof value === "boolean") return value ? "true" : "false"
+  if (typeof value !== "object" || value === null) return canonicalText(value)
   if (Array.isArray(value)) return list(value)
   if (value instanceof Set) return `S{${Array.from(value, write).sort().join()}}`
   if (value instanceof Map) return `M{${Array.from(value, pair).sort().join()}}`
   const record = value as { readonly [name: string]: unknown } // any field may be read
-  if (Object.getPrototypeOf(value) !== Object.prototype || record["toJSON"] !== undefined) return encode(value)
+  const { toJSON } = record
+  if (typeof toJSON === "function" && !ArrayBuffer.isView(value)) return `J${write(toJSON.call(value))}`
+  if (Object.getPrototypeOf(value) !== Object.prototype) return canonicalText(value)
   const fields = fieldsOf(Object.keys(value))
   let text = ""
   for (let i = 0; i < fields.length; i++) {
@@ -45,6 +50,16 @@ const write = (value: unknown): string => {
     if (item !== undefined) text += (text === "" ? "{" : ",") + label + write(item)
   }
   return text === "" ? "{}" : `${text}}`
+}
+
+/** Whether a text is short, and has only characters that JSON writes as they are. */
+const isPlain = (text: string): boolean => {
+  if (text.length > 32) return false
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i)
+    if (code < 0x20 || code === 0x22 || code === 0x5c || code >= 0xd800) return false
+  }
+  return true
 }
 
 const list = (items: ReadonlyArray<unknown>): string => {
