@@ -33,7 +33,13 @@ const driverOf = ({ config, reserve }: PgClient): Effect.Effect<Driver, SqlError
       stream: config.stream,
       connectionTimeoutMillis: Duration.toMillis(config.connectTimeout ?? 0)
     }))
-  })).pipe(Effect.uninterruptible, Effect.disconnect) // the pool would lose a connection whose taker was interrupted
+  })).pipe(
+    // these fields are not public, so another version of `pg` may lack them
+    Effect.catchAllDefect((cause) => new SqlError({ cause, message: "Failed to create a listening connection" })),
+    // the pool would lose a connection whose taker was interrupted
+    Effect.uninterruptible,
+    Effect.disconnect
+  )
 
 /** Calls `hear` with each payload. Fails if it cannot begin to listen, and succeeds when the connection is lost. */
 export const listen = (

@@ -35,6 +35,8 @@ export class News {
   /** When another client was heard last. */
   private company = -Infinity
   private isAsked = false
+  /** Whether the log has reported that no notifications arrive. */
+  private isReported = false
 
   constructor(
     private readonly sql: PgClient.PgClient,
@@ -92,6 +94,7 @@ export class News {
     const [client, log, position] = payload.split(" ")
     if (client === this.client) {
       this.isHeard = this.isListening = true
+      this.isReported = false
       return
     }
     this.company = this.now()
@@ -102,13 +105,13 @@ export class News {
     for (const queue of this.listeners.get(log ?? "") ?? []) Queue.unsafeOffer(queue, Number(position))
   }
 
-  /** Ends when a test notification did not arrive. */
-  private readonly testing: Effect.Effect<void> = Effect.suspend(() => {
+  /** Ends with the reason when a test notification did not arrive. */
+  private readonly testing: Effect.Effect<string> = Effect.suspend(() => {
     this.isHeard = false
     return Durations.sleep(testMillis).pipe(
       Effect.zipRight(this.notify("test")),
       Effect.zipRight(Durations.sleep(answerMillis)),
-      Effect.flatMap(() => this.isHeard ? this.testing : Effect.void)
+      Effect.flatMap(() => this.isHeard ? this.testing : Effect.succeed("a test did not arrive"))
     )
   })
 
@@ -117,14 +120,24 @@ export class News {
     return Effect.zipRight(Durations.sleep(helloMillis), this.notify("hello"))
   })
 
+  /** Warns once, until notifications arrive again. */
+  private report(reason: string): Effect.Effect<void> {
+    if (this.isReported) return Effect.void
+    this.isReported = true
+    return Effect.logWarning(`shared log: no notifications from PostgreSQL (${reason}); polling until they arrive`)
+  }
+
   readonly listening: Effect.Effect<never> = Effect.suspend(() =>
-    Effect.forever(Effect.zipRight(
-      Effect.raceFirst(
-        Effect.ignore(listen(this.sql, this.channel, (payload) => this.heard(payload))),
-        Effect.zipRight(this.hello, this.testing)
-      ),
-      Durations.sleep(1_000)
-    ))
+    listen(this.sql, this.channel, (payload) => this.heard(payload)).pipe(
+      Effect.match({
+        onFailure: ({ cause, message }) => cause instanceof Error ? cause.message : message,
+        onSuccess: () => "the connection was lost"
+      }),
+      Effect.raceFirst(Effect.zipRight(this.hello, this.testing)),
+      Effect.flatMap((reason) => this.report(reason)),
+      Effect.zipRight(Durations.sleep(1_000)),
+      Effect.forever
+    )
   )
 }
 

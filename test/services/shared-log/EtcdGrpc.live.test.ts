@@ -4,6 +4,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
 import * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import * as Net from "node:net"
@@ -177,6 +178,27 @@ describe.skipIf(!isInstalled)(`etcd over gRPC${isInstalled ? "" : " (etcd is not
       const request = { url: shared.url + txnPath, method: "POST", token: undefined, body: { success: [] } } as const
       for (let i = 0; i < 3; i++) start(request, 30_000, () => {}) // in one turn, so that no answer has arrived
       expect(gateway).toBe(3)
+    }))
+
+  it.scopedLive("an endpoint without gRPC is reported once", () =>
+    Effect.gen(function*() {
+      let attempts = 0
+      const server = Net.createServer((socket) => {
+        attempts++
+        socket.destroy()
+      })
+      yield* Effect.acquireRelease(
+        Effect.async<void>((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void))),
+        () => Effect.sync(() => void server.close())
+      )
+      const url = `http://127.0.0.1:${(server.address() as Net.AddressInfo).port}`
+      const lines: Array<string> = []
+      const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => lines.push(String(message))))
+      const start = yield* Effect.provide(overGrpc(undefined, () => () => {}), logger)
+      const request = { url: url + txnPath, method: "POST", token: undefined, body: { success: [] } } as const
+      const send = Effect.delay(Effect.sync(() => start(request, 30_000, () => {})), 10)
+      yield* Effect.repeat(send, { until: () => attempts >= 3 })
+      expect(lines).toEqual([expect.stringContaining(`no gRPC at ${url} (`)])
     }))
 
   it.scopedLive("no gRPC is tried if it is turned off, or if the endpoint has a user", () =>

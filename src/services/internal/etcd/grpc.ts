@@ -6,8 +6,10 @@
  *
  * @internal
  */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import { type ClientHttp2Session, connect, constants, type IncomingHttpHeaders } from "node:http2"
@@ -86,14 +88,22 @@ const call = (
   }
 }
 
+const reasonOf = (cause: Cause.Cause<unknown>): string => Cause.prettyErrors(cause)[0]?.message ?? "no answer"
+
 /** The gRPC connection to one endpoint. */
 class Channel {
   private session: ClientHttp2Session | undefined
   private isProven = false
   private pause: NodeJS.Timeout | undefined
   private pauseMillis = firstPauseMillis
+  private isReported = false
 
-  constructor(private readonly origin: string, private readonly tls: Tls | undefined) {}
+  /** `report` is called for a failed attempt, and again only after an attempt has succeeded. */
+  constructor(
+    private readonly origin: string,
+    private readonly tls: Tls | undefined,
+    private readonly report: (reason: string) => void
+  ) {}
 
   /** Returns the connection if it can be used. Otherwise it may begin to open one. */
   usable(token: string | undefined, timeoutMillis: number): ClientHttp2Session | undefined {
@@ -118,7 +128,10 @@ class Channel {
     this.pause = setTimeout(() => void (this.pause = undefined), this.pauseMillis).unref()
     this.pauseMillis = Math.min(2 * this.pauseMillis, longestPauseMillis)
     call(session, { success: [] }, token, timeoutMillis, (exit) => {
-      if (Exit.isFailure(exit) || exit.value.status !== 200) return session.destroy()
+      const hasFailed = Exit.isFailure(exit) || exit.value.status !== 200
+      if (hasFailed && !this.isReported) this.report(Exit.isFailure(exit) ? reasonOf(exit.cause) : exit.value.text)
+      this.isReported = hasFailed
+      if (hasFailed) return session.destroy()
       this.isProven = this.session === session
       this.pauseMillis = firstPauseMillis
     })
@@ -130,6 +143,10 @@ export const overGrpc = (tls: Tls | undefined, otherwise: Start): Effect.Effect<
   Effect.gen(function*() {
     const channels = new Map<string, Channel | undefined>()
     let isClosed = false
+    const fork = Runtime.runFork(yield* Effect.runtime<never>())
+    const report = (origin: string) => (reason: string) => {
+      if (!isClosed) fork(Effect.logInfo(`shared log: no gRPC at ${origin} (${reason}); transactions use the gateway`))
+    }
     yield* Effect.addFinalizer(() =>
       Effect.sync(() => {
         isClosed = true
@@ -140,7 +157,7 @@ export const overGrpc = (tls: Tls | undefined, otherwise: Start): Effect.Effect<
     const channelOf = (url: string): Channel | undefined => {
       if (!channels.has(url)) {
         const { href, origin } = new URL(url)
-        channels.set(url, href === origin + txnPath ? new Channel(origin, tls) : undefined)
+        channels.set(url, href === origin + txnPath ? new Channel(origin, tls, report(origin)) : undefined)
       }
       return channels.get(url)
     }
