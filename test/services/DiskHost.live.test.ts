@@ -1,7 +1,9 @@
 /** The folders of the states that a node receives. */
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
+import * as Scope from "effect/Scope"
 import * as fs from "node:fs"
 import * as os from "node:os"
 import * as path from "node:path"
@@ -10,12 +12,47 @@ import * as DiskMap from "synod/services/DiskMap"
 import { DiskHost } from "synod/services/internal/diskHost"
 import type { Journal } from "synod/storage/Storage"
 
+const temporary = Effect.acquireRelease(
+  Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "synod-disk-"))),
+  (directory) => Effect.promise(() => fs.promises.rm(directory, { recursive: true, force: true, maxRetries: 5 }))
+)
+
+/** Begins to receive a state, and gives it up. */
+const giveUpCopy = <T>(host: DiskHost<T>) =>
+  Effect.gen(function*() {
+    const steps = host.receive(host.initial, NodeId.make("b"), 1)
+    const copying = yield* Effect.fork(steps.next().value as Effect.Effect<void, unknown>)
+    yield* Effect.raceFirst(
+      Effect.repeat(Effect.sleep(1), { until: () => host.progress() !== undefined }),
+      Fiber.join(copying)
+    )
+    yield* Fiber.interrupt(copying)
+    steps.return(undefined as never)
+  })
+
+it.scopedLive("a lifetime ends only when its deletions have ended", () =>
+  Effect.gen(function*() {
+    const folder = yield* temporary
+    const [began, mayEnd] = [yield* Effect.makeLatch(), yield* Effect.makeLatch()]
+    const { engine } = DiskMap
+    const slowClose = Effect.addFinalizer(() => Effect.zipRight(began.open, mayEnd.await))
+    const host = new DiskHost({
+      ...engine,
+      open: (directory: string) =>
+        Effect.tap(engine.open(directory), path.basename(directory) === "1" ? slowClose : Effect.void)
+    })
+    const lifetime = yield* Scope.make()
+    yield* Scope.extend(host.open({ folder, recovered: { incarnation: 1 } } as Journal, "a"), lifetime)
+    yield* giveUpCopy(host)
+    yield* began.await
+    yield* Scope.addFinalizer(lifetime, mayEnd.open)
+    yield* Scope.close(lifetime, Exit.void)
+    expect(fs.readdirSync(`${folder}/state`)).toEqual(["0"])
+  }))
+
 it.scopedLive("a copy that starts again does not use the folder that is being deleted", () =>
   Effect.gen(function*() {
-    const folder = yield* Effect.acquireRelease(
-      Effect.sync(() => fs.mkdtempSync(path.join(os.tmpdir(), "synod-disk-"))),
-      (directory) => Effect.promise(() => fs.promises.rm(directory, { recursive: true, force: true, maxRetries: 5 }))
-    )
+    const folder = yield* temporary
     const opened: Array<string> = []
     const { engine } = DiskMap
     const host = new DiskHost({
@@ -23,16 +60,8 @@ it.scopedLive("a copy that starts again does not use the folder that is being de
       open: (directory: string) => Effect.tap(engine.open(directory), () => opened.push(path.basename(directory)))
     })
     yield* host.open({ folder, recovered: { incarnation: 1 } } as Journal, "a")
-    for (let attempt = 1; attempt <= 2; attempt++) {
-      const steps = host.receive(host.initial, NodeId.make("b"), 1)
-      const copying = yield* Effect.fork(steps.next().value as Effect.Effect<void, unknown>)
-      yield* Effect.raceFirst(
-        Effect.repeat(Effect.sleep(1), { until: () => host.progress() !== undefined }),
-        Fiber.join(copying)
-      )
-      yield* Fiber.interrupt(copying)
-      steps.return(undefined as never)
-    }
+    yield* giveUpCopy(host)
+    yield* giveUpCopy(host)
     expect(opened).toEqual(["0", "1", "2"])
     yield* Effect.repeat(Effect.sleep(1), { until: () => fs.readdirSync(`${folder}/state`).length === 1 })
   }))

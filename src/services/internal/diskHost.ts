@@ -112,6 +112,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
   private current = 0
   /** The highest folder that was dropped. Its deletion may be in progress, so no later copy takes its number. */
   private dropped = 0
+  /** Held during a deletion. The next lifetime would otherwise open a folder that is being deleted. */
+  private readonly deleting = Effect.unsafeMakeSemaphore(1)
   private readonly exchange = new DiskExchange(() => this.opened.get(this.current)?.ledger.state.copy())
   private root = ""
   private node = ""
@@ -160,9 +162,10 @@ export class DiskHost<T> implements Disk<Held<T>> {
           this.scope = scope
         }),
         () =>
-          Effect.sync(() => {
+          Effect.suspend(() => {
             this.scope = undefined
             this.opened.clear()
+            return this.deleting.withPermits(1)(Effect.void)
           })
       )
       for (const one of this.found.length === 0 ? [0] : this.found) yield* this.openFolder(one)
@@ -302,6 +305,6 @@ export class DiskHost<T> implements Disk<Held<T>> {
         Scope.close(state.scope, Exit.void),
         this.files(() => rm(`${this.root}/${folder}`, { recursive: true, force: true }))
       )
-    })
+    }).pipe(Effect.uninterruptible, this.deleting.withPermits(1))
   }
 }
