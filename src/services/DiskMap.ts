@@ -37,7 +37,7 @@ export interface ReadonlyDiskMap {
   readonly size: number
   readonly get: (key: string) => string | undefined
   readonly has: (key: string) => boolean
-  /** Returns the number of keys with a prefix. */
+  /** Returns the number of keys with a prefix. It visits each of them, and so does `size`. */
   readonly count: (prefix?: string) => number
   /** Iterates in the order of the keys, by UTF-16 code units. Do not change the map meanwhile. */
   readonly entries: (range?: Range) => IterableIterator<readonly [key: string, value: string]>
@@ -51,6 +51,8 @@ export interface ReadonlyDiskMap {
  */
 export interface DiskMapVersion extends ReadonlyDiskMap {
   readonly table: (name: string) => ReadonlyDiskMap
+  /** Computes `count` in short steps, between which other work can run. Take no step after `close`. */
+  readonly counting: (prefix: string) => Generator<void, number>
   readonly close: () => void
 }
 

@@ -35,6 +35,35 @@ const leasesOf = (map: DiskMap): Table<Lease> => {
   }
 }
 
+/** Runs `use` with a table that reads each row once, and writes it once at the end. */
+const buffered = <A, R>(table: Table<A>, use: (table: Table<A>) => R): R => {
+  const rows = new Map<string, A | undefined>()
+  const changed = new Set<string>()
+  const get = (key: string): A | undefined => {
+    if (!rows.has(key)) rows.set(key, table.get(key))
+    return rows.get(key)
+  }
+  const set = (key: string, row: A | undefined): void => {
+    rows.set(key, row)
+    changed.add(key)
+  }
+  const result = use({
+    get,
+    set,
+    delete: (key) => {
+      const wasThere = get(key) !== undefined
+      set(key, undefined)
+      return wasThere
+    }
+  })
+  for (const key of changed) {
+    const row = rows.get(key)
+    if (row === undefined) table.delete(key)
+    else table.set(key, row)
+  }
+  return result
+}
+
 const [begunTable, detailsTable, leasesTable] = ["begun", "details", "leases"] as const
 
 /** The tables that commands change. */
@@ -156,6 +185,8 @@ export class DiskStore extends EntryStore {
       begun.set("", String(revision))
     }
     const { details, leases, values } = tablesOf(map)
-    return count(new Counting(Number(begun.get("")), values, details, leases), command, revision)
+    const since = Number(begun.get(""))
+    // the row of a lease has all its keys, and each put of a transaction may change it
+    return buffered(leases, (leases) => count(new Counting(since, values, details, leases), command, revision))
   }
 }

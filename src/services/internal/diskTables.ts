@@ -14,7 +14,7 @@ export interface Rows extends ReadonlyRows, Pick<DiskMap, "delete" | "set"> {
   readonly version: () => RowsVersion
 }
 
-export interface RowsVersion extends ReadonlyRows, Pick<DiskMapVersion, "close"> {}
+export interface RowsVersion extends ReadonlyRows, Pick<DiskMapVersion, "close" | "counting"> {}
 
 /** No name is the beginning of another one with this character. */
 const prefixOf = (name: string): string => `${name}\u0000`
@@ -52,6 +52,7 @@ export const tableOf = (rows: Rows, name: string): DiskMap => {
       const found = reading(version, table)
       return Object.assign(found, {
         table: (other: string) => reading(version, prefixOf(other)),
+        counting: (prefix: string) => version.counting(table + prefix),
         close: () => version.close()
       })
     }

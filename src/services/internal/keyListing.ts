@@ -62,7 +62,8 @@ interface Version {
 
 type Read = <A>(f: (store: Store, revision: number) => A, options?: ReadOptions) => Effect.Effect<A, Unavailable>
 
-const inSlices = <A>(steps: Generator<void, A>): Effect.Effect<A> =>
+/** Runs the steps in slices between other work. */
+export const inSlices = <A>(steps: Generator<void, A>): Effect.Effect<A> =>
   Effect.flatMap(Durations.makeStopwatch, (now) => {
     const slice: Effect.Effect<A> = Effect.suspend(() => {
       const end = now() + sliceMillis

@@ -77,7 +77,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
 
   readonly entries: Rows["entries"] = (range) => this.during((version) => version.entries(range))
 
-  readonly count = (prefix?: string): number => {
+  readonly count = (prefix: string): number => {
     const version = this.version()
     try {
       return version.count(prefix)

@@ -18,6 +18,10 @@ export interface Changes {
 
 export const merged = <A>(earlier: ChangesOf<A>, later: ChangesOf<A>): ChangesOf<A> => new Map([...earlier, ...later])
 
+/** The work in one step of a count. */
+const keysInStep = 8_192
+const lookupsInStep = 256
+
 export class LmdbVersion implements RowsVersion {
   private isOpen = true
 
@@ -50,13 +54,33 @@ export class LmdbVersion implements RowsVersion {
     while (next < changed.length) yield* this.change(changed[next++]!)
   }
 
-  readonly count = (prefix = ""): number => {
-    const start = encodeKey(prefix)
+  readonly count = (prefix: string): number => {
+    const steps = this.counting(prefix)
+    for (;;) {
+      const step = steps.next()
+      if (step.done === true) return step.value
+    }
+  }
+
+  /** LMDB stores no counts, so it visits each key. */
+  *counting(prefix: string): Generator<void, number> {
+    const { disk, transaction } = this
+    let start: Uint8Array = encodeKey(prefix)
     const end = Uint8Array.from(start)
     end[end.length - 1]! += 1 // no encoded key has the byte 255
-    let count = this.disk.getKeysCount({ start, end, transaction: this.transaction })
+    let count = 0
+    for (;; count += keysInStep) {
+      const [next] = disk.getKeys({ start, end, offset: keysInStep, limit: 1, transaction })
+      if (next === undefined) break
+      start = Uint8Array.from(next)
+      yield
+    }
+    count += disk.getKeysCount({ start, end, transaction })
+    let lookups = 0
     for (const [key, value] of this.changes) {
-      if (key.startsWith(prefix)) count += Number(value !== undefined) - Number(this.onDisk(key) !== undefined)
+      if (!key.startsWith(prefix)) continue
+      count += Number(value !== undefined) - Number(this.onDisk(key) !== undefined)
+      if (++lookups % lookupsInStep === 0) yield
     }
     return count
   }

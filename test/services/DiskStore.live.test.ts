@@ -1,0 +1,96 @@
+/** The cost of listings and leases in a store on disk that has many keys. */
+import { expect, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as DiskMap from "synod/services/DiskMap"
+import { DiskListing } from "synod/services/internal/diskListing"
+import { DiskStore } from "synod/services/internal/diskStore"
+import { temporary } from "../storage/support.js"
+
+const keyOf = (i: number): string => `k${String(i).padStart(5, "0")}`
+
+/** A state with the keys from 0 to 19,999 on disk, between others. */
+const filled = Effect.gen(function*() {
+  const state = yield* DiskMap.engine.open(yield* temporary)
+  state.write(() => {
+    for (const key of ["a", "l", ...Array.from({ length: 20_000 }, (_, i) => keyOf(i))]) state.data.set(key, "")
+    for (let i = 0; i < 9_000; i++) state.data.table("other").set(keyOf(i), "")
+  })
+  yield* state.flush
+  return state
+})
+
+/** `onStep` is called after each step of a count. */
+const listingOf = (map: DiskMap.DiskMap, onStep: () => void) => {
+  const version = (): DiskMap.DiskMapVersion => {
+    const { close, count, counting, entries, get, has, table } = map.version()
+    function* observed(prefix: string) {
+      const steps = counting(prefix)
+      for (;;) {
+        const step = steps.next()
+        onStep()
+        if (step.done === true) return step.value
+        yield
+      }
+    }
+    return { close, count, counting: observed, entries, get, has, size: Number.NaN, table }
+  }
+  const store = new DiskStore({ ...map, version })
+  return Effect.acquireRelease(
+    Effect.sync(() => new DiskListing((read) => Effect.sync(() => read(store, 7)))),
+    (listing) => Effect.sync(() => listing.end())
+  )
+}
+
+it.scopedLive("law: a count is the number of keys with the prefix, with changes that are not on disk", () =>
+  Effect.gen(function*() {
+    const { data, write } = yield* filled
+    const check = () => {
+      for (const prefix of ["", "k", "k0", "k1", "k081", "k2", "l", "m"]) {
+        expect(data.count(prefix), prefix).toBe([...data.entries({ prefix })].length)
+      }
+    }
+    check()
+    write(() => {
+      for (let i = 0; i < 22_000; i += 20) data.set(keyOf(i), "new")
+      for (let i = 8_190; i < 8_200; i++) data.delete(keyOf(i))
+    })
+    check()
+  }))
+
+it.scopedLive("the keys are counted in several steps, once for all pages", () =>
+  Effect.gen(function*() {
+    let steps = 0
+    const { list } = yield* listingOf((yield* filled).data, () => steps++)
+    expect(yield* list("k0000")).toMatchObject({ count: 10, more: false })
+    expect(steps).toBe(0)
+    const first = yield* list("k", { limit: 2 })
+    expect(first).toMatchObject({ revision: 7, count: 20_000, more: true })
+    expect(steps).toBe(3)
+    const last = yield* list("k", { after: keyOf(19_998), revision: 7 })
+    expect(last).toEqual({ revision: 7, count: 20_000, entries: [{ key: keyOf(19_999), value: "" }], more: false })
+    expect(steps).toBe(3)
+  }))
+
+it.scopedLive("a count stops when its version is closed", () =>
+  Effect.gen(function*() {
+    const listing: DiskListing = yield* listingOf((yield* filled).data, () => listing.end())
+    expect(yield* Effect.flip(listing.list("k", { limit: 2 }))).toMatchObject({ _tag: "Compacted", wanted: 7 })
+  }))
+
+it.scopedLive("a transaction writes the keys of a lease once", () =>
+  Effect.gen(function*() {
+    const { data, write } = yield* DiskMap.engine.open(yield* temporary)
+    let writes = 0
+    const table = (name: string): DiskMap.DiskMap => {
+      const rows = data.table(name)
+      return name !== "leases" ? rows : { ...rows, set: (key, value) => void (writes++, rows.set(key, value)) }
+    }
+    const store = new DiskStore({ ...data, table })
+    write(() => store.execute({ _tag: "Lease", key: "", request: { _tag: "Grant", ttl: 60_000 } }, 1))
+    const success = Array.from(
+      { length: 100 },
+      (_, i) => ({ _tag: "Put", key: keyOf(i), value: "", lease: 1 }) as const
+    )
+    write(() => store.execute({ _tag: "Transact", key: "", success }, 2))
+    expect([store.keysOf(1).size, writes]).toEqual([100, 2])
+  }))
