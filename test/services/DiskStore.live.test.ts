@@ -1,6 +1,8 @@
 /** The cost of listings and leases in a store on disk that has many keys. */
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import type { Terms } from "synod/protocols/key-value/Entries"
+import type { LeaseRequest } from "synod/protocols/key-value/Leases"
 import * as DiskMap from "synod/services/DiskMap"
 import { DiskListing } from "synod/services/internal/diskListing"
 import { DiskStore } from "synod/services/internal/diskStore"
@@ -93,4 +95,24 @@ it.scopedLive("a transaction writes the keys of a lease once", () =>
     )
     write(() => store.execute({ _tag: "Transact", key: "", success }, 2))
     expect([store.keysOf(1).size, writes]).toEqual([100, 2])
+  }))
+
+it.scopedLive("with its last result, `leases` returns only the leases that have changed", () =>
+  Effect.gen(function*() {
+    const { data, write } = yield* DiskMap.engine.open(yield* temporary)
+    const store = new DiskStore(data)
+    let revision = 0
+    const execute = (request: LeaseRequest) =>
+      write(() => store.execute({ _tag: "Lease", key: "", request }, ++revision))
+    const renewalsIn = (terms: Terms) => Object.fromEntries(Array.from(terms, ([id, { renewals }]) => [id, renewals]))
+    for (let i = 0; i < 3; i++) execute({ _tag: "Grant", ttl: 60 })
+    const first = store.leases()
+    expect(renewalsIn(first)).toEqual({ 1: 0, 2: 0, 3: 0 })
+    execute({ _tag: "Grant", ttl: 60 })
+    for (const lease of [1, 2]) execute({ _tag: "Renew", lease })
+    execute({ _tag: "Revoke", lease: 2 })
+    const second = store.leases(first)
+    expect(renewalsIn(second)).toEqual({ 1: 1, 4: 0 })
+    expect(renewalsIn(store.leases(second))).toEqual({})
+    expect(renewalsIn(store.leases(first))).toEqual({ 1: 1, 3: 0, 4: 0 })
   }))

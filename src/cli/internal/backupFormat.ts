@@ -35,8 +35,12 @@ export interface Head extends Schema.Schema.Type<typeof Head> {}
 const pieceCharacters = 65_536
 
 /** Yields a backup in pieces. */
-export function* backupOf(snapshot: KeySnapshot, source: Pick<Head, "cluster" | "node">): Generator<Uint8Array> {
-  const { begun, entries, keys, leases, revision } = snapshot
+export function* backupOf(
+  snapshot: KeySnapshot,
+  about: Pick<Head, "cluster" | "keys" | "node">
+): Generator<Uint8Array> {
+  const { begun, entries, leases, revision } = snapshot
+  const { keys, ...source } = about
   const hash = createHash("sha256")
   let text = ""
   const take = (): Uint8Array => {

@@ -72,7 +72,10 @@ export const backupRoutes = ({ cluster = "synod", store: { replica } }: Options)
           yield* Effect.mapError(replica.read(() => undefined, urlParams), notExecuted)
           const taken = Effect.orDie(replica.read(snapshotOf, { level: "stale" }))
           const pieces = Stream.acquireRelease(taken, ({ close }) => Effect.sync(close)).pipe(
-            Stream.flatMap((snapshot) => Stream.fromIteratorSucceed(backupOf(snapshot, { cluster, node }), 1)),
+            Stream.mapEffect((snapshot) =>
+              Effect.map(snapshot.count, (keys) => backupOf(snapshot, { cluster, node, keys }))
+            ),
+            Stream.flatMap((backup) => Stream.fromIteratorSucceed(backup, 1)),
             Stream.tap(() => turn)
           )
           return HttpServerResponse.stream(pieces, { contentType: "application/x-ndjson" })

@@ -96,7 +96,7 @@ export abstract class EntryStore extends PersistentMap<string> {
   abstract entry(key: string): Entry | undefined
   /** Returns a lease, unless it has ended. */
   abstract lease(id: number): Term | undefined
-  /** Returns the leases by id. With an earlier result, a store in memory returns only those that have changed. */
+  /** Returns the leases by id. With its last result, it may omit those that have not changed. */
   abstract leases(since?: Terms): Terms
   /** Returns the keys of a lease. A lease that has ended has none. */
   abstract keysOf(lease: number): PersistentMap<true>

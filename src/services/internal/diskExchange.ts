@@ -105,12 +105,14 @@ export class DiskExchange {
     return Effect.gen(this, function*() {
       const id = yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER)
       let bytes = 0
+      let next = yield* this.ask(from, id, 0)
       for (let piece = 0;; piece++) {
         this.progress = { from, bytes, pages: piece, totalBytes }
-        const sent = yield* this.ask(from, id, piece)
+        const sent = yield* next
         if (sent.isEnd) return
         if (sent.bytes === undefined) return yield* Effect.fail(lost(from, "it no longer has the copy"))
         bytes += sent.bytes.length
+        next = yield* this.ask(from, id, piece + 1) // the member reads it while this node writes
         yield* add(sent.bytes)
       }
     }).pipe(Effect.ensuring(Effect.sync(() => {
@@ -118,16 +120,19 @@ export class DiskExchange {
     })))
   }
 
-  private ask(from: NodeId, id: number, piece: number): Effect.Effect<PieceSent, PageLost> {
-    return Effect.gen(this, function*() {
-      const sent = yield* Deferred.make<PieceSent>()
+  /** Requests a piece. Returns the effect that waits for it, and repeats the request. */
+  private ask(from: NodeId, id: number, piece: number): Effect.Effect<Effect.Effect<PieceSent, PageLost>> {
+    return Effect.map(Deferred.make<PieceSent>(), (sent) => {
       this.answer = { id, piece, sent }
-      for (let attempt = 0; attempt < attempts; attempt++) {
-        this.send(from, new PieceWanted(id, piece))
-        const answered = yield* Effect.timeoutOption(Deferred.await(sent), patienceMillis)
-        if (answered._tag === "Some") return answered.value
-      }
-      return yield* Effect.fail(lost(from, "it does not answer"))
+      this.send(from, new PieceWanted(id, piece))
+      return Effect.gen(this, function*() {
+        for (let attempt = 0; attempt < attempts; attempt++) {
+          if (attempt > 0) this.send(from, new PieceWanted(id, piece))
+          const answered = yield* Effect.timeoutOption(Deferred.await(sent), patienceMillis)
+          if (answered._tag === "Some") return answered.value
+        }
+        return yield* Effect.fail(lost(from, "it does not answer"))
+      })
     })
   }
 }

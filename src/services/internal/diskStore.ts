@@ -93,9 +93,11 @@ export const begunOf = (map: Readable): number | undefined => {
   return begun === undefined ? undefined : Number(begun)
 }
 
-/** Returns the leases by id. */
-export function* leasesIn(map: Readable): Terms {
-  for (const [id, lease] of map.table(leasesTable).entries()) yield [id, JSON.parse(lease) as Saved] // by `inJson`
+/** Returns the leases by id: all, or those of `ids` that exist. */
+export function* leasesIn(map: Readable, ids?: Iterable<string>): Generator<readonly [string, Saved]> {
+  const table = map.table(leasesTable)
+  const rows = ids === undefined ? table.entries() : Array.from(ids, (id) => [id, table.get(id)] as const)
+  for (const [id, row] of rows) if (row !== undefined) yield [id, JSON.parse(row) as Saved] // written by `inJson`
 }
 
 /** Returns a key with its details, if the store keeps them. */
@@ -113,7 +115,13 @@ export const entryIn = (map: Readable, key: string, value = map.get(key)): Entry
   }
 }
 
+/** A store remembers at most this number of changed leases. Beyond it, `leases` returns all of them. */
+const maxChanged = 65_536
+
 export class DiskStore extends EntryStore {
+  /** The last result of `leases`, and the leases that were written since. */
+  private listed: { readonly terms: Terms; readonly changed: Set<string> } | undefined
+
   constructor(readonly map: DiskMap) {
     super(undefined, 0)
     Object.defineProperty(this, "size", { get: () => map.size })
@@ -135,8 +143,12 @@ export class DiskStore extends EntryStore {
     return leasesOf(this.map.table(leasesTable)).get(String(id))
   }
 
-  leases(): Terms {
-    return leasesIn(this.map)
+  leases(since?: Terms): Terms {
+    const { listed, map } = this
+    const ids = listed !== undefined && listed.terms === since ? listed.changed : undefined
+    const terms = { [Symbol.iterator]: () => leasesIn(map, ids) }
+    this.listed = { terms, changed: new Set() }
+    return terms
   }
 
   keysOf(lease: number): PersistentMap<true> {
@@ -187,6 +199,19 @@ export class DiskStore extends EntryStore {
     const { details, leases, values } = tablesOf(map)
     const since = Number(begun.get(""))
     // the row of a lease has all its keys, and each put of a transaction may change it
-    return buffered(leases, (leases) => count(new Counting(since, values, details, leases), command, revision))
+    return buffered(
+      this.noting(leases),
+      (leases) => count(new Counting(since, values, details, leases), command, revision)
+    )
+  }
+
+  /** Notes the leases that are written. */
+  private noting(leases: Table<Lease>): Table<Lease> {
+    const set = (id: string, lease: Lease): void => {
+      if (this.listed?.changed.size === maxChanged) this.listed = undefined
+      this.listed?.changed.add(id)
+      leases.set(id, lease)
+    }
+    return { ...leases, set }
   }
 }

@@ -3,10 +3,12 @@
  *
  * @internal
  */
+import * as Effect from "effect/Effect"
 import type { Entry, Lease } from "../../protocols/key-value/Entries.js"
 import { entryOf, ledgerOf } from "../../protocols/key-value/Entries.js"
 import type { Store } from "../../protocols/key-value/KeyValue.js"
 import { begunOf, DiskStore, entryIn, leasesIn } from "./diskStore.js"
+import { inSlices } from "./keyListing.js"
 
 /** A lease. Its keys name it. */
 export interface LeaseEntry {
@@ -17,8 +19,8 @@ export interface LeaseEntry {
 
 export interface KeySnapshot {
   readonly revision: number
-  /** The number of keys. */
-  readonly keys: number
+  /** Counts the keys. On disk it visits each of them, in slices between other work. */
+  readonly count: Effect.Effect<number>
   /** The revision with which the store began to keep revisions of single keys, if it does. */
   readonly begun: number | undefined
   readonly leases: Iterable<LeaseEntry>
@@ -33,7 +35,7 @@ export const snapshotOf = (store: Store, revision: number): KeySnapshot => {
     const ledger = ledgerOf(store)
     return {
       revision,
-      keys: store.size,
+      count: Effect.succeed(store.size),
       begun: ledger?.begun,
       leases: ledger === undefined ? [] : leaseEntries(ledger.leases),
       entries: entriesOf(store),
@@ -43,7 +45,7 @@ export const snapshotOf = (store: Store, revision: number): KeySnapshot => {
   const version = store.map.version()
   return {
     revision,
-    keys: version.size,
+    count: Effect.suspend(() => inSlices(version.counting(""))),
     begun: begunOf(version),
     leases: leaseEntries(leasesIn(version)),
     entries: {
