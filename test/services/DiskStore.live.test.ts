@@ -1,4 +1,4 @@
-/** The cost of listings and leases in a store on disk that has many keys. */
+/** A store on disk: its values and copies, and the cost of its listings and leases. */
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { Terms } from "synod/protocols/key-value/Entries"
@@ -115,4 +115,43 @@ it.scopedLive("with its last result, `leases` returns only the leases that have 
     expect(renewalsIn(second)).toEqual({ 1: 1, 4: 0 })
     expect(renewalsIn(store.leases(second))).toEqual({})
     expect(renewalsIn(store.leases(first))).toEqual({ 1: 1, 3: 0, 4: 0 })
+  }))
+
+const odd = ["\ud800", "a\udc00b", "\ud83d\ude00", "\uffff", "\uffff\"a\"", "\ufeffa", "\ufffd", "\u0000", ""]
+
+it.scopedLive("law: a value keeps every code unit when it reaches the disk", () =>
+  Effect.gen(function*() {
+    const { data, flush, write } = yield* DiskMap.engine.open(yield* temporary)
+    const entries = odd.map((value, i) => [keyOf(i), value] as const)
+    write(() => entries.forEach(([key, value]) => data.set(key, value)))
+    yield* flush
+    const version = data.version()
+    expect([...data.entries()]).toEqual(entries)
+    expect(entries.map(([key]) => [data.get(key), version.get(key)])).toEqual(odd.map((value) => [value, value]))
+    version.close()
+  }))
+
+it.scopedLive("law: a copy has the rows, the changes that are not on disk and the notes, as they were at its start", () =>
+  Effect.gen(function*() {
+    const { copy, data, flush, setNote, write } = yield* filled
+    write(() => {
+      for (const text of odd) data.set(text, text)
+      data.set("long", "x".repeat(700_000))
+      setNote("early", Uint8Array.of(1))
+    })
+    yield* flush
+    write(() => {
+      for (let i = 0; i < 22_000; i += 7) data.set(keyOf(i), odd[i % odd.length]!.repeat(60))
+      for (let i = 0; i < 22_000; i += 11) data.delete(keyOf(i))
+      setNote("late", Uint8Array.of(2))
+    })
+    const contentOf = (map: DiskMap.DiskMap) => JSON.stringify([[...map.entries()], [...map.table("other").entries()]])
+    const expected = contentOf(data)
+    const pieces = copy()
+    write(() => data.set("later", ""))
+    const other = yield* DiskMap.engine.open(yield* temporary)
+    for (const piece of pieces) yield* other.add(piece)
+    yield* other.flush
+    expect(contentOf(other.data) === expected).toBe(true)
+    expect([...other.note("early")!, ...other.note("late")!]).toEqual([1, 2])
   }))

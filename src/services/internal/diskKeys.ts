@@ -2,6 +2,8 @@
  * Keys as bytes whose order is that of the strings: by UTF-16 code units, as JavaScript compares them. UTF-8 has this
  * order except for surrogates. These are written as three bytes each.
  *
+ * Values are UTF-8, which cannot hold a lone surrogate. A value with one is written as JSON after a mark.
+ *
  * @internal
  */
 import { Buffer } from "node:buffer"
@@ -48,6 +50,14 @@ const hasSurrogate = (text: Buffer): boolean => {
   for (let i = text.indexOf(0xed); i >= 0; i = text.indexOf(0xed, i + 1)) if (text[i + 1]! >= 0xa0) return true
   return false
 }
+
+const mark = "\uffff"
+
+export const encodeValue = (value: string): string =>
+  value.isWellFormed() && !value.startsWith(mark) ? value : mark + JSON.stringify(value)
+
+export const decodeValue = <A extends string | undefined>(text: A): A =>
+  text?.startsWith(mark) === true ? JSON.parse(text.slice(1)) as A : text // written by `encodeValue`
 
 /** Throws a `RangeError` for a key that is too long. */
 export const checkedKey = (key: string): string => {

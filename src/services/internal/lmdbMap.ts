@@ -16,7 +16,7 @@ import { Reader, Writer } from "../../network/Codec.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { StorageFailed } from "../../storage/StorageError.js"
 import type { OpenState } from "../DiskState.js"
-import { checkedKey, encodeKey } from "./diskKeys.js"
+import { checkedKey, decodeValue, encodeKey, encodeValue } from "./diskKeys.js"
 import type { Rows } from "./diskTables.js"
 import { codeOf, failureOf, openError } from "./lmdbErrors.js"
 import type { Changes } from "./lmdbVersion.js"
@@ -62,7 +62,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     if (entries.has(key)) return entries.get(key)
     if (this.committing.entries.has(key)) return this.committing.entries.get(key)
     const bytes = encodeKey(key)
-    return this.reading(() => this.entriesOnDisk.get(bytes))
+    return decodeValue(this.reading(() => this.entriesOnDisk.get(bytes)))
   }
 
   readonly has = (key: string): boolean => this.get(key) !== undefined
@@ -154,7 +154,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     const written = this.root.batch(() => {
       for (const [key, value] of entries) {
         if (value === undefined) void this.entriesOnDisk.remove(encodeKey(key))
-        else void this.entriesOnDisk.put(encodeKey(key), value)
+        else void this.entriesOnDisk.put(encodeKey(key), encodeValue(value))
       }
       for (const [name, value] of notes) {
         if (value === undefined) void this.notesOnDisk.remove(name)

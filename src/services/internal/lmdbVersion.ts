@@ -5,7 +5,7 @@
  */
 import type { Database, Transaction } from "lmdb"
 import type { Range } from "../DiskMap.js"
-import { decodeKey, encodeKey } from "./diskKeys.js"
+import { decodeKey, decodeValue, encodeKey } from "./diskKeys.js"
 import type { RowsVersion } from "./diskTables.js"
 
 /** Changes by key. `undefined` removes a key. */
@@ -36,7 +36,7 @@ export class LmdbVersion implements RowsVersion {
   readonly has = (key: string): boolean => this.get(key) !== undefined
 
   private onDisk(key: string): string | undefined {
-    return this.disk.get(encodeKey(key), { transaction: this.transaction })
+    return decodeValue(this.disk.get(encodeKey(key), { transaction: this.transaction }))
   }
 
   *entries({ after, prefix = "" }: Range = {}): Generator<readonly [string, string]> {
@@ -49,7 +49,7 @@ export class LmdbVersion implements RowsVersion {
       if (!key.startsWith(prefix)) break
       while (next < changed.length && changed[next]! < key) yield* this.change(changed[next++]!)
       if (changed[next] === key) yield* this.change(changed[next++]!)
-      else if (isIn(key)) yield [key, value]
+      else if (isIn(key)) yield [key, decodeValue(value)]
     }
     while (next < changed.length) yield* this.change(changed[next++]!)
   }
