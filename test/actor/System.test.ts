@@ -11,6 +11,7 @@ import * as Supervisor from "effect/Supervisor"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
+import * as Dispatcher from "synod/actor/Dispatcher"
 import * as Mailbox from "synod/actor/Mailbox"
 import * as NodeId from "synod/core/NodeId"
 import { Count, Do, failureOf, hold, isDone, local, pass, Say, scribe, settle } from "./lives.js"
@@ -26,7 +27,10 @@ describe.sequential("closing the system", () => {
       const track = yield* Supervisor.track
       const turns = yield* Effect.gen(function*() {
         const scope = yield* Scope.make()
-        const context = yield* Layer.buildWithScope(ActorSystem.layerLocal(), scope)
+        // on the real clock, a slow machine would need more turns
+        let time = 0
+        const dispatcher = Layer.succeed(Dispatcher.Dispatcher, { ...Dispatcher.eventLoop, now: () => time += 0.02 })
+        const context = yield* Layer.buildWithScope(Layer.provide(ActorSystem.layerLocal(), dispatcher), scope)
         let released = 0
         const refs: Array<ActorRef.ActorRef<Hop | Pause | Ping>> = []
         const busy = Actor.make("busy", {
@@ -73,7 +77,7 @@ describe.sequential("closing the system", () => {
       yield* settle
       const left = process.getActiveResourcesInfo()
       expect((yield* track.value).length).toBe(0)
-      expect(turns).toBeLessThan(2_000)
+      expect(turns).toBeLessThan(200)
       // timers of the test runner may end meanwhile, but no new ones may appear
       for (const one of before) if (left.includes(one)) left.splice(left.indexOf(one), 1)
       expect(left).toEqual([])

@@ -54,14 +54,6 @@ export class LmdbVersion implements RowsVersion {
     while (next < changed.length) yield* this.change(changed[next++]!)
   }
 
-  readonly count = (prefix: string): number => {
-    const steps = this.counting(prefix)
-    for (;;) {
-      const step = steps.next()
-      if (step.done === true) return step.value
-    }
-  }
-
   /** LMDB stores no counts, so it visits each key. */
   *counting(prefix: string): Generator<void, number> {
     const { disk, transaction } = this
@@ -83,6 +75,14 @@ export class LmdbVersion implements RowsVersion {
       if (++lookups % lookupsInStep === 0) yield
     }
     return count
+  }
+
+  readonly count = (prefix: string): number => {
+    const steps = this.counting(prefix)
+    for (;;) {
+      const step = steps.next()
+      if (step.done === true) return step.value
+    }
   }
 
   private *change(key: string): Generator<readonly [string, string]> {
