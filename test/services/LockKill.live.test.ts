@@ -13,7 +13,7 @@ import * as NodeId from "synod/core/NodeId"
 import * as FencedResource from "synod/services/FencedResource"
 import { freePort } from "../network/support.js"
 import type { Ports } from "./lockProcess.js"
-import { lease, lockNode, patiently, resource, write } from "./lockProcess.js"
+import { lockNode, patiently, resource, write } from "./lockProcess.js"
 
 const folder = Effect.acquireRelease(
   Effect.sync(() => mkdtempSync(join(tmpdir(), "synod-lock-"))),
@@ -40,7 +40,7 @@ const holder = (folder: string, ports: Ports) =>
   )
 
 describe("a holder whose process is killed", () => {
-  it.scopedLive("law: the next client gets the lock within the lease; a late write changes only a resource that ignores tokens", () =>
+  it.scopedLive("law: the next client gets the lock; a late write changes only a resource that ignores tokens", () =>
     Effect.gen(function*() {
       const data = yield* folder
       const ports = { a: yield* freePort, b: yield* freePort, c: yield* freePort }
@@ -61,20 +61,17 @@ describe("a holder whose process is killed", () => {
         patiently(
           locks.withLock("x")(({ token }) =>
             Effect.gen(function*() {
-              const entered = performance.now()
               yield* fenced.run(token)((value) => value + 10)
               plain += 10
-              return { entered, token }
+              return token
             })
           )
         )
       )
       yield* Effect.repeat(locks.inspect("x"), { until: ({ queue }) => queue.length === 1 })
-      const killed = performance.now()
       expect(yield* kill).toBe("SIGKILL")
-      const { entered, token } = yield* Fiber.join(next)
-      expect(token).toBeGreaterThan(old.token)
-      expect(entered - killed).toBeLessThan(2 * lease) // half of which is a reserve for a busy machine
+      // LockFaults.test.ts checks on virtual time how soon
+      expect(yield* Fiber.join(next)).toBeGreaterThan(old.token)
 
       expect(yield* Effect.flip(fenced.run(old.token)(() => old.value))).toMatchObject({ _tag: "StaleToken" })
       plain = old.value

@@ -18,7 +18,7 @@ import { tcp } from "../network/support.js"
 export type Ports = Record<"a" | "b" | "c", number>
 
 /** In milliseconds. */
-export const lease = 2_000
+const lease = 2_000
 
 /** If the machine pauses for longer than a lease, a session may end while its owner still waits. */
 export const patiently = <A, E extends { readonly _tag: string }, R>(entered: Effect.Effect<A, E, R>) =>
