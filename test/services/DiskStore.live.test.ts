@@ -155,3 +155,15 @@ it.scopedLive("law: a copy has the rows, the changes that are not on disk and th
     expect(contentOf(other.data) === expected).toBe(true)
     expect([...other.note("early")!, ...other.note("late")!]).toEqual([1, 2])
   }))
+
+it.scopedLive("`leases` returns all leases if more than 65,536 have changed", () =>
+  Effect.gen(function*() {
+    const { data, write } = yield* DiskMap.engine.open(yield* temporary)
+    const store = new DiskStore(data)
+    const grant = (revision: number) =>
+      write(() => store.execute({ _tag: "Lease", key: "", request: { _tag: "Grant", ttl: 60 } }, revision))
+    grant(1)
+    const first = store.leases()
+    for (let revision = 2; revision <= 65_538; revision++) grant(revision)
+    expect([...store.leases(first)].length).toBe(65_538)
+  }))

@@ -4,8 +4,9 @@
  * @internal
  */
 import type { Database, Transaction } from "lmdb"
+import { finished } from "../../network/internal/pageContent.js"
 import type { Range } from "../DiskMap.js"
-import { decodeKey, decodeValue, encodeKey } from "./diskKeys.js"
+import { decodeKey, decodeValue, encodeKey } from "./diskEncoding.js"
 import type { RowsVersion } from "./diskTables.js"
 
 /** Changes by key. `undefined` removes a key. */
@@ -34,6 +35,8 @@ export class LmdbVersion implements RowsVersion {
   readonly get = (key: string): string | undefined => this.changes.has(key) ? this.changes.get(key) : this.onDisk(key)
 
   readonly has = (key: string): boolean => this.get(key) !== undefined
+
+  readonly count = (prefix: string): number => finished(this.counting(prefix))
 
   private onDisk(key: string): string | undefined {
     return decodeValue(this.disk.get(encodeKey(key), { transaction: this.transaction }))
@@ -75,14 +78,6 @@ export class LmdbVersion implements RowsVersion {
       if (++lookups % lookupsInStep === 0) yield
     }
     return count
-  }
-
-  readonly count = (prefix: string): number => {
-    const steps = this.counting(prefix)
-    for (;;) {
-      const step = steps.next()
-      if (step.done === true) return step.value
-    }
   }
 
   private *change(key: string): Generator<readonly [string, string]> {

@@ -1,5 +1,7 @@
 /**
- * Keys as bytes whose order is that of the strings: by UTF-16 code units, as JavaScript compares them. UTF-8 has this
+ * How a map on disk stores its keys and values.
+ *
+ * Keys are bytes whose order is that of the strings: by UTF-16 code units, as JavaScript compares them. UTF-8 has this
  * order except for surrogates. These are written as three bytes each.
  *
  * Values are UTF-8, which cannot hold a lone surrogate. A value with one is written as JSON after a mark.
