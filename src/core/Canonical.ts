@@ -123,10 +123,19 @@ export class Digest {
    * digest of the whole. The last part can have any length.
    */
   part(bytes: Uint8Array, start: number, end: number): this {
+    let { a, b } = this
     let i = start
-    for (; i + 3 < end; i += 4) {
-      this.int(bytes[i]! | bytes[i + 1]! << 8 | bytes[i + 2]! << 16 | bytes[i + 3]! << 24)
+    for (; i + 3 < end; i += 4) { // the steps of `int`, with the lanes in registers
+      const x = bytes[i]! | bytes[i + 1]! << 8 | bytes[i + 2]! << 16 | bytes[i + 3]! << 24
+      let c = Math.imul(a ^ x, 0x85ebca6b)
+      c ^= c >>> 13
+      let d = Math.imul(b + x, 0xc2b2ae35)
+      d ^= d >>> 16
+      a = (Math.imul(c, 0x27d4eb2f) + d) | 0
+      b = (Math.imul(d, 0x165667b1) ^ c) | 0
     }
+    this.a = a
+    this.b = b
     for (; i < end; i++) this.int(bytes[i]!)
     return this
   }

@@ -163,11 +163,12 @@ describe("a large store", () => {
     expect(rootOf(definition.state, packed)).toBe(rootOf(definition.state, plain))
   })
 
+  // Another digest needs another `format` in `oversight.ts`, and other kinds of nodes in `mapEntries.ts`.
   it("has the pages and the digest that data on disk and other members have", () => {
     const [store] = definition.applyAll(KeyValue.initial, commands, 1, 1, {})
     expect([rootOf(definition.state, store), digestOf(definition.state, store)]).toEqual([
-      "d513f99ab4bd9eaf9d4888781ada116a",
-      "2e09c581e96f7fd1"
+      "dcfabab39b7238c325ee773658b98685",
+      "3243e414fe27fc7c"
     ])
   })
 })

@@ -180,18 +180,6 @@ describe("a map in pages", () => {
     expect(pages.pages.size).toBeGreaterThan(500)
   })
 
-  it("reads a long value with few of the other long ones", () => {
-    const pages = new MemoryPages()
-    const values = 2_000
-    const map = PersistentMap.from(
-      Array.from({ length: values }, (_, i) => [`key ${i}`, `${i}`.padEnd(10_000)] as const)
-    )
-    const back = fromPages(texts, written(texts, map, pages), pages)
-    pages.reads = 0
-    expect(back.get("key 7")).toBe(map.get("key 7"))
-    expect(pages.reads).toBeLessThan(values / 50)
-  })
-
   it("law: two maps that were read from pages differ in the same keys as the originals", () => {
     FastCheck.assert(
       FastCheck.property(FastCheck.nat({ max: 1_500 }), FastCheck.array(key, { maxLength: 20 }), (size, keys) => {

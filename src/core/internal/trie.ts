@@ -17,6 +17,17 @@ export class Leaf<V> {
   constructor(readonly hash: number, readonly key: string, readonly value: V) {}
 }
 
+/** A leaf whose value is read when it is first used. Its digest is known without it. */
+export class UnreadLeaf<V> extends Leaf<V> {
+  constructor(hash: number, key: string, readonly known: Known, read: () => V) {
+    super(hash, key, undefined as V) // replaced below
+    Object.defineProperty(this, "value", {
+      configurable: true,
+      get: () => Object.defineProperty(this, "value", { value: read() }).value
+    })
+  }
+}
+
 /** At least two keys with the same hash, sorted. */
 export class Collision<V> {
   constructor(readonly hash: number, readonly leaves: ReadonlyArray<Leaf<V>>) {}
@@ -136,7 +147,7 @@ export const differing = <V>(
   return pairs
 }
 
-/** The digest of a branch, and the function with which its values were added. */
+/** The digest of a node, and the function with which its values were added. */
 export class Known {
   constructor(readonly by: unknown, readonly digest: Digest) {}
 }

@@ -6,7 +6,7 @@
 
 import { Digest } from "../Canonical.js"
 import type { Add, Node } from "./trie.js"
-import { Branch, childOf, childrenOf, Collision, Known, Leaf, loaded, lowestSlot } from "./trie.js"
+import { Branch, childOf, childrenOf, Collision, Known, Leaf, loaded, lowestSlot, UnreadLeaf } from "./trie.js"
 
 /** Below this level a branch has at most a thirty thousandth of the keys, and is digested without a pause. */
 const partLevel = 3
@@ -19,17 +19,17 @@ const longText = 4_096
 
 const longTexts = new WeakMap<Leaf<unknown>, Known>()
 
-/** Adds an entry. A long text counts by its digest. */
-export const digestLeaf = <V>(leaf: Leaf<V>, add: Add<V>, into: Digest): void => {
-  into.string(leaf.key)
-  if (typeof leaf.value !== "string" || leaf.value.length < longText) return add(leaf.value, into)
-  let known = longTexts.get(leaf)
-  if (known?.by !== add) {
-    known = new Known(add, new Digest())
-    add(leaf.value, known.digest)
-    longTexts.set(leaf, known)
-  }
-  into.digest(known.digest)
+/** Returns the digest of an entry. */
+export const digestOfLeaf = <V>(leaf: Leaf<V>, add: Add<V>): Digest => {
+  if (leaf instanceof UnreadLeaf && leaf.known.by === add) return leaf.known.digest
+  const { key, value } = leaf
+  const isLong = typeof value === "string" && value.length >= longText
+  const known = isLong ? longTexts.get(leaf) : undefined
+  if (known?.by === add) return known.digest
+  const own = new Digest().string(key)
+  add(value, own)
+  if (isLong) longTexts.set(leaf, new Known(add, own))
+  return own
 }
 
 export function* digested<V>(node: Node<V>, add: Add<V>, into: Digest, level: number): IterableIterator<void> {
@@ -43,7 +43,7 @@ export function* digested<V>(node: Node<V>, add: Add<V>, into: Digest, level: nu
 }
 
 const digestNow = <V>(node: Node<V>, add: Add<V>, into: Digest): void => {
-  if (node instanceof Leaf) digestLeaf(node, add, into)
+  if (node instanceof Leaf) into.digest(digestOfLeaf(node, add))
   else if (node instanceof Collision) { for (const leaf of node.leaves) digestNow(leaf, add, into) }
   else if (node.known?.by === add) into.digest(node.known.digest)
   else finish(node, add, ofChildren(node, add), into)

@@ -5,7 +5,7 @@
  */
 import type { Add } from "../../core/internal/trie.js"
 import { Collision, hashOf, Leaf } from "../../core/internal/trie.js"
-import type { PageName } from "../../core/Pages.js"
+import type { PageName, PageReader } from "../../core/Pages.js"
 import type { Reader } from "../Bytes.js"
 import type { Codec } from "../Codec.js"
 
@@ -13,9 +13,13 @@ import type { Codec } from "../Codec.js"
 export const LEAF = 0
 export const COLLISION = 1
 export const BRANCH = 2
-export const PAGE = 3
-/** A leaf whose value is in a page of its own. */
-export const LONG = 4
+/** A branch in another page, with its digest. */
+export const PAGE = 5
+/** A leaf whose value is in a page of its own, with the length of that page and the digest of the leaf. */
+export const LONG = 6
+/** These two are only read. The first has a digest that is no longer used, and the second has only a name. */
+export const EARLIER_PAGE = 3
+export const EARLIER_LONG = 4
 
 /** Bits of the hash that choose a child. */
 export const bits = 5
@@ -27,6 +31,8 @@ export const deepest = 6
 export interface LongValue {
   readonly name: PageName
   readonly bytes: number
+  /** Set while the value is unread. A reader that is no longer needed would keep pages in its store. */
+  pages?: PageReader | undefined
 }
 
 /** Remembers the page of a value. */

@@ -5,16 +5,18 @@
  */
 import { Digest } from "../../core/Canonical.js"
 import type { Node, Stored } from "../../core/internal/trie.js"
-import { Branch, Known, Leaf, unread } from "../../core/internal/trie.js"
+import { Branch, Known, Leaf, unread, UnreadLeaf } from "../../core/internal/trie.js"
 import type { PageName, PageReader } from "../../core/Pages.js"
 import { PageLost } from "../../core/Pages.js"
 import type { Reader } from "../Bytes.js"
-import type { Decode, Values } from "./mapEntries.js"
+import type { Decode, LongValue, Values } from "./mapEntries.js"
 import {
   bits,
   BRANCH,
   COLLISION,
   deepest,
+  EARLIER_LONG,
+  EARLIER_PAGE,
   hashAt,
   LEAF,
   LONG,
@@ -104,7 +106,8 @@ export const readNode = <V>(
     case LEAF:
       return readLeaf(reader, decoding(values, pages), level, path)
     case LONG:
-      return readLong(reader, values, pages, level, path)
+    case EARLIER_LONG:
+      return readLong(reader, kind, values, pages, level, path)
     case COLLISION:
       return readCollision(reader, decoding(values, pages), level, path)
     case BRANCH: {
@@ -119,9 +122,11 @@ export const readNode = <V>(
         ? new Branch(bitmap, children, undefined)
         : reader.fail("a branch with a single key")
     }
-    case PAGE: {
+    case PAGE:
+    case EARLIER_PAGE: {
       const branch = unread(new PageOfBranch(values, readName(reader), level, path, 0, pages))
-      branch.known = new Known(values.add, Digest.ofLanes([reader.u32(), reader.u32()]))
+      const known = readKnown(reader, values)
+      if (kind === PAGE) branch.known = known
       return branch
     }
     default:
@@ -132,8 +137,12 @@ export const readNode = <V>(
 const decoding = <V>({ codec: { decode, paged } }: Values<V>, pages: PageReader): Decode<V> =>
   paged === undefined ? decode : (reader) => paged.read(reader, pages)
 
+const readKnown = <V>(reader: Reader, { add }: Values<V>): Known =>
+  new Known(add, Digest.ofLanes([reader.u32(), reader.u32()]))
+
 const readLong = <V>(
   reader: Reader,
+  kind: number,
   values: Values<V>,
   pages: PageReader,
   level: number,
@@ -142,9 +151,16 @@ const readLong = <V>(
   const key = reader.string()
   const hash = hashAt(reader, key, level, path)
   const name = readName(reader)
-  return readPage(name, pages, (content, { bytes }) => {
-    const leaf = new Leaf(hash, key, values.codec.decode(content))
-    remember(values, leaf, { name, bytes: bytes.length })
-    return leaf
-  })
+  const long = { name, bytes: kind === LONG ? reader.varint() : pages.read(name).bytes.length, pages }
+  const read = reading(long, values)
+  const leaf = kind === LONG ? new UnreadLeaf(hash, key, readKnown(reader, values), read) : new Leaf(hash, key, read())
+  remember(values, leaf, long)
+  return leaf
+}
+
+/** A function of its own, so that the result holds no reader besides that of `long`. */
+const reading = <V>(long: LongValue, { codec }: Values<V>) => (): V => {
+  const value = readPage(long.name, long.pages!, (content) => codec.decode(content)) // a value is read once
+  long.pages = undefined
+  return value
 }

@@ -7,14 +7,13 @@
 import { Digest } from "../../core/Canonical.js"
 import type { Add, Node, Packed, Place } from "../../core/internal/trie.js"
 import { Branch, childOf, Leaf } from "../../core/internal/trie.js"
-import { digestLeaf } from "../../core/internal/trieDigest.js"
+import { digestOfLeaf } from "../../core/internal/trieDigest.js"
 import type { PageName } from "../../core/Pages.js"
 import { PageLost } from "../../core/Pages.js"
 import type { Writer } from "../Bytes.js"
 import { CodecError, Reader } from "../Bytes.js"
 import type { Values } from "./mapEntries.js"
 import { bits, BRANCH, COLLISION, deepest, LEAF, readCollision, readLeaf } from "./mapEntries.js"
-import { digestString, text } from "./textCodec.js"
 
 /** A branch with fewer children is quickly read from bytes again. */
 export const wideChildren = 8
@@ -158,17 +157,26 @@ export const digestBytes = <V>(reader: Reader, values: Values<V>, into: Digest):
   const { codec } = values
   const kind = reader.u8()
   if (kind === BRANCH) into.digest(digestOfBranch(reader, values))
-  else if (kind === LEAF && Object.is(codec, text)) {
-    digestString(reader, into)
-    digestString(reader, into)
-  } else if (kind === LEAF && codec.digest === undefined && codec.pass !== undefined) {
-    digestString(reader, into)
+  else if (kind === LEAF && codec.digest === undefined && codec.pass !== undefined) {
+    const own = digestOfKey(reader)
     const start = reader.offset
     codec.pass(reader)
-    into.int(reader.offset - start).part(reader.bytes, start, reader.offset)
+    into.digest(own.int(reader.offset - start).part(reader.bytes, start, reader.offset))
   } else {
     for (let count = kind === LEAF ? 1 : reader.count(); count > 0; count--) {
-      digestLeaf(new Leaf(0, reader.string(), codec.decode(reader)), values.add, into) // the hash does not count
+      into.digest(digestOfLeaf(new Leaf(0, reader.string(), codec.decode(reader)), values.add)) // the hash does not count
     }
   }
+}
+
+/** Returns the digest that `Digest.string` makes of the next string. ASCII is not decoded. */
+const digestOfKey = (reader: Reader): Digest => {
+  const digest = new Digest()
+  const first = reader.offset
+  const head = reader.varint()
+  const start = reader.offset
+  reader.offset += head >>> 1
+  if ((head & 1) === 0 && digest.ascii(reader.bytes, start, reader.offset)) return digest
+  reader.offset = first
+  return digest.string(reader.string())
 }

@@ -10,7 +10,7 @@
 import { Buffer } from "node:buffer"
 import type { Digest } from "../../core/Canonical.js"
 import type { Add, Change, Node, Packer, Place } from "../../core/internal/trie.js"
-import { Branch, Collision, hashOf, Leaf, ones } from "../../core/internal/trie.js"
+import { Branch, Collision, hashOf, Leaf, ones, UnreadLeaf } from "../../core/internal/trie.js"
 import { Reader, Writer } from "../Bytes.js"
 import type { Values } from "./mapEntries.js"
 import { bits, BRANCH, LEAF, readCollision } from "./mapEntries.js"
@@ -36,8 +36,9 @@ const viewOf = ({ bytes }: Writer): Buffer => {
   return viewed[1]
 }
 
-const isShort = <V>({ key, value }: Leaf<V>): boolean =>
-  key.length + (typeof value === "string" ? value.length : 0) <= longestChild
+const isShort = <V>(leaf: Leaf<V>): boolean =>
+  !(leaf instanceof UnreadLeaf) &&
+  leaf.key.length + (typeof leaf.value === "string" ? leaf.value.length : 0) <= longestChild
 
 /** Passes over a string if it is this one. Otherwise the position of the reader is unknown. */
 const passes = (reader: Reader, key: string): boolean => {

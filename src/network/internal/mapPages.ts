@@ -7,10 +7,10 @@
  *
  * @internal
  */
-import { Digest } from "../../core/Canonical.js"
+import type { Digest } from "../../core/Canonical.js"
 import type { Node } from "../../core/internal/trie.js"
 import { Branch, childOf, childrenOf, Collision, Known, Leaf, loaded, lowestSlot } from "../../core/internal/trie.js"
-import { digestLeaf, digestOf } from "../../core/internal/trieDigest.js"
+import { digestOf, digestOfLeaf } from "../../core/internal/trieDigest.js"
 import type { PageName, PageWriter } from "../../core/Pages.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
 import type { Writer } from "../Bytes.js"
@@ -25,7 +25,7 @@ import { finished, writeName } from "./pageContent.js"
 
 /**
  * Smaller branches are part of their parents. A page has 32 children at most, so it has less than 64 KiB unless its
- * keys are long. The long values of a branch count, because they are read together with its page.
+ * keys are long. The long values of a branch count, because they leave memory together with it.
  */
 const pageBytes = 2_048
 
@@ -43,6 +43,10 @@ interface Begun {
   readonly start: number
   readonly first: number
   readonly long: number
+}
+
+const writeDigest = (digest: Digest, writer: Writer): void => {
+  for (const lane of digest.lanes()) writer.u32(lane)
 }
 
 /** One map on its way into pages. */
@@ -124,17 +128,19 @@ class MapWriter<V> {
     const value = { name: pages.write({ children: [], bytes }), bytes: bytes.length }
     remember(values, leaf, value)
     this.longWritten += bytes.length
-    digestLeaf(leaf, values.add, new Digest()) // so that the branch above it takes no long step
     writer.truncate(start)
     this.long(leaf, value)
   }
 
-  private long({ key }: Leaf<V>, { bytes, name }: LongValue): void {
+  private long(leaf: Leaf<V>, { bytes, name }: LongValue): void {
+    const { names, values, writer } = this
     this.longBytes += bytes
-    this.writer.u8(LONG)
-    this.writer.string(key)
-    writeName(name, this.writer)
-    this.names.push(name)
+    writer.u8(LONG)
+    writer.string(leaf.key)
+    writeName(name, writer)
+    writer.varint(bytes)
+    writeDigest(digestOfLeaf(leaf, values.add), writer)
+    names.push(name)
   }
 
   private entry({ key, value }: Leaf<V>): void {
@@ -176,11 +182,10 @@ class MapWriter<V> {
 
   private refer(node: Branch<V>, name: PageName): void {
     const { names, values, writer } = this
-    const [a, b] = digestOf(node, values.add).lanes()
+    const digest = digestOf(node, values.add)
     writer.u8(PAGE)
     writeName(name, writer)
-    writer.u32(a)
-    writer.u32(b)
+    writeDigest(digest, writer)
     names.push(name)
   }
 

@@ -64,7 +64,7 @@ const firstProtocol = 4
 const maxMarks = 8
 
 /** Digests that were computed differently have another kind. */
-const format = 2
+const format = 3
 
 interface Captured<S> {
   readonly index: number
