@@ -51,8 +51,10 @@ export interface ReadonlyDiskMap {
  */
 export interface DiskMapVersion extends ReadonlyDiskMap {
   readonly table: (name: string) => ReadonlyDiskMap
-  /** Computes `count` in short steps, between which other work can run. Take no step after `close`. */
+  /** Computes `count` in short steps, between which other work can run. */
   readonly counting: (prefix: string) => Generator<void, number>
+  /** A version also closes when its node stops, or replaces its state by that of another member. Reads throw then. */
+  readonly isOpen: () => boolean
   readonly close: () => void
 }
 

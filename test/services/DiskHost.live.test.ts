@@ -9,7 +9,9 @@ import * as os from "node:os"
 import * as path from "node:path"
 import * as NodeId from "synod/core/NodeId"
 import * as DiskMap from "synod/services/DiskMap"
-import { DiskHost } from "synod/services/internal/diskHost"
+import { DiskHost, Held } from "synod/services/internal/diskHost"
+import type { PieceSent } from "synod/services/internal/diskMessages"
+import { PieceWanted } from "synod/services/internal/diskMessages"
 import type { Journal } from "synod/storage/Storage"
 
 const temporary = Effect.acquireRelease(
@@ -64,4 +66,20 @@ it.scopedLive("a copy that starts again does not use the folder that is being de
     yield* giveUpCopy(host)
     expect(opened).toEqual(["0", "1", "2"])
     yield* Effect.repeat(Effect.sleep(1), { until: () => fs.readdirSync(`${folder}/state`).length === 1 })
+  }))
+
+it.scopedLive("a member that replaces its state tells those that copy it that the copy has ended", () =>
+  Effect.gen(function*() {
+    const folder = yield* temporary
+    const host = new DiskHost(DiskMap.engine)
+    const sent: Array<PieceSent> = []
+    host.connect(() => ({ send: (_, message) => void sent.push(message) }))
+    for (const state of [0, 1]) fs.mkdirSync(`${folder}/state/${state}`, { recursive: true })
+    yield* host.open({ folder, recovered: { incarnation: 2 } } as Journal, "a")
+    host.initial.write((data) => ["a", "b", "c"].forEach((key) => data.set(key, "x".repeat(300_000))))
+    yield* host.flush
+    host.received(NodeId.make("b"), new PieceWanted(5, 0))
+    yield* host.installed(new Held(host, 1, 0))
+    host.received(NodeId.make("b"), new PieceWanted(5, 1))
+    expect(sent.map(({ bytes, isEnd }) => [bytes !== undefined, isEnd])).toEqual([[true, false], [false, false]])
   }))

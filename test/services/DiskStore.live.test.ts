@@ -24,7 +24,7 @@ const filled = Effect.gen(function*() {
 /** `onStep` is called after each step of a count. */
 const listingOf = (map: DiskMap.DiskMap, onStep: () => void) => {
   const version = (): DiskMap.DiskMapVersion => {
-    const { close, count, counting, entries, get, has, table } = map.version()
+    const { close, count, counting, entries, get, has, isOpen, table } = map.version()
     function* observed(prefix: string) {
       const steps = counting(prefix)
       for (;;) {
@@ -34,7 +34,7 @@ const listingOf = (map: DiskMap.DiskMap, onStep: () => void) => {
         yield
       }
     }
-    return { close, count, counting: observed, entries, get, has, size: Number.NaN, table }
+    return { close, count, counting: observed, entries, get, has, isOpen, size: Number.NaN, table }
   }
   const store = new DiskStore({ ...map, version })
   return Effect.acquireRelease(

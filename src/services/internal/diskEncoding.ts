@@ -27,7 +27,30 @@ export const encodeKey = (key: string): Buffer => {
   return Buffer.from(bytes)
 }
 
+const scratch = new Uint8Array(maxKeyBytes)
+/** The beginnings of `scratch`, by length. */
+const views: Array<Uint8Array | undefined> = []
+
+/** Encodes a key without an allocation. The next call overwrites the result. */
+export const transientKey = (key: string): Uint8Array => {
+  const { length } = key
+  if (length > maxKeyBytes) return encodeKey(key)
+  for (let i = 0; i < length; i++) {
+    const unit = key.charCodeAt(i)
+    if (unit >= 0x80) return encodeKey(key)
+    scratch[i] = unit
+  }
+  return views[length] ??= scratch.subarray(0, length)
+}
+
+const isAscii = (bytes: Uint8Array): boolean => {
+  for (let i = 0; i < bytes.length; i++) if (bytes[i]! >= 0x80) return false
+  return true
+}
+
 export const decodeKey = (bytes: Uint8Array): string => {
+  // the bytes of a small array are in the heap, and `buffer` would move them
+  if (isAscii(bytes)) return Reflect.apply(String.fromCharCode, undefined, bytes)
   const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
   if (!hasSurrogate(text)) return text.toString()
   let key = ""

@@ -300,6 +300,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       const state = this.opened.get(folder)
       if (state === undefined) return Effect.void
       this.opened.delete(folder)
+      if (folder < this.current) this.exchange.forget() // other members may be copying it
       this.dropped = Math.max(this.dropped, folder)
       return Effect.zipRight(
         Scope.close(state.scope, Exit.void),

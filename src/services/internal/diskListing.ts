@@ -10,7 +10,7 @@ import type { Entry } from "../../protocols/key-value/Entries.js"
 import type { DiskMapVersion } from "../DiskMap.js"
 import type { ReadOptions, Unavailable } from "../ReplicatedStateMachine.js"
 import { Compacted } from "../ReplicatedStateMachine.js"
-import { type DiskStore, entryIn } from "./diskStore.js"
+import { type DiskStore, entriesIn } from "./diskStore.js"
 import type { ListOptions, Page } from "./keyListing.js"
 import { defaultLimit, Held, inSlices, pageCharacters } from "./keyListing.js"
 
@@ -37,13 +37,13 @@ export class DiskListing {
   readonly list = (prefix: string, options: ListOptions = {}): Effect.Effect<Page, Unavailable | Compacted> =>
     Effect.suspend((): Effect.Effect<Page, Unavailable | Compacted> => {
       const { revision: wanted } = options
-      const known = wanted === undefined ? undefined : this.kept.get(wanted)
+      const known = wanted === undefined ? undefined : this.usable(wanted)
       if (known !== undefined) return this.page(known, prefix, options)
       return Effect.flatten(this.read(({ map }, revision) => {
         if (wanted !== undefined && wanted !== revision) {
           return Effect.fail(new Compacted({ wanted, floor: revision - 1 }))
         }
-        const kept = this.kept.get(revision)
+        const kept = this.usable(revision)
         if (kept !== undefined) return this.page(kept, prefix, options)
         const version = { map: map.version(), revision, counts: new Map<string, number>() }
         const part = partOf(version, prefix, options)
@@ -52,6 +52,13 @@ export class DiskListing {
         return Effect.succeed({ revision, count: part.entries.length, entries: part.entries, more: false })
       }, options))
     })
+
+  /** A version ends with its state, which a member deletes when it has received another one. */
+  private usable(revision: number): Held<Version> | undefined {
+    const held = this.kept.get(revision)
+    if (held?.value.map.isOpen() === false) held.end()
+    return this.kept.get(revision)
+  }
 
   private page(held: Held<Version>, prefix: string, options: ListOptions): Effect.Effect<Page, Compacted> {
     return this.counted(held, prefix, partOf(held.use(), prefix, options))
@@ -73,7 +80,7 @@ export class DiskListing {
     const { counts, map, revision } = held.value
     const steps = map.counting(prefix)
     while (!counts.has(prefix)) {
-      if (this.kept.get(revision) !== held) return undefined
+      if (this.usable(revision) !== held) return undefined
       held.use()
       const step = steps.next()
       if (step.done !== true) yield
@@ -108,13 +115,15 @@ const partOf = (
   const entries: Array<Entry> = []
   let characters = 0
   let more = false
-  for (const [key, value] of map.entries({ prefix, after })) {
+  const entryOf = entriesIn(map)
+  for (const [key, text] of map.entries({ prefix, after })) {
     if (entries.length >= limit || characters > pageCharacters) {
       more = true
       break
     }
-    entries.push(entryIn(map, key, value)!) // it has a value
-    characters += key.length + value.length
+    const entry = entryOf(key, text)
+    entries.push(entry)
+    characters += key.length + entry.value.length
   }
   return { revision, entries, more }
 }

@@ -11,12 +11,14 @@ import { Counting, EntryStore } from "../../protocols/key-value/Entries.js"
 import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
 import { count, execute } from "../../protocols/key-value/KeyValue.js"
 import type { DiskMap, ReadonlyDiskMap } from "../DiskMap.js"
+import type { Row } from "./diskRows.js"
+import { Buffered, detailsIn, detailsOf, encodeRow, valueIn, valuesOf } from "./diskRows.js"
+
+/** Reads what `inJson` has written. */
+const parsed = <A>(text: string | undefined): A | undefined => text === undefined ? undefined : JSON.parse(text) as A
 
 const inJson = <A>(map: DiskMap): Table<A> => ({
-  get: (key) => {
-    const text = map.get(key)
-    return text === undefined ? undefined : JSON.parse(text) as A // written by `set`
-  },
+  get: (key) => parsed(map.get(key)),
   set: (key, value) => map.set(key, JSON.stringify(value)),
   delete: (key) => map.delete(key)
 })
@@ -35,42 +37,28 @@ const leasesOf = (map: DiskMap): Table<Lease> => {
   }
 }
 
-/** Runs `use` with a table that reads each row once, and writes it once at the end. */
-const buffered = <A, R>(table: Table<A>, use: (table: Table<A>) => R): R => {
-  const rows = new Map<string, A | undefined>()
-  const changed = new Set<string>()
-  const get = (key: string): A | undefined => {
-    if (!rows.has(key)) rows.set(key, table.get(key))
-    return rows.get(key)
-  }
-  const set = (key: string, row: A | undefined): void => {
-    rows.set(key, row)
-    changed.add(key)
-  }
-  const result = use({
-    get,
-    set,
-    delete: (key) => {
-      const wasThere = get(key) !== undefined
-      set(key, undefined)
-      return wasThere
-    }
-  })
-  for (const key of changed) {
-    const row = rows.get(key)
-    if (row === undefined) table.delete(key)
-    else table.set(key, row)
-  }
-  return result
-}
-
+/** The table of details is only read. It has those that were written apart from their values. */
 const [begunTable, detailsTable, leasesTable] = ["begun", "details", "leases"] as const
+
+const rowIn = (map: Readable, key: string, text: string): Row => ({
+  value: valueIn(text),
+  details: detailsIn(text) ?? parsed<Details>(map.table(detailsTable).get(key))
+})
+
+const rowsOf = (map: DiskMap): Table<Row> => ({
+  get: (key) => {
+    const text = map.get(key)
+    return text === undefined ? undefined : rowIn(map, key, text)
+  },
+  set: (key, { details, value }) => map.set(key, encodeRow(value, details)),
+  delete: map.delete
+})
 
 /** The tables that commands change. */
 export const tablesOf = (map: DiskMap): Tables => ({
   begun: map.table(begunTable),
-  values: map,
-  details: inJson<Details>(map.table(detailsTable)),
+  values: valuesOf(rowsOf(map)),
+  details: detailsOf(rowsOf(map)),
   leases: leasesOf(map.table(leasesTable))
 })
 
@@ -100,18 +88,13 @@ export function* leasesIn(map: Readable, ids?: Iterable<string>): Generator<read
   for (const [id, row] of rows) if (row !== undefined) yield [id, JSON.parse(row) as Saved] // written by `inJson`
 }
 
-/** Returns a key with its details, if the store keeps them. */
-export const entryIn = (map: Readable, key: string, value = map.get(key)): Entry | undefined => {
-  if (value === undefined) return undefined
+/** Returns how to make the entry of a row. It has details if the store keeps them. */
+export const entriesIn = (map: Readable): (key: string, text: string) => Entry => {
   const revision = begunOf(map)
-  if (revision === undefined) return { key, value }
-  const details = map.table(detailsTable).get(key)
-  return {
-    key,
-    value,
-    ...details === undefined
-      ? { createRevision: revision, modRevision: revision, version: 1 }
-      : JSON.parse(details) as Details // written by `inJson`
+  if (revision === undefined) return (key, text) => ({ key, value: valueIn(text) })
+  return (key, text) => {
+    const { details = { createRevision: revision, modRevision: revision, version: 1 }, value } = rowIn(map, key, text)
+    return { key, value, ...details }
   }
 }
 
@@ -122,13 +105,28 @@ export class DiskStore extends EntryStore {
   /** The last result of `leases`, and the leases that were written since. */
   private listed: { readonly terms: Terms; readonly changed: Set<string> } | undefined
 
+  private readonly begun: DiskMap
+  private readonly rows: Table<Row>
+  private readonly leaseRows: Table<Lease>
+  /** The values of a store that keeps no details. A put reads nothing. */
+  private readonly plain: Table<string>
+
   constructor(readonly map: DiskMap) {
     super(undefined, 0)
+    this.begun = map.table(begunTable)
+    this.rows = rowsOf(map)
+    this.leaseRows = this.noting(leasesOf(map.table(leasesTable)))
+    this.plain = {
+      get: (key) => this.get(key),
+      set: (key, value) => map.set(key, encodeRow(value)),
+      delete: map.delete
+    }
     Object.defineProperty(this, "size", { get: () => map.size })
   }
 
   override get(key: string): string | undefined {
-    return this.map.get(key)
+    const text = this.map.get(key)
+    return text === undefined ? undefined : valueIn(text)
   }
 
   override has(key: string): boolean {
@@ -136,11 +134,12 @@ export class DiskStore extends EntryStore {
   }
 
   entry(key: string): Entry | undefined {
-    return entryIn(this.map, key)
+    const text = this.map.get(key)
+    return text === undefined ? undefined : entriesIn(this.map)(key, text)
   }
 
   lease(id: number): Lease | undefined {
-    return leasesOf(this.map.table(leasesTable)).get(String(id))
+    return this.leaseRows.get(String(id))
   }
 
   leases(since?: Terms): Terms {
@@ -166,43 +165,42 @@ export class DiskStore extends EntryStore {
   }
 
   override *[Symbol.iterator](): IterableIterator<readonly [string, string]> {
-    yield* this.map.entries()
+    for (const [key, text] of this.map.entries()) yield [key, valueIn(text)]
   }
 
   override toJSON(): ReadonlyArray<readonly [string, string]> {
-    return [...this.map.entries()]
+    return [...this]
   }
 
   /** Returns a copy in memory, with this entry. */
   override set(key: string, value: string): PersistentMap<string> {
-    return PersistentMap.from(this.map.entries()).set(key, value)
+    return PersistentMap.from(this).set(key, value)
   }
 
   /** Returns a copy in memory, without this key. */
   override delete(key: string): PersistentMap<string> {
-    return PersistentMap.from(this.map.entries()).delete(key)
+    return PersistentMap.from(this).delete(key)
   }
 
   override *digest(add: (value: string, into: Digest) => Iterable<void> | void, into: Digest): IterableIterator<void> {
-    yield* PersistentMap.from(this.map.entries()).digest(add, into)
+    yield* PersistentMap.from(this).digest(add, into)
   }
 
   /** Executes a command, as a store in memory does. */
   execute(command: Command, revision: number): Result {
-    const { map } = this
-    const begun = map.table(begunTable)
-    if (!begun.has("")) {
-      const result = execute(map, command)
+    const begun = this.begun.get("")
+    if (begun === undefined) {
+      const result = execute(this.plain, command)
       if (result !== undefined) return result
-      begun.set("", String(revision))
+      this.begun.set("", String(revision))
     }
-    const { details, leases, values } = tablesOf(map)
-    const since = Number(begun.get(""))
     // the row of a lease has all its keys, and each put of a transaction may change it
-    return buffered(
-      this.noting(leases),
-      (leases) => count(new Counting(since, values, details, leases), command, revision)
-    )
+    const [rows, leases] = [new Buffered(this.rows), new Buffered(this.leaseRows)]
+    const counting = new Counting(Number(begun ?? revision), valuesOf(rows), detailsOf(rows), leases)
+    const result = count(counting, command, revision)
+    rows.flush()
+    leases.flush()
+    return result
   }
 
   /** Notes the leases that are written. */

@@ -14,7 +14,7 @@ export interface Rows extends ReadonlyRows, Pick<DiskMap, "delete" | "set"> {
   readonly version: () => RowsVersion
 }
 
-export interface RowsVersion extends ReadonlyRows, Pick<DiskMapVersion, "close" | "counting"> {}
+export interface RowsVersion extends ReadonlyRows, Pick<DiskMapVersion, "close" | "counting" | "isOpen"> {}
 
 /** No name is the beginning of another one with this character. */
 const prefixOf = (name: string): string => `${name}\u0000`
@@ -53,6 +53,7 @@ export const tableOf = (rows: Rows, name: string): DiskMap => {
       return Object.assign(found, {
         table: (other: string) => reading(version, prefixOf(other)),
         counting: (prefix: string) => version.counting(table + prefix),
+        isOpen: () => version.isOpen(),
         close: () => version.close()
       })
     }

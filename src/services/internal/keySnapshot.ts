@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import type { Entry, Lease } from "../../protocols/key-value/Entries.js"
 import { entryOf, ledgerOf } from "../../protocols/key-value/Entries.js"
 import type { Store } from "../../protocols/key-value/KeyValue.js"
-import { begunOf, DiskStore, entryIn, leasesIn } from "./diskStore.js"
+import { begunOf, DiskStore, entriesIn, leasesIn } from "./diskStore.js"
 import { inSlices } from "./keyListing.js"
 
 /** A lease. Its keys name it. */
@@ -50,7 +50,8 @@ export const snapshotOf = (store: Store, revision: number): KeySnapshot => {
     leases: leaseEntries(leasesIn(version)),
     entries: {
       *[Symbol.iterator]() {
-        for (const [key, value] of version.entries()) yield entryIn(version, key, value)! // it has a value
+        const entry = entriesIn(version)
+        for (const [key, text] of version.entries()) yield entry(key, text)
       }
     },
     close: version.close

@@ -2,9 +2,6 @@
  * A map of strings and its notes in LMDB. Changes are collected in memory and committed in the background, one LMDB
  * transaction at a time. Reads look at the collected changes first.
  *
- * ```
- * write -> fresh changes -> changes that are being committed -> LMDB
- * ```
  * LMDB commits a transaction completely or not at all, so after a crash the data and the notes have the same age.
  *
  * @internal
@@ -16,39 +13,35 @@ import { Reader, Writer } from "../../network/Codec.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { StorageFailed } from "../../storage/StorageError.js"
 import type { OpenState } from "../DiskState.js"
-import { checkedKey, decodeValue, encodeKey, encodeValue } from "./diskEncoding.js"
+import { checkedKey, decodeValue, encodeValue, transientKey } from "./diskEncoding.js"
 import type { Rows } from "./diskTables.js"
+import type { Group } from "./lmdbBacklog.js"
+import { Backlog, groupWeight, unchanged } from "./lmdbBacklog.js"
 import { codeOf, failureOf, openError } from "./lmdbErrors.js"
-import type { Changes } from "./lmdbVersion.js"
-import { LmdbVersion, merged } from "./lmdbVersion.js"
+import { LmdbVersion } from "./lmdbVersion.js"
 
-/** Changes are committed after this time, or when there are this many. */
+/** Changes are committed after this time, or when their group is full. */
 const collectMillis = 50
-const collectChanges = 16_384
 
 /**
- * If LMDB is slower than the commands, each log entry beyond this number of changes waits for it, so that memory does
- * not fill.
+ * If LMDB is slower than the commands, a commit takes all groups from half of this weight on. Each log entry beyond it
+ * waits, so that memory does not fill.
  */
-const maxChanges = 262_144
+const maxWeight = 64 * groupWeight
 const pauseMillis = 10
 const maxPauseMillis = 100
 const never = new Int32Array(new SharedArrayBuffer(4))
 
 const pieceBytes = 262_144
 
-type Undo = () => void
-
 export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
-  private fresh: Changes = { entries: new Map(), notes: new Map() }
-  private committing: Changes = { entries: new Map(), notes: new Map() }
-  /** Resolves when `committing` is on disk or has failed. */
+  private readonly backlog = new Backlog()
+  private readonly versions = new Set<LmdbVersion>()
+  /** Resolves when the oldest groups are on disk or have failed. */
   private commit: Promise<void> | undefined
   private timer: ReturnType<typeof setTimeout> | undefined
   private failure: StorageFailed | undefined
   private isClosed = false
-  /** How to undo the current transaction. `undefined` outside of one. */
-  private undo: Array<Undo> | undefined
 
   constructor(
     private readonly file: string,
@@ -58,20 +51,19 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
   ) {}
 
   readonly get = (key: string): string | undefined => {
-    const { entries } = this.fresh
-    if (entries.has(key)) return entries.get(key)
-    if (this.committing.entries.has(key)) return this.committing.entries.get(key)
-    const bytes = encodeKey(key)
+    const changed = this.backlog.entry(key)
+    if (changed !== unchanged) return changed
+    const bytes = transientKey(key)
     return decodeValue(this.reading(() => this.entriesOnDisk.get(bytes)))
   }
 
   readonly has = (key: string): boolean => this.get(key) !== undefined
 
-  readonly set = (key: string, value: string): void => this.change(this.fresh.entries, checkedKey(key), value)
+  readonly set = (key: string, value: string): void => this.backlog.setEntry(checkedKey(key), value)
 
   readonly delete = (key: string): boolean => {
     if (!this.has(key)) return false
-    this.change(this.fresh.entries, key, undefined)
+    this.backlog.setEntry(key, undefined)
     return true
   }
 
@@ -87,10 +79,9 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
   }
 
   readonly version = (): LmdbVersion =>
-    this.reading(() => {
-      const changes = merged(this.committing.entries, this.fresh.entries)
-      return new LmdbVersion(this.entriesOnDisk, this.root.useReadTransaction(), changes)
-    })
+    this.reading(() =>
+      new LmdbVersion(this.entriesOnDisk, this.root.useReadTransaction(), this.backlog.entries(), this.versions)
+    )
 
   private *during<A>(read: (version: LmdbVersion) => Iterable<A>): Generator<A> {
     const version = this.version()
@@ -102,72 +93,54 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
   }
 
   readonly note = (name: string): Uint8Array | undefined => {
-    if (this.fresh.notes.has(name)) return this.fresh.notes.get(name)
-    if (this.committing.notes.has(name)) return this.committing.notes.get(name)
-    return this.reading(() => this.notesOnDisk.get(name))
+    const changed = this.backlog.note(name)
+    return changed === unchanged ? this.reading(() => this.notesOnDisk.get(name)) : changed
   }
 
-  readonly setNote = (name: string, value: Uint8Array | undefined): void => this.change(this.fresh.notes, name, value)
-
-  private change<A>(changes: Map<string, A | undefined>, key: string, value: A | undefined): void {
-    if (this.undo === undefined) throw new TypeError("a map on disk changes only while a command is applied")
-    const before = changes.get(key)
-    const had = before !== undefined || changes.has(key)
-    this.undo.push(() => had ? changes.set(key, before) : changes.delete(key))
-    changes.set(key, value)
-  }
+  readonly setNote = (name: string, value: Uint8Array | undefined): void => this.backlog.setNote(name, value)
 
   readonly write = <A>(change: () => A): A => {
     if (this.failure !== undefined) throw this.failure
-    const outer = this.undo
-    const undo: Array<Undo> = this.undo = []
-    try {
-      const result = change()
-      if (outer === undefined) this.collected()
-      else for (const one of undo) outer.push(one)
-      return result
-    } catch (error) {
-      for (const one of undo.toReversed()) one()
-      throw error
-    } finally {
-      this.undo = outer
-    }
+    const result = this.backlog.write(change)
+    if (!this.backlog.isWriting) this.collected()
+    return result
   }
 
   private collected(): void {
-    const count = this.fresh.entries.size + this.fresh.notes.size
-    if (this.commit === undefined && count >= collectChanges) this.begin()
+    const { closed, weight } = this.backlog
+    if (this.commit === undefined && closed.length > 0) this.begin()
     else if (this.commit === undefined) this.timer ??= setTimeout(() => this.begin(), collectMillis)
-    else if (count >= maxChanges) {
-      Atomics.wait(never, 0, 0, Math.min(maxPauseMillis, pauseMillis * count / maxChanges))
-    }
+    else if (weight >= maxWeight) Atomics.wait(never, 0, 0, Math.min(maxPauseMillis, pauseMillis * weight / maxWeight))
   }
 
-  /** Hands the fresh changes to the thread of LMDB, unless it has others. */
+  /** Hands the oldest changes to the thread of LMDB, unless it has others. */
   private begin(): void {
+    const { backlog } = this
     clearTimeout(this.timer)
     this.timer = undefined
     if (this.commit !== undefined || this.failure !== undefined || this.isClosed) return
-    const { entries, notes } = this.committing = this.fresh
-    if (entries.size + notes.size === 0) return
-    this.fresh = { entries: new Map(), notes: new Map() }
-    const written = this.root.batch(() => {
-      for (const [key, value] of entries) {
-        if (value === undefined) void this.entriesOnDisk.remove(encodeKey(key))
-        else void this.entriesOnDisk.put(encodeKey(key), encodeValue(value))
-      }
-      for (const [name, value] of notes) {
-        if (value === undefined) void this.notesOnDisk.remove(name)
-        else void this.notesOnDisk.put(name, value)
-      }
-    })
+    if (backlog.closed.length === 0) backlog.close()
+    const groups = backlog.closed.slice(0, 2 * backlog.weight < maxWeight ? 1 : undefined)
+    if (groups.length === 0) return
+    const written = this.root.batch(() => groups.forEach((group) => this.hand(group)))
     this.commit = failureOf(this.file, written).then((error) => {
       this.commit = undefined
       if (error !== undefined) return void this.failed("the writing", error)
       this.root.resetReadTxn()
-      this.committing = { entries: new Map(), notes: new Map() }
-      if (this.fresh.entries.size + this.fresh.notes.size > 0) this.timer ??= setTimeout(() => this.begin(), 0)
+      backlog.closed.splice(0, groups.length)
+      if (backlog.weight > 0) this.timer ??= setTimeout(() => this.begin(), 0)
     })
+  }
+
+  private hand({ entries, notes }: Group): void {
+    for (const [key, value] of entries) {
+      if (value === undefined) void this.entriesOnDisk.remove(transientKey(key))
+      else void this.entriesOnDisk.put(transientKey(key), encodeValue(value))
+    }
+    for (const [name, value] of notes) {
+      if (value === undefined) void this.notesOnDisk.remove(name)
+      else void this.notesOnDisk.put(name, value)
+    }
   }
 
   private failed(operation: string, cause: unknown): StorageFailed {
@@ -187,11 +160,15 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
 
   readonly flush: Effect.Effect<void, StorageFailed> = Effect.tryPromise({
     try: async () => {
-      while (this.commit !== undefined) await this.commit
-      if (this.isClosed) throw new Error("the map is closed")
-      this.begin()
-      await this.commit
-      if (this.failure !== undefined) throw this.failure
+      this.backlog.close()
+      const last = this.backlog.closed.at(-1)
+      for (;;) {
+        if (this.failure !== undefined) throw this.failure
+        if (this.isClosed) throw new Error("the map is closed")
+        if (last === undefined || !this.backlog.closed.includes(last)) break
+        this.begin()
+        await this.commit
+      }
       const error = await failureOf(this.file, this.root.flushed)
       if (error !== undefined) throw error
     },
@@ -203,7 +180,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     const version = this.version()
     const notes = new Map<string, Uint8Array | undefined>()
     for (const { key, value } of this.notesOnDisk.getRange({ transaction: version.transaction })) notes.set(key, value)
-    for (const [name, value] of merged(this.committing.notes, this.fresh.notes)) notes.set(name, value)
+    for (const [name, value] of this.backlog.notes()) notes.set(name, value)
     return pieces(version, notes)
   }
 
@@ -226,6 +203,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     this.isClosed = true
     clearTimeout(this.timer)
     await this.commit
+    for (const version of this.versions) version.close()
     const closed = this.root.close()
     if (this.failure === undefined) await closed
     else closed.catch(() => undefined) // LMDB may wait for the disk forever

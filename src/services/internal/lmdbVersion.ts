@@ -6,31 +6,34 @@
 import type { Database, Transaction } from "lmdb"
 import { finished } from "../../network/internal/pageContent.js"
 import type { Range } from "../DiskMap.js"
-import { decodeKey, decodeValue, encodeKey } from "./diskEncoding.js"
+import { decodeKey, decodeValue, encodeKey, transientKey } from "./diskEncoding.js"
 import type { RowsVersion } from "./diskTables.js"
-
-/** Changes by key. `undefined` removes a key. */
-type ChangesOf<A> = ReadonlyMap<string, A | undefined>
-
-export interface Changes {
-  readonly entries: Map<string, string | undefined>
-  readonly notes: Map<string, Uint8Array | undefined>
-}
-
-export const merged = <A>(earlier: ChangesOf<A>, later: ChangesOf<A>): ChangesOf<A> => new Map([...earlier, ...later])
 
 /** The work in one step of a count. */
 const keysInStep = 8_192
 const lookupsInStep = 256
 
 export class LmdbVersion implements RowsVersion {
-  private isOpen = true
-
   constructor(
     private readonly disk: Database<string, Uint8Array>,
     readonly transaction: Transaction,
-    private readonly changes: ChangesOf<string>
-  ) {}
+    /** `undefined` removes a key. */
+    private readonly changes: ReadonlyMap<string, string | undefined>,
+    /** The open versions of the map. */
+    private readonly versions: Set<LmdbVersion>
+  ) {
+    versions.add(this)
+  }
+
+  isOpen(): boolean {
+    return this.versions.has(this)
+  }
+
+  /** Called before each use of LMDB. */
+  private check(): void {
+    if (this.isOpen()) return
+    throw new Error("this version of the map on disk is closed; its node may have stopped or received another state")
+  }
 
   readonly get = (key: string): string | undefined => this.changes.has(key) ? this.changes.get(key) : this.onDisk(key)
 
@@ -39,7 +42,8 @@ export class LmdbVersion implements RowsVersion {
   readonly count = (prefix: string): number => finished(this.counting(prefix))
 
   private onDisk(key: string): string | undefined {
-    return decodeValue(this.disk.get(encodeKey(key), { transaction: this.transaction }))
+    this.check()
+    return decodeValue(this.disk.get(transientKey(key), { transaction: this.transaction }))
   }
 
   *entries({ after, prefix = "" }: Range = {}): Generator<readonly [string, string]> {
@@ -47,12 +51,14 @@ export class LmdbVersion implements RowsVersion {
     const changed = [...this.changes.keys()].filter(isIn).sort()
     const start = encodeKey(after !== undefined && after > prefix ? after : prefix)
     let next = 0
+    this.check()
     for (const { key: bytes, value } of this.disk.getRange({ start, transaction: this.transaction })) {
       const key = decodeKey(bytes)
       if (!key.startsWith(prefix)) break
       while (next < changed.length && changed[next]! < key) yield* this.change(changed[next++]!)
       if (changed[next] === key) yield* this.change(changed[next++]!)
       else if (isIn(key)) yield [key, decodeValue(value)]
+      this.check()
     }
     while (next < changed.length) yield* this.change(changed[next++]!)
   }
@@ -65,6 +71,7 @@ export class LmdbVersion implements RowsVersion {
     end[end.length - 1]! += 1 // no encoded key has the byte 255
     let count = 0
     for (;; count += keysInStep) {
+      this.check()
       const [next] = disk.getKeys({ start, end, offset: keysInStep, limit: 1, transaction })
       if (next === undefined) break
       start = Uint8Array.from(next)
@@ -86,7 +93,6 @@ export class LmdbVersion implements RowsVersion {
   }
 
   close(): void {
-    if (this.isOpen) this.transaction.done()
-    this.isOpen = false
+    if (this.versions.delete(this)) this.transaction.done()
   }
 }
