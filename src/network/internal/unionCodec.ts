@@ -4,6 +4,7 @@
  */
 import * as Option from "effect/Option"
 import * as ParseResult from "effect/ParseResult"
+import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
 import { CodecError } from "../Bytes.js"
@@ -85,7 +86,40 @@ const byGuard = (ast: AST.Union): IndexOf => {
   return (value) => guards.findIndex((guard) => guard(value))
 }
 
-const guardOf = (ast: AST.AST): Guard => plainGuardOf(ast) ?? ParseResult.is(Schema.make(ast))
+const guardOf = (ast: AST.AST): Guard => quickGuardOf(ast) ?? ParseResult.is(Schema.make(ast))
+
+/**
+ * The guard of plain members, and of structs, arrays and unions of them. It accepts the same values as the parser, which
+ * would copy the whole value of each `optional` and `NullOr`.
+ */
+export const quickGuardOf = (ast: AST.AST): Guard | undefined => {
+  if (Option.isSome(AST.getParseOptionsAnnotation(ast))) return plainGuardOf(ast) // they can refuse excess fields
+  switch (ast._tag) {
+    case "Union": {
+      const members = quickGuardsOf(ast.types)
+      return members && ((value) => members.some((is) => is(value)))
+    }
+    case "TupleType": {
+      const is = ast.elements.length === 0 && ast.rest.length === 1 ? quickGuardOf(ast.rest[0]!.type) : undefined
+      return is && ((value) => Array.isArray(value) && value.findIndex((item) => !is(item)) < 0) // `every` skips holes
+    }
+    case "TypeLiteral": {
+      const { indexSignatures, propertySignatures: fields } = ast
+      if (indexSignatures.length > 0 || fields.length === 0) return undefined
+      const guards = quickGuardsOf(fields.map(({ type }) => type))
+      return guards && ((value) =>
+        Predicate.isRecord(value) &&
+        fields.every(({ isOptional, name }, i) => Object.hasOwn(value, name) ? guards[i]!(value[name]) : isOptional))
+    }
+    default:
+      return plainGuardOf(ast)
+  }
+}
+
+const quickGuardsOf = (all: ReadonlyArray<AST.AST>): ReadonlyArray<Guard> | undefined => {
+  const guards = all.flatMap((ast) => quickGuardOf(ast) ?? [])
+  return guards.length === all.length ? guards : undefined
+}
 
 type Guard = (value: unknown) => boolean
 
