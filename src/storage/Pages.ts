@@ -47,6 +47,11 @@ export interface Pages extends PageReader, PageWriter {
   /** `read` without the check of the bytes, for a page that is sent to a node that checks it. */
   readonly readUnchecked: PageReader["read"]
   /**
+   * Lets the operating system load the first of these pages, so that reading them does not wait for the disk. It loads
+   * at most `bytes`, or one page. Missing pages are skipped.
+   */
+  readonly preload: (names: ReadonlyArray<PageName>, bytes: number) => Effect.Effect<void>
+  /**
    * Adds a page unless it exists, and returns its name. The page is durable when the next `flush` completes. Writing is
    * cheap, because the disk works outside the event loop: wait for `room` between two slices of writes.
    *

@@ -42,7 +42,7 @@ const meeting = Effect.gen(function*() {
   const sent: Array<number> = []
   const told: Array<string> = []
   const links = { travels: (_from: string, _to: string): boolean => true }
-  const start = (name: string) =>
+  const start = (name: string, changed: (pages: Pages) => Pages = (pages) => pages) =>
     Effect.gen(function*() {
       const disk = disks.get(name) ?? MemoryDisk.make()
       disks.set(name, disk)
@@ -50,7 +50,7 @@ const meeting = Effect.gen(function*() {
       scopes.set(name, scope)
       const node = NodeId.make(name)
       const journal = yield* Scope.extend(disk.storage.open({ node, cluster: "test" }), scope)
-      const pages = yield* Scope.extend(journal.pages!, scope)
+      const pages = changed(yield* Scope.extend(journal.pages!, scope))
       const send = (to: string, message: PagesSent | PagesWanted): void => {
         const bytes = Codec.encodeSync(messages, message as never)
         sent.push(bytes.length)
@@ -98,6 +98,21 @@ const bytesOf = ({ sent }: { readonly sent: ReadonlyArray<number> }): number =>
 const large = mapOf(8_000)
 
 describe("a node that lacks the pages of a state", () => {
+  it.scoped("gets pages that the sender has loaded before it reads them", () =>
+    going(Effect.gen(function*() {
+      const all = yield* meeting
+      const loaded = new Set<PageName>()
+      const wereLoaded = new Set<boolean>()
+      const a = yield* all.start("a", (pages) => ({
+        ...pages,
+        preload: (names) => Effect.delay(Effect.sync(() => names.forEach((name) => loaded.add(name))), 20),
+        readUnchecked: (name) => (wereLoaded.add(loaded.has(name)), pages.readUnchecked(name))
+      }))
+      const b = yield* all.start("b")
+      yield* b.exchange.fetch(b.pages, wish(yield* write(a, large), "a"))
+      assert.deepStrictEqual([...wereLoaded], [true])
+    })))
+
   it.scoped("fetches them, and later only those that have changed", () =>
     going(Effect.gen(function*() {
       const all = yield* meeting

@@ -193,6 +193,24 @@ describe(`pages in files (SYNOD_ROUNDS=${rounds})`, () => {
       expect(packsIn(directory).length).toBe(1)
     }))
 
+  it.scoped("preloads neighbours by one read, up to a limit, and skips missing pages", () =>
+    Effect.gen(function*() {
+      const lengths: Array<number> = []
+      const files: FileSystem = {
+        ...nodeFileSystem,
+        preload: (fd, position, length) => (lengths.push(length), nodeFileSystem.preload!(fd, position, length))
+      }
+      yield* use(fileStorage(yield* temporary, {}, files), (pages) =>
+        Effect.gen(function*() {
+          const { children } = pages.read(image(pages, Array.from({ length: 40 }, (_, i) => i)))
+          yield* pages.flush
+          const names = [children[1]!, "0".repeat(32), children[39]!, children[0]!, children[2]!]
+          yield* pages.preload(names, 3 * 3_004)
+          yield* pages.preload(names, 1)
+        }))
+      expect(lengths).toEqual([2 * 3_004, 3_004, 3_004])
+    }))
+
   it.scoped("a full disk fails the flush with its code, and durable pages can still be read", () =>
     Effect.gen(function*() {
       const directory = yield* temporary

@@ -88,16 +88,25 @@ export class PageExchange {
     return true
   }
 
-  /** Answers one request at a time, with a pause after each, in which the node does its other work. */
-  readonly serving: Effect.Effect<never> = Effect.suspend(() =>
-    Effect.forever(
-      Queue.take(this.waiting).pipe(
-        Effect.flatMap(([from, wanted]) => Effect.sync(() => this.port.send(from, this.answerTo(wanted)))),
-        Effect.zipRight(Effect.sleep(1)),
-        Effect.timeoutTo({ duration: leaseMillis, onSuccess: () => {}, onTimeout: () => this.expire() })
-      )
+  /**
+   * Answers one request at a time, with a pause after each, in which the node does its other work. The disk loads the
+   * pages of the next request during that pause, so the event loop does not wait for it.
+   */
+  readonly serving: Effect.Effect<never> = Effect.gen(this, function*() {
+    const loaded = yield* Queue.bounded<readonly [from: NodeId, wanted: PagesWanted]>(1)
+    yield* Queue.take(this.waiting).pipe(
+      Effect.tap(([, { names }]) => this.port.pages()?.preload(names, answerBytes) ?? Effect.void),
+      Effect.flatMap((request) => Queue.offer(loaded, request)),
+      Effect.forever,
+      Effect.fork
     )
-  )
+    return yield* Queue.take(loaded).pipe(
+      Effect.flatMap(([from, wanted]) => Effect.sync(() => this.port.send(from, this.answerTo(wanted)))),
+      Effect.zipRight(Effect.sleep(1)),
+      Effect.timeoutTo({ duration: leaseMillis, onSuccess: () => {}, onTimeout: () => this.expire() }),
+      Effect.forever
+    )
+  })
 
   private answerTo({ id, names, root }: PagesWanted): PagesSent {
     const pages = this.port.pages()

@@ -27,6 +27,9 @@ const movedOfStep = 32
 
 const scratchBytes = 262_144
 
+/** Pages that are at most this far apart are preloaded by one read. */
+const gapBytes = 32_768
+
 /** More packs are merged, since each is an open file. */
 const maxPacks = 16
 
@@ -108,6 +111,23 @@ export class FilePages implements PageStore {
     const entry = this.entryOf(name)
     const { children } = entry
     return { children, bytes: bytesOf(this.contentAt(name, entry, false), children.length) }
+  }
+
+  async preload(names: ReadonlyArray<PageName>, bytes: number): Promise<void> {
+    const entries: Array<Stored> = []
+    let left = bytes
+    for (const entry of names.flatMap((name) => this.index.find(name) ?? [])) {
+      left -= entry.size
+      if (left < 0 && entries.length > 0) break
+      entries.push(entry)
+    }
+    const parts: Array<{ readonly fd: number; readonly at: number; end: number }> = []
+    for (const { at, pack: { fd }, size } of entries.toSorted((a, b) => a.pack.fd - b.pack.fd || a.at - b.at)) {
+      const last = parts.at(-1)
+      if (last?.fd === fd && at - last.end <= gapBytes) last.end = at + size
+      else if (fd >= 0) parts.push({ fd, at, end: at + size })
+    }
+    for (const { at, end, fd } of parts) await this.files.preload?.(fd, at, end - at)
   }
 
   private entryOf(name: PageName): Stored {

@@ -20,6 +20,8 @@ export interface FileSystem {
   readonly readFile: (path: string) => Promise<Uint8Array>
   /** Reads synchronously. Returns the number of bytes, which is 0 at the end of the file. */
   readonly read: (fd: number, into: Uint8Array, position: number) => number
+  /** Brings a part of a file into the page cache, outside the event loop. It never fails. */
+  readonly preload?: (fd: number, position: number, length: number) => Promise<void>
   readonly open: (path: string, flags: Flags) => Promise<number>
   readonly close: (fd: number) => Promise<void>
   readonly rename: (from: string, to: string) => Promise<void>
@@ -80,6 +82,16 @@ const writeAndSync: FileSystem["write"] = (fd, bytes, offset, length, position, 
     (error, written) => error === null ? fs.fdatasync(fd, (error) => done(error, written)) : done(error, written)
   )
 
+/** Receives bytes that nobody looks at. */
+let discarded: Uint8Array | undefined
+
+const preload = async (fd: number, position: number, length: number): Promise<void> => {
+  const into = discarded ??= new Uint8Array(1_048_576)
+  for (let at = 0; at < length; at += into.length) {
+    await new Promise((resolve) => fs.read(fd, into, 0, Math.min(into.length, length - at), position + at, resolve))
+  }
+}
+
 const plain: Omit<FileSystem, "open" | "commit"> = {
   mkdir: async (path) => {
     const first = await fsp.mkdir(path, { recursive: true })
@@ -99,6 +111,7 @@ const plain: Omit<FileSystem, "open" | "commit"> = {
   exists: fs.existsSync,
   readFile: readWhole,
   read: (fd, into, position) => fs.readSync(fd, into, 0, into.length, position),
+  preload,
   close: (fd) => settled((done) => fs.close(fd, (error) => done(error ?? null))),
   rename: (from, to) => fsp.rename(from, to),
   link: (from, to) => fsp.link(from, to),

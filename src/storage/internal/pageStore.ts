@@ -13,6 +13,8 @@ export interface PageStore {
   readonly hold: () => () => void
   readonly read: (name: PageName) => Buffer
   readonly readUnchecked: (name: PageName) => Page
+  /** Absent if reads never wait. */
+  readonly preload?: (names: ReadonlyArray<PageName>, bytes: number) => Promise<void>
   readonly write: (page: Page) => PageName
   readonly room: () => Promise<void>
   readonly flush: () => Promise<void>
@@ -43,6 +45,8 @@ export const pagesOf = (store: PageStore): Pages => {
   return {
     read,
     readUnchecked: (name) => store.readUnchecked(name),
+    preload: (names, bytes) =>
+      store.preload === undefined ? Effect.void : Effect.promise(async () => store.preload?.(names, bytes)),
     write: (page) => store.write(page),
     has: (name) => store.has(name),
     sizeOf: (name) => store.sizeOf(name),
