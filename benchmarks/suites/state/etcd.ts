@@ -52,7 +52,7 @@ export const startEtcd = async (options: ReadonlyArray<string>): Promise<Store> 
       const peerURLs = [`http://127.0.0.1:${ports[i]}`]
       const { members: known } = await json<Members>(other, "/v3/cluster/member/list", {})
       const old = known.find((member) => member.peerURLs[0] === peerURLs[0])!
-      await json(other, "/v3/cluster/member/remove", { ID: old.ID })
+      await until(() => json(other, "/v3/cluster/member/remove", { ID: old.ID }))
       const added = await until(() =>
         json<{ readonly member: { readonly ID: string } }>(other, "/v3/cluster/member/add", {
           peerURLs,

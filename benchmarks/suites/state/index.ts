@@ -25,7 +25,7 @@ const group = (name: string, puts: number, size: Size, rounds: number): Group =>
   quickOperations: Math.min(puts / 10, 1_000),
   atMost: { warmups: 0, rounds },
   limitMinutes: 60,
-  moreIsBetter: ["part of the rate with 10 k keys"],
+  moreIsBetter: ["part of the rate with 10 k keys", "part of the rate while a member catches up"],
   expected: String,
   settings: { "in flight": 256, processes: 3, keys: puts * size.keysPerPut, "value bytes": size.valueBytes },
   implementations: [

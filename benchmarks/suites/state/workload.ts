@@ -1,6 +1,6 @@
 /**
  * A store of many keys, which is filled once. Each round puts some of them anew, kills a follower, starts it again, and
- * takes its disk away.
+ * takes its disk away twice: without and with puts.
  */
 import type { Round, Started } from "../../harness/Suite.js"
 import type { Pair } from "../replicated/dialects.js"
@@ -88,8 +88,16 @@ const fill = async (store: Store, connections: Connections, data: Data, from: nu
   })
 }
 
-/** Puts `n` of the first `keys` keys anew. A key has one put under way at a time, so that the last one is known. */
-const put = (store: Store, connections: Connections, data: Data, keys: number, n: number) => {
+interface Watcher {
+  answers: number
+  isOver: boolean
+}
+
+/**
+ * Puts `n` of the first `keys` keys anew. A key has one put under way at a time, so that the last one is known. `watcher`
+ * counts the answers, and can end the puts early.
+ */
+const put = (store: Store, connections: Connections, data: Data, keys: number, n: number, watcher?: Watcher) => {
   const busy = new Set<number>()
   let next = 0
   const free = (): number => {
@@ -99,10 +107,12 @@ const put = (store: Store, connections: Connections, data: Data, keys: number, n
     }
   }
   return closedLoop(n, Math.min(inFlight, Math.ceil(keys / 2)), (_, done) => {
+    if (watcher?.isOver === true) return void setImmediate(done)
     const key = free()
     busy.add(key)
     persistently(connections, store.dialect.put(data.anew(key)), (error) => {
       busy.delete(key)
+      if (watcher !== undefined) watcher.answers++
       done(error)
     })
   })
@@ -114,6 +124,24 @@ const secondsUntilItServes = async (store: Store, member: number, start: () => P
   await start()
   await until(() => read(store, member, store.dialect.get(keyOf(0))))
   return (performance.now() - at) / 1000
+}
+
+/** Returns the puts a second of the other members, while a killed one starts with a blank disk and catches up. */
+const rateDuringCatchUp = async (store: Store, member: number, data: Data, n: number): Promise<number> => {
+  const connections = open(store.ports.filter((_, i) => i !== member), inFlight)
+  const watcher = { answers: 0, isOver: false }
+  const at = performance.now()
+  try {
+    const both = [store.replace(member), put(store, connections, data, data.keys, n, watcher)]
+    await Promise.race(both)
+    watcher.isOver = true
+    const rate = 1000 * watcher.answers / (performance.now() - at)
+    await Promise.all(both)
+    await until(() => read(store, member, store.dialect.get(keyOf(0))))
+    return rate
+  } finally {
+    connections.close()
+  }
 }
 
 const read = async ({ ports }: Store, member: number, request: string): Promise<string> => {
@@ -195,6 +223,8 @@ export const rounds =
         const restart = await secondsUntilItServes(store, follower, () => store.start(follower))
         await store.kill(follower)
         const replacement = await secondsUntilItServes(store, follower, () => store.replace(follower))
+        await store.kill(follower)
+        const meanwhile = await rateDuringCatchUp(store, follower, data, n)
         const wrong = await missing(store, follower, data)
         term = (await store.standing()).term
         return {
@@ -213,7 +243,8 @@ export const rounds =
             "memory for each stored byte": present / stored,
             "its peak for each stored byte": peak / stored,
             "killed member serves again, s": restart,
-            "member with a blank disk votes again, s": replacement
+            "member with a blank disk votes again, s": replacement,
+            "part of the rate while a member catches up": meanwhile * wallSeconds / n
           }
         }
       },
