@@ -6,6 +6,7 @@ import type { LeaseRequest } from "synod/protocols/key-value/Leases"
 import * as DiskMap from "synod/services/DiskMap"
 import { DiskListing } from "synod/services/internal/diskListing"
 import { DiskStore } from "synod/services/internal/diskStore"
+import { snapshotOf } from "synod/services/internal/keySnapshot"
 import { temporary } from "../storage/support.js"
 
 const keyOf = (i: number): string => `k${String(i).padStart(5, "0")}`
@@ -22,7 +23,7 @@ const filled = Effect.gen(function*() {
 })
 
 /** `onStep` is called after each step of a count. */
-const listingOf = (map: DiskMap.DiskMap, onStep: () => void) => {
+const observedStore = (map: DiskMap.DiskMap, onStep: () => void): DiskStore => {
   const version = (): DiskMap.DiskMapVersion => {
     const { close, count, counting, entries, get, has, isOpen, table } = map.version()
     function* observed(prefix: string) {
@@ -36,7 +37,11 @@ const listingOf = (map: DiskMap.DiskMap, onStep: () => void) => {
     }
     return { close, count, counting: observed, entries, get, has, isOpen, size: Number.NaN, table }
   }
-  const store = new DiskStore({ ...map, version })
+  return new DiskStore({ ...map, version })
+}
+
+const listingOf = (map: DiskMap.DiskMap, onStep: () => void) => {
+  const store = observedStore(map, onStep)
   return Effect.acquireRelease(
     Effect.sync(() => new DiskListing((read) => Effect.sync(() => read(store, 7)))),
     (listing) => Effect.sync(() => listing.end())
@@ -71,6 +76,18 @@ it.scopedLive("the keys are counted in several steps, once for all pages", () =>
     const last = yield* list("k", { after: keyOf(19_998), revision: 7 })
     expect(last).toEqual({ revision: 7, count: 20_000, entries: [{ key: keyOf(19_999), value: "" }], more: false })
     expect(steps).toBe(3)
+  }))
+
+it.scopedLive("a backup counts its keys in several steps, and has the values that it began with", () =>
+  Effect.gen(function*() {
+    const { data, write } = yield* filled
+    let steps = 0
+    const store = observedStore(data, () => steps++)
+    const snapshot = snapshotOf(store, 7)
+    write(() => store.execute({ _tag: "Put", key: "a", value: "later" }, 8))
+    expect([yield* snapshot.count, steps]).toEqual([20_002, 3])
+    expect([...snapshot.entries][0]).toEqual({ key: "a", value: "" })
+    snapshot.close()
   }))
 
 it.scopedLive("a count stops when its version is closed", () =>
