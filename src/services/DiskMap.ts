@@ -6,7 +6,7 @@
  * in the page cache of the operating system takes about a microsecond. Otherwise it waits for the disk, and the event
  * loop waits with it.
  *
- * Limits: an encoded key has at most 1,900 bytes. A longer one is refused with a `RangeError`.
+ * Limits: an encoded key has at most 1,900 bytes. `set` refuses a longer one with a `RangeError`, and reads do not find it.
  *
  * @since 0.1.0
  */

@@ -13,7 +13,7 @@ import { Reader, Writer } from "../../network/Codec.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { StorageFailed } from "../../storage/StorageError.js"
 import type { OpenState } from "../DiskState.js"
-import { checkedKey, decodeValue, encodeValue, transientKey } from "./diskEncoding.js"
+import { checkedKey, decodeValue, encodeValue, maxKeyBytes, transientKey } from "./diskEncoding.js"
 import type { Rows } from "./diskTables.js"
 import type { Group } from "./lmdbBacklog.js"
 import { Backlog, groupWeight, unchanged } from "./lmdbBacklog.js"
@@ -54,6 +54,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     const changed = this.backlog.entry(key)
     if (changed !== unchanged) return changed
     const bytes = transientKey(key)
+    if (bytes.length > maxKeyBytes) return undefined // LMDB would throw, as it does for a failed disk
     return decodeValue(this.reading(() => this.entriesOnDisk.get(bytes)))
   }
 

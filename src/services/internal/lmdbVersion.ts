@@ -6,7 +6,7 @@
 import type { Database, Transaction } from "lmdb"
 import { finished } from "../../network/internal/pageContent.js"
 import type { Range } from "../DiskMap.js"
-import { decodeKey, decodeValue, encodeKey, transientKey } from "./diskEncoding.js"
+import { decodeKey, decodeValue, encodeKey, maxKeyBytes, transientKey } from "./diskEncoding.js"
 import type { RowsVersion } from "./diskTables.js"
 
 /** The work in one step of a count. */
@@ -43,13 +43,14 @@ export class LmdbVersion implements RowsVersion {
 
   private onDisk(key: string): string | undefined {
     this.check()
-    return decodeValue(this.disk.get(transientKey(key), { transaction: this.transaction }))
+    const bytes = transientKey(key)
+    return bytes.length > maxKeyBytes ? undefined : decodeValue(this.disk.get(bytes, { transaction: this.transaction }))
   }
 
   *entries({ after, prefix = "" }: Range = {}): Generator<readonly [string, string]> {
     const isIn = (key: string): boolean => key.startsWith(prefix) && (after === undefined || key > after)
     const changed = [...this.changes.keys()].filter(isIn).sort()
-    const start = encodeKey(after !== undefined && after > prefix ? after : prefix)
+    const start = encodeKey(after !== undefined && after > prefix ? after : prefix).subarray(0, maxKeyBytes)
     let next = 0
     this.check()
     for (const { key: bytes, value } of this.disk.getRange({ start, transaction: this.transaction })) {
@@ -67,6 +68,7 @@ export class LmdbVersion implements RowsVersion {
   *counting(prefix: string): Generator<void, number> {
     const { disk, transaction } = this
     let start: Uint8Array = encodeKey(prefix)
+    if (start.length > maxKeyBytes) return 0
     const end = Uint8Array.from(start)
     end[end.length - 1]! += 1 // no encoded key has the byte 255
     let count = 0
