@@ -12,6 +12,7 @@ import { DiskListing } from "synod/services/internal/diskListing"
 import { encodeRow } from "synod/services/internal/diskRows"
 import { DiskStore } from "synod/services/internal/diskStore"
 import { Backlog, groupWeight } from "synod/services/internal/lmdbBacklog"
+import { LmdbMap } from "synod/services/internal/lmdbMap"
 import { temporary } from "../storage/support.js"
 
 const opened = Effect.flatMap(temporary, DiskMap.engine.open)
@@ -162,3 +163,25 @@ it.scopedLive.each(["k", "é"])(
       version.close()
     })
 )
+
+it.live("a commit takes one group, or all of them if LMDB is far behind", () =>
+  Effect.gen(function*() {
+    for (const [groups, expected] of [[3, [1, 1, 1]], [40, [1, 39]]] as const) {
+      const commits: Array<number> = []
+      let puts = 0
+      const batch = async (hand: () => void) => {
+        puts = 0
+        hand()
+        commits.push(puts / groupWeight)
+      }
+      const root = { batch, resetReadTxn: () => {}, flushed: Promise.resolve() }
+      const map = new LmdbMap("", root as never, { put: () => puts++ } as never, {} as never)
+      for (let group = 0; group < groups; group++) {
+        map.write(() => {
+          for (let i = 0; i < groupWeight; i++) map.set(`k${i}`, "")
+        })
+      }
+      yield* map.flush
+      expect(commits).toEqual(expected)
+    }
+  }))
