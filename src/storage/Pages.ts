@@ -12,7 +12,7 @@
  * @since 0.1.0
  */
 import type * as Effect from "effect/Effect"
-import type { PageLost, PageName, PageReader, PageWriter } from "../core/Pages.js"
+import type { Page, PageLost, PageName, PageReader, PageWriter } from "../core/Pages.js"
 import type { StorageClosed, StorageFailed } from "./StorageError.js"
 
 /**
@@ -51,6 +51,8 @@ export interface Pages extends PageReader, PageWriter {
    * at most `bytes`, or one page. Missing pages are skipped.
    */
   readonly preload: (names: ReadonlyArray<PageName>, bytes: number) => Effect.Effect<void>
+  /** Computes the names of long pages outside the event loop, so that a `write` of the same objects takes less time. */
+  readonly prepare: (pages: ReadonlyArray<Page>) => Effect.Effect<void>
   /**
    * Adds a page unless it exists, and returns its name. The page is durable when the next `flush` completes. Writing is
    * cheap, because the disk works outside the event loop: wait for `room` between two slices of writes.

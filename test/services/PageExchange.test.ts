@@ -113,6 +113,21 @@ describe("a node that lacks the pages of a state", () => {
       assert.deepStrictEqual([...wereLoaded], [true])
     })))
 
+  it.scoped("lets its store prepare each page before it writes it", () =>
+    going(Effect.gen(function*() {
+      const all = yield* meeting
+      const prepared = new Set<object>()
+      const werePrepared = new Set<boolean>()
+      const a = yield* all.start("a")
+      const b = yield* all.start("b", (pages) => ({
+        ...pages,
+        prepare: (some) => Effect.delay(Effect.sync(() => some.forEach((page) => prepared.add(page))), 20),
+        write: (page) => (werePrepared.add(prepared.has(page)), pages.write(page))
+      }))
+      yield* b.exchange.fetch(b.pages, wish(yield* write(a, large), "a"))
+      assert.deepStrictEqual([...werePrepared], [true])
+    })))
+
   it.scoped("fetches them, and later only those that have changed", () =>
     going(Effect.gen(function*() {
       const all = yield* meeting
@@ -137,7 +152,7 @@ describe("a node that lacks the pages of a state", () => {
     going(Effect.gen(function*() {
       const all = yield* meeting
       const [a, b] = [yield* all.start("a"), yield* all.start("b")]
-      const larger = mapOf(20_000) // up to 1 MiB is in transit, and is lost with the connection
+      const larger = mapOf(40_000) // up to 2 MiB is in transit, and is lost with the connection
       const root = yield* write(a, larger)
       const size = a.pages.stats().bytes
       all.links.travels = () => bytesOf(all) < size / 2

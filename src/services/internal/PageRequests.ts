@@ -8,8 +8,8 @@ import type { PageName } from "../../core/Pages.js"
 import type { PageFetch } from "./PageFetch.js"
 import type { PagesSent } from "./pageMessages.js"
 
-/** Maximum number of simultaneous requests, which limits the pages in transit to 1 MiB. */
-const maxRequests = 4
+/** Maximum number of simultaneous requests, which limits the pages in transit to 2 MiB. */
+const maxRequests = 8
 const leastNames = 4
 const mostNames = 128
 

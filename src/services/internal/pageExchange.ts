@@ -142,8 +142,8 @@ export class PageExchange {
    * Fetches the missing pages below a root, and makes them durable. Fails with `PageLost` if a page no longer exists at
    * any member. Call it during a `hold` of the store, which protects the received pages.
    *
-   * A new request follows each answer, and the disk syncs meanwhile. So the sender, the network, this node and its disk
-   * all work at the same time.
+   * A new request follows each answer, and the disk syncs meanwhile. So the sender, the network, this node, its thread
+   * pool and its disk all work at the same time.
    */
   readonly fetch = (pages: Pages, wish: Wish): Effect.Effect<void, PageLost | PagesError> =>
     Effect.gen(this, function*() {
@@ -163,7 +163,10 @@ export class PageExchange {
           this.port.tell(sentence(this.progress))
         }
         for (const request of requests.next(this.port.members())) {
-          const answer = Effect.exit(this.ask(wish.root, request))
+          const answer = this.ask(wish.root, request).pipe(
+            Effect.tap((sent) => pages.prepare(sent?.pages.map(([, page]) => page) ?? [])),
+            Effect.exit
+          )
           yield* Effect.fork(Effect.map(answer, (exit) => answers.unsafeOffer([request, exit])))
         }
         if (requests.open > 0) {
