@@ -5,6 +5,7 @@ import * as Choice from "synod/core/Choice"
 import type { Options } from "synod/lab/checker/Checker"
 import { check, start } from "synod/lab/checker/Checker"
 import * as ActionModel from "synod/lab/model/ActionModel"
+import { runsOf } from "../../../src/lab/checker/internal/Runs.js"
 
 type Counters = { readonly [name: string]: number }
 
@@ -73,6 +74,47 @@ describe("a search that expands many states together", () => {
       if (report.distinctStates > 2_000) large++
     }
     expect(large).toBeGreaterThan(10)
+  })
+
+  it("counts any number of steps that change nothing, also while variables get more values", () => {
+    const stays = (name: string, count: number) => ({
+      name: `${name} stays`,
+      reads: [name],
+      step: (read: Counters) => Array.from({ length: count }, () => ({ [name]: read[name]! }))
+    })
+    const counts = (name: string, start: number) => ({
+      name: `more ${name}`,
+      reads: [name, "isLate"],
+      step: (read: Counters) => read[name]! < (read["isLate"] === 1 ? 30 : start) ? [{ [name]: read[name]! + 1 }] : []
+    })
+    const model = ActionModel.make<Counters>({
+      name: "late counters",
+      initial: [{ time: 0, isLate: 0, a: 0, b: 0 }],
+      actions: [
+        { name: "tick", reads: ["time"], step: ({ time }) => [time! < 200 ? { time: time! + 1 } : { isLate: 1 }] },
+        counts("a", 1),
+        stays("a", 3),
+        counts("b", 2),
+        stays("b", 9)
+      ],
+      properties: [{ name: "the end", kind: "sometimes", reads: ["a", "b"], holds: ({ a, b }) => a === 30 && b === 30 }]
+    })
+    const report = found(model)
+    expect(report.distinctStates).toBe(201 * 2 * 3 + 31 * 31)
+    expect(report).toEqual(found(model, single))
+  })
+
+  it("needs one lookup for neighbouring actions, until their variables have too many values", () => {
+    const groups = [[0], [1], [2], [2, 3], [3]]
+    const lengths = (runs: ReturnType<typeof runsOf>) => runs.map(({ end, first }) => end - first)
+    const few = runsOf(groups, () => 4)
+    expect(few).toEqual([{ first: 0, end: 5, reads: [0, 1, 2, 3] }])
+    expect(runsOf(groups, (slot) => [16, 1, 4, 4][slot]!, few)).toBe(few)
+    const more = runsOf(groups, (slot) => [4, 4, 100, 100][slot]!, few)
+    expect(lengths(more)).toEqual([2, 3]) // the last three have as many answers as the one that reads most
+    const many = runsOf(groups, () => 100, more)
+    expect(lengths(many)).toEqual([1, 1, 3])
+    expect(many[2]).toBe(more[1])
   })
 
   it("finds a planted bug with the same shortest trace", () => {

@@ -1,6 +1,6 @@
 /**
- * The outcomes of a model's actions for actions.wat. Each group of actions that read the same parts is a question. Its
- * key is the sum of the keys of these parts, so it tells their combinations apart as a fingerprint tells states apart.
+ * The outcomes of a model's actions for actions.wat. Each run of actions (`Runs`) is a question. Its key is the sum of
+ * the keys of the parts that they read, so it tells their combinations apart as a fingerprint tells states apart.
  *
  * In 32-bit integers:
  * ```
@@ -10,12 +10,14 @@
  * outcome  next outcome or 0, change of the fingerprint (2), event, address of the writes,
  *          addresses of the slots that it changes without reading them (at least 1) ..., 0, writes ...
  * ```
- * The address 0 stands for a slot whose key is 0.
+ * The address 0 stands for a slot whose key is 0. An answer is the address of the first outcome, plus the number of
+ * outcomes that are left out because they change nothing.
  */
 import { nothing, questionHead } from "./Answers.js"
 import type { SlotKeys } from "./Interner.js"
 import type { Kernel, Setup } from "./Kernel.js"
 import { bitsOf, placeOf } from "./Kernel.js"
+import { type Run, runsOf } from "./Runs.js"
 
 /** The model as the kernel needs it. */
 export interface Source {
@@ -31,41 +33,66 @@ export const actionTables = (source: Source): Setup => (kernel) => {
   return () => tables.learnKeys()
 }
 
+/** The largest number of outcomes without an effect that an answer counts. */
+const mostLoops = 7
+
 class ActionTables {
   /** The index of the first slot. */
   private readonly slots: number
   /** By slot: how many components have their keys in memory, and for how many there is room. */
   private readonly known: Array<number>
   private readonly room: Array<number>
+  private runs: ReadonlyArray<Run> = []
+  /** The index of the question of each property, and then of each run. */
+  private places = new Map<number | Run, number>()
 
   constructor(private readonly kernel: Kernel, private readonly source: Source) {
-    const { answers, arena, exports, questions } = kernel
-    const { slots } = source
-    const groups = [...questions.reads.map((reads) => reads ?? []), ...source.groups]
-    const sums = groups.reduce((count, reads) => count + Math.max(0, reads.length - 2), 0)
-    this.slots = arena.allocate(4 * (slots.length + sums) + (questionHead + 3) * groups.length)
+    const { groups, slots } = source
+    const all = [...kernel.questions.reads.map((reads) => reads ?? []), ...groups]
+    const sums = all.reduce((count, reads) => count + reads.length, 0) // enough for any runs
+    this.slots = kernel.arena.allocate(4 * (slots.length + sums) + (questionHead + 3) * all.length)
     this.known = slots.map(() => 0)
     this.room = slots.map(() => 0)
-    exports.slots.value = this.addressOf(0)
-    let sum = exports.sums.value = this.addressOf(slots.length)
+    kernel.exports.slots.value = this.addressOf(0)
+    kernel.exports.sums.value = this.addressOf(slots.length)
+    this.arrange(runsOf(groups, this.sizeOf))
+  }
+
+  private readonly sizeOf = (slot: number): number => this.source.slots[slot]!.components.size
+
+  /** Writes the questions. Those that were there before keep their answers. */
+  private arrange(runs: ReadonlyArray<Run>): void {
+    const { kernel, kernel: { answers, arena: { cells }, exports, questions }, source: { slots } } = this
+    const heads = new Map([...this.places].map(([asked, at]) => [asked, cells.slice(at, at + questionHead)]))
+    const all = [...questions.reads.keys(), ...runs]
+    const readsOf = (asked: number | Run) => typeof asked === "number" ? questions.reads[asked] ?? [] : asked.reads
+    const sums = all.reduce((count: number, asked) => count + Math.max(0, readsOf(asked).length - 2), 0)
+    let sum = this.addressOf(slots.length)
     let at = (exports.groups.value = this.addressOf(slots.length + sums)) >> 2
-    for (const [group, reads] of groups.entries()) {
-      const keys = reads.map((slot) => this.addressOf(slot))
+    cells.fill(0, sum >> 2, at + (questionHead + 2) * all.length)
+    this.runs = runs
+    this.places = new Map()
+    for (const asked of all) {
+      const keys = readsOf(asked).map((slot) => this.addressOf(slot))
       for (; keys.length > 2; sum += 16) {
-        arena.cells.set(keys.splice(0, 2), (sum >> 2) + 2)
+        cells.set(keys.splice(0, 2), (sum >> 2) + 2)
         keys.push(sum)
       }
-      const action = group - questions.reads.length
-      answers.begin(at, (state) => action < 0 ? kernel.judge(group, state) : this.write(action, state))
-      arena.cells.set(keys, at + questionHead)
+      const head = heads.get(asked)
+      if (head !== undefined) cells.set(head, at)
+      else {answers.begin(at, (state) =>
+          typeof asked === "number" ? kernel.judge(asked, state) : this.write(asked, state))}
+      cells.set(keys, at + questionHead)
+      this.places.set(asked, at)
       at += questionHead + 2
     }
     exports.enabled.value = 4 * at
   }
 
-  /** Copies the keys of components that were found since the last call. */
+  /** Copies the keys of components that were found since the last call, and divides runs that have become too large. */
   learnKeys(): void {
-    const { kernel: { arena }, known, room, source: { slots } } = this
+    const { kernel: { arena }, known, room, source: { groups, slots } } = this
+    let isNew = false
     for (let slot = 0; slot < slots.length; slot++) {
       const { components: { size }, keys } = slots[slot]!
       if (known[slot] === size) continue
@@ -82,21 +109,30 @@ class ActionTables {
         cells[at + 2 * component + 1] = keys.high(component)
       }
       known[slot] = size
+      isNew = true
     }
+    const runs = isNew ? runsOf(groups, this.sizeOf, this.runs) : this.runs
+    if (runs !== this.runs) this.arrange(runs)
   }
 
   private addressOf(slot: number): number {
     return 4 * this.slots + 16 * slot
   }
 
-  /** Writes the outcomes of a group in a state, and returns the address of the first one. */
-  private write(group: number, state: number): number {
-    const { kernel, source: { groups, outcomesOf, slots } } = this
+  /** Writes the outcomes of a run in a state, and returns the answer. */
+  private write({ end, first, reads }: Run, state: number): number {
+    const { kernel, source: { outcomesOf, slots } } = this
     const { vector } = kernel.read(state)
-    const outcomes = outcomesOf(group, vector)
+    let outcomes = outcomesOf(first, vector)
+    for (let group = first + 1; group < end; group++) outcomes = outcomes.concat(outcomesOf(group, vector))
     let next = 0
+    let loops = 0
     for (let o = outcomes.length - 1; o >= 0; o--) {
       const outcome = outcomes[o]!
+      if (loops < mostLoops && isLoop(outcome, reads, vector)) {
+        loops++
+        continue
+      }
       const parts = (outcome.length - 2) / 4
       const at = kernel.arena.allocate(8 + 2 * parts)
       const { cells } = kernel.arena
@@ -107,7 +143,7 @@ class ActionTables {
       cells[at + 4] = 4 * write
       for (let i = 2; i < outcome.length; i += 4) {
         const slot = outcome[i]!
-        const isRead = groups[group]!.includes(slot)
+        const isRead = reads.includes(slot)
         cells[write++] = placeOf(slot) | (bitsOf(outcome[i + 1]!) << 16)
         cells[at + 1]! += outcome[i + 2]! - (isRead ? slots[slot]!.keys.low(vector[slot]!) : 0)
         cells[at + 2]! += outcome[i + 3]! - (isRead ? slots[slot]!.keys.high(vector[slot]!) : 0)
@@ -115,6 +151,14 @@ class ActionTables {
       }
       next = 4 * at
     }
-    return next === 0 ? nothing : next
+    return (next === 0 ? nothing : next) + loops
   }
+}
+
+/** Whether an outcome changes nothing in any state with these values in the slots `reads`. */
+const isLoop = (outcome: Int32Array, reads: ReadonlyArray<number>, vector: Int32Array): boolean => {
+  for (let i = 2; i < outcome.length; i += 4) {
+    if (vector[outcome[i]!] !== outcome[i + 1] || !reads.includes(outcome[i]!)) return false
+  }
+  return true
 }

@@ -7,6 +7,8 @@
 (global $groups (export "groups") (mut i32) (i32.const 0))
 ;; room for the first outcome of each group; it follows the groups
 (global $enabled (export "enabled") (mut i32) (i32.const 0))
+;; the number of outcomes that leave the state as it is, and are not listed
+(global $loops (mut i32) (i32.const 0))
 
 (func $expandActions (param $state i32)
   (call $addKeys (local.get $state))
@@ -35,13 +37,15 @@
 ;; Lists the first outcome of each group that has one. Returns the end of the list.
 (func $lookUp (param $state i32) (result i32)
   (local $at i32) (local $end i32) (local $key i64) (local $entry i32) (local $index i32) (local $found i32)
-  (local $last i32)
+  (local $last i32) (local $loops i32)
   (local.set $at (global.get $groups))
   (local.set $last (local.tee $end (global.get $enabled)))
   (loop $afterLearning
     (block $unknown
       (loop $nextGroup
-        (if (i32.ge_u (local.get $at) (local.get $end)) (then (return (local.get $last))))
+        (if (i32.ge_u (local.get $at) (local.get $end)) (then
+          (global.set $loops (local.get $loops))
+          (return (local.get $last))))
         (local.set $key (i64.add
           (i64.load (i32.load offset=16 (local.get $at))) (i64.load (i32.load offset=20 (local.get $at)))))
         (local.set $entry (i32.add
@@ -56,9 +60,10 @@
             (br_if $nextEntry (i64.ne (i64.load (local.get $entry)) (local.get $key))))))
         (br_if $unknown (i32.eqz (local.tee $found (i32.load offset=8 (local.get $entry)))))
         (local.set $at (i32.add (local.get $at) (i32.const 24)))
-        (br_if $nextGroup (i32.eq (local.get $found) (global.get $nothing)))
-        (i32.store (local.get $last) (local.get $found))
-        (local.set $last (i32.add (local.get $last) (i32.const 4)))
+        (local.set $loops (i32.add (local.get $loops) (i32.and (local.get $found) (i32.const 7))))
+        (i32.store (local.get $last) (local.tee $found (i32.and (local.get $found) (i32.const -8))))
+        (local.set $last
+          (i32.add (local.get $last) (i32.shl (i32.ne (local.get $found) (global.get $nothing)) (i32.const 2))))
         (br $nextGroup)))
     (local.set $found (call $learn (local.get $at)
       (i32.wrap_i64 (local.get $key)) (i32.wrap_i64 (i64.shr_u (local.get $key) (i64.const 32))) (local.get $state)))
@@ -72,6 +77,7 @@
   (local $at i32) (local $outcome i32) (local $read i32) (local $key i32) (local $low i32) (local $high i32)
   (local $out i32) (local $end i32) (local $edges i32)
   (local.set $at (global.get $enabled))
+  (local.set $edges (global.get $loops))
   (local.set $out (global.get $out))
   (local.set $end (global.get $successorsEnd))
   (block $full
