@@ -1,11 +1,12 @@
 /** A search that expands many states together gives the same result as one that expands them one at a time. */
-import { describe, expect, it } from "@effect/vitest"
+import { describe, expect, it, vi } from "@effect/vitest"
 import { twoPhaseCommit } from "synod/catalogue/published/TwoPhaseCommit"
 import * as Choice from "synod/core/Choice"
 import type { Options } from "synod/lab/checker/Checker"
 import { check, start } from "synod/lab/checker/Checker"
+import { insideOf } from "synod/lab/checker/internal/exploration"
+import { runsOf } from "synod/lab/checker/internal/Runs"
 import * as ActionModel from "synod/lab/model/ActionModel"
-import { runsOf } from "../../../src/lab/checker/internal/Runs.js"
 
 type Counters = { readonly [name: string]: number }
 
@@ -115,6 +116,20 @@ describe("a search that expands many states together", () => {
     const many = runsOf(groups, () => 100, more)
     expect(lengths(many)).toEqual([1, 1, 3])
     expect(many[2]).toBe(more[1])
+  })
+
+  it.each([true, false])("finds a deadlock with the same trace and counts (exhaustive: %s)", (exhaustive) => {
+    const model: ReturnType<typeof twoPhaseCommit> = {
+      ...twoPhaseCommit(5),
+      properties: [{ name: "no commit", kind: "noDeadlock", done: ({ outcome }) => outcome === "Abort" }]
+    }
+    const exploration = start(model, { exhaustive })
+    const { space } = insideOf(exploration)
+    const batch = vi.spyOn(space as Required<typeof space>, "batch")
+    const { bytesPerState: _, ...report } = exploration.run()
+    expect(batch.mock.results).toMatchObject([{ value: { isUseful: true } }])
+    expect(report.properties[0]).toMatchObject({ verdict: "violated", trace: { length: 17 } })
+    expect(report).toEqual(found(model, { exhaustive, ...single }))
   })
 
   it("finds a planted bug with the same shortest trace", () => {

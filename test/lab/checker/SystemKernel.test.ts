@@ -144,6 +144,20 @@ describe("a search of a system with the kernel", () => {
       .toMatchObject({ isUseful: true, report: { end: "decided" } })
   })
 
+  it("law: shows `noDeadlock` the same states, and none that a step leaves through the boundary", () => {
+    const variants = [
+      counting(NetworkModel.unordered(), { nodeBoundary: ({ state }) => state !== 5 }),
+      counting(NetworkModel.set(), { durability: "atomic" }) // a message that is delivered again may change nothing
+    ]
+    for (const model of variants) {
+      const ends: Array<unknown> = []
+      const properties = [{ name: "ends", kind: "noDeadlock", done: (end: unknown) => ends.push(end) > 0 }] as const
+      expect(agree({ ...model, properties }).isUseful).toBe(true)
+      expect(ends.length).toBeGreaterThan(10)
+      expect(ends.slice(0, ends.length / 2)).toEqual(ends.slice(ends.length / 2))
+    }
+  })
+
   it("leaves the state in which a handler throws to the other search", () => {
     const model = counting(NetworkModel.unordered(), {}, (count) => {
       if (count === 5) throw new Error("too many")

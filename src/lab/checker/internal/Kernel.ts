@@ -28,7 +28,7 @@ import type { Batch, Course } from "./Space.js"
 import type { Visited } from "./StateTable.js"
 import { visitedOf } from "./Visited.js"
 
-type OfSearch = "edges" | "end" | "isSystem" | "left" | "recent" | "recentMask" | "state"
+type OfSearch = "edges" | "end" | "isSystem" | "judgesEnds" | "left" | "recent" | "recentMask" | "state"
 type OfSuccessors = "next" | "out" | "successors" | "successorsEnd"
 type OfQueue = "eventBits" | "events" | "number" | "parents" | "tail" | "tailEnd"
 type OfActions = "enabled" | "groups" | "slots" | "sums"
@@ -113,6 +113,7 @@ export class Kernel implements Batch {
     this.visited = visitedOf(course.states)
     const exports = this.exports = this.link()
     this.questions = course.judge.questions ?? { reads: [undefined], isOpen: () => true }
+    exports.judgesEnds.value = course.judge.ended === undefined ? 0 : 1
     this.paths = arena.allocate(2 * inChunk)
     exports.parents.value = 4 * this.paths
     exports.successors.value = 4 * arena.allocate(6 * mostSuccessors)
@@ -295,10 +296,14 @@ export class Kernel implements Batch {
   }
 
   private link(): Exports {
-    const { answers, arena, visited: { functions: { add, peek } } } = this
+    const { answers, arena, course: { judge }, visited: { functions: { add, peek } } } = this
     const learn = (question: number, low: number, high: number, state: number): number =>
       answers.learn(question, low, high, state)
-    return WebAssembly.run(searchModule, arena.memory, { add, peek, learn, giveUp }) as Exports // of search.wat
+    const ended = (state: number): void => {
+      judge.ended?.(this.read(state))
+      if (judge.isDecided) throw new Decided()
+    }
+    return WebAssembly.run(searchModule, arena.memory, { add, peek, learn, giveUp, ended }) as Exports // of search.wat
   }
 
   /** Goes on with other functions for the set of states. */

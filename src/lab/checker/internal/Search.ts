@@ -87,7 +87,7 @@ export class Search implements Sink {
     const isAsked = this.isDeep || this.isEager || hasGraph
     this.arrivals = isAsked || space.isInside !== undefined ? undefined : new Arrivals()
     // without these, the trail is a `Trail`
-    this.mayBatch = this.arrivals !== undefined && !countsSteps && judge.ended === undefined
+    this.mayBatch = this.arrivals !== undefined && !countsSteps
   }
 
   /** Number of states inside the boundary. */

@@ -8,11 +8,16 @@
 (import "js" "learn" (func $learn (param i32 i32 i32 i32) (result i32)))
 ;; Throws, because the state does not fit into the memory of the kernel.
 (import "js" "giveUp" (func $giveUp))
+;; Shows the judge a state that no step leaves.
+(import "js" "ended" (func $ended (param i32)))
 
 ;; the answer without an effect
 (global $nothing i32 (i32.const 8))
 
 (global $isSystem (export "isSystem") (mut i32) (i32.const 0))
+;; whether the judge wants to see the states that no step leaves, and whether a step of this state leaves the boundary
+(global $judgesEnds (export "judgesEnds") (mut i32) (i32.const 0))
+(global $isBeyond (mut i32) (i32.const 0))
 ;; the waiting states of one chunk, and how many of them may be expanded
 (global $state (export "state") (mut i32) (i32.const 0))
 (global $end (export "end") (mut i32) (i32.const 0))
@@ -38,7 +43,7 @@
 ;; Expands states and looks up their successors, about 256 at a time. Returns what $settle returns. An expansion
 ;; changes $out and $edges last, so an error leaves them as they were before its state.
 (func (export "search") (result i32)
-  (local $result i32)
+  (local $result i32) (local $first i32)
   (loop $nextStates
     (local.set $result (call $settle))
     (if (local.get $result) (then (return (local.get $result))))
@@ -47,9 +52,11 @@
     (global.set $draft (global.get $drafts))
     (loop $nextState
       (if (i32.and (i32.lt_u (global.get $state) (global.get $end)) (i32.ne (global.get $left) (i32.const 0))) (then
+        (local.set $first (global.get $out))
         (if (global.get $isSystem)
           (then (call $expandSystem (global.get $state)))
           (else (call $expandActions (global.get $state))))
+        (if (global.get $judgesEnds) (then (call $judgeEnd (local.get $first))))
         (global.set $state (i32.add (global.get $state) (i32.load16_u offset=12 (global.get $state))))
         (global.set $state (i32.and (i32.add (global.get $state) (i32.const 3)) (i32.const -4)))
         (global.set $left (i32.sub (global.get $left) (i32.const 1)))
@@ -60,6 +67,16 @@
     (br_if $nextStates
       (i32.and (i32.lt_u (global.get $state) (global.get $end)) (i32.ne (global.get $left) (i32.const 0)))))
   (i32.const 0))
+
+;; Calls $ended if all successors from $at on are the state itself.
+(func $judgeEnd (param $at i32)
+  (if (global.get $isBeyond) (then (return)))
+  (loop $nextSuccessor
+    (if (i32.lt_u (local.get $at) (global.get $out)) (then
+      (if (i64.ne (i64.load (local.get $at)) (i64.load offset=4 (global.get $state))) (then (return)))
+      (local.set $at (i32.add (local.get $at) (i32.const 24)))
+      (br $nextSuccessor))))
+  (call $ended (global.get $state)))
 
 ;; Leaves out the successors that were found a short time ago.
 (func $thin

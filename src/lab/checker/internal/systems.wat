@@ -18,6 +18,7 @@
 (func $expandSystem (param $state i32)
   (global.set $event (i32.const 0))
   (global.set $taken (i32.const 0))
+  (global.set $isBeyond (i32.const 0))
   (global.set $last (global.get $out))
   (call $run (global.get $root) (local.get $state))
   (global.set $out (global.get $last))
@@ -161,6 +162,7 @@
 
       ;; beyond
       (global.set $isCut (i32.const 1))
+      (global.set $isBeyond (i32.const 1))
       (global.set $event (i32.add (global.get $event) (i32.const 1)))
       (local.set $vector (global.get $state))
       (local.set $at (i32.add (local.get $at) (i32.const 4)))
