@@ -93,6 +93,18 @@ const counting = (
     ...more
   })
 
+/** A node sends itself each "done" again, so a step that delivers such a message of its own changes nothing. */
+const echoing = (id: typeof a): Protocol.Protocol<Count> => {
+  const protocol = (counting(NetworkModel.set()).protocol as typeof echoing)(id)
+  return {
+    ...protocol,
+    onMessage: (count, from, message, out) => {
+      if (message === "done") out.send(id, "done")
+      return protocol.onMessage!(count, from, message, out)
+    }
+  }
+}
+
 describe("a search of a system with the kernel", () => {
   it("law: reports the counts, verdicts and traces of one without it, on every network and with every fault", () => {
     for (const network of networks) {
@@ -147,7 +159,7 @@ describe("a search of a system with the kernel", () => {
   it("law: shows `noDeadlock` the same states, and none that a step leaves through the boundary", () => {
     const variants = [
       counting(NetworkModel.unordered(), { nodeBoundary: ({ state }) => state !== 5 }),
-      counting(NetworkModel.set(), { durability: "atomic" }) // a message that is delivered again may change nothing
+      counting(NetworkModel.unordered(), { protocol: echoing })
     ]
     for (const model of variants) {
       const ends: Array<unknown> = []
