@@ -26,10 +26,13 @@ import { forward } from "./forward.mjs"
 const root = fileURLToPath(new URL("..", import.meta.url))
 const path = (...parts) => join(root, ...parts)
 const main = path("dist", "cli", "main.js")
+/** The modules of the command line, until they are bundled. */
+const cli = (...parts) => path("dist", "modules", "cli", ...parts)
 const bin = path("build", "bin")
 const stamp = path("build", "dist.stamp")
 const lock = path("build", "dist.lock")
-const inputs = ["package.json", "tsconfig.base.json", "tsconfig.src.json", "tsconfig.build.json", "scripts/build.mjs"]
+const scripts = ["scripts/build.mjs", "scripts/join.mjs"]
+const inputs = ["package.json", "tsconfig.base.json", "tsconfig.src.json", "tsconfig.build.json", ...scripts]
 
 /** Returns the time of the last change in src. Folders count too, because they change when a file is deleted. */
 const newestInput = () => {
@@ -113,11 +116,11 @@ const bundle = () => {
   // two packages load other files from their own folders
   const external = ["esbuild", "lmdb", `./${swagger}`]
   const threads = ["checkWorker", "graphThread", "seedWorker", "sortThread"].map((name) =>
-    path("dist", "cli", "internal", `${name}.js`)
+    cli("internal", `${name}.js`)
   )
   const { metafile } = buildSync({
     ...common,
-    entryPoints: [main, path("dist", "cli", "internal", "compiled.js"), ...threads],
+    entryPoints: [cli("main.js"), cli("internal", "compiled.js"), ...threads],
     outdir: bin,
     entryNames: "[name]",
     splitting: true,
@@ -132,14 +135,12 @@ const bundle = () => {
   })
   // compiled.ts runs these files, each of which has only one command
   for (const command of ["Check", "Node"]) {
-    const others = readdirSync(path("dist", "cli")).filter((name) =>
-      !new RegExp(`^(${command}|Errors|Output)\\.js$`).test(name)
-    )
+    const others = readdirSync(cli()).filter((name) => !new RegExp(`^(${command}|Errors|Output)\\.js$`).test(name))
     const unused = ["./scenarioOptions.js", "./subjectOptions.js"]
     if (command === "Node") unused.push("./modelOptions.js", "./branches.js", "./wizard.js", "@nats-io/transport-node")
     buildSync({
       ...common,
-      entryPoints: [path("dist", "cli", "internal", "commandLine.js")],
+      entryPoints: [cli("internal", "commandLine.js")],
       outfile: join(bin, `${command.toLowerCase()}.cjs`),
       format: "cjs",
       external: [...external, ...others.map((name) => `../${name}`), ...unused],
@@ -151,9 +152,9 @@ const bundle = () => {
   }
   writeFileSync(join(bin, "LICENCES.txt"), licences(Object.keys(metafile.inputs)))
   mkdirSync(join(bin, "internal"))
-  renameSync(path("dist", "cli", workload), join(bin, workload))
+  renameSync(cli(workload), join(bin, workload))
   copyFileSync(path("node_modules", "@effect", "platform", "dist", "esm", swagger), join(bin, swagger))
-  rmSync(path("dist", "cli"), { recursive: true })
+  for (const folder of [cli(), path("dist", "cli")]) rmSync(folder, { recursive: true })
   renameSync(bin, path("dist", "cli"))
   chmodSync(main, 0o755)
   for (const command of ["check", "node"]) {
@@ -161,6 +162,12 @@ const bundle = () => {
     const { status, stderr } = spawnSync(process.execPath, [script, command], { encoding: "utf8", timeout: 120_000 })
     if (status !== 0) throw new Error(`scripts/compiled.mjs ${command} failed: ${stderr}`)
   }
+}
+
+const succeeds = (...words) => {
+  const { error, status } = spawnSync(process.execPath, words, { cwd: root, stdio: ["ignore", 2, 2] })
+  if (error) throw error
+  return status === 0
 }
 
 const compile = () => {
@@ -172,12 +179,8 @@ const compile = () => {
   rmSync(path("dist"), { recursive: true, force: true })
   rmSync(stamp, { force: true })
   const compiler = path("node_modules", "@typescript", "native", "bin", "tsc")
-  const { error, status } = spawnSync(process.execPath, [compiler, "-p", "tsconfig.build.json", "--noEmitOnError"], {
-    cwd: root,
-    stdio: ["ignore", 2, 2]
-  })
-  if (error) throw error
-  if (status !== 0) return false
+  if (!succeeds(compiler, "-p", "tsconfig.build.json", "--noEmitOnError")) return false
+  if (!succeeds(path("scripts", "join.mjs"))) return false
   forward(root)
   bundle()
   writeFileSync(stamp, String(newest))

@@ -4,15 +4,17 @@
 // 2. a program that imports all public modules type-checks with each installed compiler, with the module resolutions
 //    NodeNext and Bundler, and once without skipLibCheck;
 // 3. every link in the package's pages leads to a file of the package;
-// 4. publint and attw find no fault.
+// 4. Node.js and bundlers get the same names from their different files, and a bundle has only what it uses;
+// 5. publint and attw find no fault.
 // usage: node scripts/tarball.mjs, after a build
+import { buildSync } from "esbuild"
 import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs"
 import { writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join, relative, sep } from "node:path"
 import process from "node:process"
-import { fileURLToPath } from "node:url"
+import { fileURLToPath, pathToFileURL } from "node:url"
 
 const root = fileURLToPath(new URL("..", import.meta.url))
 const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
@@ -23,6 +25,11 @@ const run = (command, args, cwd) => {
   const { error, status, stderr, stdout } = spawnSync(command, args, { cwd, encoding: "utf8", maxBuffer: 1 << 28 })
   if (error) throw error
   return { status, text: `${stdout}${stderr}`, stdout }
+}
+
+const runProgram = (text) => {
+  writeFileSync(join(temporary, "program.mjs"), text)
+  return run(process.execPath, ["program.mjs"], temporary)
 }
 
 /** Returns the path of the tarball. */
@@ -62,11 +69,41 @@ const importAll = (specifiers) => {
       outcomes[specifier] = await import(specifier).then(() => "imports", (error) => error.code ?? String(error))
     }
     process.stdout.write(JSON.stringify(outcomes), () => process.exit(0))`
-  const outcome = run(process.execPath, ["--input-type=module", "--eval", program], temporary)
+  const outcome = runProgram(program)
   if (outcome.status !== 0) {
     throw new Error(`importing the modules ended with status ${outcome.status}: ${outcome.text}`)
   }
   return JSON.parse(outcome.stdout)
+}
+
+/** Returns the differences between the joined and the single modules, and between `synod` and its paths. */
+const differences = (installed, names) => {
+  const program = `
+    import assert from "node:assert"
+    const load = (file) => import(${JSON.stringify(pathToFileURL(join(installed, "dist/")).href)} + file + ".js")
+    const isModule = (value) => value?.[Symbol.toStringTag] === "Module"
+    // Schemas store the name of a class. Other functions may get another name.
+    const outline = (value) =>
+      isModule(value) ? Object.fromEntries(Object.entries(value).map(([name, part]) => [name, outline(part)]))
+      : typeof value === "function" && /^class\\b/.test(Function.prototype.toString.call(value)) ? value.name
+      : typeof value
+    for (const name of ${JSON.stringify(names)}) {
+      assert.deepStrictEqual(outline(await load(name)), outline(await load("modules/" + name)))
+    }
+    const [{ Actor, KeyValue }, byPath] = await Promise.all([import("synod"), import("synod/services/KeyValue")])
+    assert.deepStrictEqual({ ...KeyValue }, { ...byPath })
+    assert.strictEqual(Object.getPrototypeOf(Actor), null)
+    process.exit(0)`
+  const { status, text } = runProgram(program)
+  return status === 0 ? undefined : text
+}
+
+/** Returns the files of the package that esbuild puts into the bundle of a program. */
+const bundled = (contents, options) => {
+  const stdin = { contents, resolveDir: temporary }
+  const common = { bundle: true, write: false, metafile: true, format: "esm", external: ["effect", "node:*"] }
+  const [{ inputs }] = Object.values(buildSync({ stdin, ...common, ...options }).metafile.outputs)
+  return Object.keys(inputs).flatMap((file) => file.split("/synod/dist/").slice(1))
 }
 
 /** Returns the links to files that are not in the package. */
@@ -161,6 +198,17 @@ try {
     if (outcomes[name] !== "imports") failures.push(`${name} cannot be imported: ${outcomes[name]}`)
   }
   console.log(`imports: ${hidden.length} internal modules refused, ${open.length} public ones imported`)
+
+  const single = open.filter((name) => hidden.includes(`modules/${name}`) && outcomes[specifier(name)] === "imports")
+  const different = differences(installed, single)
+  if (different !== undefined) failures.push(`the joined modules differ from the single ones:\n${different}`)
+  for (const options of [{ platform: "node" }, { platform: "browser", conditions: [] }]) {
+    const files = bundled(`export { Prng } from "synod"`, options)
+    if (files.join() !== "modules/index.js,modules/core/Prng.js") {
+      failures.push(`a bundle of Prng has the files ${files.join(", ")}`)
+    }
+  }
+  console.log(`joined modules: ${single.length} compared`)
 
   for (const [name, file] of Object.entries(manifest.bin)) {
     const path = join(installed, file)

@@ -9,6 +9,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { BuildFailure, Message, OnResolveArgs, OnResolveResult, Plugin } from "esbuild"
+import { existsSync } from "node:fs"
 import { mkdtemp, readFile, rm, stat, writeFile } from "node:fs/promises"
 import { isBuiltin } from "node:module"
 import { tmpdir } from "node:os"
@@ -121,8 +122,10 @@ const packages: Plugin = {
       if (/^synod(\/|$)/.test(name)) {
         const isHere = found.errors.length === 0
         const { errors, path, sideEffects } = isHere ? found : await from(fileURLToPath(new URL(".", import.meta.url)))
-        ours ??= /^.*[\\/]dist[\\/]/.exec(path)?.[0]
-        return errors.length === 0 ? { path, sideEffects } : found
+        if (errors.length > 0) return found
+        const single = singleModule(path)
+        ours ??= /^.*[\\/]dist[\\/](modules[\\/])?/.exec(single)?.[0]
+        return { path: single, sideEffects }
       }
       const { errors, path } = found
       return errors.length === 0 && /\.[cm]?js$/.test(path) ? { path: pathToFileURL(path).href, external: true } : found
@@ -143,11 +146,17 @@ const packages: Plugin = {
       const contents = partOfIndex(await readFile(path, "utf8"), await readFile(importer, "utf8"), name)
       return contents === undefined ? found : { ...found, suffix: `?${indexes.push(contents) - 1}` }
     })
-    build.onLoad({ filter: /[\\/]dist[\\/]\w+\.js$/ }, ({ suffix }) => {
+    build.onLoad({ filter: /[\\/]dist[\\/](modules[\\/])?\w+\.js$/ }, ({ suffix }) => {
       const contents = suffix === "" ? undefined : indexes[Number(suffix.slice(1))]
       return contents === undefined ? undefined : { contents }
     })
   }
+}
+
+/** Returns the file that bundlers take instead of one that Node.js takes. The first release has only one of each. */
+const singleModule = (path: string): string => {
+  const single = path.replace(/^.*[\\/]dist([\\/])/, "$&modules$1")
+  return existsSync(single) ? single : path
 }
 
 const isBuildFailure = (error: unknown): error is BuildFailure => error instanceof Error && "errors" in error
