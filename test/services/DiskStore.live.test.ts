@@ -96,6 +96,21 @@ it.scopedLive("a count stops when its version is closed", () =>
     expect(yield* Effect.flip(listing.list("k", { limit: 2 }))).toMatchObject({ _tag: "Compacted", wanted: 7 })
   }))
 
+it.scopedLive("a version that is closed in the middle of its entries keeps nothing of the disk", () =>
+  Effect.gen(function*() {
+    const { data, flush, write } = yield* filled
+    // LMDB has room for 126 readers
+    for (let i = 0; i < 150; i++) {
+      const version = data.version()
+      const entries = version.entries()
+      expect(entries.next().value).toEqual(["a", i === 0 ? "" : `${i - 1}`])
+      version.close()
+      if (i === 0) expect(() => entries.next()).toThrow("this version of the map on disk is closed")
+      write(() => data.set("a", `${i}`))
+      yield* flush
+    }
+  }))
+
 it.scopedLive("a transaction writes the keys of a lease once", () =>
   Effect.gen(function*() {
     const { data, write } = yield* DiskMap.engine.open(yield* temporary)

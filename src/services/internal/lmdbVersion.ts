@@ -14,6 +14,9 @@ const keysInStep = 8_192
 const lookupsInStep = 256
 
 export class LmdbVersion implements RowsVersion {
+  /** An open cursor keeps its transaction. If it is closed after the database, the process crashes. */
+  private readonly cursors = new Set<Iterator<unknown>>()
+
   constructor(
     private readonly disk: Database<string, Uint8Array>,
     readonly transaction: Transaction,
@@ -53,13 +56,19 @@ export class LmdbVersion implements RowsVersion {
     const start = encodeKey(after !== undefined && after > prefix ? after : prefix).subarray(0, maxKeyBytes)
     let next = 0
     this.check()
-    for (const { key: bytes, value } of this.disk.getRange({ start, transaction: this.transaction })) {
-      const key = decodeKey(bytes)
-      if (!key.startsWith(prefix)) break
-      while (next < changed.length && changed[next]! < key) yield* this.change(changed[next++]!)
-      if (changed[next] === key) yield* this.change(changed[next++]!)
-      else if (isIn(key)) yield [key, decodeValue(value)]
-      this.check()
+    const cursor = this.disk.getRange({ start, transaction: this.transaction })[Symbol.iterator]()
+    this.cursors.add(cursor)
+    try {
+      for (let row = cursor.next(); row.done !== true; row = cursor.next()) {
+        const key = decodeKey(row.value.key)
+        if (!key.startsWith(prefix)) break
+        while (next < changed.length && changed[next]! < key) yield* this.change(changed[next++]!)
+        if (changed[next] === key) yield* this.change(changed[next++]!)
+        else if (isIn(key)) yield [key, decodeValue(row.value.value)]
+        this.check()
+      }
+    } finally {
+      this.end(cursor)
     }
     while (next < changed.length) yield* this.change(changed[next++]!)
   }
@@ -94,7 +103,12 @@ export class LmdbVersion implements RowsVersion {
     if (value !== undefined) yield [key, value]
   }
 
+  private end(cursor: Iterator<unknown>): void {
+    if (this.cursors.delete(cursor)) cursor.return?.()
+  }
+
   close(): void {
+    for (const cursor of this.cursors) this.end(cursor)
     if (this.versions.delete(this)) this.transaction.done()
   }
 }
