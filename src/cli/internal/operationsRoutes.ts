@@ -3,6 +3,7 @@
  *
  * @since 0.1.0
  */
+import * as NodeHttpServerRequest from "@effect/platform-node/NodeHttpServerRequest"
 import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
@@ -59,25 +60,46 @@ const refusal = (error: AdministrationRefused | Unavailable | OutcomeUnknown) =>
     ? new Api.AdministrationRefused({ executed: false, reason: error.reason, message: error.message })
     : failure(error)
 
-export const backupRoutes = ({ cluster = "synod", store: { replica } }: Options) =>
-  HttpApiBuilder.group(
+/** Each backup keeps an old state: in memory, or as one of the 126 readers of LMDB. */
+const maxBackups = 16
+
+const tooMany = new Api.NotExecuted({
+  executed: false,
+  reason: "Overloaded",
+  message: `this member is sending ${maxBackups} backups; nothing was executed`
+})
+
+export const backupRoutes = ({ cluster = "synod", store: { replica } }: Options) => {
+  let backups = 0
+  const admitted = Effect.acquireRelease(
+    Effect.suspend(() => backups < maxBackups ? Effect.succeed(backups++) : Effect.fail(tooMany)),
+    () => Effect.sync(() => backups--)
+  )
+  return HttpApiBuilder.group(
     Api.api,
     "backups",
     (handlers) =>
-      handlers.handleRaw("backup", ({ urlParams }) =>
+      handlers.handleRaw("backup", ({ request, urlParams }) =>
         Effect.gen(function*() {
+          yield* admitted
           const { node } = yield* replica.status
           // a refusal needs a status, and the snapshot is taken when the client reads: then the local state has at
           // least this
           yield* Effect.mapError(replica.read(() => undefined, urlParams), notExecuted)
           const taken = Effect.orDie(replica.read(snapshotOf, { level: "stale" }))
+          let isWhole = false
+          // the server would end a failed stream like a complete one, and `curl` would report success
+          const breakOff = () => isWhole || NodeHttpServerRequest.toServerResponse(request).destroy()
           const pieces = Stream.acquireRelease(taken, ({ close }) => Effect.sync(close)).pipe(
             Stream.mapEffect((snapshot) =>
               Effect.map(snapshot.count, (keys) => backupOf(snapshot, { cluster, node, keys }))
             ),
             Stream.flatMap((backup) => Stream.fromIteratorSucceed(backup, 1)),
-            Stream.tap(() => turn)
+            Stream.tap(() => turn),
+            Stream.onDone(() => Effect.sync(() => isWhole = true)),
+            Stream.ensuring(Effect.sync(breakOff))
           )
           return HttpServerResponse.stream(pieces, { contentType: "application/x-ndjson" })
         }))
   )
+}
