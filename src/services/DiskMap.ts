@@ -39,7 +39,7 @@ export interface ReadonlyDiskMap {
   readonly has: (key: string) => boolean
   /** Returns the number of keys with a prefix. It visits each of them, and so does `size`. */
   readonly count: (prefix?: string) => number
-  /** Iterates in the order of the keys, by UTF-16 code units. Do not change the map meanwhile. */
+  /** Iterates in the order of the keys, by UTF-16 code units. Do not change the map meanwhile. You may stop at any entry. */
   readonly entries: (range?: Range) => IterableIterator<readonly [key: string, value: string]>
 }
 

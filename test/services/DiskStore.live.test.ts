@@ -1,6 +1,7 @@
 /** A store on disk: its values and copies, and the cost of its listings and leases. */
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import { statSync } from "node:fs"
 import type { Terms } from "synod/protocols/key-value/Entries"
 import type { LeaseRequest } from "synod/protocols/key-value/Leases"
 import * as DiskMap from "synod/services/DiskMap"
@@ -109,6 +110,32 @@ it.scopedLive("a version that is closed in the middle of its entries keeps nothi
       write(() => data.set("a", `${i}`))
       yield* flush
     }
+  }))
+
+it.scopedLive("an iterator of a map need not be finished, and continues after any number of commits and others", () =>
+  Effect.gen(function*() {
+    const { data, flush, write } = yield* filled
+    const slow = data.entries({ prefix: "k0" })
+    for (let i = 0; i < 150; i++) {
+      expect(slow.next().value).toEqual([keyOf(2 * i), ""])
+      for (let j = 0; j < 20; j++) expect(data.entries().next().value).toEqual(["a", i === 0 ? "" : `${i - 1}`])
+      expect(slow.next().value).toEqual([keyOf(2 * i + 1), ""])
+      write(() => data.set("a", `${i}`))
+      yield* flush
+    }
+    expect([...slow].length).toBe(10_000 - 300)
+  }))
+
+it.scopedLive("an iterator that is not finished does not keep the disk from reclaiming space", () =>
+  Effect.gen(function*() {
+    const folder = yield* temporary
+    const { data, flush, write } = yield* DiskMap.engine.open(folder)
+    for (let i = 0; i < 40; i++) {
+      write(() => data.set("a", `${i}`.padEnd(500_000)))
+      yield* flush
+      if (i === 0) data.entries().next()
+    }
+    expect(statSync(`${folder}/data.mdb`).size).toBeLessThan(10_000_000)
   }))
 
 it.scopedLive("a transaction writes the keys of a lease once", () =>

@@ -12,6 +12,7 @@ import type { Database, RootDatabase } from "lmdb"
 import { Reader, Writer } from "../../network/Codec.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { StorageFailed } from "../../storage/StorageError.js"
+import type { Range } from "../DiskMap.js"
 import type { OpenState } from "../DiskState.js"
 import { checkedKey, decodeValue, encodeValue, maxKeyBytes, transientKey } from "./diskEncoding.js"
 import type { Rows } from "./diskTables.js"
@@ -32,11 +33,15 @@ const pauseMillis = 10
 const maxPauseMillis = 100
 const never = new Int32Array(new SharedArrayBuffer(4))
 
+const maxLent = 16
+
 const pieceBytes = 262_144
 
 export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
   private readonly backlog = new Backlog()
   private readonly versions = new Set<LmdbVersion>()
+  /** The versions that iterators of the map are reading, the oldest first. */
+  private readonly lent = new Set<LmdbVersion>()
   /** Resolves when the oldest groups are on disk or have failed. */
   private commit: Promise<void> | undefined
   private timer: ReturnType<typeof setTimeout> | undefined
@@ -68,7 +73,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     return true
   }
 
-  readonly entries: Rows["entries"] = (range) => this.during((version) => version.entries(range))
+  readonly entries: Rows["entries"] = (range) => this.rows(range)
 
   readonly count = (prefix: string): number => {
     const version = this.version()
@@ -84,13 +89,32 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
       new LmdbVersion(this.entriesOnDisk, this.root.useReadTransaction(), this.backlog.entries(), this.versions)
     )
 
-  private *during<A>(read: (version: LmdbVersion) => Iterable<A>): Generator<A> {
-    const version = this.version()
-    try {
-      yield* read(version)
-    } finally {
-      version.close()
+  /**
+   * A caller may take the first entry and drop the iterator. So the map closes its version after a commit, or when there
+   * are too many, and an iterator that goes on takes another one.
+   */
+  private *rows({ after: first, prefix }: Range = {}): Generator<readonly [string, string]> {
+    const { lent } = this
+    for (let after = first, isEnd = false; !isEnd;) {
+      const version = this.version()
+      lent.add(version)
+      if (lent.size > maxLent) this.takeBack(lent.values().next().value!)
+      try {
+        for (const entry of version.entries({ after, prefix })) {
+          yield entry
+          after = entry[0]
+          if (!version.isOpen()) break
+        }
+        isEnd = version.isOpen()
+      } finally {
+        this.takeBack(version)
+      }
     }
+  }
+
+  private takeBack(version: LmdbVersion): void {
+    this.lent.delete(version)
+    version.close()
   }
 
   readonly note = (name: string): Uint8Array | undefined => {
@@ -127,6 +151,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     this.commit = failureOf(this.file, written).then((error) => {
       this.commit = undefined
       if (error !== undefined) return void this.failed("the writing", error)
+      for (const version of this.lent) this.takeBack(version)
       this.root.resetReadTxn()
       backlog.closed.splice(0, groups.length)
       if (backlog.weight > 0) this.timer ??= setTimeout(() => this.begin(), 0)
