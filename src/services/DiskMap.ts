@@ -69,7 +69,7 @@ export interface DiskMap extends ReadonlyDiskMap {
   readonly set: (key: string, value: string) => void
   /** Deletes a key. Returns whether it was there. */
   readonly delete: (key: string) => boolean
-  /** Returns another map of the same state. It changes in the same transactions. */
+  /** Returns another map of the same state. It changes in the same transactions. A name with U+0000 is a `RangeError`. */
   readonly table: (name: string) => DiskMap
   /** Returns the present version, with all tables, which later commands do not change. */
   readonly version: () => DiskMapVersion

@@ -138,6 +138,25 @@ it.scopedLive("an iterator that is not finished does not keep the disk from recl
     expect(statSync(`${folder}/data.mdb`).size).toBeLessThan(10_000_000)
   }))
 
+it.scopedLive("a value that is not a string fails its command, and not the disk", () =>
+  Effect.gen(function*() {
+    const { data, flush, write } = yield* DiskMap.engine.open(yield* temporary)
+    write(() => data.set("a", "kept"))
+    for (const value of [5, undefined, null, {}]) {
+      expect(() => write(() => data.set("a", value as string))).toThrow("the values of a map on disk are strings")
+    }
+    yield* flush
+    expect(data.get("a")).toBe("kept")
+  }))
+
+it.scopedLive("no name of a table leads to the keys of another one", () =>
+  Effect.gen(function*() {
+    const { data, write } = yield* DiskMap.engine.open(yield* temporary)
+    write(() => data.table("a").set("b\u0000c", "secret"))
+    const version = data.version()
+    for (const map of [data, version]) expect(() => map.table("a\u0000b")).toThrow(RangeError)
+  }))
+
 it.scopedLive("a transaction writes the keys of a lease once", () =>
   Effect.gen(function*() {
     const { data, write } = yield* DiskMap.engine.open(yield* temporary)

@@ -17,7 +17,16 @@ export interface Rows extends ReadonlyRows, Pick<DiskMap, "delete" | "set"> {
 export interface RowsVersion extends ReadonlyRows, Pick<DiskMapVersion, "close" | "counting" | "isOpen"> {}
 
 /** No name is the beginning of another one with this character. */
-const prefixOf = (name: string): string => `${name}\u0000`
+const prefixOf = (name: string): string => {
+  if (name.includes("\u0000")) throw new RangeError("the name of a table must not contain the character U+0000")
+  return `${name}\u0000`
+}
+
+/** LMDB would refuse another value only at the commit, which stops the node. */
+const checkedValue = (value: unknown): string => {
+  if (typeof value === "string") return value
+  throw new TypeError(`the values of a map on disk are strings, and this one has the type ${typeof value}`)
+}
 
 const reading = (rows: ReadonlyRows, table: string): ReadonlyDiskMap => ({
   get size() {
@@ -44,7 +53,7 @@ export const tableOf = (rows: Rows, name: string): DiskMap => {
     has,
     count,
     entries,
-    set: (key, value) => rows.set(table + key, value),
+    set: (key, value) => rows.set(table + key, checkedValue(value)),
     delete: (key) => rows.delete(table + key),
     table: (other) => tableOf(rows, other),
     version: () => {
