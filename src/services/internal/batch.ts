@@ -5,7 +5,7 @@
  *
  * @internal
  */
-import type { Codec } from "../../network/Codec.js"
+import type { Codec, Writer } from "../../network/Codec.js"
 import { CodecError, Reader } from "../../network/Codec.js"
 import { NodeHalted } from "../../node/NodeError.js"
 import type { Limits } from "./limits.js"
@@ -173,6 +173,16 @@ export const batchCodec = <C>(
   }
 }
 
+/** Encodes a result. The error says whose value is wrong, because no code of the user is on its stack. */
+export const encodeResult = <R>(codec: Codec<R>, result: R, writer: Writer): void => {
+  try {
+    codec.encode(result, writer)
+  } catch (cause) {
+    if (cause instanceof CodecError) throw cause
+    throw new TypeError(`a command has a result that the Schema of results cannot encode: ${String(cause)}`, { cause })
+  }
+}
+
 /** For each command, its result or why `apply` threw. */
 export const resultsCodec = <R>(result: Codec<R>): Codec<Results<R>> => ({
   encode: ({ results, revision }, writer) => {
@@ -181,7 +191,7 @@ export const resultsCodec = <R>(result: Codec<R>): Codec<Results<R>> => ({
     for (const one of results) {
       writer.boolean(one instanceof Thrown)
       if (one instanceof Thrown) writer.string(one.detail)
-      else result.encode(one, writer)
+      else encodeResult(result, one, writer)
     }
   },
   decode: (reader) => {

@@ -1,0 +1,36 @@
+/** The results of a machine on disk. */
+import { expect, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
+import * as Network from "synod/network/Network"
+import * as DiskMap from "synod/services/DiskMap"
+import * as DiskState from "synod/services/DiskState"
+import * as Raft from "synod/services/Raft"
+import * as Storage from "synod/storage/Storage"
+import { temporary } from "../storage/support.js"
+
+class Names extends DiskState.Tag<Names>()("Names", {
+  engine: DiskMap.engine,
+  command: Schema.String,
+  result: Schema.String,
+  apply: (names, name) => {
+    names.set(name, "known")
+    return names.get(name.toLowerCase())!
+  }
+}) {}
+
+it.scopedLive("a result that its Schema cannot encode undoes its command, and the node goes on", () =>
+  Effect.gen(function*() {
+    const node = Names.layer.pipe(
+      Layer.provide(Raft.layer({ node: "a", nodes: ["a"] })),
+      Layer.provide([Storage.layerFile({ directory: yield* temporary }), Network.layerMemory()])
+    )
+    yield* Effect.gen(function*() {
+      const names = yield* Names
+      const failure = yield* Effect.flip(Effect.sandbox(names.propose("Ada")))
+      expect(String(failure)).toContain("a result that the Schema of results cannot encode")
+      expect(yield* names.propose("alan")).toBe("known")
+      expect(yield* names.read((data) => [...data.entries()])).toEqual([["alan", "known"]])
+    }).pipe(Effect.provide(node))
+  }))
