@@ -24,7 +24,10 @@ const text: Codec<string> = {
     if (value === "unencodable") throw new Error("no")
     writer.string(value)
   },
-  decode: (reader) => reader.string()
+  decode: (reader) => {
+    const value = reader.string()
+    return value === "filtered" ? reader.fail("not a word") : value
+  }
 }
 
 const bench = (options: Partial<ClientOptions> = {}) => {
@@ -286,6 +289,16 @@ describe("Client", () => {
     it.tick(100)
     it.asked[1]!.answer({ _tag: "SessionExpired" })
     expect(it.ended).toEqual(["a: OutcomeUnknown SessionExpired"])
+  })
+
+  it("a command that no member could decode is the caller's defect, and does not enter the log", () => {
+    const it = opened()
+    for (const command of ["a", "filtered", "b"]) it.propose(command)
+    it.turn()
+    expect(it.batches()).toEqual(["7.2 a,b"])
+    expect(it.ended).toEqual([
+      "filtered: defect the value does not satisfy its Schema: not a word; nothing was executed"
+    ])
   })
 
   it("a throw in apply and a value without an encoding are the caller's defects, and a command that is too large is refused", () => {

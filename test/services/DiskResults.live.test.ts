@@ -13,14 +13,14 @@ import { temporary } from "../storage/support.js"
 class Names extends DiskState.Tag<Names>()("Names", {
   engine: DiskMap.engine,
   command: Schema.String,
-  result: Schema.String,
+  result: Schema.NonEmptyString,
   apply: (names, name) => {
-    names.set(name, "known")
+    names.set(name, name === "nobody" ? "" : "known")
     return names.get(name.toLowerCase())!
   }
 }) {}
 
-it.scopedLive("a result that its Schema cannot encode undoes its command, and the node goes on", () =>
+it.scopedLive("a result that does not satisfy its Schema undoes its command, and the node goes on", () =>
   Effect.gen(function*() {
     const node = Names.layer.pipe(
       Layer.provide(Raft.layer({ node: "a", nodes: ["a"] })),
@@ -30,6 +30,7 @@ it.scopedLive("a result that its Schema cannot encode undoes its command, and th
       const names = yield* Names
       const failure = yield* Effect.flip(Effect.sandbox(names.propose("Ada")))
       expect(String(failure)).toContain("a result that the Schema of results cannot encode")
+      expect(String(yield* Effect.flip(Effect.sandbox(names.propose("nobody"))))).toContain("not a NonEmptyString")
       expect(yield* names.propose("alan")).toBe("known")
       expect(yield* names.read((data) => [...data.entries()])).toEqual([["alan", "known"]])
     }).pipe(Effect.provide(node))

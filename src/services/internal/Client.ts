@@ -24,6 +24,7 @@ import { earliest, Flight } from "./Flight.js"
 import { tooLarge } from "./limits.js"
 import { oncePerTurn } from "./oncePerTurn.js"
 import { defectOf, unavailable, unknown } from "./outcomes.js"
+import { assertReadable } from "./readable.js"
 import { Reads } from "./Reads.js"
 import { Waiting } from "./Waiting.js"
 
@@ -173,6 +174,7 @@ export class Client<S, C, R> {
     }
     try {
       this.command.encode(command, writer)
+      assertReadable(this.command, writer, before)
     } catch (error) {
       return refuse(Exit.die(error))
     }

@@ -10,6 +10,7 @@ import { machine } from "../StateMachine.js"
 import { encodeResult } from "./batch.js"
 import type { Held } from "./diskHost.js"
 import { DiskHost } from "./diskHost.js"
+import { assertReadable } from "./readable.js"
 
 /** Each replica needs a machine of its own. */
 export const diskMachine = <T, C, R, CI, RI>(
@@ -31,6 +32,7 @@ export const diskMachine = <T, C, R, CI, RI>(
         // the results are stored with the data, so a wrong one would stop each member at this entry
         scratch.reset()
         encodeResult(made.result, outcome, scratch)
+        assertReadable(made.result, scratch, 0)
         return outcome
       })
     ]
