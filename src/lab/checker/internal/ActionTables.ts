@@ -80,8 +80,8 @@ class ActionTables {
       }
       const head = heads.get(asked)
       if (head !== undefined) cells.set(head, at)
-      else {answers.begin(at, (state) =>
-          typeof asked === "number" ? kernel.judge(asked, state) : this.write(asked, state))}
+      else if (typeof asked === "number") answers.begin(at, (state) => kernel.judge(asked, state))
+      else answers.begin(at, (state) => this.write(asked, state))
       cells.set(keys, at + questionHead)
       this.places.set(asked, at)
       at += questionHead + 2
