@@ -115,7 +115,7 @@ export const nact = async (): Promise<Started> => {
   )
 }
 
-/** If V8 freed the actors of an earlier round between the two readings, their size would be subtracted. */
+/** The actors of the last round. If V8 freed them between the two readings, their size would be subtracted. */
 const weighed: Array<Crowd> = []
 
 /** The share of the heap of one of n idle actors; then each gets a message, to show that it was there. */
@@ -125,7 +125,7 @@ const weigh = (create: (n: number) => Promise<Crowd>): Started => ({
     const before = heap()
     const crowd = await create(n)
     const value = (heap() - before) / n
-    weighed.push(crowd)
+    weighed[0] = crowd
     await crowd.tellEach()
     return { operations: n, checksum: String(total.sum), value }
   }
