@@ -59,7 +59,7 @@ const withFastNamespaces = (code) =>
 const plugin = {
   name: "modules",
   load: (id) => ({ code: readFileSync(id, "utf8"), map: readFileSync(`${id}.map`, "utf8") }),
-  // Without comments and in ASCII, the text is read in less time. In a joined file, esbuild would rename classes.
+  // Removes the comments of each module. In a joined file, esbuild would rename classes.
   transform: (code) => transform(code, { sourcemap: true, sourcesContent: false }),
   renderChunk: (code) => ({ code: withFastNamespaces(code), map: null })
 }

@@ -45,7 +45,7 @@ export interface ReadonlyDiskMap {
 
 /**
  * A version of a map that does not change. The disk reclaims no space until it is closed. LMDB has room for 126 open
- * versions, including those of listings and copies. One more is a failure of the storage.
+ * versions of different commits, including those of listings and copies. One more is a failure of the storage.
  *
  * @since 0.1.0
  * @category models

@@ -33,6 +33,7 @@ const pauseMillis = 10
 const maxPauseMillis = 100
 const never = new Int32Array(new SharedArrayBuffer(4))
 
+/** Maximum number of unfinished iterators that keep a version. Each version has a copy of the backlog. */
 const maxLent = 16
 
 const pieceBytes = 262_144

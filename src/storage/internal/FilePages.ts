@@ -30,7 +30,7 @@ const scratchBytes = 262_144
 /** Pages that are at most this far apart are preloaded by one read. */
 const gapBytes = 32_768
 
-/** A shorter page is hashed in less time than a task of the thread pool costs. */
+/** A shorter page is hashed on the event loop, because each task of the thread pool has a cost of its own. */
 const preparedBytes = 16_384
 
 /** More packs are merged, since each is an open file. */
