@@ -24,10 +24,10 @@ import type { DropReason } from "../Network.js"
 export const firstVersion = 3
 
 /**
- * The version of this release. From version 4 on, a node declares the meaning of the bytes on its channels. Two nodes
- * use the lower one of their versions.
+ * The version of this release. From version 4 on, a node declares the meaning of the bytes on its channels. From
+ * version 5 on, a replica checks the states that its commands produce. Two nodes use the lower one of their versions.
  */
-export const ownVersion = 4
+export const ownVersion = 5
 
 /** Maximum size of a handshake frame. */
 export const maxHandshakeBytes = 4_096
