@@ -5,7 +5,8 @@
  * The growth by a command is the result of `Definition.growth`, or the size of the command, which is too much if the
  * command replaces or removes something. Until the state reaches half of its limit, the size of the commands is used
  * for every machine, because it costs nothing. Then the state is measured once, and `growth` is used from there on.
- * A size that may be too large is measured again when a command is refused, because no snapshot follows a refusal.
+ * After any command the size may be too large. It is measured again when a command is refused, because no snapshot
+ * follows a refusal.
  *
  * @internal
  */
@@ -57,8 +58,8 @@ export class StateSize {
     let growth = 0
     if (this.isExact) { for (const command of commands) growth += growthOf(machine, state, command, length) }
     else this.guessed += growth = length
-    // each command is compared with the state before the batch, so a key that two of them add counts twice
-    if (!this.isExact || commands.length > 1) this.doubts++
+    // `growth` is an estimate too: a command may remove more than it names, and two of a batch may add the same key
+    this.doubts++
     this.grown += growth
     this.bytes = Math.max(0, this.bytes + growth)
   }

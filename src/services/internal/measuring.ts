@@ -32,7 +32,9 @@ export const make = <S, C, R>(
         measured = undefined
         return "accepted"
       },
-      fail: () => {}, // the next snapshot fails too, and reports the reason
+      fail: () => {
+        measured = undefined // the next snapshot fails too, and reports the reason
+      },
       now
     })
     return () => {
