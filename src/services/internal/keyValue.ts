@@ -9,7 +9,8 @@ import type { Codec, Reader, Writer } from "../../network/Codec.js"
 import { ledgerOf } from "../../protocols/key-value/Entries.js"
 import type { Command, Result, Store } from "../../protocols/key-value/KeyValue.js"
 import * as Semantics from "../../protocols/key-value/KeyValue.js"
-import type { Operation } from "../../protocols/key-value/Transaction.js"
+import type { LeaseRequest } from "../../protocols/key-value/Leases.js"
+import type { Operation, Transaction } from "../../protocols/key-value/Transaction.js"
 import { firstKeyOf, leased, leaseRequest, transacted, transaction } from "./keyValueCommands.js"
 import { packers, state } from "./keyValueState.js"
 
@@ -126,9 +127,9 @@ const detailBytes = 16
 
 const growth = (store: Store, command: Command): number => {
   if (command._tag === "Transact") {
-    return Math.max(growthOf(store, command.success ?? []), growthOf(store, command.failure ?? []))
+    return growthOf(store, (succeeds(store, command) ? command.success : command.failure) ?? [])
   }
-  if (command._tag === "Lease") return command.request._tag === "Grant" ? detailBytes : 0
+  if (command._tag === "Lease") return leaseGrowth(store, command.request)
   const { key } = command
   const before = store.get(key)
   const after = command._tag === "Put"
@@ -139,6 +140,21 @@ const growth = (store: Store, command: Command): number => {
     ? command.to
     : before
   return entryBytes(key, after) - entryBytes(key, before) + detailsGrowth(store, key, before, after)
+}
+
+/** Whether the comparisons of a transaction hold. */
+const succeeds = (store: Store, { compare = [] }: Transaction): boolean => {
+  if (compare.length === 0) return true
+  const [, { transacted }] = Semantics.apply(store, { _tag: "Transact", key: "", compare })
+  return typeof transacted === "object" && transacted.succeeded
+}
+
+/** The end of a lease deletes its keys. */
+const leaseGrowth = (store: Store, request: LeaseRequest): number => {
+  if (request._tag === "Grant") return detailBytes
+  const lease = request._tag === "Renew" ? undefined : ledgerOf(store)?.leases.get(String(request.lease))
+  if (lease === undefined || (request._tag === "Expire" && request.renewals !== lease.renewals)) return 0
+  return growthOf(store, Array.from(lease.keys, ([key]) => ({ _tag: "Delete", key }))) - detailBytes
 }
 
 /** Returns the growth by the details of a key, which contain the key once more. */
