@@ -9,7 +9,7 @@
  * |---|---|
  * | the handler fails with the declared failure | receives it |
  * | the handler crashes | receives the defect `ActorTerminated`. The request is not handled again, also if it is persisted |
- * | the supervision ends the actor | so do the senders of all requests in the mailbox. The next request starts a new actor |
+ * | the supervision ends the actor | so do the senders of the requests in the mailbox and the stash. Persisted ones are handled by a new actor |
  * | the mailbox is full | receives `MailboxFull`; a persisted request waits in the storage |
  * | the sender is interrupted | a waiting request leaves the mailbox. A running handler completes, unless it uses `Actor.interruptible` |
  * | the entity is idle, or its shard moves | nothing. The actor stops with its `stopping`; persisted requests without a reply are handled by the next one |
@@ -38,20 +38,21 @@
  *
  * @since 0.1.0
  */
+import { Persisted } from "@effect/cluster/ClusterSchema"
 import type * as Entity from "@effect/cluster/Entity"
 import { Sharding } from "@effect/cluster/Sharding"
-import * as Duration from "effect/Duration"
+import type * as Rpc from "@effect/rpc/Rpc"
+import * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import type { AnyRequest, Asked, Behavior, Failure, Success, Tagged } from "../actor/Actor.js"
 import { ActorTerminated, AskTimeout, MailboxFull } from "../actor/ActorError.js"
-import * as ActorRef from "../actor/ActorRef.js"
 import { ActorSystem } from "../actor/ActorSystem.js"
-import type { Cell } from "../actor/internal/Cell.js"
-import { isRequest } from "../actor/internal/Declared.js"
 import * as Mailbox from "../actor/Mailbox.js"
 import * as Supervision from "../actor/Supervision.js"
+import * as EntityActor from "./internal/clusterEntityActor.js"
 
 /** Any request of an entity. */
 type AnyRpc = Entity.Any extends Entity.Entity<string, infer Rpcs> ? Rpcs : never
@@ -90,9 +91,6 @@ type Needs<Rpcs extends AnyRpc> = Exclude<
 /** A message class, which has its tag also as a static field. */
 type MessageClass = (new(payload: unknown) => Tagged) & { readonly _tag: string }
 
-/** Whether the actor still receives messages: `spawn` returns cells. */
-const isOpen = (ref: ActorRef.ActorRef<never>): boolean => (ref as unknown as Cell).accepting
-
 /** These do not belong to the declared errors of a request. */
 const isUndeclared = (error: unknown): boolean =>
   error instanceof ActorTerminated || error instanceof AskTimeout || error instanceof MailboxFull
@@ -107,36 +105,16 @@ const messagesOf = (requests: Iterable<string>, classes: ReadonlyArray<unknown>)
 
 type Handler = (request: { readonly payload: unknown }) => Effect.Effect<unknown, unknown>
 
-/** The handlers of one active entity, whose actor ends with the Scope. */
-const serve = <E>(
+/** The handlers of one active entity. */
+const handlersOf = (
   messages: ReadonlyMap<string, MessageClass>,
-  spawn: Effect.Effect<ActorRef.ActorRef<never>, E>
-): Effect.Effect<Record<string, Handler>, never, Scope.Scope | ActorSystem> =>
-  Effect.gen(function*() {
-    const system = yield* ActorSystem
-    let actor = yield* Effect.orDie(spawn)
-    yield* Effect.addFinalizer(() => system.stop(actor))
-
-    /** The supervision may have ended the actor: then the next request starts another one. */
-    const renew = Effect.unsafeMakeSemaphore(1).withPermits(1)(Effect.suspend(() => {
-      if (isOpen(actor)) return Effect.void
-      const next = Effect.map(Effect.orDie(spawn), (ref) => void (actor = ref))
-      return Effect.zipRight(system.await(actor), next)
-    }))
-    const send = (message: Tagged): Effect.Effect<unknown, unknown> =>
-      Effect.suspend(() => {
-        if (!isOpen(actor)) return Effect.zipRight(renew, send(message))
-        const ref = actor as ActorRef.ActorRef<Tagged> // `Serves` has compared the types
-        return isRequest(message)
-          ? ActorRef.ask(ref, message as Tagged & AnyRequest, { timeout: Duration.infinity })
-          : ActorRef.tell(ref, message)
-      })
-
-    return Object.fromEntries(Array.from(messages, ([tag, Message]): [string, Handler] => [
-      tag,
-      ({ payload }) => Effect.catchIf(send(new Message(payload)), isUndeclared, Effect.die)
-    ]))
-  })
+  persisted: ReadonlySet<string>,
+  { deliver, send }: EntityActor.EntityActor
+): Record<string, Handler> =>
+  Object.fromEntries(Array.from(messages, ([tag, Message]): [string, Handler] => {
+    const handle = persisted.has(tag) ? deliver : send
+    return [tag, ({ payload }) => Effect.catchIf(handle(new Message(payload)), isUndeclared, Effect.die)]
+  }))
 
 /**
  * @since 0.1.0
@@ -156,7 +134,7 @@ type Local = Scope.Scope | Entity.CurrentAddress | Entity.CurrentRunnerAddress
 /**
  * Registers an entity whose requests an actor handles. For each request the actor needs a message with the same name,
  * payload, success and error; it may have further messages. A message that is no `Actor.Request` is answered when it is
- * in the mailbox. Requests that are answered by a stream are refused.
+ * in the mailbox, or, if it is persisted, when its handler has run. Requests that are answered by a stream are refused.
  *
  * @example
  * ```ts
@@ -187,11 +165,15 @@ export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged
   const { mailboxCapacity = 1_024, maxIdleTime, supervision = Supervision.restart() } = options
   const mailbox = Mailbox.bounded(mailboxCapacity)
   const messages = messagesOf(entity.protocol.requests.keys(), behavior.messages)
+  const persisted = new Set(
+    Array.from(entity.protocol.requests.values() as Iterable<Rpc.Any> as Iterable<Rpc.AnyWithProps>)
+      .filter(({ annotations }) => Context.get(annotations, Persisted)).map(({ _tag }) => _tag)
+  )
   const build = Effect.gen(function*() {
     const system = yield* ActorSystem
     const context = yield* Effect.context<R>()
     const spawn = Effect.provide(system.spawn(behavior, { mailbox, supervision }), context)
-    const handlers = yield* serve(messages, spawn)
+    const handlers = handlersOf(messages, persisted, yield* EntityActor.make(spawn))
     return handlers as unknown as Entity.HandlersFrom<Rpcs> // `Serves` has compared the types
   })
   return Layer.scopedDiscard(

@@ -29,7 +29,7 @@ import {
 } from "./fiber.js"
 import type { GroupLife } from "./GroupLife.js"
 import type { Table } from "./Handlers.js"
-import { Answered, Ask, askTag, isSpecial, Note, noteTag, type Watcher } from "./Letters.js"
+import { Answered, Ask, askTag, Delivery, isAsked, isSpecial, Note, noteTag, type Watcher } from "./Letters.js"
 import * as Life from "./Life.js"
 import * as Mail from "./Mail.js"
 import { Ring } from "./Ring.js"
@@ -266,17 +266,24 @@ export class Cell implements Runnable, LoopBody {
       }
       const { message } = letter
       if (this.table.find(message._tag) === undefined) Mail.endAsk(letter, Mail.unknownTag(message))
-      return this.deliver(message)
+      if (!(letter instanceof Delivery)) return this.deliver(message)
+      letter.isStarted = true
+      return this.deliverAndReport(letter, message)
     }
     if (letter instanceof Note && letter._tag === noteTag) {
       this.notes--
       this.bound--
       letter.message = letter.open()
-      const result = letter.message === undefined ? this.state : this.deliver(letter.message)
-      if (typeof result !== "object" || result === null || !isSpecial(result)) letter.handled?.()
-      return result
+      return this.deliverAndReport(letter, letter.message)
     }
     return this.deliver(letter)
+  }
+
+  /** Reports the entry as handled if the handler returns a plain state. `settle` does so after an Effect. */
+  private deliverAndReport(letter: Note | Delivery, message: Tagged | undefined): unknown {
+    const result = message === undefined ? this.state : this.deliver(message)
+    if (typeof result !== "object" || result === null || !isSpecial(result)) letter.handled?.()
+    return result
   }
 
   private deliver(message: Tagged): unknown {
@@ -294,7 +301,7 @@ export class Cell implements Runnable, LoopBody {
     }
     const effect = result as Effect.Effect<unknown, unknown, unknown> // `isSpecial` found the type id of an Effect
     const said = letter instanceof Note ? letter.message : letter
-    const declares = said instanceof Ask || (said !== undefined && isRequest(said))
+    const declares = isAsked(said) || (said !== undefined && isRequest(said))
     if (Exit.isExit(effect)) {
       const exit = declares && Exit.isFailure(effect) ? declared(effect.cause) : effect // an Exit is also an Effect
       if (!Exit.isExit(exit) || Exit.isFailure(exit)) return exit
@@ -370,7 +377,7 @@ export class Cell implements Runnable, LoopBody {
     this.asking = undefined
     if (value instanceof Answered) return this.answer(letter, value)
     this.current = undefined
-    if (letter instanceof Note) letter.handled?.()
+    if (letter instanceof Note || letter instanceof Delivery) letter.handled?.()
     if (!(value instanceof Declared)) this.state = value
     else if (letter instanceof Ask) Mail.conclude(this, letter, value)
   }

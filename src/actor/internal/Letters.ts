@@ -3,11 +3,12 @@
  * class, not only their tag.
  */
 import * as Effect from "effect/Effect"
-import type * as Exit from "effect/Exit"
+import * as Exit from "effect/Exit"
 import type { Tagged } from "../Actor.js"
 import type { Terminated } from "../DeathWatch.js"
 import type { Cell } from "./Cell.js"
 import type { Deadlines } from "./Deadlines.js"
+import { isRequest } from "./Declared.js"
 
 export class Answered<A, S> {
   constructor(readonly value: A, readonly next: S) {}
@@ -64,6 +65,24 @@ export class Ask implements Tagged {
     return true
   }
 }
+
+/**
+ * A message whose sender needs to know whether it was handled. A request ends with its answer. Any other message ends
+ * when its handler has returned without stashing it.
+ */
+export class Delivery extends Ask {
+  /** Whether its handler has begun, and has not stashed it. */
+  isStarted = false
+
+  /** Called when its handler has returned a state. */
+  handled(): void {
+    if (this.isStarted && !isRequest(this.message)) this.end(Exit.void)
+  }
+}
+
+/** Whether the handler of this entry has an asker, which can receive a failure and can stop waiting. */
+export const isAsked = (letter: Tagged | undefined): letter is Ask =>
+  letter instanceof Ask && (!(letter instanceof Delivery) || isRequest(letter.message))
 
 /**
  * A message from the runtime: a timer tick, the termination of a watched actor, or the result of `pipe`. `open` returns

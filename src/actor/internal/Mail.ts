@@ -13,7 +13,7 @@ import type { Mailbox } from "../Mailbox.js"
 import type { Cell } from "./Cell.js"
 import { Declared } from "./Declared.js"
 import type { LifeFiber } from "./fiber.js"
-import { Answered, Ask, isLater, Note } from "./Letters.js"
+import { Answered, Ask, Delivery, isLater, Note } from "./Letters.js"
 import type { BackoffDriver } from "./Life.js"
 import { Ring } from "./Ring.js"
 
@@ -79,17 +79,22 @@ export const makeRoom = (cell: Cell): boolean => {
 /** Waits until the mailbox has room, and then adds the message. */
 export const enterLater = (cell: Cell, message: Tagged): Effect.Effect<void> =>
   Effect.async<void>((resume) => {
-    if (!cell.accepting || cell.mailbox.length < cell.bound) { // Effect may have run other fibers in between
-      cell.tell(message)
-      return resume(Effect.void)
-    }
     const sender = { message, resume: () => resume(Effect.void), waiting: true }
-    cell.more.senders.push(sender)
-    cell.bound = 0
+    enter(cell, sender) // there may be room: Effect may have run other fibers in between
     return Effect.sync(() => {
       sender.waiting = false
     })
   })
+
+/** Adds the message of a sender now if there is room, and otherwise after those of the senders that wait. */
+export const enter = (cell: Cell, sender: Sender): void => {
+  if (!cell.accepting || cell.mailbox.length < cell.bound) {
+    cell.tell(sender.message)
+    return sender.resume()
+  }
+  cell.more.senders.push(sender)
+  cell.bound = 0
+}
 
 /** Admits waiting senders in order, as far as there is room. */
 export const admit = (cell: Cell, { senders, stash }: Extras): void => {
@@ -109,6 +114,7 @@ export const stash = (cell: Cell, message: Tagged): boolean => {
   if (cell.mailbox.length - cell.notes + stash.length >= cell.options.mailbox.capacity) return false
   const letter = cell.current instanceof Ask && cell.current.message === message ? cell.current : message
   if (letter instanceof Ask) letter.stashed = true
+  if (letter instanceof Delivery) letter.isStarted = false
   stash.push(letter)
   if (cell.bound > 0) cell.bound--
   return true

@@ -12,7 +12,7 @@ import type { Verdict } from "../ActorRef.js"
 import { Cell } from "./Cell.js"
 import { spanHere } from "./fiber.js"
 import { type Handler, Table } from "./Handlers.js"
-import { Answered, type Ask } from "./Letters.js"
+import { Answered, type Ask, Delivery } from "./Letters.js"
 
 const origins = new WeakMap<object, Tracer.AnySpan>()
 
@@ -24,7 +24,7 @@ const mark = (message: object): void => {
 
 export class TracedCell extends Cell {
   override tell(message: Tagged): Verdict {
-    mark(message)
+    mark(message instanceof Delivery ? message.message : message)
     return super.tell(message)
   }
 

@@ -20,7 +20,7 @@ import * as Tracer from "effect/Tracer"
 import type { Tagged } from "../Actor.js"
 import { AskCycle } from "../ActorError.js"
 import type { Cell } from "./Cell.js"
-import { Ask } from "./Letters.js"
+import { Ask, isAsked } from "./Letters.js"
 import { BUSY } from "./Status.js"
 import { assertInstalled } from "./supported.js"
 
@@ -300,7 +300,7 @@ export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effec
 /** Returns the ask whose handler runs in this fiber. */
 export const askOf = (fiber: LifeFiber): Ask | undefined => {
   const letter = lifeOf(fiber)?.current
-  return letter instanceof Ask ? letter : undefined
+  return isAsked(letter) ? letter : undefined
 }
 
 /**
