@@ -4,9 +4,9 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { mkdir, open, readFile, rename } from "node:fs/promises"
-import { dirname } from "node:path"
+import { basename, dirname } from "node:path"
 import { isNodeId, type NodeId } from "../../core/NodeId.js"
+import { nodeFileSystem, replaceFile } from "../../storage/internal/FileSystem.js"
 import { type AddressBook, PeerAddress } from "./addressBook.js"
 
 const Entries = Schema.parseJson(
@@ -19,7 +19,8 @@ const Entries = Schema.parseJson(
  * addresses again.
  */
 export const read = (file: string): Effect.Effect<ReturnType<AddressBook["entries"]>> =>
-  Effect.tryPromise(() => readFile(file, "utf8")).pipe(
+  Effect.tryPromise(() => nodeFileSystem.readFile(file)).pipe(
+    Effect.map((bytes) => new TextDecoder().decode(bytes)),
     Effect.flatMap(Schema.decode(Entries)),
     Effect.map((entries) =>
       Object.entries(entries).filter((entry): entry is [NodeId, typeof entry[1]] => isNodeId(entry[0]))
@@ -42,15 +43,8 @@ const firstLine = (error: unknown): string => String(error).split("\n", 1)[0]!
 
 /** Replaces the text atomically. */
 const replace = async (file: string, text: string): Promise<void> => {
-  await mkdir(dirname(file), { recursive: true })
-  const draft = await open(`${file}.tmp`, "w")
-  try {
-    await draft.writeFile(text)
-    await draft.sync()
-  } finally {
-    await draft.close()
-  }
-  await rename(`${file}.tmp`, file)
+  await nodeFileSystem.mkdir(dirname(file))
+  await replaceFile(nodeFileSystem, dirname(file), basename(file), new TextEncoder().encode(text))
 }
 
 export const write = (file: string, book: AddressBook): Effect.Effect<void> =>

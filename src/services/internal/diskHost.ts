@@ -13,10 +13,10 @@ import * as Effect from "effect/Effect"
 import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
-import { mkdir, readdir, rm } from "node:fs/promises"
 import type { NodeId } from "../../core/NodeId.js"
 import { PageLost } from "../../core/Pages.js"
 import type { Codec } from "../../network/Codec.js"
+import { codeOf, nodeFileSystem, removeAll, syncDirectory } from "../../storage/internal/FileSystem.js"
 import type { Journal } from "../../storage/Storage.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { StorageClosed, StorageCorrupt, StorageFailed } from "../../storage/StorageError.js"
@@ -153,9 +153,9 @@ export class DiskHost<T> implements Disk<Held<T>> {
       this.root = `${folder}/state`
       this.node = node
       this.found = yield* this.files(async () => {
-        if (recovered.incarnation === 1) await rm(this.root, { recursive: true, force: true }) // the journal was lost
-        await mkdir(this.root, { recursive: true })
-        return (await readdir(this.root)).filter((name) => /^\d+$/.test(name)).map(Number)
+        if (recovered.incarnation === 1) await removeAll(this.root) // the journal was lost
+        await nodeFileSystem.mkdir(this.root)
+        return (await nodeFileSystem.readdir(this.root)).filter((name) => /^\d+$/.test(name)).map(Number)
       })
       yield* Effect.acquireRelease(
         Effect.map(Effect.scope, (scope) => {
@@ -174,10 +174,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
   private files<A>(run: () => Promise<A>): Effect.Effect<A, StorageFailed> {
     return Effect.tryPromise({
       try: run,
-      catch: (cause) => {
-        const code = cause instanceof Error && "code" in cause ? String(cause.code) : "unknown"
-        return new StorageFailed({ operation: "the opening", file: this.root, code, cause })
-      }
+      catch: (cause) => new StorageFailed({ operation: "the opening", file: this.root, code: codeOf(cause), cause })
     })
   }
 
@@ -185,10 +182,12 @@ export class DiskHost<T> implements Disk<Held<T>> {
     return Effect.gen(this, function*() {
       if (this.scope === undefined) return yield* Effect.interrupt // the node has ended
       const path = `${this.root}/${folder}`
-      yield* this.files(() => mkdir(path, { recursive: true }))
+      yield* this.files(() => nodeFileSystem.mkdir(path))
       const scope = yield* Scope.fork(this.scope, ExecutionStrategy.sequential)
       const ledger = new DiskLedger(yield* Scope.extend(this.engine.open(path), scope))
       this.opened.set(folder, { ledger, scope })
+      // also for folders that exist: a crash may have come between their creation and their sync
+      for (const one of [path, this.root]) yield* this.files(() => syncDirectory(nodeFileSystem, one))
       return ledger
     })
   }
@@ -304,7 +303,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       this.dropped = Math.max(this.dropped, folder)
       return Effect.zipRight(
         Scope.close(state.scope, Exit.void),
-        this.files(() => rm(`${this.root}/${folder}`, { recursive: true, force: true }))
+        this.files(() => removeAll(`${this.root}/${folder}`))
       )
     }).pipe(Effect.uninterruptible, this.deleting.withPermits(1))
   }

@@ -4,8 +4,8 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import { statfs } from "node:fs/promises"
 import { dirname } from "node:path"
+import { freeBytes } from "../../storage/internal/FileSystem.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { StorageCorrupt, StorageFailed } from "../../storage/StorageError.js"
 
@@ -34,7 +34,7 @@ export const openError = (file: string) => (cause: unknown): OpenError =>
     : new StorageFailed({ operation: "the opening", file, code: codeOf(cause), cause })
 
 const isFull = (file: string): Effect.Effect<boolean> =>
-  Effect.promise(() => statfs(dirname(file)).then(({ bavail, bsize }) => bavail * bsize < leastBytes, () => false))
+  Effect.promise(() => freeBytes(dirname(file)).then((bytes) => bytes < leastBytes, () => false))
 
 const full = (cause?: unknown): Error => Object.assign(new Error("the disk is full", { cause }), { code: 28 })
 

@@ -14,6 +14,7 @@ import * as fsp from "node:fs/promises"
 import * as path from "node:path"
 import process from "node:process"
 import { pipeline } from "node:stream/promises"
+import { nodeFileSystem, syncDirectory } from "../../storage/internal/FileSystem.js"
 
 /** What a name refers to after its links were followed. */
 export type Place =
@@ -54,7 +55,8 @@ export const replaceFile = async (from: string, to: string): Promise<void> => {
   else {
     try {
       if (place._tag === "File") await prepare(from, place.stats)
-      return await fsp.rename(from, place.path)
+      await fsp.rename(from, place.path)
+      return await syncName(place.path)
     } catch (error) {
       if (!isRefusal(error)) throw error
       await overwrite(from, place.path)
@@ -62,6 +64,12 @@ export const replaceFile = async (from: string, to: string): Promise<void> => {
   }
   await fsp.rm(from)
 }
+
+/** Makes a new name durable. A folder that cannot be read, or a file system without such a sync, does not allow it. */
+const syncName = (file: string): Promise<void> =>
+  syncDirectory(nodeFileSystem, path.dirname(file)).catch((error: NodeJS.ErrnoException) => {
+    if (!["EACCES", "EINVAL", "ENOTSUP", "EPERM"].includes(String(error.code))) throw error
+  })
 
 /** The new file is on disk, with the attributes of the old one, before the old one is replaced. */
 const prepare = async (from: string, { gid, mode, uid }: Stats): Promise<void> => {

@@ -1,4 +1,7 @@
-/** The few file operations that a journal needs. Tests replace them to make one of them fail. */
+/**
+ * The file operations on the data of a node. No other module changes a data folder through `node:fs`. Tests replace the
+ * operations to make one of them fail.
+ */
 import * as fs from "node:fs"
 import * as fsp from "node:fs/promises"
 import * as nodePath from "node:path"
@@ -208,6 +211,32 @@ export const replaceFileBy = async (
 
 export const replaceFile = (files: FileSystem, directory: string, name: string, bytes: Uint8Array): Promise<void> =>
   replaceFileBy(files, directory, name, (fd) => writePromise(files, fd, bytes, 0))
+
+/** Gives a file or a folder another name in the same folder, durably, so that no start finds it. Returns the new path. */
+export const setAside = async (files: FileSystem, path: string): Promise<string> => {
+  let number = 1
+  while (files.exists(`${path}.damaged-${number}`)) number++
+  const aside = `${path}.damaged-${number}`
+  await files.rename(path, aside)
+  await syncDirectory(files, nodePath.dirname(path))
+  return aside
+}
+
+/** Removes a file, or a folder with its content, durably. Does nothing if it does not exist. */
+export const removeAll = async (path: string): Promise<void> => {
+  if (!fs.existsSync(path)) return
+  await fsp.rm(path, { recursive: true, force: true })
+  await syncDirectory(nodeFileSystem, nodePath.dirname(path))
+}
+
+/** Removes a folder if it is empty, and fails otherwise. */
+export const removeEmpty = (path: string): Promise<void> => fsp.rmdir(path)
+
+/** Returns the size of a file, and the time of its last change. */
+export const statOf = (path: string): Promise<{ readonly size: number; readonly mtimeMs: number }> => fsp.stat(path)
+
+/** Returns the free space of the disk that has this folder. */
+export const freeBytes = (path: string): Promise<number> => fsp.statfs(path).then(({ bavail, bsize }) => bavail * bsize)
 
 export const codeOf = (error: unknown): string => {
   const code = typeof error === "object" && error !== null && "code" in error ? error.code : undefined

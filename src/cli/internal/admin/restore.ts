@@ -7,13 +7,11 @@
  * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
-import { existsSync } from "node:fs"
-import { readdir, rename, rm, rmdir } from "node:fs/promises"
 import { join } from "node:path"
 import { isNodeId } from "../../../core/NodeId.js"
 import type { Founding } from "../../../services/internal/keyFounding.js"
 import { foundStore } from "../../../services/internal/keyFounding.js"
-import { nodeFileSystem, syncDirectory } from "../../../storage/internal/FileSystem.js"
+import { nodeFileSystem, removeAll, removeEmpty, syncDirectory } from "../../../storage/internal/FileSystem.js"
 import * as Storage from "../../../storage/Storage.js"
 import type { StorageError } from "../../../storage/StorageError.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
@@ -66,8 +64,8 @@ const fillFolder = (
     // a promise continues after an interruption, so each step ends before the next one begins
     const step = <A>(run: () => Promise<A>) =>
       Effect.uninterruptible(Effect.tryPromise({ try: run, catch: (error) => failed(reasonOf(error)) }))
-    const isNew = !existsSync(data)
-    const found = isNew ? [] : yield* step(() => readdir(data))
+    const isNew = !nodeFileSystem.exists(data)
+    const found = isNew ? [] : yield* step(() => nodeFileSystem.readdir(data))
     // an interrupted restore may have left the first two, and a volume has the third one
     const expected = found.includes(unfinished) ? [unfinished, journal, "lost+found"] : ["lost+found"]
     const other = found.find((name) => !expected.includes(name))
@@ -75,7 +73,7 @@ const fillFolder = (
     const temporary = join(data, unfinished)
     /** Removes `temporary` last, because no node starts from the folder as long as it exists. */
     const clear = async () => {
-      for (const name of [journal, unfinished]) await rm(join(data, name), { recursive: true, force: true })
+      for (const name of [journal, unfinished]) await removeAll(join(data, name))
     }
     const fill = step(() => clear().then(() => nodeFileSystem.mkdir(temporary))).pipe(
       Effect.zipRight(write),
@@ -86,15 +84,14 @@ const fillFolder = (
           : new CheckFailed({ message: `--data: ${error.message}` })
       ),
       Effect.zipRight(step(async () => {
-        await rename(join(temporary, journal), join(data, journal))
+        await nodeFileSystem.rename(join(temporary, journal), join(data, journal))
         await syncDirectory(nodeFileSystem, data)
-        await rm(temporary, { recursive: true })
-        await syncDirectory(nodeFileSystem, data)
+        await removeAll(temporary)
       }))
     )
     const stopped = Effect.flatMap(stopSignal, (signal) => failed(`was not restored: ${signal}`))
     yield* Effect.onError(
       Effect.raceFirst(fill, stopped),
-      () => Effect.ignore(step(() => clear().then(() => isNew ? rmdir(data) : undefined)))
+      () => Effect.ignore(step(() => clear().then(() => isNew ? removeEmpty(data) : undefined)))
     )
   })
