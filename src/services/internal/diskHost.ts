@@ -16,6 +16,7 @@ import * as Scope from "effect/Scope"
 import type { NodeId } from "../../core/NodeId.js"
 import { PageLost } from "../../core/Pages.js"
 import type { Codec } from "../../network/Codec.js"
+import { statesName } from "../../storage/internal/FileStorage.js"
 import { codeOf, nodeFileSystem, removeAll, syncDirectory } from "../../storage/internal/FileSystem.js"
 import type { Journal } from "../../storage/Storage.js"
 import type { OpenError } from "../../storage/StorageError.js"
@@ -144,16 +145,15 @@ export class DiskHost<T> implements Disk<Held<T>> {
 
   constructor(private readonly engine: Engine<T>) {}
 
-  readonly open = ({ folder, recovered }: Journal, node: string): Effect.Effect<void, OpenError, Scope.Scope> =>
+  readonly open = ({ folder }: Journal, node: string): Effect.Effect<void, OpenError, Scope.Scope> =>
     Effect.gen(this, function*() {
       if (folder === undefined) {
         const cause = new Error("the storage has no files; provide Storage.layerFile")
         return yield* new StorageFailed({ operation: "the opening", file: "a state on disk", code: "ENOTSUP", cause })
       }
-      this.root = `${folder}/state`
+      this.root = `${folder}/${statesName}`
       this.node = node
       this.found = yield* this.files(async () => {
-        if (recovered.incarnation === 1) await removeAll(this.root) // the journal was lost
         await nodeFileSystem.mkdir(this.root)
         return (await nodeFileSystem.readdir(this.root)).filter((name) => /^\d+$/.test(name)).map(Number)
       })

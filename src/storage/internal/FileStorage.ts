@@ -23,9 +23,18 @@ import { codeOf, type FileSystem, replaceFile, writePromise } from "./FileSystem
 import { type FolderHeader, formatVersion, getFolderHeader, putFolderHeader, segmentHeaderBytes } from "./Format.js"
 import { limitsOf, readableBytes } from "./limits.js"
 import { acquire } from "./Lock.js"
+import { packNumber } from "./PageFormat.js"
 import { pagesOf } from "./pageStore.js"
 import { checkpointName, type Found, headerName, indexOf, readIfThere, recover } from "./Recovery.js"
 import { type Active, closeActive, isTemporary, openActive } from "./Segments.js"
+
+/** The folder in which a replica keeps its states on disk. */
+export const statesName = "state"
+
+/** Whether a name in the folder of a journal has data. A new journal would take them for garbage. */
+const isData = (name: string): boolean =>
+  name === checkpointName || name === statesName || packNumber(name) !== undefined ||
+  (name.startsWith("segment-") && name.endsWith(".log"))
 
 /** Returns the header of the folder, or `undefined` if the folder is new. */
 const identify = async (
@@ -37,9 +46,10 @@ const identify = async (
   const bytes = await readIfThere(files, file)
   if (bytes === undefined) {
     const names = await files.readdir(directory)
-    const data = names.find((name) => name === checkpointName || (name.startsWith("segment-") && name.endsWith(".log")))
+    const data = names.find(isData)
     if (data === undefined) return undefined
-    throw new StorageCorrupt({ file, offset: 0, detail: `it is missing, but ${data} exists` })
+    const detail = `it is missing, but ${data} exists; put the files of the journal back, or move the folder away`
+    throw new StorageCorrupt({ file, offset: 0, detail })
   }
   const header = getFolderHeader(bytes)
   if (header === undefined) throw new StorageCorrupt({ file, offset: 0, detail: "the folder header is damaged" })

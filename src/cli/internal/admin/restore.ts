@@ -67,7 +67,8 @@ const fillFolder = (
     const isNew = !nodeFileSystem.exists(data)
     const found = isNew ? [] : yield* step(() => nodeFileSystem.readdir(data))
     // an interrupted restore may have left the first two, and a volume has the third one
-    const expected = found.includes(unfinished) ? [unfinished, journal, "lost+found"] : ["lost+found"]
+    const isMoved = found.includes(unfinished) && !nodeFileSystem.exists(join(data, unfinished, journal))
+    const expected = [unfinished, ...isMoved ? [journal] : [], "lost+found"]
     const other = found.find((name) => !expected.includes(name))
     if (other !== undefined) yield* new BadInput({ message: `--data: ${data} is not empty: it has ${other}` })
     const temporary = join(data, unfinished)
