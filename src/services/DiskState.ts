@@ -41,7 +41,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
-import type { OpenError, StorageFailed } from "../storage/StorageError.js"
+import type { OpenError, StorageCorrupt, StorageFailed } from "../storage/StorageError.js"
 import type { Held } from "./internal/diskHost.js"
 import { diskMachine } from "./internal/diskMachine.js"
 import type { ConsensusService, Replica, StartError } from "./ReplicatedStateMachine.js"
@@ -80,6 +80,11 @@ export interface OpenState<out T> {
   readonly copy: () => IterableIterator<Uint8Array>
   /** Adds a piece of a copy to a state that was empty before the first piece. */
   readonly add: (piece: Uint8Array) => Effect.Effect<void, StorageFailed>
+  /**
+   * Waits until a read finds damage, and returns it. That read throws `StorageCorrupt`, and so do all later reads and
+   * writes. Optional.
+   */
+  readonly damage?: Effect.Effect<StorageCorrupt> | undefined
 }
 
 /**

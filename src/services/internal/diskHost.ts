@@ -5,25 +5,27 @@
  * journal folder/state/0, 1 ...   a new folder for each state that is received from another member
  * ```
  * The snapshot in the journal names the folder, so a state that was not received completely is never used. All folders
- * that the latest snapshot does not name are deleted.
+ * that the latest snapshot does not name are deleted, but never by a start, and never if they are damaged.
  *
  * @internal
  */
 import * as Effect from "effect/Effect"
 import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import type { NodeId } from "../../core/NodeId.js"
 import { PageLost } from "../../core/Pages.js"
 import type { Codec } from "../../network/Codec.js"
 import { statesName } from "../../storage/internal/FileStorage.js"
-import { codeOf, nodeFileSystem, removeAll, syncDirectory } from "../../storage/internal/FileSystem.js"
+import { codeOf, nodeFileSystem, removeAll, setAside, syncDirectory } from "../../storage/internal/FileSystem.js"
 import type { Journal } from "../../storage/Storage.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { StorageClosed, StorageCorrupt, StorageFailed } from "../../storage/StorageError.js"
 import type { Engine } from "../DiskState.js"
 import type { CatchUp, Sizes } from "../ReplicaStatus.js"
 import type { Results } from "./batch.js"
+import { asDamage, StateDamaged } from "./diskDamage.js"
 import { DiskExchange } from "./diskExchange.js"
 import { DiskLedger } from "./diskLedger.js"
 import type { Making } from "./imaging.js"
@@ -59,10 +61,16 @@ const head = new Uint8Array(8).fill(255)
 
 /** What the parts of a replica use of its states on disk. */
 export interface Disk<S> {
-  /** Opens the states of a journal. */
+  /** Opens the states of a journal. A damaged one fails with `StateDamaged` when it is used. */
   readonly open: (journal: Journal, node: string) => Effect.Effect<void, OpenError, Scope.Scope>
   /** Fails if the state with which the node has started cannot be used. */
   readonly check: (state: S | undefined) => Effect.Effect<void, OpenError>
+  /** Sets what is called when a read or a copy finds that the state of the node is damaged. */
+  readonly onDamage: (listener: (damage: StateDamaged) => void) => void
+  /** Returns why a state cannot be used, if that is known. */
+  readonly damageOf: (state: S) => StateDamaged | undefined
+  /** Closes a state and moves its folder away. Returns the new path, unless the state was missing. */
+  readonly setAside: (state: S) => Effect.Effect<string | undefined, StorageFailed>
   /** Called with the state of the node after each batch of steps. */
   readonly see: (state: S) => void
   /** Executes the `size` commands of the entry at `index`, unless the state has them. */
@@ -105,17 +113,26 @@ interface Opened<T> {
 
 export class DiskHost<T> implements Disk<Held<T>> {
   private readonly opened = new Map<number, Opened<T>>()
+  /** A damage remains for later lifetimes, which may not read the same place. */
+  private readonly damaged = new Map<number, StateDamaged>()
+  private listener: (damage: StateDamaged) => void = () => {}
   /** The folders that existed when the journal was opened. */
   private found: ReadonlyArray<number> = []
   /** Of the current lifetime of the node. */
   private scope: Scope.Scope | undefined
   /** The state that the node uses. */
   private current = 0
+  private held: Held<T> | undefined
+  /** Whether folder 0 was set aside. A node without a snapshot needs a new one. */
+  private lacksFirst = false
   /** The highest folder that was dropped. Its deletion may be in progress, so no later copy takes its number. */
   private dropped = 0
   /** Held during a deletion. The next lifetime would otherwise open a folder that is being deleted. */
   private readonly deleting = Effect.unsafeMakeSemaphore(1)
-  private readonly exchange = new DiskExchange(() => this.opened.get(this.current)?.ledger.state.copy())
+  private readonly exchange = new DiskExchange(() => {
+    const held = this.held ?? this.initial
+    return this.damageOf(held) === undefined ? this.opened.get(held.folder)?.ledger.state.copy() : undefined
+  })
   private root = ""
   private node = ""
 
@@ -168,8 +185,43 @@ export class DiskHost<T> implements Disk<Held<T>> {
             return this.deleting.withPermits(1)(Effect.void)
           })
       )
-      for (const one of this.found.length === 0 ? [0] : this.found) yield* this.openFolder(one)
+      for (const one of this.damaged.keys()) if (!this.found.includes(one)) this.damaged.delete(one)
+      const needsFirst = this.found.length === 0 || this.lacksFirst
+      this.lacksFirst = false
+      for (const one of new Set([...needsFirst ? [0] : [], ...this.found])) {
+        if (this.damaged.has(one)) continue
+        yield* Effect.catchTag(
+          this.openFolder(one),
+          "StorageCorrupt",
+          (error) => Effect.sync(() => this.damaged.set(one, asDamage(error)))
+        )
+      }
     })
+
+  onDamage(listener: (damage: StateDamaged) => void): void {
+    this.listener = listener
+  }
+
+  /** Remembers that an open state is damaged. */
+  private condemn(folder: number, error: StorageCorrupt): StateDamaged {
+    const damage = this.damaged.get(folder) ?? asDamage(error)
+    this.damaged.set(folder, damage)
+    return damage
+  }
+
+  setAside({ folder }: Held<T>): Effect.Effect<string | undefined, StorageFailed> {
+    return Effect.gen(this, function*() {
+      const state = this.opened.get(folder)
+      this.exchange.forget()
+      this.opened.delete(folder)
+      this.dropped = Math.max(this.dropped, folder)
+      this.lacksFirst ||= folder === 0
+      if (state !== undefined) yield* Scope.close(state.scope, Exit.void)
+      const path = `${this.root}/${folder}`
+      if (!nodeFileSystem.exists(path)) return undefined
+      return yield* this.files(() => setAside(nodeFileSystem, path, `${this.root}-${folder}`))
+    }).pipe(Effect.uninterruptible, this.deleting.withPermits(1))
+  }
 
   private files<A>(run: () => Promise<A>): Effect.Effect<A, StorageFailed> {
     return Effect.tryPromise({
@@ -184,23 +236,39 @@ export class DiskHost<T> implements Disk<Held<T>> {
       const path = `${this.root}/${folder}`
       yield* this.files(() => nodeFileSystem.mkdir(path))
       const scope = yield* Scope.fork(this.scope, ExecutionStrategy.sequential)
-      const ledger = new DiskLedger(yield* Scope.extend(this.engine.open(path), scope))
+      const ledger = yield* Scope.extend(this.engine.open(path), scope).pipe(
+        Effect.flatMap((state) => undamaged(() => new DiskLedger(state))),
+        Effect.onError(() => Scope.close(scope, Exit.void))
+      )
       this.opened.set(folder, { ledger, scope })
+      const watching = Effect.map(ledger.state.damage ?? Effect.never, (error) => {
+        const damage = this.condemn(folder, error)
+        if (folder === this.current) this.listener(damage)
+      })
+      yield* Effect.forkIn(Effect.interruptible(watching), scope)
       // also for folders that exist: a crash may have come between their creation and their sync
       for (const one of [path, this.root]) yield* this.files(() => syncDirectory(nodeFileSystem, one))
       return ledger
     })
   }
 
-  /** Returns the state of a reference. Throws if it is missing, or older than the snapshot that names it. */
-  ledger({ folder, least }: Held<T>): DiskLedger<T> {
-    const ledger = this.opened.get(folder)?.ledger
-    if (ledger !== undefined && ledger.position >= least) return ledger
+  /** Returns the state of a reference. Throws if it is damaged, missing, or older than the snapshot that names it. */
+  ledger(held: Held<T>): DiskLedger<T> {
     if (this.scope === undefined) throw new StorageClosed({ node: this.node })
+    const damage = this.damageOf(held)
+    if (damage !== undefined) throw damage
+    return this.opened.get(held.folder)!.ledger // a missing one is a damage
+  }
+
+  damageOf({ folder, least }: Held<T>): StateDamaged | undefined {
+    const known = this.damaged.get(folder)
+    if (known !== undefined || this.scope === undefined) return known
+    const ledger = this.opened.get(folder)?.ledger
+    if (ledger !== undefined && ledger.position >= least) return undefined
     const detail = ledger === undefined
       ? "the state that the latest snapshot names is missing"
       : `the state has the commands up to log index ${ledger.position}, and the latest snapshot needs ${least}`
-    throw new StorageCorrupt({
+    return new StateDamaged({
       file: `${this.root}/${folder}`,
       offset: 0,
       detail: `${detail}; move the data folder of this node away, and it gets the state of the others`
@@ -208,23 +276,22 @@ export class DiskHost<T> implements Disk<Held<T>> {
   }
 
   check(held: Held<T> | undefined): Effect.Effect<void, OpenError> {
-    return Effect.suspend(() => {
-      try {
-        void held?.ledger
-        return Effect.void
-      } catch (error) {
-        return error instanceof StorageCorrupt ? Effect.fail(error) : Effect.void
-      }
-    })
+    return Effect.suspend(() => (held && this.damageOf(held)) ?? Effect.void)
   }
 
-  see({ folder }: Held<T>): void {
-    this.current = folder
+  see(held: Held<T>): void {
+    this.held = held
+    this.current = held.folder
   }
 
   execute<R>(held: Held<T>, index: number, size: number, codec: Codec<Results<R>>, run: () => Results<R>): Results<R> {
     this.see(held)
-    return held.ledger.execute(index, size, codec, run)
+    const { ledger } = held
+    try {
+      return ledger.execute(index, size, codec, run)
+    } catch (error) {
+      throw error instanceof StorageCorrupt ? this.condemn(held.folder, error) : error
+    }
   }
 
   readonly flush: Effect.Effect<void, StorageFailed> = Effect.suspend(() =>
@@ -246,7 +313,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
   }
 
   *receive({ bytes, least }: Held<T>, from: NodeId, index: number): Making<Received<Held<T>>> {
-    const folder = Math.max(this.current, this.dropped, ...this.opened.keys()) + 1
+    const folder = Math.max(this.current, this.dropped, ...this.opened.keys(), ...this.damaged.keys()) + 1
     const release = () => {
       if (folder !== this.current) Effect.runFork(Effect.ignore(this.drop(folder)))
     }
@@ -303,8 +370,15 @@ export class DiskHost<T> implements Disk<Held<T>> {
       this.dropped = Math.max(this.dropped, folder)
       return Effect.zipRight(
         Scope.close(state.scope, Exit.void),
-        this.files(() => removeAll(`${this.root}/${folder}`))
+        this.damaged.has(folder) ? Effect.void : this.files(() => removeAll(`${this.root}/${folder}`))
       )
     }).pipe(Effect.uninterruptible, this.deleting.withPermits(1))
   }
 }
+
+/** Reads from a state. Damage becomes an error. */
+const undamaged = <A>(read: () => A): Effect.Effect<A, StorageCorrupt> =>
+  Effect.catchSomeDefect(
+    Effect.sync(read),
+    (defect) => defect instanceof StorageCorrupt ? Option.some(Effect.fail(defect)) : Option.none()
+  )

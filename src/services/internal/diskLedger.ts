@@ -11,9 +11,9 @@ import * as Effect from "effect/Effect"
 import type { Codec } from "../../network/Codec.js"
 import { CodecError, Reader, Writer } from "../../network/Codec.js"
 import type { StorageFailed } from "../../storage/StorageError.js"
-import { StorageCorrupt } from "../../storage/StorageError.js"
 import type { OpenState } from "../DiskState.js"
 import { Results, Unreadable } from "./batch.js"
+import { StateDamaged } from "./diskDamage.js"
 
 /** The last entry, and the entry after which the results begin. */
 const positionName = "position"
@@ -66,7 +66,7 @@ export class DiskLedger<out T> {
     const bytes = this.state.note(String(index))
     if (bytes === undefined) {
       const detail = `the state has the log entry ${index} and not its results, so it belongs to another log`
-      throw new StorageCorrupt({ file: "the state on disk", offset: 0, detail })
+      throw new StateDamaged({ file: "the state on disk", offset: 0, detail })
     }
     const reader = new Reader(bytes)
     const executed = reader.varint()

@@ -212,13 +212,13 @@ export const replaceFileBy = async (
 export const replaceFile = (files: FileSystem, directory: string, name: string, bytes: Uint8Array): Promise<void> =>
   replaceFileBy(files, directory, name, (fd) => writePromise(files, fd, bytes, 0))
 
-/** Gives a file or a folder another name in the same folder, durably, so that no start finds it. Returns the new path. */
-export const setAside = async (files: FileSystem, path: string): Promise<string> => {
+/** Renames a file or a folder to `<stem>.damaged-<number>`, durably, so that no start finds it. Returns the new path. */
+export const setAside = async (files: FileSystem, path: string, stem = path): Promise<string> => {
   let number = 1
-  while (files.exists(`${path}.damaged-${number}`)) number++
-  const aside = `${path}.damaged-${number}`
+  while (files.exists(`${stem}.damaged-${number}`)) number++
+  const aside = `${stem}.damaged-${number}`
   await files.rename(path, aside)
-  await syncDirectory(files, nodePath.dirname(path))
+  for (const folder of new Set([aside, path].map((one) => nodePath.dirname(one)))) await syncDirectory(files, folder)
   return aside
 }
 
