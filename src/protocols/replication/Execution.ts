@@ -44,7 +44,7 @@ export class Execution<S, C, R> {
     const seen = table.lookup(session, sequence)
     switch (seen._tag) {
       case "New": {
-        const { result, state } = this.config.machine.apply(this.state, command, index, this.series)
+        const { result, state } = this.config.machine.apply(this.state, command, index, this.series, sequence)
         this.state = state
         table.keep(session, { sequence, index, result }, lowest)
         this.now.emit({ _tag: "Applied", index, command, result })

@@ -30,12 +30,14 @@ export interface StateMachine<S, C, R> {
   /**
    * `index` is the index of the entry in the log. It appears in messages to people. Nobody uses the states between the
    * commands of a `series`, so each command may change in place what earlier ones of its series have created.
+   * `sequence` is the number that the client gave the command in its session.
    */
   readonly apply: (
     state: S,
     command: C,
     index?: number,
-    series?: object
+    series?: object,
+    sequence?: number
   ) => { readonly state: S; readonly result: R }
   /**
    * The present series, if it can continue from one step to the next. `keep` ends it. Call `keep` before a state is
