@@ -72,8 +72,10 @@ export const make = <S, C, R>(
       pages: () => images.pages,
       // messages about pages are not in the type of the endpoint, see `withPages`
       send: (to, message) => links()?.send(to, message as never),
-      members: () =>
-        members().map(({ node }) => node).filter((id) => links()?.reachable(id) === true && knowsPages(links(), id)),
+      // the sender has pages, and need not be a known member: a new node learns the members from this snapshot
+      members: (from) =>
+        [from, ...members().map(({ node }) => node).filter((id) => id !== from && knowsPages(links(), id))]
+          .filter((id) => links()?.reachable(id) === true),
       tell,
       now
     })

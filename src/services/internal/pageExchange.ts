@@ -50,8 +50,8 @@ export interface Port {
   /** The current page store. `undefined` if the storage does not support pages. */
   readonly pages: () => Pages | undefined
   readonly send: (to: NodeId, message: PagesWanted | PagesSent) => void
-  /** Members that can be reached and support pages. */
-  readonly members: () => ReadonlyArray<NodeId>
+  /** The nodes that can be asked for the pages of a snapshot that `from` has sent. */
+  readonly members: (from: NodeId) => ReadonlyArray<NodeId>
   /** Reports the progress of a fetch to the operator. */
   readonly tell: (text: string) => void
   readonly now: () => number
@@ -162,7 +162,7 @@ export class PageExchange {
           told = this.port.now()
           this.port.tell(sentence(this.progress))
         }
-        for (const request of requests.next(this.port.members())) {
+        for (const request of requests.next(this.port.members(wish.from))) {
           const answer = this.ask(wish.root, request).pipe(
             Effect.tap((sent) => pages.prepare(sent?.pages.map(([, page]) => page) ?? [])),
             Effect.exit
