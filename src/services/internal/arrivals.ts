@@ -40,6 +40,8 @@ export interface Host<S, R> {
   readonly crash: (defect: unknown) => void
   readonly links: () => Pick<Endpoint<never>, "peer" | "reachable" | "send"> | undefined
   readonly members: () => ReadonlyArray<{ readonly node: NodeId }>
+  /** Maximum size of the content of a message. */
+  readonly messageBytes: number
   readonly tell: (text: string) => void
   readonly now: () => number
 }
@@ -63,7 +65,7 @@ export const make = <S, C, R>(
   layout: Layout,
   images: PagedImages,
   size: StateSize,
-  { crash, links, members, now, request, tell }: Host<S, R>,
+  { crash, links, members, messageBytes, now, request, tell }: Host<S, R>,
   digests?: CheckpointDigests<Versioned<S>, Results<R>>
 ): Effect.Effect<Arrivals, never, Scope.Scope> =>
   Effect.gen(function*() {
@@ -76,6 +78,7 @@ export const make = <S, C, R>(
       members: (from) =>
         [from, ...members().map(({ node }) => node).filter((id) => id !== from && knowsPages(links(), id))]
           .filter((id) => links()?.reachable(id) === true),
+      messageBytes,
       tell,
       now
     })

@@ -76,7 +76,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       layout,
       images,
       size,
-      { request, crash, links, members, tell, now },
+      { request, crash, links, members, messageBytes: limits.resultBytes, tell, now },
       digests
     )
     const measure = yield* makeMeasure(machine, size, () => {

@@ -25,7 +25,23 @@ export class PagesSent {
   ) {}
 }
 
+/** A node requests the rest of a page that is too long for one message. */
+export class PartWanted {
+  constructor(readonly id: number, readonly root: PageName, readonly name: PageName, readonly offset: number) {}
+}
+
+/**
+ * A part of such a page, as it is stored. `length` is that of the whole page. The first part answers `PagesWanted`.
+ */
+export class PartSent {
+  constructor(readonly id: number, readonly name: PageName, readonly length: number, readonly bytes: Uint8Array) {}
+}
+
+export type PageMessage = PagesWanted | PagesSent | PartWanted | PartSent
+
 /** No message of a protocol and no report starts with these numbers. */
+const PART_WANTED = 246
+const PART_SENT = 247
 const WANTED = 251
 const SENT = 252
 
@@ -47,19 +63,23 @@ const readSent = (reader: Reader): PagesSent => {
   return new PagesSent(id, pages, readNames(reader))
 }
 
+const readers = new Map<number | undefined, (reader: Reader) => PageMessage>([
+  [WANTED, (reader) => new PagesWanted(reader.varint(), readName(reader), readNames(reader))],
+  [SENT, readSent],
+  [PART_WANTED, (reader) => new PartWanted(reader.varint(), readName(reader), readName(reader), reader.varint())],
+  [PART_SENT, (reader) => new PartSent(reader.varint(), readName(reader), reader.varint(), reader.blob())]
+])
+
 /**
  * Adds messages about pages to the codec of a replica's messages. The node handles them (`NodeOptions.aside`) before
  * the protocol sees them.
  */
 export const withPages = <M>(messages: Codec<M>): Codec<M> => {
   const reading = (decode: (reader: Reader) => M) => (reader: Reader): M => {
-    const kind = reader.bytes[reader.offset]
-    if (kind !== WANTED && kind !== SENT) return decode(reader)
+    const read = readers.get(reader.bytes[reader.offset])
+    if (read === undefined) return decode(reader)
     reader.u8()
-    const message = kind === SENT
-      ? readSent(reader)
-      : new PagesWanted(reader.varint(), readName(reader), readNames(reader))
-    return message as M // see above
+    return read(reader) as M // see above
   }
   const { under } = messages
   return {
@@ -80,6 +100,18 @@ export const withPages = <M>(messages: Codec<M>): Codec<M> => {
           writer.blob(bytes)
         }
         writeNames(message.absent, writer)
+      } else if (message instanceof PartWanted) {
+        writer.u8(PART_WANTED)
+        writer.varint(message.id)
+        writeName(message.root, writer)
+        writeName(message.name, writer)
+        writer.varint(message.offset)
+      } else if (message instanceof PartSent) {
+        writer.u8(PART_SENT)
+        writer.varint(message.id)
+        writeName(message.name, writer)
+        writer.varint(message.length)
+        writer.blob(message.bytes)
       } else messages.encode(message, writer)
     },
     decode: reading((reader) => messages.decode(reader)),
