@@ -94,7 +94,8 @@ export class MemberStatus extends Schema.Class<MemberStatus>("MemberStatus")({
     from: Schema.String,
     bytes: Schema.Number,
     pages: Schema.Number,
-    totalBytes: Schema.Number
+    totalBytes: Schema.Number,
+    problem: Schema.optional(Schema.String).annotations({ description: "why the transfer makes no progress" })
   })).annotations({
     description: "progress while the member receives a large store from another member; absent otherwise"
   }),

@@ -91,6 +91,8 @@ export interface CatchUp {
   readonly bytes: number
   readonly pages: number
   readonly totalBytes: number
+  /** Why the transfer makes no progress, as a sentence. Absent while it does. The node continues to try. */
+  readonly problem?: string | undefined
 }
 
 /**

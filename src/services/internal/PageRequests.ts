@@ -25,6 +25,8 @@ export class PageRequests {
   private length = mostNames
   /** For each page, the members that do not have it. */
   private readonly lacking = new Map<PageName, Set<NodeId>>()
+  /** The members that did not answer their last request. They are asked last. */
+  private readonly silent = new Set<NodeId>()
 
   /** `from` is asked first. */
   constructor(private readonly fetch: PageFetch, private readonly from: NodeId) {}
@@ -34,7 +36,8 @@ export class PageRequests {
     const { fetch, from, lacking } = this
     const room = maxRequests - this.open
     if (room === 0) return []
-    const members = reachable.toSorted((a, b) => Number(b === from) - Number(a === from))
+    const rank = (member: NodeId) => this.silent.has(member) ? 2 : member === from ? 0 : 1
+    const members = reachable.toSorted((a, b) => rank(a) - rank(b))
     const requests: Array<{ readonly to: NodeId; readonly names: Array<PageName> }> = []
     const names = fetch.next(room * this.length)
     const length = Math.max(leastNames, Math.ceil(names.length / room))
@@ -53,7 +56,9 @@ export class PageRequests {
   answered({ names, to }: PageRequest, sent: PagesSent | undefined): void {
     const { fetch, lacking } = this
     this.open--
-    if (sent !== undefined) {
+    if (sent === undefined) this.silent.add(to)
+    else {
+      this.silent.delete(to)
       const absent = new Set(sent.absent)
       for (const [name, page] of sent.pages) if (!fetch.take(name, page)) absent.add(name)
       for (const name of absent) lacking.set(name, new Set(lacking.get(name)).add(to))
@@ -61,5 +66,14 @@ export class PageRequests {
       this.length = isCut ? Math.max(leastNames, sent.pages.length) : Math.min(mostNames, 2 * this.length)
     }
     fetch.again(names)
+  }
+
+  /** Returns why no page arrives, as a sentence. */
+  problem(reachable: ReadonlyArray<NodeId>): string {
+    if (reachable.length === 0) return `${this.from} cannot be reached, and no other known member can`
+    const silent = reachable.filter((member) => this.silent.has(member))
+    return silent.length > 0
+      ? `requests for pages get no answer from ${silent.join(", ")}`
+      : `a page is missing or damaged at every member that can be reached (${reachable.join(", ")})`
   }
 }

@@ -5,6 +5,8 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Predicate from "effect/Predicate"
 import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../core/NodeId.js"
@@ -21,14 +23,16 @@ import { batched, imageCodec } from "./applying.js"
 import type { Results } from "./batch.js"
 import type { CheckpointDigests } from "./checkpointDigests.js"
 import type { Making } from "./imaging.js"
+import type { Limits } from "./limits.js"
 import type { PagedImages } from "./pagedImages.js"
 import type { Reference } from "./pagedImages.js"
-import { readReference } from "./pagedImages.js"
+import { readReference, sizeOf } from "./pagedImages.js"
 import * as Exchange from "./pageExchange.js"
 import { knowsPages } from "./report.js"
 import type { Restored } from "./restoring.js"
 import * as Restoring from "./restoring.js"
 import type { StateSize } from "./StateSize.js"
+import { TransferFailure } from "./TransferFailure.js"
 import type { Layout } from "./written.js"
 
 /** The functions of its replica that arriving snapshots need. */
@@ -40,9 +44,9 @@ export interface Host<S, R> {
   readonly crash: (defect: unknown) => void
   readonly links: () => Pick<Endpoint<never>, "peer" | "reachable" | "send"> | undefined
   readonly members: () => ReadonlyArray<{ readonly node: NodeId }>
-  /** Maximum size of the content of a message. */
-  readonly messageBytes: number
+  readonly limits: Pick<Limits, "resultBytes" | "snapshotBytes">
   readonly tell: (text: string) => void
+  readonly warn: (text: string) => void
   readonly now: () => number
 }
 
@@ -50,7 +54,7 @@ export interface Arrivals {
   /** Called for each event of the protocol. */
   readonly heard: (event: { readonly _tag: string }) => void
   /** Called after each batch of steps with the index of the snapshot for which the protocol waits. */
-  readonly see: (index: number | undefined) => void
+  readonly see: (index: number | undefined, applied: number) => void
   /** Called when a lifetime of the node has ended. */
   readonly forget: () => void
   /** Takes a message of another member. Returns false if it is not about pages. */
@@ -65,7 +69,7 @@ export const make = <S, C, R>(
   layout: Layout,
   images: PagedImages,
   size: StateSize,
-  { crash, links, members, messageBytes, now, request, tell }: Host<S, R>,
+  { crash, limits, links, members, now, request, tell, warn }: Host<S, R>,
   digests?: CheckpointDigests<Versioned<S>, Results<R>>
 ): Effect.Effect<Arrivals, never, Scope.Scope> =>
   Effect.gen(function*() {
@@ -78,7 +82,7 @@ export const make = <S, C, R>(
       members: (from) =>
         [from, ...members().map(({ node }) => node).filter((id) => id !== from && knowsPages(links(), id))]
           .filter((id) => links()?.reachable(id) === true),
-      messageBytes,
+      messageBytes: limits.resultBytes,
       tell,
       now
     })
@@ -129,6 +133,7 @@ export const make = <S, C, R>(
         if (digest === undefined) restored.release()
       }
     }
+    const failure = new TransferFailure(warn, now)
     const restoring = yield* Restoring.make<Versioned<S>, Results<R>>({
       restore: restoreDigested,
       ask: (answer, onReply) => request(answer, (reply) => onReply(reply?._tag === "SnapshotKept")),
@@ -142,19 +147,37 @@ export const make = <S, C, R>(
       },
       isLoss: (error) =>
         error instanceof PageLost || (digests !== undefined && !isOfStorage(error)),
+      lost: ({ data, from }, error) =>
+        failure.failed(from, sizeOrLength(data), error instanceof Error ? error.message : String(error)),
       fail: crash,
       now
     })
     return {
       heard: (event) => restoring.heard(event),
-      see: (index) => restoring.see(index),
+      see: (index, applied) => {
+        restoring.see(index)
+        failure.see(applied)
+      },
       forget: () => {
         restoring.forget()
         disk?.forget()
       },
-      received: (from, message) => exchange.received(from, message) || disk?.received(from, message) === true,
-      progress: () => exchange.progress ?? disk?.progress()
+      received: (from, message) => {
+        if (isChunk(message) && message.size > limits.snapshotBytes) { // the protocol drops it
+          const limit = `this node accepts ${limits.snapshotBytes} (maxCheckpointBytes of the storage)`
+          failure.failed(from, message.size, `the snapshot has ${message.size} bytes, and ${limit}`)
+        }
+        return exchange.received(from, message) || disk?.received(from, message) === true
+      },
+      progress: () => failure.status(exchange.progress ?? disk?.progress())
     }
   })
+
+/** Whether a message is a part of a snapshot of Raft or Multi-Paxos. */
+const isChunk = (message: unknown): message is { readonly size: number } =>
+  Predicate.isTagged(message, "SnapshotChunk") || Predicate.isTagged(message, "Image")
+
+/** A faulty member may send a reference that cannot be read. */
+const sizeOrLength = (data: Uint8Array): number => Either.getOrElse(Either.try(() => sizeOf(data)), () => data.length)
 
 const isOfStorage = (error: unknown): boolean => error instanceof StorageClosed || error instanceof StorageFailed

@@ -33,6 +33,7 @@ export interface Port {
   readonly node: NodeId
   readonly members: () => ReadonlyArray<MemberStatus>
   readonly tell: (text: string) => void
+  readonly warn: (text: string) => void
   readonly now: () => number
 }
 
@@ -42,7 +43,7 @@ export interface Keeping extends Pick<Arrivals, "progress" | "received"> {
   /** Called for each batch of commands that was executed. */
   readonly applied: (index: number) => void
   /** Called with the state after each batch of steps. */
-  readonly see: (state: Pick<Replicating<unknown, unknown, unknown>["state"], "arrived">) => void
+  readonly see: (state: Pick<Replicating<unknown, unknown, unknown>["state"], "applied" | "arrived">) => void
   /** Called when a lifetime of the node has ended. */
   readonly forget: () => void
   /** Measures the state, because its size is uncertain. */
@@ -59,7 +60,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
   >,
   { limits, size }: Capacity,
   host: Host<P>,
-  { members, node, now, tell }: Port
+  { members, node, now, tell, warn }: Port
 ): Effect.Effect<Keeping, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { crash, links, request } = host
@@ -76,7 +77,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       layout,
       images,
       size,
-      { request, crash, links, members, messageBytes: limits.resultBytes, tell, now },
+      { request, crash, links, members, limits, tell, warn, now },
       digests
     )
     const measure = yield* makeMeasure(machine, size, () => {
@@ -92,7 +93,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       applied: (index) => {
         imaging.applied = index
       },
-      see: ({ arrived }) => arrivals.see(arrived?.snapshot.index),
+      see: ({ applied, arrived }) => arrivals.see(arrived?.snapshot.index, applied),
       forget: () => {
         imaging.forget()
         arrivals.forget()

@@ -190,12 +190,14 @@ export class PageExchange {
       while (!fetch.isComplete) {
         const { bytes, pages: count } = fetch
         const parts = this.partsArrived
-        this.progress = { from: wish.from, bytes, pages: count, totalBytes: wish.size }
+        const members = this.port.members(wish.from)
+        const problem = this.port.now() - news >= patienceMillis ? requests.problem(members) : undefined
+        this.progress = { from: wish.from, bytes, pages: count, totalBytes: wish.size, ...(problem && { problem }) }
         if (this.port.now() - told >= tellMillis) {
           told = this.port.now()
           this.port.tell(sentence(this.progress))
         }
-        for (const request of requests.next(this.port.members(wish.from))) {
+        for (const request of requests.next(members)) {
           const answer = this.pagesOf(wish, request).pipe(
             Effect.tap((sent) => pages.prepare(sent?.pages.map(([, page]) => page) ?? [])),
             Effect.exit
@@ -218,7 +220,7 @@ export class PageExchange {
         if (fetch.pages > count || this.partsArrived > parts) news = this.port.now()
         else if (this.port.now() - news >= strandedMillis) {
           const [name = wish.root] = fetch.next(1)
-          return yield* Effect.fail(new PageLost(name, "no member that can be reached has it"))
+          return yield* Effect.fail(new PageLost(name, requests.problem(members)))
         }
       }
       yield* flushing
@@ -268,8 +270,8 @@ export class PageExchange {
   }
 }
 
-const sentence = ({ bytes, from, totalBytes }: CatchUp): string =>
-  `receives the state of ${from}: ${bytes} of at most ${totalBytes} bytes`
+const sentence = ({ bytes, from, problem, totalBytes }: CatchUp): string =>
+  `receives the state of ${from}: ${bytes} of at most ${totalBytes} bytes${problem === undefined ? "" : `; ${problem}`}`
 
 /** Parts that make no page count as an absent one, so that another member is asked. */
 const joined = (id: number, name: PageName, parts: ReadonlyArray<Uint8Array>): PagesSent => {

@@ -100,6 +100,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       node: settings.node,
       members: () => status().members,
       tell: (text) => logbook.tell(text),
+      warn: (text) => logbook.warn(text),
       now
     })
     const node = yield* Effect.provideService(

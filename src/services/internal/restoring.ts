@@ -42,6 +42,8 @@ export interface Port<S, R> {
   readonly kept: (restored: Restored<S, R>) => void
   /** Whether another image may be restored after this error. Otherwise the node cannot continue. */
   readonly isLoss: (error: unknown) => boolean
+  /** The image was given up after such an error. */
+  readonly lost?: (arrived: SnapshotArrived, error: unknown) => void
   readonly fail: (error: unknown) => void
   readonly now: () => number
 }
@@ -49,6 +51,7 @@ export interface Port<S, R> {
 /** An image that is being restored. */
 interface Work<S, R> {
   readonly index: number
+  readonly arrived: SnapshotArrived
   readonly steps: Making<Restored<S, R>>
   restored: Restored<S, R> | undefined
   interrupt: (() => void) | undefined
@@ -66,6 +69,7 @@ export class Restoring<S, R> {
     this.forget()
     const work: Work<S, R> = {
       index: event.index,
+      arrived: event,
       steps: this.port.restore(event),
       restored: undefined,
       interrupt: undefined
@@ -132,6 +136,7 @@ export class Restoring<S, R> {
     if (this.port.ask({ _tag: "SnapshotLost", index: work.index }, () => {}) === "overloaded") {
       return Effect.flatMap(Effect.sleep(pauseMillis), () => this.failed(work, error) ?? Effect.void)
     }
+    this.port.lost?.(work.arrived, error)
     work.interrupt = undefined // this fiber is the one that would be interrupted
     this.forget()
     return undefined
