@@ -86,56 +86,11 @@ export const make = <S, C, R>(
       tell,
       now
     })
-    const codec = imageCodec(machine, digests === undefined ? layout : undefined)
-    const pagedImageOf = (reference: Reference): Image<Versioned<S>, Results<R>> =>
-      digests === undefined
-        ? layout.imageOf(images, reference) as Image<Versioned<S>, Results<R>> // the layout is that of this machine
-        : images.imageOf<Image<Versioned<S>, Results<R>>>(reference, (_, decode) => decode(codec)).image
     const { disk } = machine
     disk?.connect(links)
-    function* restore(
-      { data, from, index, layout: text }: SnapshotArrived
-    ): Making<Restored<Versioned<S>, Results<R>>> {
-      const reference = readReference(data)
-      if (reference === undefined) {
-        const own = renewed(layout, data, text, index)
-        yield
-        const image = yield* codec.decodeSteps(new Reader(own))
-        if (disk === undefined) return { data: own, image, size: own.length, release: () => {} }
-        const { release, state } = yield* disk.receive(image.state.state, from, index)
-        const received = { ...image, state: { ...image.state, state } }
-        const renamed = batched(machine, undefined, layout).encode(received)
-        return { data: renamed, image: received, size: renamed.length, release }
-      }
-      const { pages } = images
-      const { root, size } = reference
-      if (pages === undefined) throw new PageLost(root, "the storage has no pages")
-      const release = pages.hold()
-      let isRestored = false
-      try {
-        yield exchange.fetch(pages, { root, size, from, most: digests?.maxImageBytes })
-        // equal pages are sent once, and may still make a state that no memory can hold
-        if (digests !== undefined && pages.sizeOf(root) > digests.maxImageBytes) throw new PageLost(root, "too large")
-        const image = pagedImageOf(reference)
-        isRestored = true
-        return { data, image, size, release }
-      } finally {
-        if (!isRestored) release()
-      }
-    }
-    function* restoreDigested(event: SnapshotArrived): Making<Restored<Versioned<S>, Results<R>>> {
-      const restored = yield* restore(event)
-      if (digests === undefined || event.digest === undefined) return restored
-      let digest: string | undefined
-      try {
-        return { ...restored, digest: digest = yield* digests.ofRestored(restored.image, restored.data, event.digest) }
-      } finally {
-        if (digest === undefined) restored.release()
-      }
-    }
     const failure = new TransferFailure(warn, now)
     const restoring = yield* Restoring.make<Versioned<S>, Results<R>>({
-      restore: restoreDigested,
+      restore: restorerOf(machine, layout, images, exchange, digests),
       ask: (answer, onReply) => request(answer, (reply) => onReply(reply?._tag === "SnapshotKept")),
       kept: (restored) => {
         size.begin(restored.size)
@@ -172,6 +127,62 @@ export const make = <S, C, R>(
       progress: () => failure.status(exchange.progress ?? disk?.progress())
     }
   })
+
+/** Returns the steps that fetch and read the image of a snapshot. */
+const restorerOf = <S, C, R>(
+  machine: Machine<S, C, R>,
+  layout: Layout,
+  images: PagedImages,
+  exchange: Exchange.PageExchange,
+  digests: CheckpointDigests<Versioned<S>, Results<R>> | undefined
+) => {
+  const codec = imageCodec(machine, digests === undefined ? layout : undefined)
+  const pagedImageOf = (reference: Reference): Image<Versioned<S>, Results<R>> =>
+    digests === undefined
+      ? layout.imageOf(images, reference) as Image<Versioned<S>, Results<R>> // the layout is that of this machine
+      : images.imageOf<Image<Versioned<S>, Results<R>>>(reference, (_, decode) => decode(codec)).image
+  const { disk } = machine
+  function* restore(
+    { data, from, index, layout: text }: SnapshotArrived
+  ): Making<Restored<Versioned<S>, Results<R>>> {
+    const reference = readReference(data)
+    if (reference === undefined) {
+      const own = renewed(layout, data, text, index)
+      yield
+      const image = yield* codec.decodeSteps(new Reader(own))
+      if (disk === undefined) return { data: own, image, size: own.length, release: () => {} }
+      const { release, state } = yield* disk.receive(image.state.state, from, index)
+      const received = { ...image, state: { ...image.state, state } }
+      const renamed = batched(machine, undefined, layout).encode(received)
+      return { data: renamed, image: received, size: renamed.length, release }
+    }
+    const { pages } = images
+    const { root, size } = reference
+    if (pages === undefined) throw new PageLost(root, "the storage has no pages")
+    const release = pages.hold()
+    let isRestored = false
+    try {
+      yield exchange.fetch(pages, { root, size, from, most: digests?.maxImageBytes })
+      // equal pages are sent once, and may still make a state that no memory can hold
+      if (digests !== undefined && pages.sizeOf(root) > digests.maxImageBytes) throw new PageLost(root, "too large")
+      const image = pagedImageOf(reference)
+      isRestored = true
+      return { data, image, size, release }
+    } finally {
+      if (!isRestored) release()
+    }
+  }
+  return function*(event: SnapshotArrived): Making<Restored<Versioned<S>, Results<R>>> {
+    const restored = yield* restore(event)
+    if (digests === undefined || event.digest === undefined) return restored
+    let digest: string | undefined
+    try {
+      return { ...restored, digest: digest = yield* digests.ofRestored(restored.image, restored.data, event.digest) }
+    } finally {
+      if (digest === undefined) restored.release()
+    }
+  }
+}
 
 /** Whether a message is a part of a snapshot of Raft or Multi-Paxos. */
 const isChunk = (message: unknown): message is { readonly size: number } =>

@@ -23,6 +23,7 @@ import type { Capacity } from "./Capacity.js"
 import { CheckpointDigests } from "./checkpointDigests.js"
 import type { Host } from "./host.js"
 import type { Imaging } from "./imaging.js"
+import type { Logbook } from "./logbook.js"
 import { make as makeMeasure } from "./measuring.js"
 import { PagedImages } from "./pagedImages.js"
 import { lacksPages, readPages } from "./report.js"
@@ -32,8 +33,7 @@ import * as Snapshots from "./snapshots.js"
 export interface Port {
   readonly node: NodeId
   readonly members: () => ReadonlyArray<MemberStatus>
-  readonly tell: (text: string) => void
-  readonly warn: (text: string) => void
+  readonly logbook: Pick<Logbook, "tell" | "warn">
   readonly now: () => number
 }
 
@@ -60,7 +60,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
   >,
   { limits, size }: Capacity,
   host: Host<P>,
-  { members, node, now, tell, warn }: Port
+  { logbook, members, node, now }: Port
 ): Effect.Effect<Keeping, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { crash, links, request } = host
@@ -77,7 +77,16 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       layout,
       images,
       size,
-      { request, crash, links, members, limits, tell, warn, now },
+      {
+        request,
+        crash,
+        links,
+        members,
+        limits,
+        tell: (text) => logbook.tell(text),
+        warn: (text) => logbook.warn(text),
+        now
+      },
       digests
     )
     const measure = yield* makeMeasure(machine, size, () => {

@@ -99,8 +99,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const keeping: Keeping = yield* makeKeeping(machine, algorithm, capacity, host, {
       node: settings.node,
       members: () => status().members,
-      tell: (text) => logbook.tell(text),
-      warn: (text) => logbook.warn(text),
+      logbook,
       now
     })
     const node = yield* Effect.provideService(
