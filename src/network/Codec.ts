@@ -10,8 +10,9 @@ import type { Digest } from "../core/Canonical.js"
 import type { PageName, PageReader, PageWriter } from "../core/Pages.js"
 import type { PersistentMap } from "../core/PersistentMap.js"
 import { CodecError, Reader, Writer } from "./Bytes.js"
+import { combinations } from "./internal/combinations.js"
 import { condensedBy } from "./internal/condensed.js"
-import { derivations } from "./internal/derivations.js"
+import { composed, derivations } from "./internal/derivations.js"
 import { mapCodec } from "./internal/mapCodec.js"
 import { compile } from "./internal/schemaCodec.js"
 import { pagedBy } from "./Paging.js"
@@ -161,7 +162,8 @@ export const bytes: Codec<Uint8Array> = {
 
 /**
  * The codec of a `PersistentMap`, from the codec of its values. Use it for the state of a large replicated machine: the
- * map is encoded in steps, and the cost of its digest and its pages follows what has changed.
+ * map is encoded in steps, and the cost of its digest and its pages follows what has changed. The Schema of the values
+ * can be edited like any other (`SchemaChange`).
  *
  * @example
  * ```ts
@@ -186,11 +188,11 @@ export const persistentMap = <V>(
 ):
   & Codec<PersistentMap<V>>
   & Required<Pick<Codec<PersistentMap<V>>, "condense" | "decodeSteps" | "digest" | "paged" | "steps">> =>
-  mapCodec(value)
+  composed({ kind: "persistentMap", parts: [value] }, mapCodec(value))
 
 /**
  * The codec of a value that consists of parts, each with its own codec. Parts are written one after the other. They can
- * still be encoded and digested in steps, and divided into pages.
+ * still be encoded and digested in steps, and divided into pages. `SchemaChange` matches the parts by their position.
  *
  * @example
  * ```ts
@@ -228,8 +230,10 @@ export const combine = <A, const Parts extends ReadonlyArray<unknown>>(
     }
     return bytes
   }
-  return {
-    encode: (value, writer) => split(value).forEach((part, i) => all[i]!.encode(part, writer)),
+  const encode = (value: A, writer: Writer): void => split(value).forEach((part, i) => all[i]!.encode(part, writer))
+  combinations.set(encode, { codecs: all, split, join })
+  return composed({ kind: "combine", parts: all }, {
+    encode,
     decode: (reader) => joined((codec) => codec.decode(reader)),
     *steps(value, writer) {
       for (const [i, part] of split(value).entries()) {
@@ -266,7 +270,7 @@ export const combine = <A, const Parts extends ReadonlyArray<unknown>>(
       read: (reader, pages) => joined((codec) => pagedBy(codec).read(reader, pages)),
       ...(all.some(({ paged }) => paged?.unload !== undefined) && { unload })
     }
-  }
+  })
 }
 
 /**
@@ -298,11 +302,11 @@ export const cached = <A extends object>(
     }
     return encoded
   }
-  return {
+  return composed({ kind: "cached", parts: [codec] }, {
     encodeCached,
     encode: (value, writer) => writer.raw(encodeCached(value)),
     decode: (reader) => codec.decode(reader)
-  }
+  })
 }
 
 /**

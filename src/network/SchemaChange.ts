@@ -22,9 +22,9 @@ import type * as Schema from "effect/Schema"
 import { CodecError, type Reader, Writer } from "./Bytes.js"
 import type { Codec } from "./Codec.js"
 import { decodeSync, fromSchema } from "./Codec.js"
-import { type Defaults, defaultsOf, noDefaults } from "./internal/defaults.js"
-import { type Derivation, derivations } from "./internal/derivations.js"
+import * as composition from "./internal/composition.js"
 import * as description from "./internal/description.js"
+import { withoutFilters } from "./internal/detail.js"
 import { differenceOf, isUnsafe, refusalOf } from "./internal/differences.js"
 import { bytesOf, type Finding, findingsOf, has, pathOf, Refusal, type Relation, some } from "./internal/relation.js"
 import { relate } from "./internal/translation.js"
@@ -39,7 +39,8 @@ import { relate } from "./internal/translation.js"
 export interface Description extends description.Description {}
 
 /**
- * A Schema or a codec. The codec must come from `Codec.fromSchema`, or have a `format`.
+ * A Schema or a codec. The codec must come from `Codec.fromSchema`, have a `format`, or be a combinator of `Codec` with
+ * such a part.
  *
  * @since 0.1.0
  * @category models
@@ -128,13 +129,10 @@ export class InvalidDescription extends Data.TaggedError("InvalidDescription")<{
  * @since 0.1.0
  * @category constructors
  */
-export const describe = <A, I>(shape: Shape<A, I>): Description => {
-  const { ast, node } = derive(shape)
-  return description.describe(node, defaultsIn(ast))
-}
+export const describe = <A, I>(shape: Shape<A, I>): Description => description.describeSide(derive(shape))
 
 /**
- * Whether a codec has a description: it was derived from a Schema, or has a `format`.
+ * Whether a codec has a description: it or one of its parts was derived from a Schema, or has a `format`.
  *
  * @example
  * ```ts
@@ -150,7 +148,7 @@ export const describe = <A, I>(shape: Shape<A, I>): Description => {
  * @since 0.1.0
  * @category guards
  */
-export const isDescribed = <A>(codec: Codec<A>): boolean => derivations.has(codec) || codec.format !== undefined
+export const isDescribed = <A>(codec: Codec<A>): boolean => composition.isDescribed(codec)
 
 /**
  * Returns whether values written with `before` keep their meaning when they are read with `after`. Each of them is a
@@ -296,7 +294,7 @@ export const loss = <A, I, B, J>(
   theirs: Shape<B, J> | Description | string
 ): ((input: Reader) => Difference | undefined) | undefined => {
   const [from, to] = [sideOf(own), sideOf(theirs)]
-  if (fingerprintOf(from) === fingerprintOf(to)) return undefined
+  if (isSame(from, to)) return undefined
   const relation = relationOf(from, to, { lossless: true })
   if (!has(relation, ["skipped", "narrowed", "removed", "refused"])) return undefined
   const output = new Writer()
@@ -315,11 +313,11 @@ export const loss = <A, I, B, J>(
 
 /** Returns `undefined` if the bytes stay the same. */
 const resolve = (
-  written: Derivation,
-  reader: Derivation,
+  written: composition.Side,
+  reader: composition.Side,
   options: ReadOptions = {}
 ): Either.Either<Translate | undefined, IncompatibleSchema> => {
-  if (fingerprintOf(written) === fingerprintOf(reader)) return Either.right(undefined)
+  if (isSame(written, reader)) return Either.right(undefined)
   const relation = relationOf(written, reader, options)
   if (!findingsOf(relation).some(isUnsafe) && !some(relation, ({ isDirect }) => !isDirect)) {
     return Either.right(undefined)
@@ -343,46 +341,33 @@ const codecErrorOf = (error: unknown, { offset }: Reader): CodecError =>
     ? error
     : new CodecError({ reason: error instanceof Refusal ? refusalOf(error) : String(error), offset })
 
-const fingerprintOf = ({ ast, node }: Derivation): string => description.describe(node, defaultsIn(ast)).fingerprint
-
-const defaultsIn = (ast: Derivation["ast"]): Defaults => ast === undefined ? noDefaults : defaultsOf(ast)
+const isSame = (a: composition.Side, b: composition.Side): boolean =>
+  description.isSame(description.describeSide(a), description.describeSide(b))
 
 const relationOf = (
-  written: Derivation,
-  reader: Derivation,
+  written: composition.Side,
+  reader: composition.Side,
   { lossless = false }: ReadOptions = {},
   isDry = false
-): Relation =>
-  relate(written.node, reader.node, {
+): Relation => {
+  // what a description without details does not say is not a change
+  const isPlain = [written, reader].some((side) => description.describeSide(side).detail === undefined)
+  const nodeOf = ({ node, plain }: composition.Side) =>
+    !isPlain ? node : isSame(written, reader) ? plain : withoutFilters(node)
+  return relate(nodeOf(written), nodeOf(reader), {
     isDry,
-    defaults: defaultsIn(reader.ast),
-    lossless: lossless ? defaultsIn(written.ast) : undefined
+    defaults: reader.defaults,
+    lossless: lossless ? written.defaults : undefined
   })
+}
 
-const derive = <A, I>(shape: Shape<A, I>): Derivation => {
+const derive = <A, I>(shape: Shape<A, I>): composition.Side => {
   const codec: Codec<A> = "ast" in shape ? fromSchema(shape) : shape
-  const known = derivations.get(codec)
-  if (known !== undefined) return known
-  if (codec.format === undefined) {
-    throw new InvalidDescription({
-      reason: "a codec written by hand needs a format, which names its layout and version"
-    })
-  }
-  return {
-    node: {
-      shape: { kind: "codec", format: codec.format },
-      // a Described has lost its type: only values of this codec arrive
-      encode: (value, writer) => codec.encode(value as A, writer),
-      decode: (input) => codec.decode(input)
-    },
-    ast: undefined
-  }
+  if (isDescribed(codec)) return composition.sideOf(codec)
+  throw new InvalidDescription({ reason: "a codec written by hand needs a format, which names its layout and version" })
 }
 
-const sideOf = <A, I>(side: Shape<A, I> | Description | string): Derivation => {
-  if (typeof side !== "string" && ("ast" in side || "encode" in side)) return derive(side)
-  return {
-    node: Either.getOrThrowWith(description.read(side), (reason) => new InvalidDescription({ reason })),
-    ast: undefined
-  }
-}
+const sideOf = <A, I>(side: Shape<A, I> | Description | string): composition.Side =>
+  typeof side !== "string" && ("ast" in side || "encode" in side)
+    ? derive(side)
+    : Either.getOrThrowWith(description.readSide(side), (reason) => new InvalidDescription({ reason }))

@@ -10,7 +10,7 @@ import { CodecError } from "../Bytes.js"
 import type { Codec } from "../Codec.js"
 import * as SchemaChange from "../SchemaChange.js"
 import { derivations } from "./derivations.js"
-import { read as readDescription } from "./description.js"
+import { read as readDescription, withoutDetail } from "./description.js"
 
 /** A longer declaration is sent as its hash. Peers can compare the hash but cannot translate by it. */
 export const maxDeclarationLength = 256 * 1024
@@ -30,14 +30,18 @@ export const declarationOf = <A>(codec: Codec<A>): string | undefined => {
   return declaration
 }
 
-/** The form of a declaration that has at most `most` characters. */
-export const shortened = (declaration: string, most: number): string =>
-  declaration.length <= Math.min(most, maxDeclarationLength)
-    ? declaration
-    : hashed + createHash("sha256").update(declaration).digest("hex")
+/**
+ * The form of a declaration that has at most `most` characters. The details are left out first, so that the hash is the
+ * same in releases with and without them.
+ */
+export const shortened = (declaration: string, most: number): string => {
+  const limit = Math.min(most, maxDeclarationLength)
+  const text = declaration.length <= limit ? declaration : withoutDetail(declaration)
+  return text.length <= limit ? text : hashed + createHash("sha256").update(text).digest("hex")
+}
 
 const isSame = (told: string, own: string): boolean =>
-  told === own || (told.startsWith(hashed) && told === shortened(own, 0))
+  told === own || told === (told.startsWith(hashed) ? shortened(own, 0) : withoutDetail(own))
 
 /** Reads a value that was written in another form. */
 export type Read<A> = (reader: Reader) => A

@@ -93,7 +93,8 @@ const note = (ast: AST.Transformation, found: Map<object, Map<string, () => unkn
   found.set(propertiesOf(ast), defaults)
 }
 
-const partsOf = (ast: AST.AST): ReadonlyArray<AST.AST> => {
+/** The Schemas directly within a Schema. A transformation has only its encoded side here. */
+export const partsOf = (ast: AST.AST): ReadonlyArray<AST.AST> => {
   switch (ast._tag) {
     case "Transformation":
     case "Refinement":

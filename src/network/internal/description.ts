@@ -6,6 +6,7 @@
 import * as Either from "effect/Either"
 import * as Predicate from "effect/Predicate"
 import * as Canonical from "../../core/Canonical.js"
+import type { Side } from "./composition.js"
 import { type Defaults, noDefaults, storedDefaults } from "./defaults.js"
 import * as firstNotation from "./firstNotation.js"
 import * as notation from "./notation.js"
@@ -24,18 +25,25 @@ export type Part =
   | Shapes.UnionOf<Part>
   | Shapes.Contained<Part>
   | Shapes.Encoded<Part>
-  | Shapes.HandWritten
+  | Shapes.Composed<Part>
+  | Shapes.HandWritten<Part>
 
 export interface Description {
   readonly synod: "schema/2"
   /**
    * The fingerprint of the layout, which is everything here except the defaults. With equal fingerprints, equal bytes
-   * mean equal values.
+   * are read as equal values.
    */
   readonly fingerprint: string
   readonly type: notation.Json
   /** Parts that occur twice or contain themselves. */
   readonly definitions?: ReadonlyArray<notation.Json>
+  /**
+   * What the Schema says besides the layout: the identifiers of transformations, the brands and filters of both sides,
+   * and the encoded names of fields. `edits` turn `[type, definitions]` into those with the details. Absent if there is
+   * nothing to add. Version 0.2.0 neither writes nor reads it.
+   */
+  readonly detail?: { readonly fingerprint: string; readonly edits: ReadonlyArray<notation.Edit> }
 }
 
 export interface Content {
@@ -64,6 +72,41 @@ export const describe = (root: Described, defaults: Defaults = noDefaults, most 
   known.set(root, description)
   return description
 }
+
+const whole = new WeakMap<Side, Description>()
+
+/** The description of a side, with its details if it has any. */
+export const describeSide = (side: Side): Description => {
+  const before = whole.get(side)
+  if (before !== undefined) return before
+  const plain = describe(side.plain, side.defaults)
+  const full = describe(side.node, side.defaults)
+  const { fingerprint } = full
+  const description = fingerprint === plain.fingerprint
+    ? plain
+    : { ...plain, detail: { fingerprint, edits: notation.editsBetween(partsOf(plain), partsOf(full)) } }
+  whole.set(side, description)
+  return description
+}
+
+const partsOf = ({ definitions = [], type }: Description): notation.Json => [type, definitions]
+
+type Fingerprints = Pick<Description, "fingerprint" | "detail">
+
+/** Whether equal bytes mean the same under both. Details count only if both have them. */
+export const isSame = (a: Fingerprints, b: Fingerprints): boolean =>
+  a.fingerprint === b.fingerprint &&
+  (a.detail === undefined || b.detail === undefined || a.detail.fingerprint === b.detail.fingerprint)
+
+/** A JSON text without the details of the descriptions in it. Any other text stays as it is. */
+export const withoutDetail = (text: string): string =>
+  !text.includes(`"detail":{"fingerprint"`) ? text : Either.getOrElse(
+    Either.try(() => JSON.stringify(JSON.parse(text), skipDetail)),
+    () => text
+  )
+
+const skipDetail = (_: string, value: unknown): unknown =>
+  Predicate.hasProperty(value, "synod") && value.synod === "schema/2" ? { ...value, detail: undefined } : value
 
 type Filled = ReturnType<typeof storedDefaults>
 
@@ -157,15 +200,34 @@ const isSmall = (shape: Shape<number>, shapes: ReadonlyMap<number, Shape<number>
 }
 
 /**
- * Returns the graph of a stored description, or what is wrong with it. `most` limits the work as in `describe`, for a
+ * Returns the graphs of a stored description, or what is wrong with it. `most` limits the work as in `describe`, for a
  * description from the network.
  */
-export const read = (stored: unknown, most = Infinity): Either.Either<Described, string> => {
-  const parsed = Either.try(() =>
-    typeof stored === "string" ? JSON.parse(stored.replace(/^\uFEFF/, "")) as unknown : stored
-  )
-  if (Either.isLeft(parsed)) return Either.left(`it is not JSON: ${String(parsed.left)}`)
-  return Either.flatMap(contentOf(parsed.right), ({ definitions, fingerprint, type }) => {
+export const readSide = (stored: unknown, most = Infinity): Either.Either<Side, string> =>
+  Either.gen(function*() {
+    const json = yield* Either.try({
+      try: () => typeof stored === "string" ? JSON.parse(stored.replace(/^\uFEFF/, "")) as unknown : stored,
+      catch: (error) => `it is not JSON: ${String(error)}`
+    })
+    const plain = yield* graphOf(json, most)
+    const { detail } = json as Description // `graphOf` has checked the rest
+    if (detail === undefined) return { plain, node: plain, defaults: noDefaults }
+    const full = yield* Either.try({
+      try: () => {
+        const [type, definitions] = notation.edited(partsOf(json as Description), detail.edits) as Array<unknown>
+        return { synod: "schema/2", fingerprint: detail.fingerprint, type, definitions }
+      },
+      catch: (error) => `its details cannot be read: ${String(error)}`
+    })
+    return { plain, node: yield* graphOf(full, most), defaults: noDefaults }
+  })
+
+/** Returns the layout of a stored description, without its details. */
+export const read = (stored: unknown, most = Infinity): Either.Either<Described, string> =>
+  Either.map(readSide(stored, most), ({ plain }) => plain)
+
+const graphOf = (json: unknown, most: number): Either.Either<Described, string> => {
+  return Either.flatMap(contentOf(json), ({ definitions, fingerprint, type }) => {
     const boxes = definitions.map((): { shape: Shape<Described> } => ({ shape: { kind: "never" } }))
     const link = (part: Part): Described =>
       part.kind === "defined" ? boxes[part.as] ?? { shape: { kind: "never" } } : { shape: mapShape(part, link) }

@@ -8,10 +8,11 @@ import * as Schema from "effect/Schema"
 import type { Content, Part } from "./description.js"
 import { containers, leaves } from "./shape.js"
 
-const PartSchema: Schema.Schema<Part> = Schema.suspend(() => anyPart)
+// only decoded: a `Part` has kinds that this notation lacks
+const PartSchema = Schema.suspend(() => anyPart as Schema.Schema<Part>)
 const parts = Schema.Array(PartSchema)
 const element = { optional: Schema.optionalWith(Schema.Literal(true), { exact: true }), of: PartSchema }
-const anyPart: Schema.Schema<Part> = Schema.Union(
+const anyPart: Schema.Schema.Any = Schema.Union(
   Schema.Struct({ kind: Schema.Literal("defined"), as: Schema.NonNegativeInt }),
   Schema.Struct({ kind: Schema.Literal(...leaves) }),
   Schema.Struct({

@@ -3,10 +3,10 @@
  * `["struct",["_tag",["=","Put"]],["key","string"]]`.
  *
  * A leaf is its name, and a definition its number. Anything else is a list that starts with its kind. A field has a
- * name and a type, then 1 if it is optional, then its default.
+ * name and a type, then 1 if it is optional, then its default. A field with an alias has a list of both names.
  */
 import type { Part } from "./description.js"
-import { containers, leaves, type Rule } from "./shape.js"
+import { combinators, containers, leaves, type Rule } from "./shape.js"
 
 export type Json = string | number | boolean | null | ReadonlyArray<Json> | { readonly [key: string]: Json }
 
@@ -25,6 +25,7 @@ export const write = (part: Part): Json => {
     case "refined": {
       const rules = part.rules.map(writeRule)
       const of = write(part.of)
+      if (part.isDetail) return ["also", of, ...rules]
       return of === "number" && JSON.stringify(rules) === JSON.stringify([integer]) ? "int" : ["where", of, ...rules]
     }
     case "padded":
@@ -36,13 +37,10 @@ export const write = (part: Part): Json => {
       return ["tuple", part.elements.map(({ of, optional }) => optional ? [write(of), 1] : [write(of)]), ...rest]
     }
     case "struct": {
-      const fields = part.fields.map(({ default: filled, name, of, optional }): Json =>
-        filled !== undefined
-          ? [name, write(of), optional ? 1 : 0, filled]
-          : optional
-          ? [name, write(of), 1]
-          : [name, write(of)]
-      )
+      const fields = part.fields.map(({ alias, default: filled, name, of, optional }): Json => {
+        const named = [alias === undefined ? name : [name, alias], write(of)]
+        return filled !== undefined ? [...named, optional ? 1 : 0, filled] : optional ? [...named, 1] : named
+      })
       const about: Json = {
         ...(part.class !== undefined && { class: part.class }),
         ...(part.entries !== undefined && { entries: [write(part.entries.key), write(part.entries.value)] })
@@ -55,17 +53,42 @@ export const write = (part: Part): Json => {
     case "either":
     case "map":
     case "set":
+    case "persistentMap":
+    case "combine":
+    case "cached":
       return [part.kind, ...part.of.map(write)]
     case "encoded":
       return ["as", part.by, write(part.of)]
     case "codec":
-      return ["codec", part.format]
+      return part.of === undefined ? ["codec", part.format] : ["codec", part.format, write(part.of)]
     default:
       return part.kind
   }
 }
 
-const writeRule = (rule: Rule): Json => "limits" in rule ? rule.limits : "brand" in rule ? [rule.brand] : rule.name
+const writeRule = (rule: Rule): Json =>
+  "limits" in rule ? rule.limits : "brand" in rule ? [rule.brand] : "name" in rule ? rule.name : rule
+
+/** A position in nested lists, and what replaces the part there. */
+export type Edit = readonly [path: ReadonlyArray<number>, part: Json]
+
+export const editsBetween = (before: Json, after: Json, path: ReadonlyArray<number> = []): ReadonlyArray<Edit> => {
+  if (!Array.isArray(before) || !Array.isArray(after) || before.length !== after.length) {
+    return JSON.stringify(before) === JSON.stringify(after) ? [] : [[path, after]]
+  }
+  return after.flatMap((part: Json, i) => editsBetween(before[i] as Json, part, [...path, i]))
+}
+
+/** Throws for a position that does not exist. */
+export const edited = (before: Json, edits: ReadonlyArray<Edit>): Json => {
+  const copy = structuredClone(before)
+  for (const [path, part] of edits) {
+    const list = listOf(path.slice(0, -1).reduce<unknown>((outer, i) => listOf(outer)[i], copy)) as Array<Json>
+    const at = path.at(-1)
+    list[typeof at === "number" && at >= 0 && at < list.length ? at : fail(path)] = part
+  }
+  return copy
+}
 
 class Unreadable extends Error {}
 
@@ -94,6 +117,8 @@ export const read = (json: unknown): Part => {
         : { kind: "constant", type: constants.find((type) => type === parts[0]) ?? fail(json), text: text(1) }
     case "where":
       return { kind: "refined", rules: parts.slice(1).map(readRule), of: read(parts[0]) }
+    case "also":
+      return { kind: "refined", rules: parts.slice(1).map(readRule), of: read(parts[0]), isDetail: true }
     case "padded":
     case "suspended":
       return { kind, of: read(parts[0]) }
@@ -115,10 +140,10 @@ export const read = (json: unknown): Part => {
     case "as":
       return { kind: "encoded", by: text(0), of: read(parts[1]) }
     case "codec":
-      return { kind, format: text(0) }
+      return { kind, format: text(0), ...(parts.length > 1 && { of: read(parts[1]) }) }
     default: {
-      const container = containers.find((name) => name === kind) ?? fail(json)
-      const count = container === "either" || container === "map" ? 2 : 1
+      const container = [...containers, ...combinators].find((name) => name === kind) ?? fail(json)
+      const count = container === "combine" ? parts.length : container === "either" || container === "map" ? 2 : 1
       return parts.length === count ? { kind: container, of: parts.map(read) } : fail(json)
     }
   }
@@ -145,11 +170,13 @@ const readStruct = (parts: ReadonlyArray<unknown>): Part => {
     kind: "struct",
     ...(typeof name === "string" && { class: name }),
     fields: parts.slice(about === undefined ? 0 : 1).map((field) => {
-      const [name, of, optional, filled] = listOf(field)
+      const [names, of, optional, filled] = listOf(field)
+      const [name, alias] = Array.isArray(names) ? listOf(names) : [names]
       if (typeof name !== "string") return fail(field)
       if (filled !== undefined && filled !== null && !isHex(filled)) return fail(field)
       return {
         name,
+        ...(typeof alias === "string" && { alias }),
         ...(optional === 1 && { optional: true }),
         ...(filled !== undefined && { default: filled }),
         of: read(of)
@@ -165,6 +192,7 @@ const readRule = (json: unknown): Rule => {
   if (typeof json === "string") return { name: json }
   if (Array.isArray(json) && typeof json[0] === "string") return { brand: json[0] }
   if (!isRecord(json)) return fail(json)
+  if (typeof json["meaning"] === "string") return { meaning: json["meaning"] }
   const limits = Object.entries(json).map(([key, limit]) =>
     [key, typeof limit === "number" ? limit : fail(json)] as const
   )

@@ -3,7 +3,7 @@ import { CodecError, Reader } from "../Bytes.js"
 import { bytesOf, Refusal, refusing, type Relation, type Run } from "./relation.js"
 import type { Described, Rule } from "./shape.js"
 import type { Relate } from "./translation.js"
-import { bare, brandsOf, isImplied, say } from "./typeNames.js"
+import { bare, isImplied, isOtherMeaning, say } from "./typeNames.js"
 
 export const relateRefined = (out: Relation, w: Described, r: Described, go: Relate): void => {
   const from = bare(w)
@@ -13,10 +13,7 @@ export const relateRefined = (out: Relation, w: Described, r: Described, go: Rel
   if (inner.isForeign) return
   const isNarrower = to.rules.some((rule) => !isImplied(rule, from.rules)) &&
     !(from.base.shape.kind === "constant" && isWithin(onlyValue(inner.run), r, from.rules))
-  const before = brandsOf(from.rules)
-  const after = brandsOf(to.rules)
-  const isOtherBrand = before.some((brand) => !after.includes(brand)) && after.some((brand) => !before.includes(brand))
-  if (isOtherBrand) {
+  if (isOtherMeaning(from.rules, to.rules)) {
     out.note("refused", say(w), say(r))
     out.run = refusing(say(w), say(r))
   } else if (isNarrower) {

@@ -25,7 +25,8 @@ export type Shape<N> =
   | UnionOf<N>
   | Contained<N>
   | Encoded<N>
-  | HandWritten
+  | Composed<N>
+  | HandWritten<N>
 
 export interface Plain {
   readonly kind: Leaf
@@ -35,6 +36,8 @@ export interface Refined<N> {
   readonly kind: "refined"
   readonly rules: ReadonlyArray<Rule>
   readonly of: N
+  /** Whether these are filters that only a description with details has. */
+  readonly isDetail?: true
 }
 
 /**
@@ -71,10 +74,18 @@ export interface Encoded<N> {
   readonly of: N
 }
 
-/** Bytes of a codec that was written by hand. */
-export interface HandWritten {
+/** The parts of `Codec.persistentMap`, `Codec.combine` or `Codec.cached`. */
+export interface Composed<N> {
+  readonly kind: Combinator
+  readonly of: ReadonlyArray<N>
+}
+
+/** Bytes of a codec that was written by hand, or with which a declaration is annotated. */
+export interface HandWritten<N> {
   readonly kind: "codec"
   readonly format: string
+  /** The shape of an annotation's codec. It is a detail. */
+  readonly of?: N
   /** Never stored. */
   readonly digest?: ((value: unknown, into: Digest) => Iterable<void>) | undefined
 }
@@ -85,6 +96,16 @@ export type Leaf = typeof leaves[number]
 export const containers = ["option", "either", "map", "set"] as const
 export type Container = typeof containers[number]
 
+export const isContainer = <N>(shape: Shape<N>): shape is Contained<N> => containers.some((kind) => kind === shape.kind)
+
+export const combinators = ["persistentMap", "combine", "cached"] as const
+export type Combinator = typeof combinators[number]
+
+export const isComposed = <N>(shape: Shape<N>): shape is Composed<N> => combinators.some((kind) => kind === shape.kind)
+
+/** The format of a part that was written by hand and has none. It is taken to be the same as any other part. */
+export const unnamed = ""
+
 export interface Element<N> {
   readonly optional?: true
   readonly of: N
@@ -92,6 +113,8 @@ export interface Element<N> {
 
 export interface Field<N> extends Element<N> {
   readonly name: string
+  /** The name on the side of the Schema that is not stored, if it is another one. It is a detail. */
+  readonly alias?: string
   /**
    * In a stored description: the bytes, as hex, of the default for a missing field, or null if they differ each time.
    * It is not a part of the layout.
@@ -122,12 +145,13 @@ export interface Constant {
 
 /**
  * A refinement, described by its numeric limits if Effect has them, and otherwise by name; or a brand, which no value
- * can violate.
+ * can violate; or the identifier of a transformation, which is empty if it has none.
  */
 export type Rule =
   | { readonly limits: Readonly<Record<string, number>> }
   | { readonly name: string }
   | { readonly brand: string }
+  | { readonly meaning: string }
 
 export const constantOf = (value: AST.LiteralValue | symbol | undefined): Constant => ({
   kind: "constant",
@@ -156,7 +180,7 @@ export const valueOf = ({ text, type }: Constant): unknown => {
 export const mapShape = <A, B>(shape: Shape<A>, f: (part: A) => B): Shape<B> => {
   switch (shape.kind) {
     case "refined":
-      return { kind: shape.kind, rules: shape.rules, of: f(shape.of) }
+      return { kind: shape.kind, rules: shape.rules, of: f(shape.of), ...(shape.isDetail && { isDetail: true }) }
     case "suspended":
     case "padded":
       return { kind: shape.kind, of: f(shape.of) }
@@ -172,8 +196,9 @@ export const mapShape = <A, B>(shape: Shape<A>, f: (part: A) => B): Shape<B> => 
       return {
         kind: shape.kind,
         ...(shape.class === undefined ? {} : { class: shape.class }),
-        fields: shape.fields.map(({ default: filled, name, of, optional }) => ({
+        fields: shape.fields.map(({ alias, default: filled, name, of, optional }) => ({
           name,
+          ...(alias !== undefined && { alias }),
           ...(optional && { optional }),
           ...(filled !== undefined && { default: filled }),
           of: f(of)
@@ -188,11 +213,20 @@ export const mapShape = <A, B>(shape: Shape<A>, f: (part: A) => B): Shape<B> => 
     case "either":
     case "map":
     case "set":
+    case "persistentMap":
+    case "combine":
+    case "cached":
       return { kind: shape.kind, of: shape.of.map(f) }
+    case "codec":
+      return { kind: shape.kind, format: shape.format, ...(shape.of !== undefined && { of: f(shape.of) }) }
     default:
       return shape
   }
 }
+
+/** The same shape with other parts, and with the fields that are never stored. */
+export const withParts = (shape: Shape<Described>, f: (part: Described) => Described): Shape<Described> =>
+  Object.assign({ ...shape }, mapShape(shape, f))
 
 /** The node that has bytes. */
 export const follow = (node: Described): Described => {
@@ -214,9 +248,12 @@ export const EncodingId: unique symbol = Symbol.for("synod/Codec/encoding")
 export const branded = <N extends Described>(ast: AST.AST, node: N): N => {
   const encoding = ast.annotations[EncodingId]
   if (typeof encoding === "string") return { ...node, shape: { kind: "encoded", by: encoding, of: { ...node } } }
-  const rules = Option.getOrElse(AST.getBrandAnnotation(ast), () => []).map((brand) => ({ brand: String(brand) }))
+  const rules = brandsIn(ast)
   return rules.length === 0 ? node : { ...node, shape: { kind: "refined", rules, of: { ...node } } }
 }
+
+export const brandsIn = (ast: AST.AST): ReadonlyArray<Rule> =>
+  Option.getOrElse(AST.getBrandAnnotation(ast), () => []).map((brand) => ({ brand: String(brand) }))
 
 export const ruleOf = (ast: AST.Refinement): Rule => {
   const schema = Option.getOrUndefined(AST.getJSONSchemaAnnotation(ast)) as Record<string, unknown> | undefined

@@ -57,7 +57,7 @@ const deriveEncodedSide = (ast: AST.AST): AST.AST => {
 }
 
 /** Fields are identified by their names, even if the whole struct is transformed. */
-const isStruct = (ast: AST.AST): boolean =>
+export const isStruct = (ast: AST.AST): boolean =>
   ast._tag === "TypeLiteral" || (ast._tag === "Declaration" && Option.isSome(AST.getSurrogateAnnotation(ast)))
 
 export const encodingOf = (ast: AST.Transformation): string => {
@@ -115,7 +115,7 @@ const withParameters = (type: AST.Declaration, parts: ReadonlyArray<AST.AST>): A
     : new AST.Declaration(parameters, type.decodeUnknown, type.encodeUnknown, type.annotations)
 }
 
-const isTypeOf = (type: AST.AST, part: AST.AST): boolean => isLike(type, AST.typeAST(part), 3)
+export const isTypeOf = (type: AST.AST, part: AST.AST): boolean => isLike(type, AST.typeAST(part), 3)
 
 type Typed = Pick<AST.Type, "type">
 
@@ -151,7 +151,7 @@ const isLike = (a: AST.AST, b: AST.AST, unfoldings: number): boolean => {
 }
 
 /** A Schema and its parts, the outermost first. */
-const partsOf = (ast: AST.AST, depth: number): ReadonlyArray<AST.AST> => {
+export const partsOf = (ast: AST.AST, depth: number): ReadonlyArray<AST.AST> => {
   if (depth === 0) return [ast]
   const inner = ast._tag === "Union"
     ? [

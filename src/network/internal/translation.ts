@@ -4,11 +4,12 @@
  * them, so every value passes the reader's own checks.
  */
 import type { Reader } from "../Bytes.js"
+import { isSameByHand, relateByHand, relateComposed } from "./combinatorTranslation.js"
 import type { Defaults } from "./defaults.js"
 import * as dynamic from "./dynamicCodec.js"
 import { relateRefined } from "./refinedTranslation.js"
 import { has, Refusal, refusing, Relation, type Run, some } from "./relation.js"
-import { type Constant, type Described, follow, type Leaf, valueOf } from "./shape.js"
+import { type Constant, type Described, follow, isComposed, isContainer, type Leaf, valueOf } from "./shape.js"
 import { relateStruct } from "./structTranslation.js"
 import { bare, memberName, say, tagNames, tagsOf } from "./typeNames.js"
 
@@ -45,7 +46,8 @@ export const relate = (written: Described, read: Described, terms: Terms): Relat
 const relateNodes = (out: Relation, w: Described, r: Described, go: Relate, terms: Terms): void => {
   const from = w.shape
   const to = r.shape
-  if (from.kind === "padded" && to.kind === "padded") {
+  if (isSameByHand(w, r)) relateByHand(out, w, r, go, terms)
+  else if (from.kind === "padded" && to.kind === "padded") {
     const inner = out.wrap(go(from.of, to.of))
     out.run = (reader, writer) => {
       writer.u8(reader.u8() === 0 ? 0 : reader.fail("a pad byte that is not zero"))
@@ -84,14 +86,8 @@ const relateNodes = (out: Relation, w: Described, r: Described, go: Relate, term
     relateTuple(out, w, r, go)
   } else if (from.kind === "encoded" && to.kind === "encoded" && from.by === to.by) {
     out.run = out.wrap(go(from.of, to.of))
-  } else if (from.kind === "codec" && to.kind === "codec" && from.format === to.format) {
-    const codec = r.decode === undefined ? w : r
-    const { decode, encode } = codec
-    if (terms.isDry) return
-    if (decode === undefined || encode === undefined) {
-      return out.refuse(say(w), "nothing that could skip it")
-    }
-    out.run = (reader, writer) => encode(decode(reader), writer)
+  } else if (isComposed(from) && isComposed(to) && from.kind === to.kind) {
+    relateComposed(out, from, to, go)
   } else if (isContainer(from) && isContainer(to) && from.kind === to.kind) {
     const parts = from.of.map((part, i) =>
       out.use(i === 0 && from.kind === "map" ? "[key]" : "[]", go(part, to.of[i]!))
@@ -143,10 +139,6 @@ const copy = {
   bytes: leaf((reader) => reader.blob(), (value, writer) => writer.blob(value)),
   unknown: leaf(dynamic.decode, dynamic.encode)
 } satisfies Partial<Record<Leaf, unknown>>
-
-const isContainer = (
-  shape: Described["shape"]
-): shape is Extract<Described["shape"], { kind: keyof typeof containers }> => shape.kind in containers
 
 const counted = (each: Run): Run => (reader, writer) => {
   const n = reader.count()

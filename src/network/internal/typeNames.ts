@@ -23,7 +23,7 @@ const mostNamed = 6
 export const say = (node: Described): string => {
   const { base, rules } = bare(node)
   const { shape } = base
-  const refinements = [...new Set(rules.map(sayRule))]
+  const refinements = [...new Set(rules.map(sayRule))].filter((text) => text !== "")
   if (refinements.length > 0) return `${sayShape(base)} (${refinements.join(", ")})`
   return shape.kind === "padded" ? say(shape.of) : sayShape(base)
 }
@@ -49,6 +49,12 @@ const sayShape = (node: Described): string => {
       return shape.by.replace(/ of [^ ]+$/, "").replace(/^effect\//, "")
     case "codec":
       return `the format ${shape.format}`
+    case "persistentMap":
+      return "a PersistentMap"
+    case "combine":
+      return `a combination of ${shape.of.length} codecs`
+    case "cached":
+      return "a cached codec"
     default:
       return shape.kind
   }
@@ -64,6 +70,8 @@ const sayRule = (rule: Rule): string =>
     ? rule.name
     : "brand" in rule
     ? rule.brand
+    : "meaning" in rule
+    ? rule.meaning
     : Object.entries(rule.limits).map(([key, limit]) => key === "integer" ? key : `${key} ${limit}`).join(", ")
 
 /** The tag or class of a struct, or an empty string. */
@@ -106,15 +114,28 @@ export const tagNames = (members: Iterable<Described>): ReadonlySet<string> => {
 
 /** Whether values that satisfy the rules in `known` also satisfy this one. */
 export const isImplied = (rule: Rule, known: ReadonlyArray<Rule>): boolean => {
-  if ("brand" in rule) return true
+  if ("brand" in rule || "meaning" in rule) return true
   if ("name" in rule) return known.some((other) => "name" in other && other.name === rule.name)
   return Object.entries(rule.limits).every(([key, limit]) =>
     known.some((other) => "limits" in other && keeps(key, limit, other.limits))
   )
 }
 
-export const brandsOf = (rules: ReadonlyArray<Rule>): ReadonlyArray<string> =>
-  rules.flatMap((rule) => "brand" in rule ? [rule.brand] : [])
+/**
+ * Whether the markers say that equal values mean different things: a brand was replaced, or a transformation has another
+ * identifier. A value that only gets or loses a brand or a transformation keeps its meaning.
+ */
+export const isOtherMeaning = (before: ReadonlyArray<Rule>, after: ReadonlyArray<Rule>): boolean => {
+  const lacks = (own: ReadonlyArray<string>, others: ReadonlyArray<string>) => others.some((one) => !own.includes(one))
+  const [old, next] = [before, after].map((rules) => ({
+    brands: rules.flatMap((rule) => "brand" in rule ? [rule.brand] : []),
+    meanings: rules.flatMap((rule) => "meaning" in rule && rule.meaning !== "" ? [rule.meaning] : []),
+    isTransformed: rules.some((rule) => "meaning" in rule)
+  }))
+  return (lacks(old!.brands, next!.brands) && lacks(next!.brands, old!.brands)) ||
+    (old!.isTransformed && next!.isTransformed &&
+      (lacks(old!.meanings, next!.meanings) || lacks(next!.meanings, old!.meanings)))
+}
 
 const keeps = (key: string, limit: number, known: Readonly<Record<string, number>>): boolean => {
   const { exclusiveMaximum = Infinity, exclusiveMinimum = -Infinity, maximum = Infinity, minimum = -Infinity } = known

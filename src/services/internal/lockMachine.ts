@@ -83,11 +83,14 @@ const head = fromSchema(Struct({ revision: Number, epoch: Number, keeper: Undefi
 
 type Head = Pick<Lock.State, "epoch" | "keeper" | "revision">
 
-const state = combine<Lock.State, readonly [Head, Lock.State["sessions"], Lock.State["locks"]]>(
+const parts = combine<Lock.State, readonly [Head, Lock.State["sessions"], Lock.State["locks"]]>(
   [head, sessions, locks],
   (value) => [value, value.sessions, value.locks],
   ({ epoch, keeper, revision }, sessions, locks) => ({ revision, epoch, keeper, sessions, locks })
 )
+
+/** A copy has no description. Members of every release then declare the same Schemas. */
+const state = { ...parts }
 
 /** @internal */
 /** A full service still releases locks, and ends sessions. */

@@ -1,0 +1,70 @@
+/**
+ * The shapes of all codecs: of those from a Schema, of combinators, which have the shapes of their parts, and of those
+ * that were written by hand.
+ */
+import type * as AST from "effect/SchemaAST"
+import type { Codec } from "../Codec.js"
+import { AnnotationId } from "./declaredCodec.js"
+import { type Defaults, defaultsOf, noDefaults } from "./defaults.js"
+import { compositions, derivations } from "./derivations.js"
+import { detailed } from "./detail.js"
+import { type Described, unnamed } from "./shape.js"
+
+/** What the bytes of a codec or of a stored description mean. */
+export interface Side {
+  /** The layout, as every release describes it. */
+  readonly plain: Described
+  /** The layout with the details of `detail.ts`. */
+  readonly node: Described
+  readonly defaults: Defaults
+}
+
+/** Whether a codec or one of its parts was derived from a Schema, or has a `format`. */
+export const isDescribed = <A>(codec: Codec<A>): boolean =>
+  derivations.has(codec) || codec.format !== undefined || (compositions.get(codec)?.parts.some(isDescribed) ?? false)
+
+const sides = new WeakMap<object, Side>()
+
+export const sideOf = <A>(codec: Codec<A>): Side => {
+  const side = sides.get(codec) ?? derive(codec)
+  sides.set(codec, side)
+  return side
+}
+
+const derive = <A>(codec: Codec<A>): Side => {
+  const derivation = derivations.get(codec)
+  if (derivation !== undefined) return ofSchema(derivation.node, derivation.ast)
+  const own: Omit<Described, "shape"> = {
+    // a Described has lost its type: only values of this codec arrive
+    encode: (value, writer) => codec.encode(value as A, writer),
+    decode: (reader) => codec.decode(reader)
+  }
+  const composition = codec.format === undefined && isDescribed(codec) ? compositions.get(codec) : undefined
+  if (composition === undefined) {
+    const node: Described = { ...own, shape: { kind: "codec", format: codec.format ?? unnamed } }
+    return { plain: node, node, defaults: noDefaults }
+  }
+  const { kind } = composition
+  const parts = composition.parts.map(sideOf)
+  const composed = (of: ReadonlyArray<Described>): Described => ({ ...own, shape: { kind, of } })
+  // without pages of its own, the part and its cache have the same bytes everywhere
+  return kind === "cached" && composition.parts[0]!.paged === undefined ? parts[0]! : {
+    plain: composed(parts.map(({ plain }) => plain)),
+    node: composed(parts.map(({ node }) => node)),
+    defaults: defaultsIn(parts)
+  }
+}
+
+const ofSchema = (plain: Described, ast: AST.AST): Side => {
+  const parts: Array<Pick<Side, "defaults">> = [{ defaults: defaultsOf(ast) }]
+  const node = detailed(plain, ast, ({ annotations }) => {
+    const codec = annotations[AnnotationId] as Codec<unknown> | undefined // the annotation exists for this
+    if (codec === undefined || codec.format !== undefined || !isDescribed(codec)) return undefined
+    parts.push(sideOf(codec))
+    return sideOf(codec).node
+  })
+  return { plain, node, defaults: defaultsIn(parts) }
+}
+
+const defaultsIn = (parts: ReadonlyArray<Pick<Side, "defaults">>): Defaults => (source) =>
+  parts.map(({ defaults }) => defaults(source)).find((found) => found !== undefined)
