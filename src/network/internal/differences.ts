@@ -43,6 +43,8 @@ const sentences: Record<Finding["change"], (path: string, before: string, after:
   refused: (path, before, after) =>
     before === "no fixed default"
       ? `${path} is new, and its default is another one each time: old values would be read as different ones. Give it a fixed default.`
+      : before === "one field"
+      ? `${path} cannot be matched: its name and its encoded name now belong to different fields.`
       : before === "nothing"
       ? `${path} is new and required: old values do not have it. Make it optional, or give it a default.`
       : notEvery(path, before, after)

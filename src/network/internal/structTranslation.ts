@@ -1,12 +1,20 @@
-/** Structs: fields are matched by name. New fields are filled, and removed fields are skipped. */
+/**
+ * Structs: a field is matched by its name on either side of the Schema. New fields are filled, and removed fields are
+ * skipped.
+ */
 import { type Reader, Writer } from "../Bytes.js"
 import { type Defaults, fillOf, noDefaults } from "./defaults.js"
+import { entriesOf, mayHaveField, toEntry } from "./recordTranslation.js"
 import { bytesOf, Refusal, refusing, type Relation, type Run } from "./relation.js"
 import { type Described, type Field, follow, type Struct } from "./shape.js"
 import type { Relate, Terms } from "./translation.js"
 import { bare, say, tagsOf } from "./typeNames.js"
 
-/** A field as it was written, and its new position, or -1 if it is skipped. */
+/** The places of a field that the reader does not have. */
+const skipped = -1
+const entry = -2
+
+/** A field as it was written, and its new position. */
 interface Move {
   readonly run: Run
   readonly to: number
@@ -33,17 +41,19 @@ export const relateStruct = (
       return out.refuse(say(fieldOf(from, name).of), say(fieldOf(to, name).of), name)
     }
   }
-  const moves = from.fields.map((field) => moveOf(out, field, from, to, go, terms))
-  const fillings = to.fields.map((field) => fillingOf(out, field, from, to, terms))
-  const entries = entriesOf(out, from, to, go, terms)
+  const places = placesOf(from, to)
+  if (typeof places === "string") return out.refuse("one field", "matched by the names of two", places)
+  const moves = from.fields.map((field, i) => moveOf(out, field, places[i]!, from, to, go, terms))
+  const fillings = to.fields.map((field, i) => fillingOf(out, field, from.fields[places.indexOf(i)], from, to, terms))
   const required = from.fields.filter(({ optional }) => !optional).length
   const mask = maskOf(from)
-  out.isDirect = namesOf(from, false).join() === namesOf(to, false).join() && mask === maskOf(to) &&
-    namesOf(from, true).every((name, i) => name === namesOf(to, true)[i]) &&
-    (from.entries === undefined) === (to.entries === undefined)
+  out.isDirect = mask === maskOf(to) && (from.entries === undefined) === (to.entries === undefined) &&
+    required === to.fields.filter(({ optional }) => !optional).length && places.every((at, i) => at === i)
+  const entries = entriesOf(out, from, to, [...to.fields.keys()].filter((at) => !places.includes(at)), go)
 
   out.run = (reader, writer) => {
     const parts: Array<Uint8Array | undefined> = to.fields.map(() => undefined)
+    const moved: Array<Uint8Array> = []
     const scratch = new Writer()
     const take = ({ blank, isDefault, run, to: at }: Move): void => {
       const start = reader.offset
@@ -57,11 +67,14 @@ export const relateStruct = (
         if (error instanceof Refusal && isDefault?.(reader)) return
         throw error
       }
-      if (at >= 0) parts[at] = scratch.finish()
+      if (at === entry) moved.push(scratch.finish())
+      else if (at !== skipped) parts[at] = scratch.finish()
     }
     for (let i = 0; i < required; i++) take(moves[i]!)
     const present = reader.raw(mask)
     for (let i = required; i < moves.length; i++) if (isSet(present, i - required)) take(moves[i]!)
+    scratch.reset()
+    const count = entries(reader, scratch, parts)
 
     const given = new Uint8Array(maskOf(to))
     const optional: Array<Uint8Array> = []
@@ -82,15 +95,31 @@ export const relateStruct = (
     }
     writer.raw(given)
     for (const part of optional) writer.raw(part)
-    entries(reader, writer)
+    if (to.entries === undefined) return
+    writer.varint(moved.length + count)
+    for (const part of moved) writer.raw(part)
+    writer.raw(scratch.finish())
   }
+}
+
+/**
+ * The position in the reader of each written field, or -1. Returns the name of a field instead if its two names lead to
+ * different fields.
+ */
+const placesOf = (from: Struct<Described>, to: Struct<Described>): ReadonlyArray<number> | string => {
+  const places: Array<number> = []
+  for (const { name, alias = name } of from.fields) {
+    const byName = to.fields.findIndex((other) => other.name === name)
+    const byAlias = to.fields.findIndex((other) => (other.alias ?? other.name) === alias)
+    const at = Math.max(byName, byAlias)
+    if (at >= 0 && (places.includes(at) || (byName !== byAlias && Math.min(byName, byAlias) >= 0))) return name
+    places.push(at)
+  }
+  return places
 }
 
 const fieldOf = (struct: Struct<Described>, name: string): Field<Described> =>
   struct.fields.find((field) => field.name === name)!
-
-const namesOf = ({ fields }: Struct<Described>, isOptional: boolean): ReadonlyArray<string> =>
-  fields.flatMap(({ name, optional = false }) => optional === isOptional ? [JSON.stringify(name)] : [])
 
 const maskOf = ({ fields }: Struct<Described>): number => (fields.filter(({ optional }) => optional).length + 7) >> 3
 
@@ -99,20 +128,20 @@ const isSet = (mask: Uint8Array, bit: number): boolean => (mask[bit >> 3]! & (1 
 const moveOf = (
   out: Relation,
   field: Field<Described>,
+  at: number,
   from: Struct<Described>,
   to: Struct<Described>,
   go: Relate,
   terms: Terms
 ): Move => {
   const { name, of, optional } = field
-  const at = to.fields.findIndex((other) => other.name === name)
   if (at < 0) {
-    if (to.entries === undefined) out.note("skipped", say(of), "nothing", name)
-    else out.note("refused", say(of), "an entry of a record", name)
+    if (to.entries !== undefined) return { run: toEntry(out, field, to.entries, go), to: entry, blank: -1 }
+    out.note("skipped", say(of), "nothing", name)
     const skip = out.use(name, go(of, of), !optional)
     return {
       run: terms.lossless === undefined ? skip : skipNothing(field, from, skip, terms.lossless),
-      to: at,
+      to: skipped,
       blank: -1
     }
   }
@@ -174,12 +203,12 @@ const acceptsUndefined = (node: Described): boolean => {
 const fillingOf = (
   out: Relation,
   field: Field<Described>,
+  before: Field<Described> | undefined,
   from: Struct<Described>,
   to: Struct<Described>,
   { defaults }: Terms
 ): Run => {
   const { name, of, optional } = field
-  const before = from.fields.find((other) => other.name === name)
   const fill = fillOf(to, field, defaults)
   const isTag = name === "_tag" && bare(of).base.shape.kind === "constant" // the default of TaggedStruct
   if (optional) {
@@ -193,7 +222,7 @@ const fillingOf = (
   }
   if (fill === undefined) {
     if (field.default === null) out.note("refused", "no fixed default", say(of), name)
-    else if (before === undefined) out.note("refused", "nothing", say(of), name)
+    else if (before === undefined && !mayHaveField(from)) out.note("refused", "nothing", say(of), name)
     else out.note("removed", "optional", say(of), name)
     return missing(name, say(of))
   }
@@ -203,30 +232,4 @@ const fillingOf = (
 
 const missing = (name: string, type: string): Run => () => {
   throw new Refusal("optional", type, name)
-}
-
-const entriesOf = (
-  out: Relation,
-  from: Struct<Described>,
-  to: Struct<Described>,
-  go: Relate,
-  { lossless }: Terms
-): Run => {
-  const before = from.entries
-  const after = to.entries
-  if (before === undefined) return after === undefined ? () => {} : (_, writer) => writer.varint(0)
-  if (after === undefined) out.note("skipped", "entries of a record", "nothing", "[]")
-  const target = after ?? before
-  const key = out.use("[key]", go(before.key, target.key))
-  const value = out.use("[]", go(before.value, target.value))
-  return (reader, writer) => {
-    const n = reader.count()
-    if (n > 0 && after === undefined && lossless !== undefined) throw new Refusal("an entry", "nothing", "[]")
-    const into = after === undefined ? new Writer() : writer
-    into.varint(n)
-    for (let i = 0; i < n; i++) {
-      key(reader, into)
-      value(reader, into)
-    }
-  }
 }
