@@ -5,7 +5,8 @@
  *
  * The network gives the guarantees of `Network.layerTcp`: messages between two nodes arrive in order and at most once,
  * and buffers are bounded. A notification holds less than 8,000 bytes, so larger messages are split. Each node keeps
- * one connection that listens, and sends on one connection of the pool at a time. It creates no tables.
+ * one connection that listens, and one or two that send. It opens them with the configuration of the `PgClient`, and
+ * creates no tables.
  *
  * The channels have names such as `synod_node_6c1f...`, which are hashes of the cluster and the node. Every user of the
  * database can listen to them, so the messages are not secret there. The secret of the cluster proves which nodes are

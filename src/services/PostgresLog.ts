@@ -10,8 +10,9 @@
  * `USAGE` on the schema, and `SELECT`, `INSERT`, `UPDATE` and `DELETE` on its tables. An administrator can create them
  * before with `migrate`.
  *
- * Connections: statements run alone, on any connection of the pool, also through a proxy that pools transactions. Such
- * a proxy does not forward notifications, so that commands of other nodes arrive up to a second later.
+ * Connections: the log opens its own, with the configuration of the `PgClient`. Statements run alone, on any of them,
+ * also through a proxy that pools transactions. Such a proxy does not forward notifications, so that commands of other
+ * nodes arrive up to a second later.
  *
  * @example
  * ```ts
@@ -33,8 +34,13 @@ import type * as Config from "effect/Config"
 import type { ConfigError } from "effect/ConfigError"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import { configured } from "../network/internal/configured.js"
+import { driverOf, sharing } from "../network/internal/postgresDriver.js"
+import { listenerOf } from "../network/internal/postgresListen.js"
+import { Runner } from "../network/internal/postgresRunner.js"
+import { sessionsOf } from "../network/internal/postgresSessions.js"
 import { engine, failure } from "./internal/postgresErrors.js"
 import { open } from "./internal/postgresLog.js"
 import * as News from "./internal/postgresNews.js"
@@ -74,7 +80,7 @@ export interface Options {
  * import { Layer, Redacted } from "effect"
  * import * as PostgresLog from "synod/services/PostgresLog"
  *
- * // with the client that the application already uses
+ * // with the configuration of the client that the application already uses
  * const client = PgClient.layer({ url: Redacted.make("postgres://app@localhost/shop") })
  * const engine = Layer.provide(PostgresLog.layer({ schema: "orders", lease: "5 seconds" }), client)
  * ```
@@ -82,10 +88,7 @@ export interface Options {
  * @since 0.1.0
  * @category layers
  */
-export const layer = (options: Options = {}): Layer.Layer<SharedLog, LogError, PgClient> => onPool(options, 10)
-
-/** A busy log returns its connection to the pool after `keepMillis`, so that others need not wait longer. */
-const onPool = (options: Options, keepMillis: number): Layer.Layer<SharedLog, LogError, PgClient> => {
+export const layer = (options: Options = {}): Layer.Layer<SharedLog, LogError, PgClient> => {
   const schema = schemaOf(options)
   const tables = tablesOf(schema)
   const timeoutMillis = Duration.toMillis(options.timeout ?? "5 seconds")
@@ -96,10 +99,13 @@ const onPool = (options: Options, keepMillis: number): Layer.Layer<SharedLog, Lo
     SharedLog,
     Effect.gen(function*() {
       const client = yield* PgClient
-      const sql = client.withoutTransforms()
-      yield* prepare(sql, tables)
-      const news = yield* News.make(client, `synod ${idOf(schema)}`)
-      const database = { sql, statements: statementsOf(tables), news, timeoutMillis, leaseMillis, keepMillis }
+      const found = yield* Effect.mapError(driverOf(client), failure)
+      yield* prepare(client.withoutTransforms(), tables)
+      if (Either.isLeft(found)) yield* Effect.logWarning(`shared log: ${sharing(found.left)}`)
+      const driver = Either.getOrUndefined(found)
+      const runner = new Runner(yield* sessionsOf(client, driver), timeoutMillis)
+      const news = yield* News.make({ run: runner.run, listen: listenerOf(client, driver) }, `synod ${idOf(schema)}`)
+      const database = { runner, statements: statementsOf(tables), news, leaseMillis }
       return { engine, open: (name) => open(database, name) }
     })
   )
@@ -147,7 +153,7 @@ export const layerConnect = (
   options: Options = {}
 ): Layer.Layer<SharedLog, LogError> =>
   Layer.provide(
-    onPool(options, 100), // the application does not use this pool
+    layer(options),
     Layer.mapError(PgClients.layer({ connectTimeout: "5 seconds", ...connection }), failure)
   )
 

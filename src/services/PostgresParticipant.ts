@@ -36,10 +36,11 @@ import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
+import { codeOf, quoted, reasonOf, unquoted } from "../network/internal/postgresSql.js"
 import type { Participant, TxId } from "./AtomicCommit.js"
 import { Transient, VoteNo } from "./AtomicCommit.js"
 import { make as branchNames, maxBytes } from "./internal/branchNames.js"
-import { backendOf, code, codeOf, prepare, preparing, quoted, reasonOf, unquoted } from "./internal/postgresBranch.js"
+import { backendOf, code, prepare, preparing } from "./internal/postgresBranch.js"
 
 /**
  * The server does not support prepared transactions: its `max_prepared_transactions` is 0.

@@ -1,9 +1,10 @@
 /** Links through the notifications of a PostgreSQL server. */
 import type { PgClient } from "@effect/sql-pg/PgClient"
 import type { SqlError } from "@effect/sql/SqlError"
-import type * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
@@ -12,7 +13,10 @@ import type { BrokerOptions, NetworkService } from "../Network.js"
 import { BrokerError } from "../NetworkError.js"
 import { checkOptions, makeBrokered } from "./brokers.js"
 import { Packets } from "./packets.js"
-import { listen } from "./postgresListen.js"
+import { driverOf, sharing } from "./postgresDriver.js"
+import { listenerOf } from "./postgresListen.js"
+import { Runner } from "./postgresRunner.js"
+import { sessionsOf } from "./postgresSessions.js"
 import type { Identified } from "./tcp.js"
 
 /** A notification has at most 7,999 bytes, and a packet is written in base64. */
@@ -49,6 +53,25 @@ const problemOf = (
 const addressOf = (cluster: string, node: string): string =>
   `synod_node_${createHash("sha256").update(JSON.stringify([cluster, node])).digest("hex").slice(0, 40)}`
 
+/** Waits for a server that cannot be reached, as the rest of the start does. */
+const connect = (client: PgClient, server: string) =>
+  Effect.gen(function*() {
+    let detail = "no answer in time"
+    const found = yield* driverOf(client).pipe(
+      Effect.mapError((error) => new BrokerError({ server, ...problemOf(error) })),
+      Effect.tapError((error) => Effect.sync(() => detail = error.detail)),
+      Effect.retry({ while: ({ reason }) => reason === "unreachable", schedule: Schedule.spaced(retryMillis) }),
+      Effect.disconnect,
+      Effect.timeoutFail({
+        duration: startMillis,
+        onTimeout: () => new BrokerError({ server, reason: "unreachable", detail })
+      })
+    )
+    if (Either.isLeft(found)) yield* Effect.logWarning(`network: ${sharing(found.left)}`)
+    const driver = Either.getOrUndefined(found)
+    return { listen: listenerOf(client, driver), run: new Runner(yield* sessionsOf(client, driver), lostMillis).run }
+  })
+
 export const makePostgres = (
   options: BrokerOptions & Identified,
   client: PgClient
@@ -57,7 +80,7 @@ export const makePostgres = (
     const { host = "localhost", port = 5432 } = client.config
     const server = `${host}:${port}`
     yield* checkOptions(options, server)
-    const sql = client.withoutTransforms()
+    const { listen, run } = yield* connect(client, server)
     const now = yield* Durations.makeStopwatch
     const started = yield* Deferred.make<void, BrokerError>()
     const due = Effect.unsafeMakeLatch()
@@ -67,8 +90,7 @@ export const makePostgres = (
     let isConnected = false
     /** Why the server cannot be used. Undefined after a notification. */
     let problem: string | undefined
-    const failed = (error: SqlError | Cause.TimeoutException): Effect.Effect<void> => {
-      if (error._tag === "TimeoutException") return Effect.void
+    const failed = (error: SqlError): Effect.Effect<void> => {
       const { detail, reason } = problemOf(error)
       const isNew = detail !== problem
       problem = detail
@@ -94,11 +116,7 @@ export const makePostgres = (
       Deferred.unsafeDone(started, Effect.void)
     }
     const tell = (all: typeof waiting) =>
-      sql.unsafe(notify, [all.map(([channel]) => channel), all.map(([, payload]) => payload)]).pipe(
-        // also while the pool waits for a connection that does not open
-        Effect.disconnect,
-        Effect.timeout(lostMillis)
-      )
+      run(notify, all.map(([channel]) => channel), all.map(([, payload]) => payload))
 
     const sending = Effect.gen(function*() {
       yield* due.await
@@ -108,7 +126,7 @@ export const makePostgres = (
       }
     }).pipe(Effect.ignore)
 
-    const hearing = Effect.catchAll(listen(client, address, hear), failed)
+    const hearing = Effect.catchAll(listen(address, hear), failed)
     /** Ends when a test cannot be sent, or when none has arrived for some time. */
     const testing = Effect.gen(function*() {
       for (heard = now(); now() - heard < lostMillis;) {

@@ -8,6 +8,7 @@ import type { Connection } from "@effect/sql/SqlConnection"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import { codeOf, quoted, reasonOf } from "../../network/internal/postgresSql.js"
 import { VoteNo } from "../AtomicCommit.js"
 
 /** SQLSTATEs that matter here. @internal */
@@ -86,29 +87,6 @@ const prepareTransaction = (connection: Connection, name: string): Effect.Effect
 
 /** How the statement begins that prepares a transaction. @internal */
 export const preparing = "PREPARE TRANSACTION "
-
-/** A string literal, whatever `standard_conforming_strings` says. @internal */
-export const quoted = (text: string): string =>
-  `${text.includes("\\") ? "E" : ""}'${text.replaceAll("\\", "\\\\").replaceAll("'", "''")}'`
-
-/** The text of a literal that `quoted` made. @internal */
-export const unquoted = (literal: string): string =>
-  literal.replace(/^E?'|'$/g, "").replaceAll("''", "'").replaceAll("\\\\", "\\")
-
-/** The SQLSTATE of an error, wherever in it. @internal */
-export const codeOf = (error: unknown): string | undefined => {
-  for (let at = error; typeof at === "object" && at !== null; at = "cause" in at ? at.cause : undefined) {
-    if ("code" in at && typeof at.code === "string") return at.code
-  }
-  return undefined
-}
-
-/** The innermost message of an error. @internal */
-export const reasonOf = (error: unknown): string => {
-  let reason = String(error)
-  for (let at = error; at instanceof Error; at = at.cause) reason = at.message
-  return reason
-}
 
 const refused = (error: unknown): VoteNo => {
   if (error instanceof VoteNo) return error

@@ -4,25 +4,10 @@
  * @internal
  */
 import type { SqlError } from "@effect/sql/SqlError"
+import { codeOf, reasonOf } from "../../network/internal/postgresSql.js"
 import { LogOutcomeUnknown, LogRefused, LogUnavailable } from "../SharedLogError.js"
-import { codeOf, reasonOf } from "./postgresBranch.js"
 
 export const engine = "PostgreSQL"
-
-/** SQLSTATEs of transactions that the server undid because of another one. They succeed when they are repeated. */
-export const isConflict = (error: SqlError): boolean => {
-  const code = codeOf(error)
-  return code === "40001" || code === "40P01"
-}
-
-/** The prepared statement is not there, or is there already. The server has not executed it. */
-export const isForgotten = (error: SqlError): boolean => {
-  const code = codeOf(error)
-  return code === "26000" || code === "42P05"
-}
-
-/** The connection broke while nobody used it, so the client has not sent the statement. */
-export const isUnsent = (error: SqlError): boolean => reasonOf(error).includes("is not queryable")
 
 const isSqlState = (code: string | undefined): code is string => code !== undefined && /^[0-9A-Z]{5}$/.test(code)
 

@@ -10,27 +10,31 @@ import * as Option from "effect/Option"
 import * as Random from "effect/Random"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
+import type { Runner, Statement } from "../../network/internal/postgresRunner.js"
+import type { Row, Rows } from "../../network/internal/postgresSessions.js"
 import { bufferOf } from "../../network/internal/slab.js"
 import type { Limits, Log, Page } from "../SharedLog.js"
 import type { LogError } from "../SharedLogError.js"
-import { LogCompacted, LogOutcomeUnknown, LogRefused, LogUnavailable, LogWentBack } from "../SharedLogError.js"
+import { LogCompacted, LogRefused, LogUnavailable, LogWentBack } from "../SharedLogError.js"
 import { appendBy } from "./directAppend.js"
 import { campaign } from "./lease.js"
-import { appendFailure, engine } from "./postgresErrors.js"
+import { appendFailure, engine, failure } from "./postgresErrors.js"
 import type { News } from "./postgresNews.js"
-import type { Pool, Row, Run } from "./postgresRunner.js"
-import { noAnswer, runner } from "./postgresRunner.js"
 import type { Statements } from "./postgresStatements.js"
 import { idOf } from "./postgresStatements.js"
 
 const limits: Limits = { appendBytes: 4_194_304, appendEntries: 4_096, pieceBytes: 1_048_576 }
 
 /** The state that the logs of a schema share. */
-interface Database extends Pool {
+interface Database {
+  readonly runner: Runner
   readonly statements: Statements
   readonly news: News
   readonly leaseMillis: number
 }
+
+/** Runs a statement, and turns its errors into those of a log. */
+type Run = (statement: Statement, ...parameters: ReadonlyArray<unknown>) => Effect.Effect<Rows, LogError>
 
 /** A readable form of a name that any database can store. */
 const printable = (name: string): string =>
@@ -44,9 +48,9 @@ export const open = (database: Database, name: string): Effect.Effect<Log, LogEr
 
 /** Each append has a mark. Clients count their marks from different random numbers. */
 const openAt = (database: Database, name: string, firstMark: number): Effect.Effect<Log, LogError> => {
-  const { leaseMillis, news, statements } = database
+  const { leaseMillis, news, runner, statements } = database
   const id = idOf(name)
-  const { attempt, run } = runner(database)
+  const run: Run = (statement, ...parameters) => Effect.mapError(runner.run(statement, ...parameters), failure)
   const last = new Last(name)
   let nextMark = firstMark
 
@@ -72,8 +76,7 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
     const [statement, parameters] = entries.length === 1
       ? [statements.appendOne, [id, bufferOf(entries[0]!), mark, last.position]]
       : [statements.append, [id, entries.length, Buffer.concat(entries), starts, lengths, mark, last.position]]
-    return attempt(statement, parameters, (result) => {
-      if (result === undefined) return onDone(Exit.fail(new LogOutcomeUnknown({ engine, detail: noAnswer })))
+    runner.attempt(statement, parameters, (result) => {
       if (Either.isLeft(result)) return onDone(Exit.fail(appendFailure(result.left)))
       const [row] = result.right
       // nothing was appended: the head is gone, or below what was seen
@@ -83,6 +86,7 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
       news.tell(id, previous + entries.length)
       onDone(Exit.succeed({ positions: entries.map((_, i) => previous + 1 + i), previous }))
     })
+    return () => {}
   })
 
   const read = (after: number, limit: number): ReturnType<Log["read"]> =>

@@ -8,13 +8,13 @@
  *
  * @internal
  */
-import type * as PgClient from "@effect/sql-pg/PgClient"
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import { listen } from "../../network/internal/postgresListen.js"
+import type { Listen } from "../../network/internal/postgresListen.js"
+import type { Runner } from "../../network/internal/postgresRunner.js"
 import * as Durations from "../../time/Durations.js"
 
 /** Between two notifications of one log, between two tests of the connection, and until a test must have arrived. */
@@ -25,6 +25,11 @@ const answerMillis = 5_000
 const helloMillis = 200
 /** How long a silent client counts as present. It is longer than the time between two of its tests. */
 const presentMillis = 45_000
+
+interface Server {
+  readonly run: Runner["run"]
+  readonly listen: Listen
+}
 
 export class News {
   private readonly listeners = new Map<string, Set<Queue.Queue<number>>>()
@@ -39,7 +44,7 @@ export class News {
   private isReported = false
 
   constructor(
-    private readonly sql: PgClient.PgClient,
+    private readonly server: Server,
     private readonly channel: string,
     /** Identifies this client, which ignores its own notifications. */
     private readonly client: string,
@@ -72,9 +77,10 @@ export class News {
 
   /** A notification may be lost, so it does not wait for the disk, on which appends wait too. */
   private readonly notify = (payload: string) =>
-    Effect.ignore(this.sql.unsafe(
+    Effect.ignore(this.server.run(
       "SELECT pg_notify($1, $2) FROM set_config('synchronous_commit', 'off', true)",
-      [this.channel, `${this.client} ${payload}`]
+      this.channel,
+      `${this.client} ${payload}`
     ))
 
   readonly telling: Effect.Effect<never> = Effect.suspend(() =>
@@ -128,7 +134,7 @@ export class News {
   }
 
   readonly listening: Effect.Effect<never> = Effect.suspend(() =>
-    listen(this.sql, this.channel, (payload) => this.heard(payload)).pipe(
+    this.server.listen(this.channel, (payload) => this.heard(payload)).pipe(
       Effect.match({
         onFailure: ({ cause, message }) => cause instanceof Error ? cause.message : message,
         onSuccess: () => "the connection was lost"
@@ -142,10 +148,10 @@ export class News {
 }
 
 /** Sends and receives notifications until the Scope closes. */
-export const make = (sql: PgClient.PgClient, channel: string): Effect.Effect<News, never, Scope.Scope> =>
+export const make = (server: Server, channel: string): Effect.Effect<News, never, Scope.Scope> =>
   Effect.gen(function*() {
     const client = String(yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER))
-    const news = new News(sql, channel, client, yield* Queue.sliding<void>(1), yield* Durations.makeStopwatch)
+    const news = new News(server, channel, client, yield* Queue.sliding<void>(1), yield* Durations.makeStopwatch)
     yield* Effect.forkScoped(news.listening)
     yield* Effect.forkScoped(news.telling)
     return news

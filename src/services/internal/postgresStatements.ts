@@ -7,6 +7,7 @@
  * @internal
  */
 import { createHash } from "node:crypto"
+import type { Query } from "../../network/internal/postgresSessions.js"
 import type { Tables } from "./postgresTables.js"
 
 /**
@@ -16,14 +17,11 @@ import type { Tables } from "./postgresTables.js"
 export const idOf = (name: string): string =>
   createHash("sha256").update(JSON.stringify(name)).digest().readBigInt64BE(0).toString()
 
-/** A statement that each connection prepares once. */
-export interface Prepared {
-  readonly name: string
-  readonly text: string
-}
-
-/** Its name depends on its text, so that no other program can mean another statement by it. */
-const prepared = (text: string): Prepared => ({ name: `synod_${idOf(text)}`, text })
+/**
+ * A statement that each connection prepares once, because planning it takes the server two to four times as long as
+ * executing it. Its name depends on its text, so that no other program can mean another statement by it.
+ */
+const prepared = (text: string): Query => ({ name: `synod_${idOf(text)}`, text })
 
 /** Bytes of one page, unless one entry has more. */
 const pageBytes = 8_388_608

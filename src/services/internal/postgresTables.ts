@@ -6,15 +6,12 @@
 import type * as SqlClient from "@effect/sql/SqlClient"
 import { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
+import { codeOf, identifier } from "../../network/internal/postgresSql.js"
 import { LogRefused } from "../SharedLogError.js"
-import { codeOf } from "./postgresBranch.js"
 import { engine, failure } from "./postgresErrors.js"
 
 /** The oldest supported server, as in `server_version_num`. */
 const oldest = 130_000
-
-/** An SQL identifier for any text. */
-const identifier = (name: string): string => `"${name.replaceAll("\"", "\"\"")}"`
 
 /** The names of the tables, as they appear in a statement. */
 export interface Tables {
