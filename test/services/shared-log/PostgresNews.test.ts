@@ -1,5 +1,5 @@
 /** Notifications are only a hint, so a log continues without them. */
-import type { PgClient } from "@effect/sql-pg/PgClient"
+import { SqlError } from "@effect/sql/SqlError"
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
@@ -9,13 +9,11 @@ import * as News from "synod/services/internal/postgresNews"
 it.scoped("a client that cannot listen warns once, and tries again", () =>
   Effect.gen(function*() {
     let attempts = 0
-    // a connection without the fields of `pg`
-    const reserve = Effect.sync(() => ({ attempt: ++attempts }))
-    const sql = { config: {}, reserve, unsafe: () => Effect.void } as unknown as PgClient
+    const listen = () => Effect.suspend(() => new SqlError({ cause: new Error(`refusal ${++attempts}`) }))
     const lines: Array<string> = []
     const logger = Logger.make(({ logLevel, message }) => lines.push(`${logLevel.label} ${String(message)}`))
-    yield* Effect.provide(News.make(sql, "news"), Logger.add(logger))
+    yield* Effect.provide(News.make({ listen, run: () => Effect.succeed([]) }, "news"), Logger.add(logger))
     yield* TestClock.adjust("10 seconds")
     expect(attempts).toBeGreaterThan(3)
-    expect(lines).toEqual([expect.stringMatching(/^WARN shared log: no notifications from PostgreSQL \(.*undefined/)])
+    expect(lines).toEqual([expect.stringMatching(/^WARN shared log: no notifications from PostgreSQL \(refusal 1\)/)])
   }))
