@@ -11,8 +11,10 @@ import { freePort } from "../../harness/Ports.js"
 
 const versions = "/usr/lib/postgresql" // where Debian keeps them, out of the PATH
 
-/** Returns the folder of PostgreSQL's programs, or undefined if it is not installed. */
+/** Returns the folder of PostgreSQL's programs, or undefined if it is not installed. `SYNOD_POSTGRES_BIN` chooses it. */
 export const binaries = (): string | undefined => {
+  const chosen = process.env["SYNOD_POSTGRES_BIN"]
+  if (chosen !== undefined && chosen !== "") return chosen
   const newest = existsSync(versions)
     ? readdirSync(versions).toSorted((a, b) => Number(b) - Number(a)).map((version) => join(versions, version, "bin"))
     : []
