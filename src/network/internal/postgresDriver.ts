@@ -11,12 +11,12 @@ import * as Either from "effect/Either"
 import { Runner } from "./postgresRunner.js"
 import type { Driver, Row } from "./postgresSessions.js"
 import { borrowed, withClient } from "./postgresSessions.js"
-import { reasonOf } from "./postgresSql.js"
+import { reasonOf, standby } from "./postgresSql.js"
 
 /** What must be equal for two connections, so that one can do the work of the other. */
 const identity =
   `SELECT concat_ws(' ', extract(epoch FROM pg_postmaster_start_time()), current_database(), session_user,
-  current_user, current_setting('synchronous_commit')) AS identity`
+  current_user, current_setting('synchronous_commit')) AS identity, ${standby}`
 
 const probeAttempts = 4
 const probeMillis = 30_000

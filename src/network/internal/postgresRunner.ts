@@ -1,13 +1,16 @@
 /**
  * Runs statements in PostgreSQL, each as a transaction of its own and within a timeout.
  *
+ * A connection that leads to a standby is dropped, because the address may lead to the primary by now. A write shows
+ * this by its error. A read must have the column `standby`, and at least one row.
+ *
  * @internal
  */
 import { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import type { Done, Query, Rows, Sessions } from "./postgresSessions.js"
-import { codeOf, reasonOf } from "./postgresSql.js"
+import { codeOf, readOnly, reasonOf } from "./postgresSql.js"
 
 export type Statement = Query | string
 
@@ -24,6 +27,13 @@ const isForgotten = (error: SqlError): boolean => ["26000", "42P05"].includes(co
 
 /** The connection broke while nobody used it, so the client has not sent the statement. */
 const isUnsent = (error: SqlError): boolean => reasonOf(error).includes("is not queryable")
+
+/** An answer of a standby counts as the error that a write has there. */
+const fromPrimary = (rows: Rows): Either.Either<Rows, SqlError> => {
+  if (rows[0]?.["standby"] !== true) return Either.right(rows)
+  const cause = Object.assign(new Error("the server is a standby"), { code: readOnly })
+  return Either.left(new SqlError({ cause, message: "Failed to execute statement" }))
+}
 
 export class Runner {
   /** Whether a proxy gives each transaction another connection to the server, where nothing is prepared. */
@@ -54,8 +64,10 @@ export class Runner {
         const session = taken.right
         if (!isWanted) return session.release()
         drop = session.drop
-        session.query(...this.queryOf(statement, values), (result) => {
-          session.release()
+        session.query(...this.queryOf(statement, values), (answer) => {
+          const result = Either.flatMap(answer, fromPrimary)
+          if (Either.isLeft(result) && codeOf(result.left) === readOnly) session.drop()
+          else session.release()
           if (Either.isLeft(result) && this.isRepeatable(result.left) && left > 0 && isWanted) send(left - 1)
           else done(result)
         })

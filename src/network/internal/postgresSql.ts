@@ -15,6 +15,12 @@ export const quoted = (text: string): string =>
 export const unquoted = (literal: string): string =>
   literal.replace(/^E?'|'$/g, "").replaceAll("''", "'").replaceAll("\\\\", "\\")
 
+/** The SQLSTATE of a write on a standby, or on a connection that may only read. */
+export const readOnly = "25006"
+
+/** A column that says whether the server is a standby, whose data may be old. */
+export const standby = "pg_is_in_recovery() AS standby"
+
 /** The SQLSTATE of an error, wherever in it. */
 export const codeOf = (error: unknown): string | undefined => {
   for (let at = error; typeof at === "object" && at !== null; at = "cause" in at ? at.cause : undefined) {

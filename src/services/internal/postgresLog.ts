@@ -15,7 +15,7 @@ import type { Row, Rows } from "../../network/internal/postgresSessions.js"
 import { bufferOf } from "../../network/internal/slab.js"
 import type { Limits, Log, Page } from "../SharedLog.js"
 import type { LogError } from "../SharedLogError.js"
-import { LogCompacted, LogRefused, LogUnavailable, LogWentBack } from "../SharedLogError.js"
+import { LogCompacted, LogRefused, LogWentBack } from "../SharedLogError.js"
 import { appendBy } from "./directAppend.js"
 import { campaign } from "./lease.js"
 import { appendFailure, engine, failure } from "./postgresErrors.js"
@@ -56,9 +56,9 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
 
   const head: Log["head"] = Effect.suspend(() => {
     const { position } = last // an append that is answered meanwhile may have moved the head after this was read
-    return Effect.flatMap(run(statements.head, id), ([row]) => {
+    return Effect.flatMap(run(statements.head, id), (rows) => {
+      const row = rowWith("head", rows)
       if (row === undefined) return last.gone
-      if (row["standby"] === true) return new LogUnavailable({ engine, detail: "the server is a standby" })
       const head = Number(row["head"])
       return head < position ? last.wentBack(position, head) : Effect.succeed(head)
     })
@@ -93,7 +93,7 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
     Effect.suspend(() => {
       const { mark, position } = last
       return Effect.flatMap(run(statements.read, id, after, limit, position), (rows): ReturnType<Log["read"]> => {
-        const [first] = rows
+        const first = rowWith("head", rows)
         if (first === undefined) return last.gone
         const [head, floor] = [Number(first["head"]), Number(first["floor"])]
         if (head < position) return last.wentBack(position, head)
@@ -176,7 +176,7 @@ const snapshotsOf = (run: Run, statements: Statements, name: string): Log["snaps
   const id = idOf(name)
   const save: Log["snapshot"]["save"] = ({ pieces, position }) =>
     Effect.gen(function*() {
-      const [newest] = yield* run(statements.load, id)
+      const newest = rowWith("id", yield* run(statements.load, id))
       if (newest !== undefined && Number(newest["position"]) >= position) return // nodes that stop together save the same
       const snapshot = yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER)
       let count = 0
@@ -190,8 +190,8 @@ const snapshotsOf = (run: Run, statements: Statements, name: string): Log["snaps
 
   const load: Log["snapshot"]["load"] = Effect.map(
     run(statements.load, id),
-    ([row]) =>
-      Option.map(Option.fromNullable(row), (found) => {
+    (rows) =>
+      Option.map(Option.fromNullable(rowWith("id", rows)), (found) => {
         const position = Number(found["position"])
         return {
           position,
@@ -201,7 +201,7 @@ const snapshotsOf = (run: Run, statements: Statements, name: string): Log["snaps
               Effect.flatMap(
                 run(statements.loadPiece, id, found["id"], number),
                 ([piece]): Effect.Effect<Uint8Array, LogCompacted> =>
-                  piece === undefined
+                  piece === undefined || piece["data"] === null
                     ? new LogCompacted({ log: name, floor: position })
                     : Effect.succeed(piece["data"] as Uint8Array)
               )
@@ -212,6 +212,9 @@ const snapshotsOf = (run: Run, statements: Statements, name: string): Log["snaps
   return { save, load }
 }
 
+/** Returns the first row of a read, unless its table had none. */
+const rowWith = (column: string, [row]: Rows): Row | undefined => row?.[column] === null ? undefined : row
+
 const tooLarge = (detail: string) => new LogRefused({ engine, reason: "TooLarge", detail })
 
 /** Creates the row of the log if it does not exist. */
@@ -221,7 +224,8 @@ const create = (
   statements: Statements
 ): Effect.Effect<void, LogError> => {
   const [id, shown] = [idOf(name), printable(name)]
-  return Effect.flatMap(run(statements.find, id), ([row]) => {
+  return Effect.flatMap(run(statements.find, id), (rows) => {
+    const row = rowWith("name", rows)
     if (row === undefined) return Effect.zipRight(run(statements.create, id, shown), create(name, run, statements))
     const detail = `the logs ${shown} and ${String(row["name"])} have the same number`
     return row["name"] === shown ? Effect.void : new LogRefused({ engine, reason: "Configuration", detail })

@@ -8,6 +8,7 @@
  */
 import { createHash } from "node:crypto"
 import type { Query } from "../../network/internal/postgresSessions.js"
+import { standby } from "../../network/internal/postgresSql.js"
 import type { Tables } from "./postgresTables.js"
 
 /**
@@ -26,8 +27,11 @@ const prepared = (text: string): Query => ({ name: `synod_${idOf(text)}`, text }
 /** Bytes of one page, unless one entry has more. */
 const pageBytes = 8_388_608
 
+/** The only row of the server. A read joins its tables to it, so that it finds a standby also where they have none. */
+const server = `(SELECT ${standby}) AS server`
+
 export const statementsOf = ({ entry, lease, log, piece, snapshot }: Tables) => ({
-  find: `SELECT name FROM ${log} WHERE id = $1`,
+  find: `SELECT standby, name FROM ${server} LEFT JOIN ${log} ON id = $1`,
   create: `INSERT INTO ${log} (id, name) VALUES ($1, $2) ON CONFLICT DO NOTHING`,
 
   /**
@@ -56,12 +60,13 @@ export const statementsOf = ({ entry, lease, log, piece, snapshot }: Tables) => 
     )
     INSERT INTO ${entry} (log, position, mark, data) SELECT $1, head, $3, $2 FROM moved RETURNING position - 1 AS previous`),
 
-  /** The head, on a server that takes writes. */
-  head: prepared(`SELECT head, pg_is_in_recovery() AS standby FROM ${log} WHERE id = $1`),
+  head: prepared(`SELECT standby, head FROM ${server} LEFT JOIN ${log} ON id = $1`),
 
   /** $1 log, $2 after, $3 limit, $4 position that was seen. At least one row, all from one moment. */
-  read: prepared(`SELECT log.head, log.floor, seen.mark AS seen, page.position, page.mark, page.data, page.count
-    FROM ${log} AS log
+  read: prepared(
+    `SELECT standby, log.head, log.floor, seen.mark AS seen, page.position, page.mark, page.data, page.count
+    FROM ${server}
+    LEFT JOIN ${log} AS log ON log.id = $1
     LEFT JOIN ${entry} AS seen ON seen.log = log.id AND seen.position = $4
     LEFT JOIN LATERAL (
       SELECT * FROM (
@@ -70,7 +75,8 @@ export const statementsOf = ({ entry, lease, log, piece, snapshot }: Tables) => 
         FROM (SELECT * FROM ${entry} WHERE log = $1 AND position > $2 ORDER BY position LIMIT $3) AS entries
       ) AS sized WHERE before < ${pageBytes}
     ) AS page ON true
-    WHERE log.id = $1 ORDER BY page.position`),
+    ORDER BY page.position`
+  ),
 
   /** $1 log, $2 candidate, $3 milliseconds. The time is that of the server. */
   acquire: `INSERT INTO ${lease} AS held (log, term, candidate, until)
@@ -93,8 +99,8 @@ export const statementsOf = ({ entry, lease, log, piece, snapshot }: Tables) => 
     WHERE kept.position < excluded.position`,
   /** Pieces of snapshots that were replaced, or were never complete. */
   clean: `DELETE FROM ${piece} WHERE log = $1 AND id <> (SELECT id FROM ${snapshot} WHERE log = $1)`,
-  load: `SELECT position, id, pieces FROM ${snapshot} WHERE log = $1`,
-  loadPiece: `SELECT data FROM ${piece} WHERE log = $1 AND id = $2 AND number = $3`,
+  load: `SELECT standby, position, id, pieces FROM ${server} LEFT JOIN ${snapshot} ON log = $1`,
+  loadPiece: `SELECT standby, data FROM ${server} LEFT JOIN ${piece} ON log = $1 AND id = $2 AND number = $3`,
 
   /** $1 log, $2 position */
   compact: `UPDATE ${log} SET floor = greatest(floor, $2) WHERE id = $1
