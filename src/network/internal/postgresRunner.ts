@@ -10,9 +10,10 @@ import { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import type { Done, Query, Rows, Sessions } from "./postgresSessions.js"
-import { codeOf, readOnly, reasonOf } from "./postgresSql.js"
+import { codeOf, readCommitted, readOnly, reasonOf } from "./postgresSql.js"
 
-export type Statement = Query | string
+/** The statements of an array are one transaction, in which each sees what was committed before it began. */
+export type Statement = Query | string | ReadonlyArray<string>
 
 const noAnswer = "no answer in time"
 
@@ -38,6 +39,11 @@ const fromPrimary = (rows: Rows): Either.Either<Rows, SqlError> => {
 export class Runner {
   /** Whether a proxy gives each transaction another connection to the server, where nothing is prepared. */
   private isForgetful = false
+  /**
+   * Whether the default isolation level is above READ COMMITTED. A statement that has waited for a row fails there, and
+   * may do so each time.
+   */
+  private isStrict = false
 
   constructor(private readonly sessions: Sessions, private readonly timeoutMillis: number) {}
 
@@ -80,12 +86,15 @@ export class Runner {
     Effect.async((resume) => this.attempt(statement, values, resume))
 
   private queryOf(statement: Statement, values: ReadonlyArray<unknown>): [Query, ReadonlyArray<unknown>] {
-    if (typeof statement === "string") return [{ text: statement }, values]
-    return [this.isForgetful ? { text: statement.text } : statement, values]
+    if (typeof statement !== "string" && !("text" in statement)) return [{ text: readCommitted(statement, values) }, []]
+    const query = typeof statement === "string" ? { text: statement } : statement
+    if (this.isStrict) return this.queryOf([query.text], values)
+    return [this.isForgetful ? { text: query.text } : query, values]
   }
 
   private isRepeatable(error: SqlError): boolean {
     this.isForgetful ||= isForgotten(error)
+    this.isStrict ||= codeOf(error) === "40001"
     return isForgotten(error) || isConflict(error) || isUnsent(error)
   }
 }

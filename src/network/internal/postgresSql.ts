@@ -3,6 +3,7 @@
  *
  * @internal
  */
+import { Buffer } from "node:buffer"
 
 /** An SQL identifier for any text. */
 export const identifier = (name: string): string => `"${name.replaceAll("\"", "\"\"")}"`
@@ -14,6 +15,23 @@ export const quoted = (text: string): string =>
 /** The text of a literal that `quoted` made. */
 export const unquoted = (literal: string): string =>
   literal.replace(/^E?'|'$/g, "").replaceAll("''", "'").replaceAll("\\\\", "\\")
+
+const literal = (value: unknown): string =>
+  value instanceof Uint8Array
+    ? `E'\\\\x${Buffer.from(value.buffer, value.byteOffset, value.length).toString("hex")}'`
+    : quoted(Array.isArray(value) ? `{${value.map((one) => JSON.stringify(one)).join(",")}}` : String(value))
+
+/**
+ * One request that runs the statements in one transaction with the level READ COMMITTED, whatever the default of the
+ * database is. It changes no setting of the session, and its locks never wait for the client. PostgreSQL accepts no
+ * parameters for several statements, so literals replace them: bytes, numbers, texts, and arrays of numbers or of
+ * printable texts.
+ */
+export const readCommitted = (statements: ReadonlyArray<string>, values: ReadonlyArray<unknown>): string =>
+  ["SET TRANSACTION ISOLATION LEVEL READ COMMITTED", ...statements].join(";\n").replaceAll(
+    /"[^"]*"|'[^']*'|\$(\d+)/g,
+    (text, number: string | undefined) => number === undefined ? text : literal(values[Number(number) - 1])
+  )
 
 /** The SQLSTATE of a write on a standby, or on a connection that may only read. */
 export const readOnly = "25006"

@@ -2,7 +2,7 @@
  * The statements of a shared log in PostgreSQL. Each is one round trip and a transaction of its own, so that no lock
  * waits for a client, and any pool may carry them.
  *
- * Names and data are always parameters. Only the names of tables are part of the text.
+ * Names and data are always values of parameters. Only the names of tables are part of the text.
  *
  * @internal
  */

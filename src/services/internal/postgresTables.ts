@@ -103,6 +103,8 @@ const versionOf = (sql: SqlClient.SqlClient, { version }: Tables): Effect.Effect
 /** Brings the tables to the version of this release. Two nodes may do it at the same time. */
 const migrate = (sql: SqlClient.SqlClient, tables: Tables) =>
   sql.withTransaction(Effect.gen(function*() {
+    // at a higher level, a node that has waited for the lock would not see what the other one did
+    yield* sql.unsafe("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
     yield* sql.unsafe("SELECT pg_advisory_xact_lock(hashtext($1))", [`synod ${tables.schema}`])
     const [found] = yield* sql.unsafe("SELECT 1 FROM pg_namespace WHERE nspname = $1", [tables.name])
     if (found === undefined) yield* sql.unsafe(`CREATE SCHEMA ${tables.schema}`)
