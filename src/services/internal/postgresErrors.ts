@@ -9,6 +9,8 @@ import { LogOutcomeUnknown, LogRefused, LogUnavailable } from "../SharedLogError
 
 export const engine = "PostgreSQL"
 
+export const tooLarge = (detail: string) => new LogRefused({ engine, reason: "TooLarge", detail })
+
 const isSqlState = (code: string | undefined): code is string => code !== undefined && /^[0-9A-Z]{5}$/.test(code)
 
 /** By the class of the SQLSTATE, or by all of it. */

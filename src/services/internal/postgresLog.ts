@@ -6,24 +6,23 @@
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
-import * as Option from "effect/Option"
 import * as Random from "effect/Random"
-import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
-import type { Runner, Statement } from "../../network/internal/postgresRunner.js"
-import type { Row, Rows } from "../../network/internal/postgresSessions.js"
+import type { Runner } from "../../network/internal/postgresRunner.js"
+import type { Row } from "../../network/internal/postgresSessions.js"
 import { bufferOf } from "../../network/internal/slab.js"
 import type { Limits, Log, Page } from "../SharedLog.js"
 import type { LogError } from "../SharedLogError.js"
 import { LogCompacted, LogRefused, LogWentBack } from "../SharedLogError.js"
 import { appendBy } from "./directAppend.js"
 import { campaign } from "./lease.js"
-import { appendFailure, engine, failure } from "./postgresErrors.js"
+import { appendFailure, engine, failure, tooLarge } from "./postgresErrors.js"
 import type { News } from "./postgresNews.js"
-import type { Statements } from "./postgresStatements.js"
-import { idOf } from "./postgresStatements.js"
+import { pieceBytes, snapshotsOf } from "./postgresSnapshots.js"
+import type { Run, Statements } from "./postgresStatements.js"
+import { idOf, rowWith } from "./postgresStatements.js"
 
-const limits: Limits = { appendBytes: 4_194_304, appendEntries: 4_096, pieceBytes: 1_048_576 }
+const limits: Limits = { appendBytes: 4_194_304, appendEntries: 4_096, pieceBytes }
 
 /** The state that the logs of a schema share. */
 interface Database {
@@ -32,9 +31,6 @@ interface Database {
   readonly news: News
   readonly leaseMillis: number
 }
-
-/** Runs a statement, and turns its errors into those of a log. */
-type Run = (statement: Statement, ...parameters: ReadonlyArray<unknown>) => Effect.Effect<Rows, LogError>
 
 /** A readable form of a name that any database can store. */
 const printable = (name: string): string =>
@@ -171,51 +167,6 @@ const pageOf = (last: Last, rows: ReadonlyArray<Row>, after: number, limit: numb
   const isAll = found.length === Number(end["count"]) && found.length < limit
   return { entries, through: isAll ? head : through }
 }
-
-const snapshotsOf = (run: Run, statements: Statements, name: string): Log["snapshot"] => {
-  const id = idOf(name)
-  const save: Log["snapshot"]["save"] = ({ pieces, position }) =>
-    Effect.gen(function*() {
-      const newest = rowWith("id", yield* run(statements.load, id))
-      if (newest !== undefined && Number(newest["position"]) >= position) return // nodes that stop together save the same
-      const snapshot = yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER)
-      let count = 0
-      yield* Stream.runForEach(pieces, (piece) =>
-        piece.length > limits.pieceBytes
-          ? tooLarge(`a piece with ${piece.length} bytes`)
-          : run(statements.piece, id, snapshot, count++, bufferOf(piece)))
-      yield* run(statements.save, id, snapshot, position, count)
-      yield* run(statements.clean, id)
-    })
-
-  const load: Log["snapshot"]["load"] = Effect.map(
-    run(statements.load, id),
-    (rows) =>
-      Option.map(Option.fromNullable(rowWith("id", rows)), (found) => {
-        const position = Number(found["position"])
-        return {
-          position,
-          pieces: Stream.mapEffect(
-            Stream.take(Stream.iterate(0, (number) => number + 1), Number(found["pieces"])),
-            (number) =>
-              Effect.flatMap(
-                run(statements.loadPiece, id, found["id"], number),
-                ([piece]): Effect.Effect<Uint8Array, LogCompacted> =>
-                  piece === undefined || piece["data"] === null
-                    ? new LogCompacted({ log: name, floor: position })
-                    : Effect.succeed(piece["data"] as Uint8Array)
-              )
-          )
-        }
-      })
-  )
-  return { save, load }
-}
-
-/** Returns the first row of a read, unless its table had none. */
-const rowWith = (column: string, [row]: Rows): Row | undefined => row?.[column] === null ? undefined : row
-
-const tooLarge = (detail: string) => new LogRefused({ engine, reason: "TooLarge", detail })
 
 /** Creates the row of the log if it does not exist. */
 const create = (

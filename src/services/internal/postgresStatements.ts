@@ -6,9 +6,12 @@
  *
  * @internal
  */
+import type * as Effect from "effect/Effect"
 import { createHash } from "node:crypto"
-import type { Query } from "../../network/internal/postgresSessions.js"
+import type { Statement } from "../../network/internal/postgresRunner.js"
+import type { Query, Row, Rows } from "../../network/internal/postgresSessions.js"
 import { standby } from "../../network/internal/postgresSql.js"
+import type { LogError } from "../SharedLogError.js"
 import type { Tables } from "./postgresTables.js"
 
 /**
@@ -30,7 +33,15 @@ const pageBytes = 8_388_608
 /** The only row of the server. A read joins its tables to it, so that it finds a standby also where they have none. */
 const server = `(SELECT ${standby}) AS server`
 
-export const statementsOf = ({ entry, lease, log, piece, snapshot }: Tables) => ({
+/** Returns the first row of a read, unless its table had none. */
+export const rowWith = (column: string, [row]: Rows): Row | undefined => row?.[column] === null ? undefined : row
+
+/** Runs a statement, and turns its errors into those of a log. */
+export type Run = (statement: Statement, ...parameters: ReadonlyArray<unknown>) => Effect.Effect<Rows, LogError>
+
+export const statementsOf = (tables: Tables) => ({ ...logStatements(tables), ...snapshotStatements(tables) })
+
+const logStatements = ({ entry, lease, log, snapshot }: Tables) => ({
   find: `SELECT standby, name FROM ${server} LEFT JOIN ${log} ON id = $1`,
   create: `INSERT INTO ${log} (id, name) VALUES ($1, $2) ON CONFLICT DO NOTHING`,
 
@@ -87,25 +98,46 @@ export const statementsOf = ({ entry, lease, log, piece, snapshot }: Tables) => 
     `UPDATE ${lease} SET until = clock_timestamp() + $3 * interval '1 ms' WHERE log = $1 AND term = $2 RETURNING term`,
   release: `UPDATE ${lease} SET until = '-infinity' WHERE log = $1 AND term = $2`,
 
-  /** $1 log, $2 id of the snapshot, $3 number, $4 data */
-  piece: `INSERT INTO ${piece} (log, id, number, data) VALUES ($1, $2, $3, $4)`,
-  /**
-   * $1 log, $2 id, $3 position, $4 number of pieces. Nothing happens if there is a newer snapshot, or if a piece is
-   * missing.
-   */
-  save: `INSERT INTO ${snapshot} AS kept (log, position, id, pieces)
-    SELECT $1, $3, $2, $4::int WHERE (SELECT count(*) FROM ${piece} WHERE log = $1 AND id = $2) = $4::int
-    ON CONFLICT (log) DO UPDATE SET position = excluded.position, id = excluded.id, pieces = excluded.pieces
-    WHERE kept.position < excluded.position`,
-  /** Pieces of snapshots that were replaced, or were never complete. */
-  clean: `DELETE FROM ${piece} WHERE log = $1 AND id <> (SELECT id FROM ${snapshot} WHERE log = $1)`,
-  load: `SELECT standby, position, id, pieces FROM ${server} LEFT JOIN ${snapshot} ON log = $1`,
-  loadPiece: `SELECT standby, data FROM ${server} LEFT JOIN ${piece} ON log = $1 AND id = $2 AND number = $3`,
-
   /** $1 log, $2 position */
   compact: `UPDATE ${log} SET floor = greatest(floor, $2) WHERE id = $1
     AND $2 <= coalesce((SELECT position FROM ${snapshot} WHERE log = $1), 0) RETURNING floor`,
   remove: `DELETE FROM ${entry} WHERE log = $1 AND position <= $2`
+})
+
+/** The column `log` of pieces that are not published yet. */
+const staged = "~($1::bigint)"
+
+/** `postgresSnapshots.ts` explains how these work together. */
+const snapshotStatements = ({ piece, snapshot }: Tables) => ({
+  /** $1 log, $2 id of the snapshot, $3 position. The piece with the number -1 has the position. */
+  announce: `INSERT INTO ${piece} (log, id, number, data) VALUES (${staged}, $2, -1, int8send($3::bigint))`,
+  /** $1 log, $2 id, $3 number, $4 data */
+  stage: `INSERT INTO ${piece} (log, id, number, data) VALUES (${staged}, $2, $3, $4)`,
+  /** $1 log, $2 id */
+  discard: `DELETE FROM ${piece} WHERE log = ${staged} AND id = $2`,
+  /**
+   * $1 log, $2 id, $3 position, $4 number of pieces. Nothing is published if there is a newer snapshot, or if a piece
+   * is missing. Answers with the position of the newest snapshot.
+   */
+  publish: [
+    `LOCK TABLE ${snapshot} IN SHARE ROW EXCLUSIVE MODE`,
+    `WITH moved AS (UPDATE ${piece} SET log = $1 WHERE log = ${staged} AND id = $2 AND number >= 0 RETURNING 1)
+      INSERT INTO ${snapshot} AS kept (log, position, id, pieces)
+      SELECT $1, $3, $2, $4::int WHERE (SELECT count(*) FROM moved) = $4::int
+      ON CONFLICT (log) DO UPDATE SET position = excluded.position, id = excluded.id, pieces = excluded.pieces
+      WHERE kept.position < excluded.position`,
+    // the winner removes all other published pieces, and a loser its own
+    `DELETE FROM ${piece} WHERE log = $1 AND (id = $2) <> EXISTS (SELECT FROM ${snapshot} WHERE log = $1 AND id = $2)`,
+    `DELETE FROM ${piece} WHERE log = ${staged} AND (id = $2 OR id NOT IN (
+      SELECT id FROM ${piece} WHERE log = ${staged} AND number = -1
+        AND data > int8send(coalesce((SELECT position FROM ${snapshot} WHERE log = $1), 0))
+    ))`,
+    `SELECT (SELECT position FROM ${snapshot} WHERE log = $1),
+      set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)`
+  ],
+  load: `SELECT standby, position, id, pieces FROM ${server} LEFT JOIN ${snapshot} ON log = $1`,
+  /** $1 log, $2 id, $3 number */
+  loadPiece: `SELECT standby, data FROM ${server} LEFT JOIN ${piece} ON log = $1 AND id = $2 AND number = $3`
 })
 
 export type Statements = ReturnType<typeof statementsOf>
