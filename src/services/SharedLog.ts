@@ -13,8 +13,8 @@
  * before `head` was called.
  * 4. Honesty. After `LogUnavailable` or `LogRefused`, the entries were not written and never will be. After
  * `LogOutcomeUnknown` or an interruption, they are written once or never.
- * 5. Snapshots. `load` returns the newest saved snapshot completely. `compact` removes only entries that this snapshot
- * covers.
+ * 5. Snapshots. `load` returns the newest saved snapshot completely, however many clients save at the same time. After
+ * a `save`, its position is at least the saved one. `compact` removes only entries that this snapshot covers.
  * 6. Terms. Each new leader has a higher term than all earlier ones. `lost` completes before another candidate can
  * lead.
  * 7. Names. Logs with different names share nothing. A name is any text.
@@ -156,7 +156,7 @@ export interface Log {
     readonly save: <E>(snapshot: Snapshot<E>) => Effect.Effect<void, LogError | E>
     /**
      * The newest snapshot. Its pieces fail with `LogCompacted` if a newer one has replaced it meanwhile; then load
-     * again.
+     * again. They fail with `LogRefused` (`Damaged`) if the engine has lost one of them.
      */
     readonly load: Effect.Effect<Option.Option<Snapshot<LogError | LogCompacted>>, LogError>
   }

@@ -66,6 +66,7 @@ export class LogCompacted extends Data.TaggedError("LogCompacted")<{
  * - `NotCovered`: entries were to be compacted that no snapshot has.
  * - `NameTaken`: another running node has the same name in the same cluster, or the cluster belongs to another
  *   application.
+ * - `Damaged`: the newest snapshot cannot be read. `detail` names its log and its position.
  *
  * @since 0.1.0
  * @category errors
@@ -80,6 +81,7 @@ export class LogRefused extends Data.TaggedError("LogRefused")<{
     | "TooLarge"
     | "NotCovered"
     | "NameTaken"
+    | "Damaged"
   readonly detail: string
   readonly cause?: unknown
 }> {

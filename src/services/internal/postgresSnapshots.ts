@@ -20,7 +20,7 @@ import * as Stream from "effect/Stream"
 import { bufferOf } from "../../network/internal/slab.js"
 import type { Log } from "../SharedLog.js"
 import type { LogError } from "../SharedLogError.js"
-import { LogCompacted, LogUnavailable } from "../SharedLogError.js"
+import { LogCompacted, LogRefused, LogUnavailable } from "../SharedLogError.js"
 import { engine, tooLarge } from "./postgresErrors.js"
 import type { Run, Statements } from "./postgresStatements.js"
 import { idOf, rowWith } from "./postgresStatements.js"
@@ -34,7 +34,8 @@ export const snapshotsOf = (run: Run, statements: Statements, name: string): Log
   const save: Log["snapshot"]["save"] = ({ pieces, position }) =>
     Effect.gen(function*() {
       const before = yield* newest
-      if (before !== undefined && Number(before["position"]) >= position) return // nodes that stop together save the same
+      const saved = Number(before?.["position"] ?? -1)
+      if (saved > position || (saved === position && before?.["whole"] === true)) return // nodes that stop together save the same
       const id = yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER)
       let count = 0
       yield* run(statements.announce, log, id, position)
@@ -55,7 +56,11 @@ export const snapshotsOf = (run: Run, statements: Statements, name: string): Log
       run(statements.loadPiece, log, id, number),
       ([row]): Effect.Effect<Uint8Array, LogCompacted | LogError> => {
         if (row?.["data"] instanceof Uint8Array) return Effect.succeed(row["data"])
-        return new LogCompacted({ log: name, floor: position })
+        if (row?.["newest"] !== true) return new LogCompacted({ log: name, floor: position })
+        const detail =
+          `the snapshot at position ${position} of the log ${JSON.stringify(name)} (id ${log}) lacks its ` +
+          `piece ${number}; a node that still runs replaces it with its next snapshot, or else restore the database`
+        return new LogRefused({ engine, reason: "Damaged", detail })
       }
     )
 

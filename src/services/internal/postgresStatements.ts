@@ -41,7 +41,11 @@ export type Run = (statement: Statement, ...parameters: ReadonlyArray<unknown>) 
 
 export const statementsOf = (tables: Tables) => ({ ...logStatements(tables), ...snapshotStatements(tables) })
 
-const logStatements = ({ entry, lease, log, snapshot }: Tables) => ({
+/** Whether the snapshot `kept` has all its pieces. */
+const isWhole = (piece: string): string =>
+  `kept.pieces = (SELECT count(*) FROM ${piece} AS part WHERE part.log = kept.log AND part.id = kept.id)`
+
+const logStatements = ({ entry, lease, log, piece, snapshot }: Tables) => ({
   find: `SELECT standby, name FROM ${server} LEFT JOIN ${log} ON id = $1`,
   create: `INSERT INTO ${log} (id, name) VALUES ($1, $2) ON CONFLICT DO NOTHING`,
 
@@ -100,7 +104,9 @@ const logStatements = ({ entry, lease, log, snapshot }: Tables) => ({
 
   /** $1 log, $2 position */
   compact: `UPDATE ${log} SET floor = greatest(floor, $2) WHERE id = $1
-    AND $2 <= coalesce((SELECT position FROM ${snapshot} WHERE log = $1), 0) RETURNING floor`,
+    AND $2 <= coalesce((SELECT position FROM ${snapshot} AS kept WHERE log = $1 AND ${
+    isWhole(piece)
+  }), 0) RETURNING floor`,
   remove: `DELETE FROM ${entry} WHERE log = $1 AND position <= $2`
 })
 
@@ -116,8 +122,8 @@ const snapshotStatements = ({ piece, snapshot }: Tables) => ({
   /** $1 log, $2 id */
   discard: `DELETE FROM ${piece} WHERE log = ${staged} AND id = $2`,
   /**
-   * $1 log, $2 id, $3 position, $4 number of pieces. Nothing is published if there is a newer snapshot, or if a piece
-   * is missing. Answers with the position of the newest snapshot.
+   * $1 log, $2 id, $3 position, $4 number of pieces. Nothing is published if there is a newer snapshot, a whole one at
+   * the same position, or if a piece is missing. Answers with the position of the newest snapshot.
    */
   publish: [
     `LOCK TABLE ${snapshot} IN SHARE ROW EXCLUSIVE MODE`,
@@ -125,7 +131,7 @@ const snapshotStatements = ({ piece, snapshot }: Tables) => ({
       INSERT INTO ${snapshot} AS kept (log, position, id, pieces)
       SELECT $1, $3, $2, $4::int WHERE (SELECT count(*) FROM moved) = $4::int
       ON CONFLICT (log) DO UPDATE SET position = excluded.position, id = excluded.id, pieces = excluded.pieces
-      WHERE kept.position < excluded.position`,
+      WHERE kept.position < excluded.position OR (kept.position = excluded.position AND NOT ${isWhole(piece)})`,
     // the winner removes all other published pieces, and a loser its own
     `DELETE FROM ${piece} WHERE log = $1 AND (id = $2) <> EXISTS (SELECT FROM ${snapshot} WHERE log = $1 AND id = $2)`,
     `DELETE FROM ${piece} WHERE log = ${staged} AND (id = $2 OR id NOT IN (
@@ -135,9 +141,11 @@ const snapshotStatements = ({ piece, snapshot }: Tables) => ({
     `SELECT (SELECT position FROM ${snapshot} WHERE log = $1),
       set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)`
   ],
-  load: `SELECT standby, position, id, pieces FROM ${server} LEFT JOIN ${snapshot} ON log = $1`,
+  load: `SELECT standby, position, id, pieces, ${isWhole(piece)} AS whole
+    FROM ${server} LEFT JOIN ${snapshot} AS kept ON log = $1`,
   /** $1 log, $2 id, $3 number */
-  loadPiece: `SELECT standby, data FROM ${server} LEFT JOIN ${piece} ON log = $1 AND id = $2 AND number = $3`
+  loadPiece: `SELECT standby, data, EXISTS (SELECT FROM ${snapshot} WHERE log = $1 AND id = $2) AS newest
+    FROM ${server} LEFT JOIN ${piece} ON log = $1 AND id = $2 AND number = $3`
 })
 
 export type Statements = ReturnType<typeof statementsOf>
