@@ -3,7 +3,9 @@ import { describe, expect } from "@effect/vitest"
 import * as Chunk from "effect/Chunk"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
+import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Log, SharedLogService } from "synod/services/SharedLog"
@@ -156,6 +158,55 @@ export const laws = (
         yield* b.snapshot.save(snapshot(positions[2]!, ""))
         expect(yield* load(a)).toEqual({ position: positions[2], text: "" })
       }))
+
+    law(
+      "clients that save at the same time leave a whole snapshot, and the highest one",
+      (a, b, engine) =>
+        Effect.gen(function*() {
+          const random = Random.make(13)
+          const clients = [a, b, yield* Effect.flatMap(engine.connect, (client) => client.open(a.name))]
+          for (let round = 0; round < 15; round++) {
+            const { positions } = yield* a.append(["1", "2", "3"].map(bytes))
+            const saves = yield* Effect.forEach(clients, (log, client) =>
+              Effect.gen(function*() {
+                const position = positions[yield* random.nextIntBetween(0, 3)]!
+                const length = yield* random.nextIntBetween(1, 4)
+                return { log, position, pieces: Array.from({ length }, (_, i) => `${position}.${client}.${i} `) }
+              }))
+            yield* Effect.forEach(
+              saves,
+              ({ log, pieces, position }) =>
+                Effect.zipRight(log.snapshot.save(snapshot(position, ...pieces)), log.compact(position)),
+              { concurrency: "unbounded" }
+            )
+            const highest = Math.max(...saves.map(({ position }) => position))
+            const expected = saves.map(({ pieces, position }) => ({ position, text: pieces.join("") }))
+            expect(expected.filter(({ position }) => position === highest)).toContainEqual(yield* load(b))
+          }
+        })
+    )
+
+    law(
+      "a save that another one overtakes counts if it is higher, and does no harm otherwise",
+      (a, b) =>
+        Effect.gen(function*() {
+          for (const slow of [2, 1, 0]) {
+            const { positions } = yield* a.append(["1", "2", "3"].map(bytes))
+            const [begun, overtaken] = [yield* Deferred.make<void>(), yield* Deferred.make<void>()]
+            const pause = Stream.execute(Effect.zipRight(Deferred.succeed(begun, undefined), Deferred.await(overtaken)))
+            const pieces = snapshot(0, "s", "l").pieces.pipe(
+              Stream.concat(pause),
+              Stream.concat(snapshot(0, "ow").pieces)
+            )
+            const saving = yield* Effect.fork(a.snapshot.save({ position: positions[slow]!, pieces }))
+            yield* Deferred.await(begun)
+            yield* b.snapshot.save(snapshot(positions[1]!, "fa", "st"))
+            yield* Deferred.succeed(overtaken, undefined)
+            yield* Fiber.join(saving)
+            expect(yield* load(b)).toEqual({ position: positions[Math.max(slow, 1)], text: slow > 1 ? "slow" : "fast" })
+          }
+        })
+    )
 
     law("compaction removes what a snapshot covers, and nothing else", (a, b) =>
       Effect.gen(function*() {
