@@ -6,6 +6,8 @@
  * in the page cache of the operating system takes about a microsecond. Otherwise it waits for the disk, and the event
  * loop waits with it.
  *
+ * Damage: each row has a checksum. A read that finds damage throws `StorageCorrupt`, and the node stops using the state.
+ *
  * Limits: an encoded key has at most 1,900 bytes. `set` refuses a longer one with a `RangeError`, and reads do not find it.
  *
  * @since 0.1.0

@@ -5,7 +5,6 @@
  * results that clients may ask for again are changed in one write transaction. So a crash at any point neither repeats
  * nor loses a command.
  * Model: Raft and Multi-Paxos, over a storage with files. All members of a cluster keep their state in this way.
- * Non-goal: to compare the states of the replicas. That would read all data.
  *
  * `DiskMap.engine` stores strings by key. Another database becomes an `Engine` by the functions of `OpenState`.
  *
@@ -80,6 +79,11 @@ export interface OpenState<out T> {
   readonly copy: () => IterableIterator<Uint8Array>
   /** Adds a piece of a copy to a state that was empty before the first piece. */
   readonly add: (piece: Uint8Array) => Effect.Effect<void, StorageFailed>
+  /**
+   * Returns a digest of the data, without the notes. Equal data have equal digests, whatever changes led to them. It
+   * must follow the changes, and not read all data. With it, the replicas are compared, and so is each copy. Optional.
+   */
+  readonly digest?: (() => string) | undefined
   /**
    * Waits until a read finds damage, and returns it. That read throws `StorageCorrupt`, and so do all later reads and
    * writes. Optional.

@@ -170,15 +170,16 @@ it.live("a commit takes one group, or all of them if LMDB is far behind", () =>
       const commits: Array<number> = []
       let puts = 0
       const batch = async (hand: () => void) => {
-        puts = 0
         hand()
         commits.push(puts / groupWeight)
       }
+      const tree = { prepare: (_: unknown, changes: ReadonlyMap<string, unknown>) => () => puts += changes.size }
       const root = { batch, resetReadTxn: () => {}, flushed: Promise.resolve() }
-      const map = new LmdbMap("", root as never, { put: () => puts++ } as never, {} as never)
+      const trees = { root, entries: tree, notes: tree, summary: () => ({}), summarize: () => puts = 0 }
+      const map = new LmdbMap("", trees as never)
       for (let group = 0; group < groups; group++) {
         map.write(() => {
-          for (let i = 0; i < groupWeight; i++) map.set(`k${i}`, "")
+          for (let i = 0; i < groupWeight; i++) map.set(`k${group} ${i}`, "")
         })
       }
       yield* map.flush

@@ -78,11 +78,13 @@ const hasSurrogate = (text: Buffer): boolean => {
 
 const mark = "\uffff"
 
-export const encodeValue = (value: string): string =>
-  value.isWellFormed() && !value.startsWith(mark) ? value : mark + JSON.stringify(value)
+export const encodeValue = (value: string): Buffer =>
+  Buffer.from(value.isWellFormed() && !value.startsWith(mark) ? value : mark + JSON.stringify(value))
 
-export const decodeValue = <A extends string | undefined>(text: A): A =>
-  text?.startsWith(mark) === true ? JSON.parse(text.slice(1)) as A : text // written by `encodeValue`
+export const decodeValue = (bytes: Buffer): string => {
+  const text = bytes.toString()
+  return text.startsWith(mark) ? JSON.parse(text.slice(1)) as string : text // written by `encodeValue`
+}
 
 /** Throws a `RangeError` for a key that is too long. */
 export const checkedKey = (key: string): string => {

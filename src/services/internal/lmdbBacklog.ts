@@ -31,6 +31,13 @@ export const unchanged = Symbol("unchanged")
 const entriesOf = (group: Group) => group.entries
 const notesOf = (group: Group) => group.notes
 
+/** Returns a copy of the latest change of each key. */
+export const latestOf = <Kind extends "entries" | "notes">(groups: ReadonlyArray<Group>, kind: Kind): Group[Kind] => {
+  const all = new Map<string, unknown>()
+  for (const group of groups) for (const [key, value] of group[kind]) all.set(key, value)
+  return all as Group[Kind] // it has only changes of this kind
+}
+
 export class Backlog {
   /** The oldest group is first. */
   readonly closed: Array<Group> = []
@@ -64,17 +71,11 @@ export class Backlog {
 
   /** Returns a copy of the latest change of each entry. */
   entries(): Changes<string> {
-    return this.merged(entriesOf)
+    return latestOf([...this.closed, this.open], "entries")
   }
 
   notes(): Changes<Uint8Array> {
-    return this.merged(notesOf)
-  }
-
-  private merged<A>(changesOf: (group: Group) => Changes<A>): Changes<A> {
-    const all: Changes<A> = new Map()
-    for (const group of [...this.closed, this.open]) for (const [key, value] of changesOf(group)) all.set(key, value)
-    return all
+    return latestOf([...this.closed, this.open], "notes")
   }
 
   setEntry(key: string, value: string | undefined): void {

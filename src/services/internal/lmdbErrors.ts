@@ -6,8 +6,9 @@
 import * as Effect from "effect/Effect"
 import { dirname } from "node:path"
 import { freeBytes } from "../../storage/internal/FileSystem.js"
-import type { OpenError } from "../../storage/StorageError.js"
-import { StorageCorrupt, StorageFailed } from "../../storage/StorageError.js"
+import { StorageFailed } from "../../storage/StorageError.js"
+import { StateDamaged } from "./diskDamage.js"
+import { Mismatch } from "./lmdbTree.js"
 
 const lookMillis = 1_000
 /** The number of checks after which an unfinished commit counts as failed. */
@@ -23,15 +24,20 @@ const damages: ReadonlySet<unknown> = new Set([-30_797, -30_796, -30_794, -30_79
 const rawCodeOf = (error: unknown): unknown =>
   typeof error === "object" && error !== null && "code" in error ? error.code : undefined
 
-export const codeOf = (error: unknown): string => {
+const codeOf = (error: unknown): string => {
   const code = rawCodeOf(error)
   return names.get(code) ?? String(code ?? "unknown")
 }
 
-export const openError = (file: string) => (cause: unknown): OpenError =>
-  damages.has(rawCodeOf(cause))
-    ? new StorageCorrupt({ file, offset: 0, detail: "LMDB does not recognise it" })
-    : new StorageFailed({ operation: "the opening", file, code: codeOf(cause), cause })
+/** Returns the error of the storage for an error of an operation on a file. */
+export const errorOf = (operation: string, file: string, cause: unknown): StateDamaged | StorageFailed => {
+  if (cause instanceof StateDamaged) return cause
+  if (cause instanceof Mismatch) return new StateDamaged({ file, offset: 0, detail: cause.message })
+  if (damages.has(rawCodeOf(cause))) {
+    return new StateDamaged({ file, offset: 0, detail: `LMDB reports ${String(cause)}` })
+  }
+  return new StorageFailed({ operation, file, code: codeOf(cause), cause })
+}
 
 const isFull = (file: string): Effect.Effect<boolean> =>
   Effect.promise(() => freeBytes(dirname(file)).then((bytes) => bytes < leastBytes, () => false))

@@ -3,22 +3,32 @@
  * transaction at a time. Reads look at the collected changes first.
  *
  * LMDB commits a transaction completely or not at all, so after a crash the data and the notes have the same age.
+ * Each read checks its rows (`lmdbChecksums.ts`). After the first damage, all reads and writes throw.
  *
  * @internal
  */
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as FiberId from "effect/FiberId"
+import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
-import type { Database, RootDatabase } from "lmdb"
+import { Buffer } from "node:buffer"
 import { Reader, Writer } from "../../network/Codec.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { StorageFailed } from "../../storage/StorageError.js"
 import type { Range } from "../DiskMap.js"
 import type { OpenState } from "../DiskState.js"
+import { StateDamaged } from "./diskDamage.js"
 import { checkedKey, decodeValue, encodeValue, maxKeyBytes, transientKey } from "./diskEncoding.js"
 import type { Rows } from "./diskTables.js"
 import type { Group } from "./lmdbBacklog.js"
-import { Backlog, groupWeight, unchanged } from "./lmdbBacklog.js"
-import { codeOf, failureOf, openError } from "./lmdbErrors.js"
+import { Backlog, groupWeight, latestOf, unchanged } from "./lmdbBacklog.js"
+import { fileIn } from "./lmdbCheck.js"
+import { Total } from "./lmdbChecksums.js"
+import { errorOf, failureOf } from "./lmdbErrors.js"
+import type { Trees } from "./lmdbOpening.js"
+import { openTrees } from "./lmdbOpening.js"
+import type { Source } from "./lmdbVersion.js"
 import { LmdbVersion } from "./lmdbVersion.js"
 
 /** Changes are committed after this time, or when their group is full. */
@@ -46,22 +56,25 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
   /** Resolves when the oldest groups are on disk or have failed. */
   private commit: Promise<void> | undefined
   private timer: ReturnType<typeof setTimeout> | undefined
-  private failure: StorageFailed | undefined
+  /** The first failure remains. */
+  private failure: StateDamaged | StorageFailed | undefined
+  private readonly found = Deferred.unsafeMake<StateDamaged>(FiberId.none)
+  private readonly source: Source
   private isClosed = false
 
-  constructor(
-    private readonly file: string,
-    private readonly root: RootDatabase<string, Uint8Array>,
-    private readonly entriesOnDisk: Database<string, Uint8Array>,
-    private readonly notesOnDisk: Database<Uint8Array, string>
-  ) {}
+  readonly damage: Effect.Effect<StateDamaged> = Deferred.await(this.found)
+
+  constructor(private readonly file: string, private readonly trees: Trees) {
+    this.source = { trees, versions: this.versions, reading: (read) => this.reading(read) }
+  }
 
   readonly get = (key: string): string | undefined => {
     const changed = this.backlog.entry(key)
     if (changed !== unchanged) return changed
     const bytes = transientKey(key)
     if (bytes.length > maxKeyBytes) return undefined // LMDB would throw, as it does for a failed disk
-    return decodeValue(this.reading(() => this.entriesOnDisk.get(bytes)))
+    const value = this.reading(() => this.trees.entries.get(bytes))
+    return value && decodeValue(value)
   }
 
   readonly has = (key: string): boolean => this.get(key) !== undefined
@@ -76,19 +89,19 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
 
   readonly entries: Rows["entries"] = (range) => this.rows(range)
 
-  readonly count = (prefix: string): number => {
+  readonly count = (prefix: string): number => this.inVersion((version) => version.count(prefix))
+
+  private inVersion<A>(read: (version: LmdbVersion) => A): A {
     const version = this.version()
     try {
-      return version.count(prefix)
+      return read(version)
     } finally {
       version.close()
     }
   }
 
   readonly version = (): LmdbVersion =>
-    this.reading(() =>
-      new LmdbVersion(this.entriesOnDisk, this.root.useReadTransaction(), this.backlog.entries(), this.versions)
-    )
+    this.reading(() => new LmdbVersion(this.source, this.trees.root.useReadTransaction(), this.backlog.entries()))
 
   /**
    * A caller may take the first entry and drop the iterator. So the map closes its version after a commit, or when there
@@ -120,14 +133,19 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
 
   readonly note = (name: string): Uint8Array | undefined => {
     const changed = this.backlog.note(name)
-    return changed === unchanged ? this.reading(() => this.notesOnDisk.get(name)) : changed
+    return changed === unchanged ? this.reading(() => this.trees.notes.get(transientKey(name))) : changed
   }
 
-  readonly setNote = (name: string, value: Uint8Array | undefined): void => this.backlog.setNote(name, value)
+  readonly setNote = (name: string, value: Uint8Array | undefined): void =>
+    this.backlog.setNote(checkedKey(name), value)
 
   readonly write = <A>(change: () => A): A => {
     if (this.failure !== undefined) throw this.failure
-    const result = this.backlog.write(change)
+    const result = this.backlog.write(() => {
+      const result = change()
+      if (this.failure !== undefined) throw this.failure // `change` may have caught it
+      return result
+    })
     if (!this.backlog.isWriting) this.collected()
     return result
   }
@@ -148,33 +166,53 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     if (backlog.closed.length === 0) backlog.close()
     const groups = backlog.closed.slice(0, 2 * backlog.weight < maxWeight ? 1 : undefined)
     if (groups.length === 0) return
-    const written = this.root.batch(() => groups.forEach((group) => this.hand(group)))
+    const { root } = this.trees
+    const written = this.hand(groups)
+    if (written === undefined) return
     this.commit = failureOf(this.file, written).then((error) => {
       this.commit = undefined
       if (error !== undefined) return void this.failed("the writing", error)
       for (const version of this.lent) this.takeBack(version)
-      this.root.resetReadTxn()
+      root.resetReadTxn()
       backlog.closed.splice(0, groups.length)
       if (backlog.weight > 0) this.timer ??= setTimeout(() => this.begin(), 0)
     })
   }
 
-  private hand({ entries, notes }: Group): void {
-    for (const [key, value] of entries) {
-      if (value === undefined) void this.entriesOnDisk.remove(transientKey(key))
-      else void this.entriesOnDisk.put(transientKey(key), encodeValue(value))
-    }
-    for (const [name, value] of notes) {
-      if (value === undefined) void this.notesOnDisk.remove(name)
-      else void this.notesOnDisk.put(name, value)
+  /** Returns `undefined` if the map has failed. Everything is read first, because a batch cannot be taken back. */
+  private hand(groups: ReadonlyArray<Group>): Promise<unknown> | undefined {
+    const { trees } = this
+    try {
+      const totals = trees.summary()
+      const writes = [
+        trees.entries.prepare(totals.entries, latestOf(groups, "entries"), encodeValue),
+        trees.notes.prepare(totals.notes, latestOf(groups, "notes"), (bytes) => Buffer.from(bytes))
+      ]
+      return trees.root.batch(() => {
+        trees.summarize(totals)
+        for (const write of writes) write()
+      })
+    } catch (error) {
+      return void this.failed("the writing", error)
     }
   }
 
-  private failed(operation: string, cause: unknown): StorageFailed {
-    return this.failure ??= new StorageFailed({ operation, file: this.file, code: codeOf(cause), cause })
+  private failed(operation: string, cause: unknown): StateDamaged | StorageFailed {
+    const failure = this.failure ??= errorOf(operation, this.file, cause)
+    if (failure instanceof StateDamaged) Deferred.unsafeDone(this.found, Effect.succeed(failure))
+    return failure
+  }
+
+  /** The failure of the map, for the effects that fail only with `StorageFailed`. */
+  private failedAs(operation: string, cause: unknown): StorageFailed {
+    const failure = this.failed(operation, cause)
+    return failure instanceof StorageFailed
+      ? failure
+      : new StorageFailed({ operation, file: this.file, code: "EIO", cause: failure })
   }
 
   private reading<A>(read: () => A): A {
+    if (this.failure instanceof StateDamaged) throw this.failure
     try {
       return read()
     } catch (error) {
@@ -182,8 +220,9 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     }
   }
 
-  readonly bytes = (): number =>
-    [this.entriesOnDisk, this.notesOnDisk].reduce((sum, database) => sum + bytesOf(database.getStats()), 0)
+  readonly bytes = (): number => this.trees.bytes()
+
+  readonly digest = (): string => this.inVersion((version) => version.digest())
 
   readonly flush: Effect.Effect<void, StorageFailed> = Effect.tryPromise({
     try: async () => {
@@ -196,34 +235,33 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
         this.begin()
         await this.commit
       }
-      const error = await failureOf(this.file, this.root.flushed)
+      const error = await failureOf(this.file, this.trees.root.flushed)
       if (error !== undefined) throw error
     },
-    catch: (error) => this.failed("the sync", error) // the first failure remains
+    catch: (error) => this.failedAs("the sync", error)
   })
 
   /** A piece is a list of entries, or a list of notes. */
-  readonly copy = (): IterableIterator<Uint8Array> => {
-    const version = this.version()
-    const notes = new Map<string, Uint8Array | undefined>()
-    for (const { key, value } of this.notesOnDisk.getRange({ transaction: version.transaction })) notes.set(key, value)
-    for (const [name, value] of this.backlog.notes()) notes.set(name, value)
-    return pieces(version, notes)
-  }
+  readonly copy = (): IterableIterator<Uint8Array> => pieces(this.version(), this.backlog.notes())
 
   readonly add = (piece: Uint8Array): Effect.Effect<void, StorageFailed> =>
-    Effect.suspend(() => {
-      this.write(() => {
-        const reader = new Reader(piece)
-        const isNotes = reader.boolean()
-        while (reader.remaining > 0) {
-          const key = reader.string()
-          if (isNotes) this.setNote(key, reader.blob())
-          else this.set(key, reader.string())
-        }
-      })
-      return this.commit === undefined ? Effect.void : Effect.promise(() => this.commit ?? Promise.resolve())
-    })
+    Effect.zipRight(
+      Effect.try({
+        try: () => this.write(() => this.take(piece)),
+        catch: (error) => this.failedAs("the copying", error)
+      }),
+      Effect.promise(() => this.commit ?? Promise.resolve())
+    )
+
+  private take(piece: Uint8Array): void {
+    const reader = new Reader(piece)
+    const isNotes = reader.boolean()
+    while (reader.remaining > 0) {
+      const key = reader.string()
+      if (isNotes) this.setNote(key, reader.blob())
+      else this.set(key, reader.string())
+    }
+  }
 
   /** Changes that are not being committed are dropped, as in a crash. */
   async close(): Promise<void> {
@@ -231,67 +269,58 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     clearTimeout(this.timer)
     await this.commit
     for (const version of this.versions) version.close()
-    const closed = this.root.close()
-    if (this.failure === undefined) await closed
+    const closed = this.trees.root.close()
+    if (!(this.failure instanceof StorageFailed)) await closed
     else closed.catch(() => undefined) // LMDB may wait for the disk forever
   }
 }
 
-/** The package does not describe its statistics. */
-const bytesOf = (stats: object): number => {
-  const { treeBranchPageCount = 0, treeLeafPageCount = 0, overflowPages = 0, pageSize = 4_096 } = stats as {
-    readonly [name: string]: number
-  }
-  return (treeBranchPageCount + treeLeafPageCount + overflowPages) * pageSize
-}
-
-function* pieces(version: LmdbVersion, notes: ReadonlyMap<string, Uint8Array | undefined>): Generator<Uint8Array> {
+/** Each piece of a list begins with whether it has notes. There is at least one. */
+function* piecesOf<A>(
+  isNotes: boolean,
+  rows: Iterable<readonly [string, A]>,
+  write: (value: A, writer: Writer) => void
+): Generator<Uint8Array> {
   const writer = new Writer(pieceBytes)
-  try {
-    writer.boolean(false)
-    for (const [key, value] of version.entries()) {
-      writer.string(key)
-      writer.string(value)
-      if (writer.length < pieceBytes) continue
-      yield writer.finish()
-      writer.reset()
-      writer.boolean(false)
-    }
+  writer.boolean(isNotes)
+  for (const [key, value] of rows) {
+    writer.string(key)
+    write(value, writer)
+    if (writer.length < pieceBytes) continue
     yield writer.finish()
     writer.reset()
-    writer.boolean(true)
-    for (const [name, value] of notes) {
-      if (value === undefined) continue
-      writer.string(name)
-      writer.blob(value)
-    }
-    yield writer.finish()
+    writer.boolean(isNotes)
+  }
+  yield writer.finish()
+}
+
+/** A copy ends only if it has all rows that were written. Otherwise it throws. */
+function* pieces(version: LmdbVersion, changed: ReadonlyMap<string, Uint8Array | undefined>): Generator<Uint8Array> {
+  const seen = { entries: new Total(), notes: new Total() }
+  function* notes(): Generator<readonly [string, Uint8Array]> {
+    for (const note of version.notes(seen.notes)) if (!changed.has(note[0])) yield note
+    for (const [name, value] of changed) if (value !== undefined) yield [name, value]
+  }
+  try {
+    yield* piecesOf(false, version.entries({}, seen.entries), (value, writer) => writer.string(value))
+    version.verify("entries", seen.entries)
+    yield* piecesOf(true, notes(), (value, writer) => writer.blob(value))
+    version.verify("notes", seen.notes)
   } finally {
     version.close()
   }
 }
 
-/** Opens a map. The package is loaded here, so that others do not need it. */
 export const openLmdb = (folder: string): Effect.Effect<LmdbMap, OpenError, Scope.Scope> =>
   Effect.acquireRelease(
-    Effect.tryPromise({
-      try: async () => {
-        const { open } = await import("lmdb").catch((cause: unknown) => {
-          throw new Error("install the package lmdb, which keeps the data", { cause })
-        })
-        const file = `${folder}/data.mdb`
-        const root = open<string, Uint8Array>({
-          path: file,
-          keyEncoding: "binary",
-          encoding: "string",
-          maxDbs: 4,
-          eventTurnBatching: false // if a commit fails, nobody handles the promise of such a batch
-        })
-        const entries = root.openDB<string, Uint8Array>({ name: "entries", keyEncoding: "binary", encoding: "string" })
-        const notes = root.openDB<Uint8Array, string>({ name: "notes", encoding: "binary" })
-        return new LmdbMap(file, root, entries, notes)
-      },
-      catch: openError(`${folder}/data.mdb`)
+    Effect.flatMap(Effect.runtime<never>(), (runtime) => {
+      const file = fileIn(folder)
+      const onAdding = () =>
+        Runtime.runSync(runtime)(Effect.logInfo(`${file}: adds checksums, and reads all rows once`))
+      return Effect.tryPromise({
+        try: async () => new LmdbMap(file, await openTrees(file, onAdding)),
+        catch: (error) => errorOf("the opening", file, error)
+      })
     }),
     (map) => Effect.promise(() => map.close())
   )
