@@ -12,7 +12,7 @@ const [member, newcomer] = [NodeId.make("member"), NodeId.make("newcomer")]
 it.effect("a newcomer requests one piece ahead of the one that it writes, and repeats a lost request", () =>
   Effect.gen(function*() {
     const events: Array<string> = []
-    const sender = new DiskExchange(() => [0, 1, 2].map((n) => Uint8Array.of(n)).values())
+    const sender = new DiskExchange(() => ({ copy: () => [0, 1, 2].map((n) => Uint8Array.of(n)).values() }))
     const receiver = new DiskExchange(() => undefined)
     sender.links = () => ({ send: (_, message) => void receiver.received(member, message) })
     receiver.links = () => ({

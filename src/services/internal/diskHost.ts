@@ -94,7 +94,8 @@ export interface Disk<S> {
   readonly progress: () => CatchUp | undefined
   /** The size of the state. Only the disk limits it. */
   readonly sizes: () => Pick<Sizes, "state">
-  readonly connect: (links: DiskExchange["links"]) => void
+  /** `messageBytes` is the maximum size of the content of a message. */
+  readonly connect: (links: DiskExchange["links"], messageBytes?: number) => void
   /** Called when a lifetime of the node has ended. */
   readonly forget: () => void
 }
@@ -131,7 +132,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
   private readonly deleting = Effect.unsafeMakeSemaphore(1)
   private readonly exchange = new DiskExchange(() => {
     const held = this.held ?? this.initial
-    return this.damageOf(held) === undefined ? this.opened.get(held.folder)?.ledger.state.copy() : undefined
+    return this.damageOf(held) === undefined ? this.opened.get(held.folder)?.ledger.state : undefined
   })
   private root = ""
   private node = ""
@@ -185,6 +186,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
             return this.deleting.withPermits(1)(Effect.void)
           })
       )
+      yield* Effect.forkScoped(Effect.interruptible(this.exchange.expiring))
       for (const one of this.damaged.keys()) if (!this.found.includes(one)) this.damaged.delete(one)
       const needsFirst = this.found.length === 0 || this.lacksFirst
       this.lacksFirst = false
@@ -321,13 +323,16 @@ export class DiskHost<T> implements Disk<Held<T>> {
     try {
       yield Effect.gen(this, function*() {
         const ledger = yield* this.openFolder(folder)
-        yield* this.exchange.fetch(from, bytes, ledger.state.add)
+        const lost = (reason: string) => Effect.fail(new PageLost(`of the state of ${from}`, reason))
+        const expected = yield* this.exchange.fetch(from, bytes, ledger.state.add)
         yield* ledger.received
-        if (ledger.position < least || ledger.floor > index) {
-          yield* Effect.fail(new PageLost(`of the state of ${from}`, "the copy does not continue the snapshot"))
+        const digest = ledger.state.digest?.()
+        if (expected !== undefined && digest !== undefined && digest !== expected) {
+          yield* lost(`the copy has other data (${digest}) than the original (${expected})`)
         }
+        if (ledger.position < least || ledger.floor > index) yield* lost("the copy does not continue the snapshot")
         state = new Held(this, folder, ledger.position, bytes)
-      })
+      }).pipe(Effect.catchAllDefect(Effect.fail)) // a read of the new state throws if its disk fails
       return { state: state!, release } // the effect has succeeded
     } finally {
       if (state === undefined) release()
@@ -352,7 +357,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
     return { state: { bytes, limit: Number.MAX_SAFE_INTEGER } }
   }
 
-  connect(links: DiskExchange["links"]): void {
+  connect(links: DiskExchange["links"], messageBytes = Number.MAX_SAFE_INTEGER): void {
+    this.exchange.messageBytes = messageBytes
     this.exchange.links = links
   }
 

@@ -11,17 +11,23 @@ export class PieceWanted {
   constructor(readonly id: number, readonly piece: number) {}
 }
 
-/** The answer. After the last piece, and if the copy no longer exists, there are no bytes. */
+/**
+ * The answer. It has no bytes if the copy no longer exists. The bytes of the end are a summary of the copy, which
+ * release 0.2.0 neither sends nor reads.
+ */
 export class PieceSent {
   constructor(
     readonly id: number,
     readonly piece: number,
     readonly bytes: Uint8Array | undefined,
-    readonly isEnd: boolean
+    readonly isEnd: boolean,
+    /** Whether the next answer continues these bytes. Only a piece that does not fit into a message has parts. */
+    readonly isPart = false
   ) {}
 }
 
 /** No message of a protocol and no other message of a replica starts with these numbers. */
+const PART = 245
 const WANTED = 248
 const SENT = 249
 
@@ -33,14 +39,14 @@ const read = (kind: number, reader: Reader): PieceWanted | PieceSent => {
   if (kind === WANTED) return new PieceWanted(id, piece)
   const isEnd = reader.boolean()
   const bytes = reader.blob()
-  return new PieceSent(id, piece, bytes.length === 0 ? undefined : bytes, isEnd)
+  return new PieceSent(id, piece, bytes.length === 0 ? undefined : bytes, isEnd, kind === PART)
 }
 
 /** Adds these messages to the codec of a replica's messages. */
 export const withPieces = <M>(messages: Codec<M>): Codec<M> => {
   const reading = (decode: (reader: Reader) => M) => (reader: Reader): M => {
     const kind = reader.bytes[reader.offset]
-    if (kind !== WANTED && kind !== SENT) return decode(reader)
+    if (kind !== WANTED && kind !== SENT && kind !== PART) return decode(reader)
     reader.u8()
     return read(kind, reader) as M // the replica takes them before the protocol sees them
   }
@@ -49,7 +55,7 @@ export const withPieces = <M>(messages: Codec<M>): Codec<M> => {
     ...messages,
     encode: (message, writer) => {
       if (message instanceof PieceSent) {
-        writer.u8(SENT)
+        writer.u8(message.isPart ? PART : SENT)
         writer.varint(message.id)
         writer.varint(message.piece)
         writer.boolean(message.isEnd)
