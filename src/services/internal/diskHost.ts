@@ -38,7 +38,9 @@ export class Held<out T> {
     /** The state has at least the commands up to this log index. */
     readonly least: number,
     /** The size of the state on disk when the reference was written. */
-    readonly bytes = 0
+    readonly bytes = 0,
+    /** The digest of the data at a mark. */
+    readonly digest?: string
   ) {}
 
   get ledger(): DiskLedger<T> {
@@ -81,6 +83,13 @@ export interface Disk<S> {
     codec: Codec<Results<R>>,
     run: () => Results<R>
   ) => Results<R>
+  /**
+   * Returns the state for the mark at `index`, whose digest later commands do not change. `undefined` if the state
+   * already has later commands.
+   */
+  readonly marked: (state: S, index: number) => S | undefined
+  /** Whether the digest of a state covers its data. */
+  readonly hasDigest: () => boolean
   /** Makes everything durable that was executed so far. A snapshot names the state only afterwards. */
   readonly flush: Effect.Effect<void, StorageFailed>
   /** The snapshot up to `index` is durable. Deletes what only earlier ones need. */
@@ -158,7 +167,10 @@ export class DiskHost<T> implements Disk<Held<T>> {
       reader.raw(head.length)
       return new Held(this, reader.varint(), reader.varint(), reader.varint())
     },
-    digest: () => [] // replicas compare only the number of commands
+    digest: ({ digest }, into) => {
+      if (digest !== undefined) into.string(digest) // otherwise the replicas compare only the number of commands
+      return []
+    }
   }
 
   constructor(private readonly engine: Engine<T>) {}
@@ -294,6 +306,15 @@ export class DiskHost<T> implements Disk<Held<T>> {
     } catch (error) {
       throw error instanceof StorageCorrupt ? this.condemn(held.folder, error) : error
     }
+  }
+
+  marked(held: Held<T>, index: number): Held<T> | undefined {
+    const { position, state } = held.ledger
+    return position > index ? undefined : new Held(this, held.folder, held.least, held.bytes, state.digest?.())
+  }
+
+  hasDigest(): boolean {
+    return this.opened.get(this.current)?.ledger.state.digest !== undefined
   }
 
   readonly flush: Effect.Effect<void, StorageFailed> = Effect.suspend(() =>

@@ -92,7 +92,7 @@ export class Oversight<S> {
   private isDigesting = false
 
   constructor(
-    private readonly machine: Pick<Machine<S, never, unknown>, "state" | "version">,
+    private readonly machine: Pick<Machine<S, never, unknown>, "disk" | "state" | "version">,
     private readonly port: Port<S>,
     private readonly captured: Queue.Queue<Captured<S>>
   ) {
@@ -140,7 +140,9 @@ export class Oversight<S> {
         if (step.done !== true) return Effect.zipRight(Effect.sleep(pauseMillis), slice)
         const digest = step.value.number(at.revision).number(at.version).toString()
         this.mark(index).own = { revision: at.revision, at: now() }
-        this.report(new Report(index, digest, this.kind, this.version, Math.ceil(millis)))
+        // release 0.2.0 digests no data on disk
+        const kind = this.machine.disk?.hasDigest() === true ? `${this.kind} with data` : this.kind
+        this.report(new Report(index, digest, kind, this.version, Math.ceil(millis)))
         return Effect.void
       }
     })
@@ -256,7 +258,7 @@ export class Oversight<S> {
 
 /** Starts to check a replica. Ends with the Scope. */
 export const oversee = <S>(
-  machine: Pick<Machine<S, never, unknown>, "state" | "version">,
+  machine: Pick<Machine<S, never, unknown>, "disk" | "state" | "version">,
   port: Port<S>
 ): Effect.Effect<Oversight<S>, never, Scope.Scope> =>
   Effect.gen(function*() {
