@@ -85,10 +85,10 @@ export interface OpenState<out T> {
    */
   readonly digest?: (() => string) | undefined
   /**
-   * Waits until a read finds damage, and returns it. That read throws `StorageCorrupt`, and so do all later reads and
+   * Sets the function to call when a read finds damage. That read then throws the error, and so do all later reads and
    * writes. Optional.
    */
-  readonly damage?: Effect.Effect<StorageCorrupt> | undefined
+  readonly onDamage?: ((listener: (damage: StorageCorrupt) => void) => void) | undefined
 }
 
 /**

@@ -67,7 +67,7 @@ export interface Disk<S> {
   readonly open: (journal: Journal, node: string) => Effect.Effect<void, OpenError, Scope.Scope>
   /** Fails if the state with which the node has started cannot be used. */
   readonly check: (state: S | undefined) => Effect.Effect<void, OpenError>
-  /** Sets what is called when a read or a copy finds that the state of the node is damaged. */
+  /** Sets what is called when the state of the node finds damage, before the read or the command throws. */
   readonly onDamage: (listener: (damage: StateDamaged) => void) => void
   /** Returns why a state cannot be used, if that is known. */
   readonly damageOf: (state: S) => StateDamaged | undefined
@@ -218,8 +218,11 @@ export class DiskHost<T> implements Disk<Held<T>> {
 
   /** Remembers that an open state is damaged. */
   private condemn(folder: number, error: StorageCorrupt): StateDamaged {
-    const damage = this.damaged.get(folder) ?? asDamage(error)
+    const known = this.damaged.get(folder)
+    if (known !== undefined) return known
+    const damage = asDamage(error)
     this.damaged.set(folder, damage)
+    if (folder === this.current) this.listener(damage)
     return damage
   }
 
@@ -255,11 +258,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
         Effect.onError(() => Scope.close(scope, Exit.void))
       )
       this.opened.set(folder, { ledger, scope })
-      const watching = Effect.map(ledger.state.damage ?? Effect.never, (error) => {
-        const damage = this.condemn(folder, error)
-        if (folder === this.current) this.listener(damage)
-      })
-      yield* Effect.forkIn(Effect.interruptible(watching), scope)
+      ledger.state.onDamage?.((error) => void this.condemn(folder, error))
       // also for folders that exist: a crash may have come between their creation and their sync
       for (const one of [path, this.root]) yield* this.files(() => syncDirectory(nodeFileSystem, one))
       return ledger

@@ -7,9 +7,7 @@
  *
  * @internal
  */
-import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as FiberId from "effect/FiberId"
 import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
@@ -58,14 +56,16 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
   private timer: ReturnType<typeof setTimeout> | undefined
   /** The first failure remains. */
   private failure: StateDamaged | StorageFailed | undefined
-  private readonly found = Deferred.unsafeMake<StateDamaged>(FiberId.none)
+  private listener: (damage: StateDamaged) => void = () => {}
   private readonly source: Source
   private isClosed = false
 
-  readonly damage: Effect.Effect<StateDamaged> = Deferred.await(this.found)
-
   constructor(private readonly file: string, private readonly trees: Trees) {
     this.source = { trees, versions: this.versions, reading: (read) => this.reading(read) }
+  }
+
+  readonly onDamage = (listener: (damage: StateDamaged) => void): void => {
+    this.listener = listener
   }
 
   readonly get = (key: string): string | undefined => {
@@ -198,8 +198,9 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
   }
 
   private failed(operation: string, cause: unknown): StateDamaged | StorageFailed {
-    const failure = this.failure ??= errorOf(operation, this.file, cause)
-    if (failure instanceof StateDamaged) Deferred.unsafeDone(this.found, Effect.succeed(failure))
+    if (this.failure !== undefined) return this.failure
+    const failure = this.failure = errorOf(operation, this.file, cause)
+    if (failure instanceof StateDamaged) this.listener(failure)
     return failure
   }
 
