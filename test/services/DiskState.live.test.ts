@@ -206,7 +206,7 @@ describe("a copy of a state on disk", () => {
         if (lost === "the connection") {
           yield* partition(Grudge.components([id("a"), id("b")], [id("c")]))
           yield* Effect.repeat(Effect.delay(stores.c.replica.status, 10), {
-            until: ({ catchUp }) => catchUp === undefined
+            until: ({ catchUp }) => catchUp?.pages === 0 && catchUp.problem?.includes("does not answer") === true
           })
           yield* heal
         } else yield* stop("c")
