@@ -12,19 +12,22 @@ import type { Machine } from "../StateMachine.js"
 import { machine } from "../StateMachine.js"
 import * as Messages from "./clusterMessages.js"
 import * as Runners from "./clusterRunners.js"
+import * as Tables from "./clusterTables.js"
 
 const { Array, Boolean, Literal, Number, String, Struct, TaggedStruct, UndefinedOr, Union } = Schema
-
-const layout = 1
 
 /** A part of a state that is a large map. */
 type Part<A> = ReturnType<typeof persistentMap<A>>
 
+/** A codec that writes and digests in steps. */
+type StateCodec<A> = Codec<A> & Required<Pick<Codec<A>, "digest" | "steps">>
+
 /** A state: a small head, and large maps behind it. They are written and digested in steps. */
 const stateCodec = <Head extends object, Maps extends Record<string, unknown>>(
+  layout: number,
   head: Codec<Head>,
-  maps: { readonly [K in keyof Maps]: Codec<Maps[K]> & Required<Pick<Codec<Maps[K]>, "digest" | "steps">> }
-): Codec<Head & Maps> => {
+  maps: { readonly [K in keyof Maps]: StateCodec<Maps[K]> }
+): StateCodec<Head & Maps> => {
   const names: ReadonlyArray<keyof Maps> = Object.keys(maps)
   return {
     encode: (state, writer) => {
@@ -90,7 +93,7 @@ const runnerResult: Schema.Schema<Runners.Result> = Struct({
 const runnerState = stateCodec<
   Pick<Runners.State, "revision" | "machine">,
   Pick<Runners.State, "runners" | "locks">
->(fromSchema(Struct({ revision: Number, machine: Number })), {
+>(1, fromSchema(Struct({ revision: Number, machine: Number })), {
   runners: persistentMap(fromSchema(runner)),
   locks: persistentMap(fromSchema(Struct({ address: String, at: Number })))
 })
@@ -106,7 +109,7 @@ export const runnersMachine = (name: string): Machine<Runners.State, Runners.Com
 
 // ---- messages
 
-const request: Schema.Schema<Messages.Request> = Struct({
+const request: Schema.Schema<Tables.Request> = Struct({
   at: Number,
   since: Number,
   shard: String,
@@ -121,17 +124,20 @@ const request: Schema.Schema<Messages.Request> = Struct({
   place: UndefinedOr(Number)
 })
 
+const content = {
+  id: String,
+  shard: String,
+  address: String,
+  envelope: String,
+  key: UndefinedOr(String),
+  deliverAt: UndefinedOr(Number),
+  heldBy: UndefinedOr(String),
+  maxBytes: Number
+}
+
+// over PBFT the unions can get members only at their end
 const messageCommand: Schema.Schema<Messages.Command> = Union(
-  TaggedStruct("Save", {
-    id: String,
-    shard: String,
-    address: String,
-    envelope: String,
-    key: UndefinedOr(String),
-    deliverAt: UndefinedOr(Number),
-    heldBy: UndefinedOr(String),
-    maxBytes: Number
-  }),
+  TaggedStruct("Save", content),
   TaggedStruct("Control", {
     id: String,
     kind: Literal("AckChunk", "Interrupt"),
@@ -147,7 +153,10 @@ const messageCommand: Schema.Schema<Messages.Command> = Union(
     maxBytes: Number
   }),
   TaggedStruct("Reset", { id: String }),
-  TaggedStruct("Clear", { address: String })
+  TaggedStruct("Clear", { address: String }),
+  TaggedStruct("Upgrade", { reserve: Number }),
+  TaggedStruct("Submit", { ...content, parent: UndefinedOr(String) }),
+  TaggedStruct("Sweep", { place: Number })
 )
 
 const messageResult: Schema.Schema<Messages.Result> = Union(
@@ -159,16 +168,43 @@ const messageResult: Schema.Schema<Messages.Result> = Union(
 
 const ids: Part<true> = persistentMap(present)
 
-const messageState = stateCodec<
-  Pick<Messages.State, "revision" | "bytes" | "oldest" | "newest">,
-  Pick<Messages.State, "requests" | "keys" | "unfinished" | "addresses" | "finished">
->(fromSchema(Struct({ revision: Number, bytes: Number, oldest: Number, newest: Number })), {
+const firstHead = { revision: Number, bytes: Number, oldest: Number, newest: Number }
+const firstMaps = {
   requests: persistentMap(fromSchema(request)),
   keys: persistentMap(text),
   unfinished: persistentMap(ids),
   addresses: persistentMap(ids),
   finished: persistentMap(text)
-})
+}
+const span = Struct({ oldest: Number, newest: Number, bytes: Number })
+
+const firstState: StateCodec<Tables.FirstState> = stateCodec(1, fromSchema(Struct(firstHead)), firstMaps)
+
+const upgradedState: StateCodec<Tables.State> = stateCodec(
+  2,
+  fromSchema(Struct({ ...firstHead, reserve: Number, recentSpan: span, earlySpan: span })),
+  {
+    ...firstMaps,
+    recent: persistentMap(text),
+    early: persistentMap(text),
+    holds: persistentMap(ids),
+    holders: persistentMap(ids)
+  }
+)
+
+const codecOf = ({ reserve }: Tables.State) => reserve > 0 ? upgradedState : firstState
+
+/** Until the command `Upgrade` a state has the bytes and the digest of release 0.2.0. */
+const messageState: Codec<Tables.State> = {
+  encode: (state, writer) => codecOf(state).encode(state, writer),
+  steps: (state, writer) => codecOf(state).steps(state, writer),
+  digest: (state, into) => codecOf(state).digest(state, into),
+  decode: (reader) => {
+    const layout = reader.u8()
+    reader.offset--
+    return layout === 1 ? { ...Tables.initial, ...firstState.decode(reader) } : upgradedState.decode(reader)
+  }
+}
 
 export const messagesMachine = (name: string): Machine<Messages.State, Messages.Command, Messages.Result> =>
   machine(name, {
@@ -178,5 +214,5 @@ export const messagesMachine = (name: string): Machine<Messages.State, Messages.
     initial: Messages.initial,
     apply: Messages.apply,
     applyAll: Messages.applyAll,
-    growth: (state, command) => Messages.apply(state, command)[0].bytes - state.bytes
+    growth: (state, command) => Tables.totalBytes(Messages.apply(state, command)[0]) - Tables.totalBytes(state)
   })

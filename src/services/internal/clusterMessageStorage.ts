@@ -12,6 +12,8 @@ import { makeEncoded, SaveResultEncoded } from "@effect/cluster/MessageStorage"
 import { ShardId } from "@effect/cluster/ShardId"
 import type { Generator } from "@effect/cluster/Snowflake"
 import { Snowflake } from "@effect/cluster/Snowflake"
+import type { WorkflowInstance } from "@effect/workflow/WorkflowEngine"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
@@ -20,8 +22,11 @@ import * as Durations from "../../time/Durations.js"
 import type { StartError } from "../ReplicatedStateMachine.js"
 import { Consensus } from "../ReplicatedStateMachine.js"
 import { messagesMachine } from "./clusterCodecs.js"
-import type { Command, Request, State, Waiting } from "./clusterMessages.js"
+import type { Command, CommandOf, Origin, State, Waiting } from "./clusterMessages.js"
 import { waitingOf } from "./clusterMessages.js"
+import * as Proposals from "./clusterProposals.js"
+import type { Request } from "./clusterTables.js"
+import { isSuspension, parentOf, workflowKey, workflowOf } from "./clusterWorkflows.js"
 
 type Envelope = Parameters<Encoded["saveEnvelope"]>[0]["envelope"]
 type Reply = Parameters<Encoded["saveReply"]>[0]
@@ -87,45 +92,42 @@ const addressText = (
   { entityId, entityType }: { readonly entityType: string; readonly entityId: string }
 ): string => join("/", entityType, entityId)
 
-/** The engine of @effect/workflow suspends a workflow with this result, and resets the request to continue. */
-const isSuspended = (reply: Reply): boolean => {
-  if (reply._tag !== "WithExit" || reply.exit._tag !== "Success") return false
-  const { value } = reply.exit as { readonly value: unknown }
-  return typeof value === "object" && value !== null && "_tag" in value && value._tag === "Suspended"
+const isSuspended = (reply: Reply): boolean =>
+  reply._tag === "WithExit" && reply.exit._tag === "Success" && isSuspension(reply.exit.value)
+
+/** A second tag with the key of `WorkflowInstance`, because this package does not depend on @effect/workflow. */
+const Workflow = Context.GenericTag<WorkflowInstance, WorkflowInstance["Type"]>(
+  "@effect/workflow/WorkflowEngine/WorkflowInstance" satisfies typeof WorkflowInstance.key
+)
+
+/** Who sends a request, according to the services of the sending fiber. */
+const originOf = (envelope: Envelope & { readonly _tag: "Request" }, services: Context.Context<never>): Origin => {
+  const instance = Option.getOrUndefined(Context.getOption(services, Workflow))
+  return { parent: parentOf(envelope) ?? (instance && workflowKey(instance.workflow.name, instance.executionId)) }
 }
 
-/**
- * The primary key of the request that runs a workflow. The other requests of the workflow are kept as long as it needs
- * them.
- */
-const workflowOf = ({ entityId, entityType }: Envelope["address"]): string | undefined =>
-  entityType.startsWith("Workflow/") && !entityType.startsWith("Workflow/-/")
-    ? `${entityType}/${entityId}/run/`
-    : undefined
-
-const commandOf = ({ deliverAt, envelope, primaryKey }: Parameters<Encoded["saveEnvelope"]>[0], maxBytes: number) => {
+const commandOf = (
+  { deliverAt, envelope, primaryKey }: Parameters<Encoded["saveEnvelope"]>[0],
+  services: Context.Context<never>,
+  maxBytes: number
+): CommandOf<"Submit" | "Control"> => {
   const text = JSON.stringify(envelope)
   if (envelope._tag === "Request") {
     return {
-      _tag: "Save",
+      _tag: "Submit",
       id: envelope.requestId,
       shard: ShardId.toString(envelope.address.shardId),
       address: addressText(envelope.address),
       envelope: text,
       key: primaryKey ?? undefined,
       deliverAt: deliverAt ?? undefined,
-      heldBy: workflowOf(envelope.address),
-      maxBytes
-    } satisfies Command
+      heldBy: workflowOf(envelope),
+      maxBytes,
+      ...originOf(envelope, services)
+    }
   }
   const reply = envelope._tag === "AckChunk" ? envelope.replyId : undefined
-  return {
-    _tag: "Control",
-    id: envelope.requestId,
-    kind: envelope._tag,
-    reply,
-    envelope: text
-  } satisfies Command
+  return { _tag: "Control", id: envelope.requestId, kind: envelope._tag, reply, envelope: text }
 }
 
 // these texts were written by `JSON.stringify` from values of the same types
@@ -140,15 +142,19 @@ const fail = (message: string): Effect.Effect<never, PersistenceError> =>
 
 export const make = (
   name: string,
-  maxBytes: number
+  wishedBytes: number
 ): Effect.Effect<MessageStorage["Type"], StartError, Consensus | Generator | Scope.Scope> =>
   Effect.gen(function*() {
     const replica = yield* (yield* Consensus).replicate(messagesMachine(name))
+    const { maxBytes, store } = yield* Proposals.make(replica, wishedBytes)
     const now = yield* Durations.makeStopwatch
     const deliveries = new Deliveries()
 
     const propose = (command: () => Command) =>
-      Effect.suspend(() => replica.propose(command())).pipe(PersistenceError.refail)
+      Effect.suspend(() => {
+        const one = command()
+        return one._tag === "Submit" || one._tag === "Reply" ? store(one) : replica.propose(one)
+      }).pipe(PersistenceError.refail)
     const read = <A>(f: (state: State) => A) => PersistenceError.refail(replica.read(f))
     const repliesOf = (ids: ReadonlyArray<string>, isWanted: (reply: Request["replies"][number]) => boolean) =>
       Effect.map(
@@ -159,7 +165,7 @@ export const make = (
     return yield* makeEncoded({
       saveEnvelope: (options) =>
         Effect.flatMap(
-          propose(() => commandOf(options, maxBytes)),
+          Effect.flatMap(Effect.context<never>(), (services) => propose(() => commandOf(options, services, maxBytes))),
           (result): Effect.Effect<SaveResult.Encoded, PersistenceError> => {
             switch (result._tag) {
               case "Duplicate":

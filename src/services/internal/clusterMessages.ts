@@ -2,83 +2,41 @@
  * The durable messages of an Effect cluster, as a replicated state machine.
  *
  * A request is unfinished until it has its final reply. Finished requests are kept for callers that repeat them with
- * the same primary key, until the state has reached half of its maximum size. Then the request that finished first is
- * removed, except where `heldBy` names a request that still needs it: an unfinished or suspended workflow needs the
- * results of its activities.
+ * the same primary key, as long as `clusterEviction` allows.
+ *
+ * Until the command `Upgrade` the machine behaves as in release 0.2.0, and its state has the same bytes. The consensus
+ * refuses that command while a member runs that release. It is a command and not a `version`, because over PBFT version
+ * 1 stays in force.
  *
  * @internal
  */
-import { Buffer } from "node:buffer"
-import type { Draft } from "../../core/PersistentMap.js"
-import { PersistentMap } from "../../core/PersistentMap.js"
+import * as Eviction from "./clusterEviction.js"
+import type { Control, Request, State } from "./clusterTables.js"
+import { isFinished, sizeOf, Tables } from "./clusterTables.js"
+import { isRun, storedParentOf } from "./clusterWorkflows.js"
 
-/** `sequence` is the number of a chunk, or undefined for the final reply. `body` is the encoded reply. */
-export interface Reply {
+export { initial, type State } from "./clusterTables.js"
+
+/** A new request. */
+export interface Content {
   readonly id: string
-  readonly sequence: number | undefined
-  readonly isAcknowledged: boolean
-  readonly body: string
-}
-
-/** An acknowledgement or an interruption on its way to the entity. `at` is the revision at which it was saved. */
-export interface Control {
-  readonly kind: "AckChunk" | "Interrupt"
-  readonly at: number
-  readonly envelope: string
-}
-
-/**
- * - `at`: the revision at which the request was saved. Requests are delivered in this order.
- * - `since`: the revision at which its delivery became due. A reset of the request changes it.
- * - `replies`: the last acknowledged chunk, later ones, and the final reply.
- * - `controls`: at most one of each kind.
- * - `place`: its place in the order of finished requests.
- */
-export interface Request {
-  readonly at: number
-  readonly since: number
   readonly shard: string
   readonly address: string
   readonly envelope: string
   readonly key: string | undefined
   readonly deliverAt: number | undefined
   readonly heldBy: string | undefined
-  readonly replies: ReadonlyArray<Reply>
-  readonly controls: ReadonlyArray<Control>
-  readonly isSuspended: boolean
-  readonly place: number | undefined
+  readonly maxBytes: number
 }
 
-type Ids = PersistentMap<true>
-
-/**
- * `unfinished` has request ids by shard, `addresses` by entity, `keys` by primary key, and `finished` by place. `bytes`
- * is the size of all requests.
- */
-export interface State {
-  readonly revision: number
-  readonly bytes: number
-  readonly oldest: number
-  readonly newest: number
-  readonly requests: PersistentMap<Request>
-  readonly keys: PersistentMap<string>
-  readonly unfinished: PersistentMap<Ids>
-  readonly addresses: PersistentMap<Ids>
-  readonly finished: PersistentMap<string>
+/** Who has sent a request. `parent` is a workflow. */
+export interface Origin {
+  readonly parent: string | undefined
 }
 
 export type Command =
-  | {
-    readonly _tag: "Save"
-    readonly id: string
-    readonly shard: string
-    readonly address: string
-    readonly envelope: string
-    readonly key: string | undefined
-    readonly deliverAt: number | undefined
-    readonly heldBy: string | undefined
-    readonly maxBytes: number
-  }
+  /** `Submit` of release 0.2.0. */
+  | ({ readonly _tag: "Save" } & Content)
   /** `reply` is the acknowledged chunk. */
   | {
     readonly _tag: "Control"
@@ -100,6 +58,13 @@ export type Command =
   | { readonly _tag: "Reset"; readonly id: string }
   /** Removes all requests of an entity. */
   | { readonly _tag: "Clear"; readonly address: string }
+  /** Puts the rules of this release in force, and sets the size of the reserve. */
+  | { readonly _tag: "Upgrade"; readonly reserve: number }
+  | ({ readonly _tag: "Submit" } & Content & Origin)
+  /** Removes evicted requests up to a place. */
+  | { readonly _tag: "Sweep"; readonly place: number }
+
+export type CommandOf<Tag extends Command["_tag"]> = Extract<Command, { readonly _tag: Tag }>
 
 /** `Replied`: the request already has a final reply, or a chunk with this number. */
 export type Result =
@@ -108,228 +73,131 @@ export type Result =
   | { readonly _tag: "Full"; readonly bytes: number }
   | { readonly _tag: "Replied" }
 
-export const initial: State = {
-  revision: 0,
-  bytes: 0,
-  oldest: 0,
-  newest: 0,
-  requests: PersistentMap.empty(),
-  keys: PersistentMap.empty(),
-  unfinished: PersistentMap.empty(),
-  addresses: PersistentMap.empty(),
-  finished: PersistentMap.empty()
-}
-
 export const apply = (state: State, command: Command): readonly [State, Result] => {
-  const step = new Step(state)
-  const result = step.execute(command)
-  return [step.finish(), result]
+  const tables = new Tables(state)
+  const result = execute(tables, command)
+  return [tables.finish(), result]
 }
 
 export const applyAll = (
   state: State,
   commands: ReadonlyArray<Command>
 ): readonly [State, ReadonlyArray<Result>] => {
-  const step = new Step(state)
-  const results = commands.map((command) => step.execute(command))
-  return [step.finish(), results]
-}
-
-/** The number of finished requests that a command may examine to make room. Each command finishes at most one. */
-const removalsOfStep = 8
-
-/** The size of a request without its texts: ids, indexes, and the lengths of its fields. */
-const overhead = 200
-
-const textBytes = (text: string | undefined): number => text === undefined ? 0 : Buffer.byteLength(text)
-
-const sizeOf = ({ address, controls, envelope, heldBy, key, replies }: Request): number => {
-  let bytes = overhead + textBytes(envelope) + 2 * (textBytes(key) + textBytes(address)) + textBytes(heldBy)
-  for (const { body } of replies) bytes += 50 + textBytes(body)
-  for (const control of controls) bytes += 20 + textBytes(control.envelope)
-  return bytes
+  const tables = new Tables(state)
+  const results = commands.map((command) => execute(tables, command))
+  return [tables.finish(), results]
 }
 
 const done: Result = { _tag: "Done" }
 const replied: Result = { _tag: "Replied" }
 const none: ReadonlyArray<never> = []
 
-class Step {
-  private revision: number
-  private bytes: number
-  private oldest: number
-  private newest: number
-  private readonly requests: Draft<Request>
-  private readonly keys: Draft<string>
-  private readonly unfinished: Draft<Ids>
-  private readonly addresses: Draft<Ids>
-  private readonly finished: Draft<string>
-
-  constructor(state: State) {
-    this.revision = state.revision
-    this.bytes = state.bytes
-    this.oldest = state.oldest
-    this.newest = state.newest
-    this.requests = PersistentMap.draft(state.requests)
-    this.keys = PersistentMap.draft(state.keys)
-    this.unfinished = PersistentMap.draft(state.unfinished)
-    this.addresses = PersistentMap.draft(state.addresses)
-    this.finished = PersistentMap.draft(state.finished)
-  }
-
-  finish(): State {
-    const { bytes, newest, oldest, revision } = this
-    return {
-      revision,
-      bytes,
-      oldest,
-      newest,
-      requests: this.requests.finish(),
-      keys: this.keys.finish(),
-      unfinished: this.unfinished.finish(),
-      addresses: this.addresses.finish(),
-      finished: this.finished.finish()
-    }
-  }
-
-  execute(command: Command): Result {
-    this.revision++
-    switch (command._tag) {
-      case "Save":
-        return this.save(command)
-      case "Control":
-        return this.control(command)
-      case "Reply":
-        return this.reply(command)
-      case "Reset": {
-        const request = this.requests.get(command.id)
-        if (request === undefined) return done
-        this.change(command.id, request, {
-          ...request,
-          place: undefined,
-          since: this.revision,
-          replies: none,
-          controls: none,
-          isSuspended: false
-        })
-        return done
-      }
-      case "Clear":
-        for (const [id] of this.addresses.get(command.address) ?? none) this.remove(id)
-        return done
-    }
-  }
-
-  private save({ _tag, id, maxBytes, ...content }: Command & { readonly _tag: "Save" }): Result {
-    const original = content.key === undefined ? id : this.keys.get(content.key) ?? id
-    const before = this.requests.get(original)
-    if (before !== undefined) return { _tag: "Duplicate", original, reply: before.replies.at(-1)?.body }
-    this.makeRoom(maxBytes)
-    const request: Request = {
-      ...content,
-      at: this.revision,
-      since: this.revision,
-      replies: none,
-      controls: none,
-      isSuspended: false,
-      place: undefined
-    }
-    if (this.bytes + sizeOf(request) > maxBytes) return { _tag: "Full", bytes: this.bytes }
-    this.bytes += sizeOf(request)
-    this.requests.set(id, request)
-    add(this.unfinished, request.shard, id)
-    add(this.addresses, request.address, id)
-    if (request.key !== undefined) this.keys.set(request.key, id)
-    return done
-  }
-
-  private control({ envelope, id, kind, reply }: Command & { readonly _tag: "Control" }): Result {
-    const request = this.requests.get(id)
-    if (request === undefined) return done
-    const controls = isFinished(request)
-      ? none
-      : [...request.controls.filter((one) => one.kind !== kind), { kind, at: this.revision, envelope }]
-    const replies = kind === "Interrupt"
-      ? request.replies
-      : request.replies.map((one) => one.id === reply ? { ...one, isAcknowledged: true } : one)
-    this.change(id, request, { ...request, replies, controls })
-    return done
-  }
-
-  private reply(
-    { body, id, isSuspended, maxBytes, reply, sequence }: Command & { readonly _tag: "Reply" }
-  ): Result {
-    const request = this.requests.get(id)
-    // the entity was cleared while it handled the request; or the reply is repeated
-    if (request === undefined || request.replies.some((one) => one.id === reply)) return done
-    if (isFinished(request)) return replied
-    const last = request.replies.at(-1)
-    if (sequence !== undefined && last?.sequence !== undefined && sequence <= last.sequence) return replied
-    const replies = [
-      ...request.replies.filter((one) => !one.isAcknowledged),
-      { id: reply, sequence, isAcknowledged: false, body }
-    ]
-    if (sequence !== undefined) this.change(id, request, { ...request, replies })
-    else {
-      this.change(id, request, { ...request, replies, controls: none, isSuspended, place: ++this.newest })
-      this.makeRoom(maxBytes)
-    }
-    return done
-  }
-
-  /** Writes a request, and keeps the indexes of unfinished and finished ones. */
-  private change(id: string, before: Request, after: Request): void {
-    this.bytes += sizeOf(after) - sizeOf(before)
-    this.requests.set(id, after)
-    if (before.place === after.place) return
-    if (before.place !== undefined) this.finished.delete(String(before.place))
-    if (after.place !== undefined) this.finished.set(String(after.place), id)
-    if (before.place === undefined) drop(this.unfinished, after.shard, id)
-    else if (after.place === undefined) add(this.unfinished, after.shard, id)
-  }
-
-  private remove(id: string): void {
-    const request = this.requests.get(id)
-    if (request === undefined) return
-    this.bytes -= sizeOf(request)
-    this.requests.delete(id)
-    drop(this.addresses, request.address, id)
-    if (request.key !== undefined && this.keys.get(request.key) === id) this.keys.delete(request.key)
-    if (request.place === undefined) drop(this.unfinished, request.shard, id)
-    else this.finished.delete(String(request.place))
-  }
-
-  /**
-   * Removes the requests that finished first while more than half of the space is taken. Those that are still needed
-   * move to the end.
-   */
-  private makeRoom(maxBytes: number): void {
-    for (let looked = 0; looked < removalsOfStep && 2 * this.bytes > maxBytes && this.finished.size > 0;) {
-      const id = this.finished.get(String(++this.oldest))
-      if (id === undefined) continue // it was reset or cleared
-      looked++
-      const request = this.requests.get(id)!
-      if (this.isHeld(request)) this.change(id, request, { ...request, place: ++this.newest })
-      else this.remove(id)
-    }
-  }
-
-  private isHeld({ heldBy }: Request): boolean {
-    const id = heldBy === undefined ? undefined : this.keys.get(heldBy)
-    const holder = id === undefined ? undefined : this.requests.get(id)
-    return holder !== undefined && (holder.isSuspended || !isFinished(holder))
+const execute = (tables: Tables, command: Command): Result => {
+  tables.revision++
+  switch (command._tag) {
+    case "Save":
+      return submit(tables, command, { parent: tables.isUpgraded ? storedParentOf(command) : undefined })
+    case "Submit":
+      return submit(tables, command, command)
+    case "Control":
+      return control(tables, command)
+    case "Reply":
+      return reply(tables, command)
+    case "Reset":
+      return reset(tables, command.id)
+    case "Clear":
+      return clear(tables, command.address)
+    case "Upgrade":
+      if (!tables.isUpgraded) Eviction.adopt(tables)
+      tables.reserve = Math.max(1, command.reserve)
+      return done
+    case "Sweep":
+      Eviction.sweep(tables, command.place)
+      return done
   }
 }
 
-const isFinished = ({ place }: Request): boolean => place !== undefined
+const submit = (tables: Tables, content: Content, origin: Origin): Result => {
+  const { address, deliverAt, envelope, heldBy, id, key, maxBytes, shard } = content
+  const original = key === undefined ? id : tables.keys.get(key) ?? id
+  const before = tables.requests.get(original)
+  if (before !== undefined) {
+    Eviction.keepFor(tables, origin.parent, original)
+    return { _tag: "Duplicate", original, reply: before.replies.at(-1)?.body }
+  }
+  const request: Request = {
+    at: tables.revision,
+    since: tables.revision,
+    shard,
+    address,
+    envelope,
+    key,
+    deliverAt,
+    heldBy: heldBy ?? (key === undefined ? undefined : origin.parent),
+    replies: none,
+    controls: none,
+    isSuspended: false,
+    place: undefined
+  }
+  const size = sizeOf(request)
+  Eviction.makeRoom(tables, maxBytes, size)
+  if (tables.bytes + size > maxBytes) return { _tag: "Full", bytes: tables.bytes }
+  tables.insert(id, request)
+  Eviction.keepFor(tables, origin.parent, id)
+  if (isRun(request)) Eviction.open(tables, request)
+  return done
+}
 
-const add = (index: Draft<Ids>, key: string, id: string): void =>
-  index.set(key, (index.get(key) ?? PersistentMap.empty<true>()).set(id, true))
+const control = (tables: Tables, { envelope, id, kind, reply }: CommandOf<"Control">): Result => {
+  const request = tables.requests.get(id)
+  if (request === undefined) return done
+  const controls = isFinished(request)
+    ? none
+    : [...request.controls.filter((one) => one.kind !== kind), { kind, at: tables.revision, envelope }]
+  const replies = kind === "Interrupt"
+    ? request.replies
+    : request.replies.map((one) => one.id === reply ? { ...one, isAcknowledged: true } : one)
+  tables.update(id, request, { ...request, replies, controls })
+  return done
+}
 
-const drop = (index: Draft<Ids>, key: string, id: string): void => {
-  const ids = index.get(key)?.delete(id)
-  if (ids === undefined || ids.size === 0) index.delete(key)
-  else index.set(key, ids)
+const reply = (tables: Tables, { body, id, isSuspended, maxBytes, reply, sequence }: CommandOf<"Reply">): Result => {
+  const request = tables.requests.get(id)
+  // the entity was cleared while it handled the request; or the reply is repeated
+  if (request === undefined || request.replies.some((one) => one.id === reply)) return done
+  if (isFinished(request)) return replied
+  const last = request.replies.at(-1)
+  if (sequence !== undefined && last?.sequence !== undefined && sequence <= last.sequence) return replied
+  const replies = [
+    ...request.replies.filter((one) => !one.isAcknowledged),
+    { id: reply, sequence, isAcknowledged: false, body }
+  ]
+  if (sequence !== undefined) {
+    tables.update(id, request, { ...request, replies })
+    return done
+  }
+  if (isRun(request) && !isSuspended) Eviction.close(tables, request.key!)
+  tables.move(id, request, tables.finished, { ...request, replies, controls: none, isSuspended })
+  Eviction.makeRoom(tables, maxBytes)
+  return done
+}
+
+const reset = (tables: Tables, id: string): Result => {
+  const request = tables.requests.get(id)
+  if (request === undefined || Eviction.isEvicted(request)) return done
+  const again = { ...request, since: tables.revision, replies: none, controls: none, isSuspended: false }
+  tables.move(id, request, "unfinished", again)
+  if (isRun(request) && !request.isSuspended) Eviction.open(tables, request)
+  return done
+}
+
+const clear = (tables: Tables, address: string): Result => {
+  for (const [id] of tables.addresses.get(address) ?? none) {
+    const request = tables.requests.get(id)!
+    tables.remove(id)
+    if (isRun(request)) Eviction.close(tables, request.key!)
+  }
+  return done
 }
 
 /** A message that waits for its entity. `since` distinguishes a request after a reset from the earlier delivery. */

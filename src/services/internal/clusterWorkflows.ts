@@ -1,0 +1,61 @@
+/**
+ * What the storage knows about the messages of `ClusterWorkflowEngine` and `ClusterCron`.
+ *
+ * A workflow is named by the primary key of the request that runs it. Each time it resumes, it runs from its beginning
+ * and repeats its requests: activities, clocks, child workflows, and requests to entities. Only their primary keys keep
+ * them from being executed again.
+ *
+ * @internal
+ */
+import { hasProperty } from "effect/Predicate"
+
+/** The part of a request's envelope that says to which workflow it belongs. */
+export interface Envelope {
+  readonly address: { readonly entityType: string; readonly entityId: string }
+  readonly payload: unknown
+}
+
+interface Keys {
+  readonly key: string | undefined
+  readonly heldBy: string | undefined
+}
+
+const clockType = "Workflow/-/DurableClock"
+const parentField = "~@effect/workflow/parent"
+
+export const workflowKey = (name: string, executionId: string): string => `Workflow/${name}/${executionId}/run/`
+
+/** The workflow to which a request is addressed. */
+export const workflowOf = ({ address: { entityId, entityType } }: Envelope): string | undefined =>
+  entityType.startsWith("Workflow/") && !entityType.startsWith("Workflow/-/")
+    ? `${entityType}/${entityId}/run/`
+    : undefined
+
+/** The workflow that has started a clock or a child workflow. */
+export const parentOf = ({ address: { entityId, entityType }, payload }: Envelope): string | undefined => {
+  if (entityType === clockType && hasProperty(payload, "workflowName")) {
+    return workflowKey(String(payload.workflowName), entityId)
+  }
+  const parent = entityType.startsWith("Workflow/") && hasProperty(payload, parentField) && payload[parentField]
+  return hasProperty(parent, "workflowName") && hasProperty(parent, "executionId")
+    ? workflowKey(String(parent.workflowName), String(parent.executionId))
+    : undefined
+}
+
+/** `parentOf` a stored request. Its envelope is the JSON of an `Envelope`. */
+export const storedParentOf = (request: { readonly address: string; readonly envelope: string }): string | undefined =>
+  request.address.startsWith("Workflow%2F") ? parentOf(JSON.parse(request.envelope) as Envelope) : undefined
+
+/** Whether a request runs a workflow. */
+export const isRun = ({ heldBy, key }: Keys): boolean => key !== undefined && key === heldBy
+
+/** Whether a request completes a `DurableDeferred`. */
+export const isSignal = ({ heldBy, key }: Keys): boolean =>
+  heldBy !== undefined && key?.startsWith(`${heldBy.slice(0, -"run/".length)}deferred/`) === true
+
+/** Whether a request began a cron job. Each start of the job's singleton repeats it. */
+export const isCronStart = ({ key }: Keys): boolean =>
+  key !== undefined && key.startsWith("ClusterCron/") && key.endsWith("/initial/run/")
+
+/** The engine suspends a workflow with this result, and resets the request to continue. */
+export const isSuspension = (value: unknown): boolean => hasProperty(value, "_tag") && value._tag === "Suspended"
