@@ -155,7 +155,7 @@ const messageCommand: Schema.Schema<Messages.Command> = Union(
   TaggedStruct("Reset", { id: String }),
   TaggedStruct("Clear", { address: String }),
   TaggedStruct("Upgrade", { reserve: Number }),
-  TaggedStruct("Submit", { ...content, parent: UndefinedOr(String) }),
+  TaggedStruct("Submit", { ...content, parent: UndefinedOr(String), sender: UndefinedOr(String) }),
   TaggedStruct("Sweep", { place: Number })
 )
 

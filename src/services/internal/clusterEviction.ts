@@ -8,7 +8,7 @@
  * @internal
  */
 import type { Queue, Request, Tables } from "./clusterTables.js"
-import { isCronStart, isSignal, storedParentOf } from "./clusterWorkflows.js"
+import { isClock, isCronStart, isSignal, storedParentOf } from "./clusterWorkflows.js"
 
 /** The number of finished requests that a command examines while it has room. Each command finishes at most one. */
 const looksPerCommand = 8
@@ -31,7 +31,7 @@ export const makeRoom = (tables: Tables, maxBytes: number, needed = 0): void => 
 }
 
 const examine = (tables: Tables, id: string, request: Request): void => {
-  if (tables.isOpen(request.heldBy)) tables.hold(request.heldBy, id)
+  if (request.heldBy !== undefined && tables.isOpen(request.heldBy)) tables.hold(request.heldBy, id)
   if (tables.holders.get(id) !== undefined || isCronStart(request)) return tables.move(id, request, "held")
   const queue = isSignal(request) && tables.byKey(request.heldBy) === undefined ? tables.early : tables.recent
   tables.move(id, request, queue, request.heldBy === undefined ? onlyReplies(request) : request)
@@ -56,7 +56,7 @@ export const sweep = (tables: Tables, place: number): void => {
 /** Keeps a request as long as the workflow that has sent it is open. */
 export const keepFor = (tables: Tables, workflow: string | undefined, id: string): void => {
   const request = tables.requests.get(id)!
-  if (request.key === undefined || !tables.isOpen(workflow)) return
+  if (workflow === undefined || request.key === undefined || !tables.isOpen(workflow)) return
   // a request to the entity of the workflow itself is held when it is examined
   if (!request.key.startsWith(workflow.slice(0, -"run/".length))) tables.hold(workflow, id)
   restore(tables, id)
@@ -67,12 +67,14 @@ export const open = (tables: Tables, { address }: Request): void => {
   for (const [id] of tables.addresses.get(address) ?? []) restore(tables, id)
 }
 
-/** A workflow has ended: its requests can be evicted, unless another one needs them. */
+/** A workflow has ended: its requests can be evicted, unless another one needs them. Its clocks are cancelled. */
 export const close = (tables: Tables, workflow: string): void => {
   for (const [id] of tables.holds.get(workflow) ?? []) {
     tables.release(workflow, id)
     const request = tables.requests.get(id)!
-    if (tables.locationOf(id, request) === "held") tables.move(id, request, tables.finished)
+    const location = tables.locationOf(id, request)
+    if (location === "held") tables.move(id, request, tables.finished)
+    else if (location === "unfinished" && isClock(request)) tables.remove(id)
   }
 }
 

@@ -7,6 +7,7 @@
  * @internal
  */
 import { PersistenceError } from "@effect/cluster/ClusterError"
+import { CurrentAddress } from "@effect/cluster/Entity"
 import type { Encoded, MessageStorage, SaveResult } from "@effect/cluster/MessageStorage"
 import { makeEncoded, SaveResultEncoded } from "@effect/cluster/MessageStorage"
 import { ShardId } from "@effect/cluster/ShardId"
@@ -103,7 +104,11 @@ const Workflow = Context.GenericTag<WorkflowInstance, WorkflowInstance["Type"]>(
 /** Who sends a request, according to the services of the sending fiber. */
 const originOf = (envelope: Envelope & { readonly _tag: "Request" }, services: Context.Context<never>): Origin => {
   const instance = Option.getOrUndefined(Context.getOption(services, Workflow))
-  return { parent: parentOf(envelope) ?? (instance && workflowKey(instance.workflow.name, instance.executionId)) }
+  const entity = Option.getOrUndefined(Context.getOption(services, CurrentAddress))
+  return {
+    parent: parentOf(envelope) ?? (instance && workflowKey(instance.workflow.name, instance.executionId)),
+    sender: entity && addressText(entity)
+  }
 }
 
 const commandOf = (

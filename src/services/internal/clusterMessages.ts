@@ -29,9 +29,10 @@ export interface Content {
   readonly maxBytes: number
 }
 
-/** Who has sent a request. `parent` is a workflow. */
+/** Who has sent a request. `parent` is a workflow, and `sender` the address of an entity. */
 export interface Origin {
   readonly parent: string | undefined
+  readonly sender: string | undefined
 }
 
 export type Command =
@@ -96,7 +97,10 @@ const execute = (tables: Tables, command: Command): Result => {
   tables.revision++
   switch (command._tag) {
     case "Save":
-      return submit(tables, command, { parent: tables.isUpgraded ? storedParentOf(command) : undefined })
+      return submit(tables, command, {
+        parent: tables.isUpgraded ? storedParentOf(command) : undefined,
+        sender: undefined
+      })
     case "Submit":
       return submit(tables, command, command)
     case "Control":
@@ -141,11 +145,24 @@ const submit = (tables: Tables, content: Content, origin: Origin): Result => {
   }
   const size = sizeOf(request)
   Eviction.makeRoom(tables, maxBytes, size)
-  if (tables.bytes + size > maxBytes) return { _tag: "Full", bytes: tables.bytes }
+  const excess = tables.bytes + size - maxBytes
+  if (excess > 0 && excess > allowanceOf(tables, request, origin)) return { _tag: "Full", bytes: tables.bytes }
   tables.insert(id, request)
   Eviction.keepFor(tables, origin.parent, id)
   if (isRun(request)) Eviction.open(tables, request)
   return done
+}
+
+/**
+ * By how many bytes a request may exceed `maxBytes`. Work that was accepted frees its space only by finishing, so what
+ * it needs for that is not refused. A refusal would also be the final result of a workflow.
+ */
+const allowanceOf = (tables: Tables, request: Request, { parent, sender }: Origin): number => {
+  if (!tables.isUpgraded) return 0
+  if (tables.isOpen(parent) || tables.isOpen(request.heldBy)) return Infinity
+  // a child or a clock repeats its message to a workflow until it is stored, also if that workflow has ended
+  if (request.heldBy !== undefined && !isRun(request)) return tables.reserve
+  return sender !== undefined && tables.hasUnfinished(sender) ? tables.reserve : 0
 }
 
 const control = (tables: Tables, { envelope, id, kind, reply }: CommandOf<"Control">): Result => {

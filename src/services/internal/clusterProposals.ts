@@ -8,6 +8,7 @@ import type * as Scope from "effect/Scope"
 import * as Durations from "../../time/Durations.js"
 import type { OutcomeUnknown, Replica, Unavailable } from "../ReplicatedStateMachine.js"
 import type { Command, CommandOf, Result, State } from "./clusterMessages.js"
+import { isRun } from "./clusterWorkflows.js"
 
 type Messages = Replica<State, Command, Result>
 type Proposal = Effect.Effect<Result, Unavailable | OutcomeUnknown>
@@ -57,8 +58,9 @@ const isUnsupported = (error: Unavailable | OutcomeUnknown): boolean =>
 const earlierFormOf = (command: CommandOf<"Submit" | "Reply">): Command => {
   // that release evicts a large reply in the command that stores it, unless there is no limit
   if (command._tag === "Reply") return { ...command, maxBytes: Number.MAX_SAFE_INTEGER }
-  const { parent: _parent, ...content } = command
-  return { ...content, _tag: "Save" }
+  const { parent, sender: _sender, ...content } = command
+  const isOfWorkflow = parent !== undefined || (content.heldBy !== undefined && !isRun(content))
+  return { ...content, _tag: "Save", maxBytes: isOfWorkflow ? Number.MAX_SAFE_INTEGER : content.maxBytes }
 }
 
 /** Waits for one interval, and removes what was in the reserve before it. No command contains a time. */

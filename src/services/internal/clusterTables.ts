@@ -227,9 +227,14 @@ export class Tables {
   }
 
   /** Whether a workflow is running or suspended. */
-  isOpen(workflow: string | undefined): workflow is string {
+  isOpen(workflow: string | undefined): boolean {
     const run = this.byKey(workflow)
     return run !== undefined && (run.isSuspended || !isFinished(run))
+  }
+
+  hasUnfinished(address: string): boolean {
+    for (const [id] of this.addresses.get(address) ?? []) if (!isFinished(this.requests.get(id)!)) return true
+    return false
   }
 
   locationOf(id: string, request: Request): Location {

@@ -53,6 +53,9 @@ export const isRun = ({ heldBy, key }: Keys): boolean => key !== undefined && ke
 export const isSignal = ({ heldBy, key }: Keys): boolean =>
   heldBy !== undefined && key?.startsWith(`${heldBy.slice(0, -"run/".length)}deferred/`) === true
 
+/** Whether a request is the timer of a `DurableClock`. */
+export const isClock = ({ key }: Keys): boolean => key?.startsWith(`${clockType}/`) === true
+
 /** Whether a request began a cron job. Each start of the job's singleton repeats it. */
 export const isCronStart = ({ key }: Keys): boolean =>
   key !== undefined && key.startsWith("ClusterCron/") && key.endsWith("/initial/run/")
