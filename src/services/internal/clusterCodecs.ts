@@ -214,5 +214,10 @@ export const messagesMachine = (name: string): Machine<Messages.State, Messages.
     initial: Messages.initial,
     apply: Messages.apply,
     applyAll: Messages.applyAll,
-    growth: (state, command) => Tables.totalBytes(Messages.apply(state, command)[0]) - Tables.totalBytes(state)
+    growth: (state, command) => {
+      const bytes = Tables.totalBytes(Messages.apply(state, command)[0]) - Tables.totalBytes(state)
+      // a state at the limit of the consensus still accepts what ends a request
+      const isEnding = command._tag === "Control" || (command._tag === "Reply" && command.body.length <= 2_048)
+      return isEnding ? Math.min(0, bytes) : bytes
+    }
   })

@@ -11,8 +11,7 @@ import { CurrentAddress } from "@effect/cluster/Entity"
 import type { Encoded, MessageStorage, SaveResult } from "@effect/cluster/MessageStorage"
 import { makeEncoded, SaveResultEncoded } from "@effect/cluster/MessageStorage"
 import { ShardId } from "@effect/cluster/ShardId"
-import type { Generator } from "@effect/cluster/Snowflake"
-import { Snowflake } from "@effect/cluster/Snowflake"
+import { Generator, Snowflake } from "@effect/cluster/Snowflake"
 import type { WorkflowInstance } from "@effect/workflow/WorkflowEngine"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -26,6 +25,7 @@ import { messagesMachine } from "./clusterCodecs.js"
 import type { Command, CommandOf, Origin, State, Waiting } from "./clusterMessages.js"
 import { waitingOf } from "./clusterMessages.js"
 import * as Proposals from "./clusterProposals.js"
+import { withRefusals } from "./clusterReplies.js"
 import type { Request } from "./clusterTables.js"
 import { isSuspension, parentOf, workflowKey, workflowOf } from "./clusterWorkflows.js"
 
@@ -167,7 +167,7 @@ export const make = (
         (replies) => replies.map(({ body }) => readReply(body))
       )
 
-    return yield* makeEncoded({
+    const storage = yield* makeEncoded({
       saveEnvelope: (options) =>
         Effect.flatMap(
           Effect.flatMap(Effect.context<never>(), (services) => propose(() => commandOf(options, services, maxBytes))),
@@ -226,4 +226,5 @@ export const make = (
         Effect.asVoid(propose(() => ({ _tag: "Clear", address: addressText(address) }))),
       resetShards: (shards) => Effect.sync(() => deliveries.resetShards(shards))
     })
+    return withRefusals(storage, yield* Generator)
   })

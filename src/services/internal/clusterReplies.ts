@@ -1,0 +1,71 @@
+/**
+ * Gives a caller an error when its reply cannot be stored.
+ *
+ * @effect/cluster tries a few times to store a reply, and then forgets it while the caller still waits. So a reply
+ * that can never be stored is replaced with a defect that says why.
+ *
+ * @internal
+ */
+import type { MalformedMessage, PersistenceError } from "@effect/cluster/ClusterError"
+import { Uninterruptible } from "@effect/cluster/ClusterSchema"
+import { AckChunk, Interrupt } from "@effect/cluster/Envelope"
+import type { Incoming } from "@effect/cluster/Message"
+import { IncomingEnvelope, IncomingRequest } from "@effect/cluster/Message"
+import type { MessageStorage } from "@effect/cluster/MessageStorage"
+import { ReplyWithContext } from "@effect/cluster/Reply"
+import type { Generator } from "@effect/cluster/Snowflake"
+import type * as Rpc from "@effect/rpc/Rpc"
+import * as Effect from "effect/Effect"
+import { Unavailable } from "../ReplicatedStateMachine.js"
+
+type Storage = MessageStorage["Type"]
+
+/** Returns a storage whose requests are answered with a defect if their reply is refused. */
+export const withRefusals = (storage: Storage, ids: Generator["Type"]): Storage => {
+  /** Messages for streams whose caller has got such a defect. The next read of the storage delivers them. */
+  const endings: Array<IncomingEnvelope> = []
+
+  const guarded = <R extends Rpc.Any>(message: Incoming<R>): Incoming<R> => {
+    if (message._tag !== "IncomingRequest") return message
+    const { envelope, lastSentReply } = message
+    const { address, requestId } = envelope
+    let isRefused = false
+    const discard = ({ reply, rpc }: ReplyWithContext<R>) =>
+      Effect.sync(() => {
+        isRefused = true
+        if (reply._tag !== "Chunk") return
+        const fields = { id: ids.unsafeNext(), address, requestId }
+        // the package restarts an uninterruptible stream that is interrupted, so that one runs to its end
+        const runsOn = Uninterruptible.forServer((rpc as R & Rpc.AnyWithProps).annotations) // every Rpc has them
+        const ending = runsOn ? new AckChunk({ ...fields, replyId: reply.id }) : new Interrupt(fields)
+        endings.push(new IncomingEnvelope({ envelope: ending }))
+      })
+    const respond = (reply: ReplyWithContext<R>) =>
+      Effect.suspend(() => {
+        if (isRefused) return discard(reply)
+        return Effect.catchIf(storage.saveReply(reply), isPermanent, ({ cause }) => {
+          const why = cause instanceof Error ? cause.message : String(cause)
+          const defect = new Error(
+            `ClusterStorage cannot store the reply to ${envelope.tag} of ${address.entityType}: ${why}`
+          )
+          return storage.saveReply(ReplyWithContext.fromDefect({ id: ids.unsafeNext(), requestId, defect })).pipe(
+            Effect.zipRight(Effect.logError(defect.message)),
+            Effect.zipRight(discard(reply))
+          )
+        })
+      })
+    return new IncomingRequest({ envelope, lastSentReply, respond })
+  }
+
+  return {
+    ...storage,
+    unprocessedMessages: (shards) =>
+      Effect.map(storage.unprocessedMessages(shards), (messages) => [...endings.splice(0), ...messages.map(guarded)]),
+    unprocessedMessagesById: <R extends Rpc.Any>(requests: Parameters<Storage["unprocessedMessagesById"]>[0]) =>
+      Effect.map(storage.unprocessedMessagesById<R>(requests), (messages) => messages.map(guarded))
+  }
+}
+
+const isPermanent = ({ _tag, cause }: MalformedMessage | PersistenceError): boolean =>
+  _tag === "MalformedMessage" ||
+  (cause instanceof Unavailable && (cause.reason === "TooLarge" || cause.reason === "Full"))
