@@ -135,6 +135,17 @@ const content = {
   maxBytes: Number
 }
 
+const submit = TaggedStruct("Submit", { ...content, parent: UndefinedOr(String), sender: UndefinedOr(String) })
+
+const reply = TaggedStruct("Reply", {
+  id: String,
+  reply: String,
+  sequence: UndefinedOr(Number),
+  isSuspended: Boolean,
+  body: String,
+  maxBytes: Number
+})
+
 // over PBFT the unions can get members only at their end
 const messageCommand: Schema.Schema<Messages.Command> = Union(
   TaggedStruct("Save", content),
@@ -144,26 +155,22 @@ const messageCommand: Schema.Schema<Messages.Command> = Union(
     reply: UndefinedOr(String),
     envelope: String
   }),
-  TaggedStruct("Reply", {
-    id: String,
-    reply: String,
-    sequence: UndefinedOr(Number),
-    isSuspended: Boolean,
-    body: String,
-    maxBytes: Number
-  }),
+  reply,
   TaggedStruct("Reset", { id: String }),
   TaggedStruct("Clear", { address: String }),
   TaggedStruct("Upgrade", { reserve: Number }),
-  TaggedStruct("Submit", { ...content, parent: UndefinedOr(String), sender: UndefinedOr(String) }),
-  TaggedStruct("Sweep", { place: Number })
+  submit,
+  TaggedStruct("Sweep", { place: Number, revision: Number }),
+  TaggedStruct("Part", { message: String, number: Number, text: String }),
+  TaggedStruct("Join", { count: Number, command: Union(submit, reply) })
 )
 
 const messageResult: Schema.Schema<Messages.Result> = Union(
   TaggedStruct("Done", {}),
   TaggedStruct("Duplicate", { original: String, reply: UndefinedOr(String) }),
   TaggedStruct("Full", { bytes: Number }),
-  TaggedStruct("Replied", {})
+  TaggedStruct("Replied", {}),
+  TaggedStruct("Incomplete", {})
 )
 
 const ids: Part<true> = persistentMap(present)
@@ -182,13 +189,14 @@ const firstState: StateCodec<Tables.FirstState> = stateCodec(1, fromSchema(Struc
 
 const upgradedState: StateCodec<Tables.State> = stateCodec(
   2,
-  fromSchema(Struct({ ...firstHead, reserve: Number, recentSpan: span, earlySpan: span })),
+  fromSchema(Struct({ ...firstHead, reserve: Number, recentSpan: span, earlySpan: span, partBytes: Number })),
   {
     ...firstMaps,
     recent: persistentMap(text),
     early: persistentMap(text),
     holds: persistentMap(ids),
-    holders: persistentMap(ids)
+    holders: persistentMap(ids),
+    parts: persistentMap(fromSchema(Struct({ at: Number, text: String })))
   }
 )
 

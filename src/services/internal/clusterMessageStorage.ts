@@ -159,7 +159,12 @@ export const make = (
       Effect.suspend(() => {
         const one = command()
         return one._tag === "Submit" || one._tag === "Reply" ? store(one) : replica.propose(one)
-      }).pipe(PersistenceError.refail)
+      }).pipe(
+        PersistenceError.refail,
+        Effect.tap(({ _tag }) =>
+          _tag === "Incomplete" ? fail("storing the parts of the message took too long") : Effect.void
+        )
+      )
     const read = <A>(f: (state: State) => A) => PersistenceError.refail(replica.read(f))
     const repliesOf = (ids: ReadonlyArray<string>, isWanted: (reply: Request["replies"][number]) => boolean) =>
       Effect.map(

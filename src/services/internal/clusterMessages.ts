@@ -35,6 +35,23 @@ export interface Origin {
   readonly sender: string | undefined
 }
 
+export interface Submit extends Content, Origin {
+  readonly _tag: "Submit"
+}
+
+export interface Reply {
+  readonly _tag: "Reply"
+  readonly id: string
+  readonly reply: string
+  readonly sequence: number | undefined
+  readonly isSuspended: boolean
+  readonly body: string
+  readonly maxBytes: number
+}
+
+/** A command with a text of the user. */
+export type Store = Submit | Reply
+
 export type Command =
   /** `Submit` of release 0.2.0. */
   | ({ readonly _tag: "Save" } & Content)
@@ -46,33 +63,33 @@ export type Command =
     readonly reply: string | undefined
     readonly envelope: string
   }
-  | {
-    readonly _tag: "Reply"
-    readonly id: string
-    readonly reply: string
-    readonly sequence: number | undefined
-    readonly isSuspended: boolean
-    readonly body: string
-    readonly maxBytes: number
-  }
+  | Reply
   /** Removes the replies of a request, and delivers it again. */
   | { readonly _tag: "Reset"; readonly id: string }
   /** Removes all requests of an entity. */
   | { readonly _tag: "Clear"; readonly address: string }
   /** Puts the rules of this release in force, and sets the size of the reserve. */
   | { readonly _tag: "Upgrade"; readonly reserve: number }
-  | ({ readonly _tag: "Submit" } & Content & Origin)
-  /** Removes evicted requests up to a place. */
-  | { readonly _tag: "Sweep"; readonly place: number }
+  | Submit
+  /** Removes evicted requests up to a place, and abandoned parts up to a revision. */
+  | { readonly _tag: "Sweep"; readonly place: number; readonly revision: number }
+  /** A part of the envelope or the body of a message that is too large for one command. */
+  | { readonly _tag: "Part"; readonly message: string; readonly number: number; readonly text: string }
+  /** Executes a command whose text is empty with the text of its parts. */
+  | { readonly _tag: "Join"; readonly count: number; readonly command: Store }
 
 export type CommandOf<Tag extends Command["_tag"]> = Extract<Command, { readonly _tag: Tag }>
 
-/** `Replied`: the request already has a final reply, or a chunk with this number. */
+/**
+ * `Replied`: the request already has a final reply, or a chunk with this number. `Incomplete`: a sweep has removed parts
+ * of the message.
+ */
 export type Result =
   | { readonly _tag: "Done" }
   | { readonly _tag: "Duplicate"; readonly original: string; readonly reply: string | undefined }
   | { readonly _tag: "Full"; readonly bytes: number }
   | { readonly _tag: "Replied" }
+  | { readonly _tag: "Incomplete" }
 
 export const apply = (state: State, command: Command): readonly [State, Result] => {
   const tables = new Tables(state)
@@ -117,8 +134,29 @@ const execute = (tables: Tables, command: Command): Result => {
       return done
     case "Sweep":
       Eviction.sweep(tables, command.place)
+      tables.dropParts(command.revision)
       return done
+    case "Part":
+      tables.putPart(`${command.message} ${command.number}`, command.text)
+      return done
+    case "Join":
+      return join(tables, command)
   }
+}
+
+/** The id of the request or the reply that a command stores. */
+export const messageOf = (command: Store): string => command._tag === "Submit" ? command.id : command.reply
+
+export const textOf = (command: Store): string => command._tag === "Submit" ? command.envelope : command.body
+
+export const withText = (command: Store, text: string): Store =>
+  command._tag === "Submit" ? { ...command, envelope: text } : { ...command, body: text }
+
+const join = (tables: Tables, { command, count }: CommandOf<"Join">): Result => {
+  const parts = Array.from({ length: count }, (_, number) => tables.takePart(`${messageOf(command)} ${number}`))
+  if (parts.includes(undefined)) return { _tag: "Incomplete" }
+  const whole = withText(command, parts.join(""))
+  return whole._tag === "Submit" ? submit(tables, whole, whole) : reply(tables, whole)
 }
 
 const submit = (tables: Tables, content: Content, origin: Origin): Result => {
@@ -178,7 +216,7 @@ const control = (tables: Tables, { envelope, id, kind, reply }: CommandOf<"Contr
   return done
 }
 
-const reply = (tables: Tables, { body, id, isSuspended, maxBytes, reply, sequence }: CommandOf<"Reply">): Result => {
+const reply = (tables: Tables, { body, id, isSuspended, maxBytes, reply, sequence }: Reply): Result => {
   const request = tables.requests.get(id)
   // the entity was cleared while it handled the request; or the reply is repeated
   if (request === undefined || request.replies.some((one) => one.id === reply)) return done

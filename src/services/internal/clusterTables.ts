@@ -56,6 +56,12 @@ export interface Request {
 
 export type Ids = PersistentMap<true>
 
+/** A part of the text of a large request or reply. `at` is the revision at which it was saved. */
+export interface Part {
+  readonly at: number
+  readonly text: string
+}
+
 /** The places of a queue are above `oldest`, and up to `newest`. */
 export interface Span {
   readonly oldest: number
@@ -80,6 +86,7 @@ export interface FirstState extends Span {
  * - `reserve`: the maximum size of `recent`, and that of `early`. It is 0 until the command `Upgrade`, and until then
  *   the other fields are empty.
  * - `holds`: the requests that each open workflow needs. `holders` is its inverse.
+ * - `parts`: those of the messages that are not complete yet, by message and number. They have `partBytes`.
  */
 export interface State extends FirstState {
   readonly reserve: number
@@ -89,6 +96,8 @@ export interface State extends FirstState {
   readonly early: PersistentMap<string>
   readonly holds: PersistentMap<Ids>
   readonly holders: PersistentMap<Ids>
+  readonly parts: PersistentMap<Part>
+  readonly partBytes: number
 }
 
 const noSpan: Span = { oldest: 0, newest: 0, bytes: 0 }
@@ -107,7 +116,9 @@ export const initial: State = {
   recent: PersistentMap.empty(),
   early: PersistentMap.empty(),
   holds: PersistentMap.empty(),
-  holders: PersistentMap.empty()
+  holders: PersistentMap.empty(),
+  parts: PersistentMap.empty(),
+  partBytes: 0
 }
 
 export const isFinished = ({ place }: Request): boolean => place !== undefined
@@ -125,8 +136,8 @@ export const sizeOf = ({ address, controls, envelope, heldBy, key, replies }: Re
 }
 
 /** The size of the whole state. */
-export const totalBytes = ({ bytes, earlySpan, recentSpan }: State): number =>
-  bytes + recentSpan.bytes + earlySpan.bytes
+export const totalBytes = ({ bytes, earlySpan, partBytes, recentSpan }: State): number =>
+  bytes + recentSpan.bytes + earlySpan.bytes + partBytes
 
 /** Request ids in the order in which they entered. */
 export class Queue {
@@ -176,6 +187,8 @@ export class Tables {
   readonly recent: Queue
   readonly early: Queue
   private readonly unfinished: Draft<Ids>
+  private readonly parts: Draft<Part>
+  private partBytes: number
 
   constructor(state: State) {
     this.revision = state.revision
@@ -186,6 +199,8 @@ export class Tables {
     this.addresses = PersistentMap.draft(state.addresses)
     this.holds = PersistentMap.draft(state.holds)
     this.holders = PersistentMap.draft(state.holders)
+    this.parts = PersistentMap.draft(state.parts)
+    this.partBytes = state.partBytes
     this.finished = new Queue(state, state.finished)
     this.recent = new Queue(state.recentSpan, state.recent)
     this.early = new Queue(state.earlySpan, state.early)
@@ -208,7 +223,9 @@ export class Tables {
       recent: this.recent.ids.finish(),
       early: this.early.ids.finish(),
       holds: this.holds.finish(),
-      holders: this.holders.finish()
+      holders: this.holders.finish(),
+      parts: this.parts.finish(),
+      partBytes: this.partBytes
     }
   }
 
@@ -284,6 +301,24 @@ export class Tables {
     drop(this.holds, workflow, id)
     drop(this.holders, id, workflow)
     this.finished.bytes -= holdBytes(workflow)
+  }
+
+  putPart(name: string, text: string): void {
+    this.takePart(name)
+    this.parts.set(name, { at: this.revision, text })
+    this.partBytes += textBytes(text)
+  }
+
+  takePart(name: string): string | undefined {
+    const text = this.parts.get(name)?.text
+    this.parts.delete(name)
+    this.partBytes -= textBytes(text)
+    return text
+  }
+
+  /** Removes the parts that were saved up to a revision. */
+  dropParts(revision: number): void {
+    for (const [name, { at }] of this.parts.finish()) if (at <= revision) this.takePart(name)
   }
 
   private enter(id: string, request: Request, location: Location): void {
