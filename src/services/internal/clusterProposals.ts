@@ -47,7 +47,7 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
       Effect.map(() => void (isUpgraded = true)),
       Effect.catchIf(isUnsupported, () => Effect.void)
     )
-    const store = (command: Store): Proposal =>
+    const attempt = (command: Store): Proposal =>
       Effect.suspend(() => {
         const propose = () =>
           isUpgraded
@@ -55,6 +55,14 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
             : replica.propose(earlierFormOf(command))
         return isUpgraded ? propose() : Effect.flatMap(upgrade, propose)
       })
+    // The package repeats a reply with another id, which the machine takes for the reply of another run. The same
+    // command is harmless.
+    const store = (command: Store): Proposal =>
+      Effect.catchIf(
+        attempt(command),
+        isUnknown,
+        (unknown) => Effect.mapError(Effect.retry(attempt(command), { times: 2, while: isTransient }), () => unknown)
+      )
 
     yield* Effect.forkScoped(Effect.interruptible(Effect.forever(
       Effect.ignore(sweep(replica)).pipe(
@@ -66,6 +74,12 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
 
 const isUnsupported = (error: Unavailable | OutcomeUnknown): boolean =>
   error._tag === "Unavailable" && error.reason === "Unsupported"
+
+const isUnknown = (error: Unavailable | OutcomeUnknown): boolean =>
+  error._tag === "OutcomeUnknown" && error.reason !== "Stopped"
+
+const isTransient = (error: Unavailable | OutcomeUnknown): boolean =>
+  isUnknown(error) || error.reason === "NoLeader" || error.reason === "Overloaded"
 
 const isTooLarge = (error: Unavailable | OutcomeUnknown): boolean =>
   error._tag === "Unavailable" && error.reason === "TooLarge"
