@@ -25,7 +25,7 @@ import { messagesMachine } from "./clusterCodecs.js"
 import type { Command, CommandOf, Origin, State, Waiting } from "./clusterMessages.js"
 import { waitingOf } from "./clusterMessages.js"
 import * as Proposals from "./clusterProposals.js"
-import { withRefusals } from "./clusterReplies.js"
+import { MissingRequests, withRefusals } from "./clusterReplies.js"
 import type { Request } from "./clusterTables.js"
 import { isSuspension, parentOf, workflowKey, workflowOf } from "./clusterWorkflows.js"
 
@@ -154,6 +154,8 @@ export const make = (
     const { maxBytes, store } = yield* Proposals.make(replica, wishedBytes)
     const now = yield* Durations.makeStopwatch
     const deliveries = new Deliveries()
+    const generator = yield* Generator
+    const missingRequests = new MissingRequests(generator, now)
 
     const propose = (command: () => Command) =>
       Effect.suspend(() => {
@@ -167,10 +169,10 @@ export const make = (
       )
     const read = <A>(f: (state: State) => A) => PersistenceError.refail(replica.read(f))
     const repliesOf = (ids: ReadonlyArray<string>, isWanted: (reply: Request["replies"][number]) => boolean) =>
-      Effect.map(
-        read(({ requests }) => ids.flatMap((id) => requests.get(id)?.replies.filter(isWanted) ?? [])),
-        (replies) => replies.map(({ body }) => readReply(body))
-      )
+      Effect.map(read(({ requests }) => ids.map((id) => requests.get(id)?.replies)), (found) => ({
+        replies: found.flatMap((replies) => replies?.filter(isWanted) ?? []).map(({ body }) => readReply(body)),
+        missing: ids.filter((_, index) => found[index] === undefined)
+      }))
 
     const storage = yield* makeEncoded({
       saveEnvelope: (options) =>
@@ -211,8 +213,12 @@ export const make = (
       clearReplies: (id) => Effect.asVoid(propose(() => ({ _tag: "Reset", id: String(id) }))),
       requestIdForPrimaryKey: (key) =>
         Effect.map(read(({ keys }) => keys.get(key)), (id) => Option.map(Option.fromNullable(id), Snowflake)),
-      repliesFor: (ids) => repliesOf(ids, ({ isAcknowledged }) => !isAcknowledged),
-      repliesForUnfiltered: (ids) => repliesOf(ids, () => true),
+      repliesFor: (ids) =>
+        Effect.map(
+          repliesOf(ids, ({ isAcknowledged }) => !isAcknowledged),
+          ({ missing, replies }) => [...replies, ...missingRequests.repliesFor(missing)]
+        ),
+      repliesForUnfiltered: (ids) => Effect.map(repliesOf(ids, () => true), ({ replies }) => replies),
       unprocessedMessages: (shards, time) =>
         Effect.map(read((state) => deliveries.take(state, shards, time, now())), (taken) => taken.map(readDelivery)),
       unprocessedMessagesById: (ids, time) =>
@@ -231,5 +237,5 @@ export const make = (
         Effect.asVoid(propose(() => ({ _tag: "Clear", address: addressText(address) }))),
       resetShards: (shards) => Effect.sync(() => deliveries.resetShards(shards))
     })
-    return withRefusals(storage, yield* Generator)
+    return withRefusals(storage, generator)
   })

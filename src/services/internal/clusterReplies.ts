@@ -1,5 +1,5 @@
 /**
- * Gives a caller an error when its reply cannot be stored.
+ * Gives a caller an error when its reply cannot be stored, or is gone.
  *
  * @effect/cluster tries a few times to store a reply, and then forgets it while the caller still waits. So a reply
  * that can never be stored is replaced with a defect that says why.
@@ -12,6 +12,7 @@ import { AckChunk, Interrupt } from "@effect/cluster/Envelope"
 import type { Incoming } from "@effect/cluster/Message"
 import { IncomingEnvelope, IncomingRequest } from "@effect/cluster/Message"
 import type { MessageStorage } from "@effect/cluster/MessageStorage"
+import type { ReplyEncoded } from "@effect/cluster/Reply"
 import { ReplyWithContext } from "@effect/cluster/Reply"
 import type { Generator } from "@effect/cluster/Snowflake"
 import type * as Rpc from "@effect/rpc/Rpc"
@@ -69,3 +70,28 @@ export const withRefusals = (storage: Storage, ids: Generator["Type"]): Storage 
 const isPermanent = ({ _tag, cause }: MalformedMessage | PersistenceError): boolean =>
   _tag === "MalformedMessage" ||
   (cause instanceof Unavailable && (cause.reason === "TooLarge" || cause.reason === "Full"))
+
+/** How long a caller polls for a request that the storage does not have. */
+const patienceMillis = 5_000
+
+/**
+ * Ends the polling for requests that are gone: their entity was cleared, or their caller was away for longer than the
+ * reserve keeps a reply.
+ */
+export class MissingRequests {
+  private since: ReadonlyMap<string, number> = new Map()
+
+  constructor(private readonly ids: Generator["Type"], private readonly now: () => number) {}
+
+  /** The defects for the requests that one poll has not found, if the earlier polls have not found them either. */
+  repliesFor(missing: ReadonlyArray<string>): ReadonlyArray<ReplyEncoded<Rpc.Any>> {
+    const now = this.now()
+    this.since = new Map(missing.map((id) => [id, this.since.get(id) ?? now]))
+    return missing.filter((id) => now - this.since.get(id)! >= patienceMillis).map((requestId) => {
+      const message = `ClusterStorage no longer has request ${requestId}: its entity was cleared, or its reply was ` +
+        "evicted before it was read (maxBytes of ClusterStorage). It may have been handled"
+      const exit = { _tag: "Failure", cause: { _tag: "Die", defect: { name: "Error", message } } } as const
+      return { _tag: "WithExit", id: String(this.ids.unsafeNext()), requestId, exit }
+    })
+  }
+}
