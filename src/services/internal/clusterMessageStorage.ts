@@ -47,6 +47,20 @@ interface Mark {
 /** The messages that were delivered to the entities of this node, by shard and message. */
 class Deliveries {
   private readonly marks = new Map<string, Map<string, Mark>>()
+  /**
+   * The requests whose final reply is being stored, or was stored since the present read began. The package ignores a
+   * delivery of those, so after a reset they must wait for the next read.
+   */
+  private readonly answers = new Map<string, "storing" | "stored">()
+
+  answer<A, E>(request: string, store: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    const mark = (status: "storing" | "stored") => Effect.sync(() => void this.answers.set(request, status))
+    return Effect.ensuring(Effect.zipRight(mark("storing"), store), mark("stored"))
+  }
+
+  beginRead(): void {
+    for (const [request, status] of this.answers) if (status === "stored") this.answers.delete(request)
+  }
 
   /** The messages of these shards that were not delivered yet, in the order in which they were saved. */
   take(state: State, shards: ReadonlyArray<string>, time: number, now: number): ReadonlyArray<Waiting> {
@@ -60,6 +74,7 @@ class Deliveries {
       const marks = this.marksOf(shard)
       for (const [id, { request }] of marks) if (!unfinished.has(request)) marks.delete(id)
       for (const [id] of unfinished) {
+        if (this.answers.has(id)) continue
         const request = state.requests.get(id)!
         for (const waiting of waitingOf(id, request, time)) {
           const mark = marks.get(waiting.id)
@@ -209,7 +224,7 @@ export const make = (
             _tag === "Replied"
               ? fail(`request ${reply.requestId} already has this reply from another run`)
               : Effect.void
-        ),
+        ).pipe((saving) => reply._tag === "Chunk" ? saving : deliveries.answer(reply.requestId, saving)),
       clearReplies: (id) => Effect.asVoid(propose(() => ({ _tag: "Reset", id: String(id) }))),
       requestIdForPrimaryKey: (key) =>
         Effect.map(read(({ keys }) => keys.get(key)), (id) => Option.map(Option.fromNullable(id), Snowflake)),
@@ -220,7 +235,13 @@ export const make = (
         ),
       repliesForUnfiltered: (ids) => Effect.map(repliesOf(ids, () => true), ({ replies }) => replies),
       unprocessedMessages: (shards, time) =>
-        Effect.map(read((state) => deliveries.take(state, shards, time, now())), (taken) => taken.map(readDelivery)),
+        Effect.suspend(() => {
+          deliveries.beginRead()
+          return Effect.map(
+            read((state) => deliveries.take(state, shards, time, now())),
+            (taken) => taken.map(readDelivery)
+          )
+        }),
       unprocessedMessagesById: (ids, time) =>
         Effect.map(
           read(({ requests }) =>
