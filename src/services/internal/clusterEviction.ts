@@ -16,10 +16,10 @@ const looksPerCommand = 8
 /** The number of requests that one sweep removes. */
 const removalsPerSweep = 1_024
 
-/** Evicts requests while more than half of the space is taken, at least until `needed` bytes fit. */
+/** Evicts some requests if more than half of the space is taken, and in any case until `needed` bytes fit. */
 export const makeRoom = (tables: Tables, maxBytes: number, needed = 0): void => {
-  for (let looked = 0; 2 * tables.bytes > maxBytes; looked++) {
-    if (looked >= looksPerCommand && (!tables.isUpgraded || tables.bytes + needed <= maxBytes)) return
+  const isShort = () => tables.isUpgraded && needed <= maxBytes && tables.bytes + needed > maxBytes
+  for (let looked = 0; isShort() || (looked < looksPerCommand && 2 * tables.bytes > maxBytes); looked++) {
     const id = tables.finished.next()
     if (id === undefined) return
     const request = tables.requests.get(id)!
