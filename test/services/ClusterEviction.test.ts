@@ -1,0 +1,99 @@
+/** The machine of a cluster's messages, under generated commands. */
+import { describe, expect, it } from "@effect/vitest"
+import { createHash } from "node:crypto"
+import { decodeSync, encodeSync } from "synod/network/Codec"
+import { messagesMachine } from "synod/services/internal/clusterCodecs"
+import type { Command, State } from "synod/services/internal/clusterMessages"
+import { totalBytes } from "synod/services/internal/clusterTables"
+import { storedParentOf } from "synod/services/internal/clusterWorkflows"
+import { generate, maxBytes } from "./clusterCommands.js"
+
+const machine = messagesMachine("messages")
+const seeds = Array.from({ length: 10 }, (_, index) => index + 1)
+const upgrade: Command = { _tag: "Upgrade", reserve: 3_000 }
+const after = (state: State, commands: ReadonlyArray<Command>) => machine.applyAll!(state, commands)[0]
+const bytesOf = (state: State) => Buffer.from(encodeSync(machine.state, state)).toString("base64")
+
+const isOpen = ({ keys, requests }: State, workflow: string): boolean => {
+  const run = requests.get(keys.get(workflow) ?? "")
+  return run !== undefined && (run.isSuspended || run.place === undefined)
+}
+
+/** Commands of the earlier release with an upgrade among them, and sweeps after it. */
+const history = (seed: number) =>
+  generate(seed, 400).flatMap((command, index): ReadonlyArray<Command> => {
+    if (index === 3 * seed) return [upgrade, command]
+    return index > 3 * seed && index % 25 === 0 ? [{ _tag: "Sweep", place: 1e9, revision: 1e9 }, command] : [command]
+  })
+
+describe("the messages of a cluster", () => {
+  it("law: until the upgrade, commands, results and states have the bytes of release 0.2.0", () => {
+    const hash = createHash("sha256")
+    for (const seed of seeds) {
+      generate(seed, 400).reduce((before, command) => {
+        const [state, result] = machine.apply(before, command)
+        hash.update(encodeSync(machine.command, command)).update(encodeSync(machine.result, result))
+        hash.update(encodeSync(machine.state, state))
+        return state
+      }, machine.initial)
+    }
+    // computed by that release
+    expect(hash.digest("hex")).toBe("ab6c741e0a621295fcbf7e2ad5c89fef375bd0f6a3e9faae1c1765c7407b16cb")
+  })
+
+  it("law: no request is evicted while a workflow that needs it is open", () => {
+    let checked = 0
+    for (const seed of seeds) {
+      let state = machine.initial
+      let needs: Array<{ readonly workflow: string; readonly id: string; readonly address: string }> = []
+      for (const command of history(seed)) {
+        const [next, result] = machine.apply(state, command)
+        state = next
+        if (command._tag === "Save" && result._tag !== "Full") {
+          const id = result._tag === "Duplicate" ? result.original : command.id
+          // the earlier release did not store the further parents of a child
+          const parent = id === command.id || state.reserve > 0 ? storedParentOf(command) : undefined
+          for (const workflow of [command.heldBy, parent]) if (workflow) needs.push({ ...command, workflow, id })
+        }
+        needs = needs.filter(({ address, id, workflow }) =>
+          isOpen(state, workflow) && !(command._tag === "Clear" && command.address === address) &&
+          (state.reserve > 0 || state.requests.has(id))
+        )
+        expect(needs.filter(({ id }) => !state.requests.has(id)), `seed ${seed}`).toEqual([])
+        checked += needs.length
+      }
+    }
+    expect(checked).toBeGreaterThan(10_000)
+  })
+
+  it("law: a state is the same in one batch, command by command, and through snapshots", () => {
+    for (const seed of seeds) {
+      const stepwise = history(seed).reduce((state, command, index) => {
+        const start = index % 7 === 0 ? decodeSync(machine.state, encodeSync(machine.state, state)) : state
+        return machine.apply(start, command)[0]
+      }, machine.initial)
+      expect(bytesOf(stepwise)).toBe(bytesOf(after(machine.initial, history(seed))))
+    }
+  })
+
+  it("law: when all work has ended, all space is free again", () => {
+    for (const seed of seeds) {
+      const state = after(machine.initial, [...history(seed), { _tag: "Part", message: "lost", number: 0, text: "é" }])
+      const reply = { reply: "last", sequence: undefined, isSuspended: false, body: "", maxBytes }
+      const ended = after(
+        state,
+        Array.from(state.requests).flatMap(([id]) => [{ _tag: "Reset", id }, { _tag: "Reply", id, ...reply }] as const)
+      )
+      const large = { id: "large", shard: "", address: "large", envelope: "x".repeat(maxBytes - 300), maxBytes }
+      const none = { key: undefined, deliverAt: undefined, heldBy: undefined }
+      expect(machine.apply(ended, { _tag: "Save", ...large, ...none })[1]).toEqual({ _tag: "Done" })
+      const cleared = after(ended, [
+        ...Array.from(ended.addresses, ([address]) => ({ _tag: "Clear", address } as const)),
+        { _tag: "Sweep", place: 0, revision: ended.revision }
+      ])
+      const { early, finished, holders, holds, keys, parts, recent, requests, unfinished } = cleared
+      const maps = [early, finished, holders, holds, keys, parts, recent, requests, unfinished]
+      expect([totalBytes(cleared), ...maps.map(({ size }) => size)].filter((size) => size !== 0)).toEqual([])
+    }
+  })
+})
