@@ -13,6 +13,7 @@
  */
 import type * as Effect from "effect/Effect"
 import type { Page, PageLost, PageName, PageReader, PageWriter } from "../core/Pages.js"
+import type { Salvage } from "./internal/Salvage.js"
 import type { StorageClosed, StorageFailed } from "./StorageError.js"
 
 /**
@@ -85,6 +86,8 @@ export interface Pages extends PageReader, PageWriter {
    */
   readonly retain: (roots: ReadonlyArray<PageName>) => Effect.Effect<void, PagesError | PageLost>
   readonly stats: () => PageStats
+  /** @internal */
+  readonly salvage?: Salvage
 }
 
 /**

@@ -2,14 +2,15 @@
  * Pages in pack files, in the folder of their journal and under its lock. Each `flush` finishes one pack.
  *
  * An index in memory says where each page is. Packs that are mostly garbage are written again without it: the new pack
- * is durable before the old one is removed, so a crash in between leaves some pages twice.
+ * is durable before the old one is removed, so a crash in between leaves some pages twice. A pack with a damaged page is
+ * replaced in the same way, and is set aside and not removed.
  */
 import { Buffer } from "node:buffer"
 import { type Page, PageLost, type PageName } from "../../core/Pages.js"
 import { nextTurn } from "../../time/EventLoop.js"
 import type { PageStats } from "../Pages.js"
-import { StorageClosed, StorageFailed } from "../StorageError.js"
-import { codeOf, type FileSystem, syncDirectory } from "./FileSystem.js"
+import { StorageClosed, StorageCorrupt, StorageFailed } from "../StorageError.js"
+import { codeOf, type FileSystem, setAside, syncDirectory } from "./FileSystem.js"
 import { openPack, type Pack, PackWriter } from "./Pack.js"
 import { bytesOf, contentOf, isUnfinishedPack, nameLater, nameOf, packName, packNumber } from "./PageFormat.js"
 import { type Indexed, PageIndex } from "./PageIndex.js"
@@ -40,7 +41,10 @@ export class FilePages implements PageStore {
   private readonly index = new PageIndex<Stored>((entry) => {
     entry.pack.live -= entry.size
   })
+  onDamage: ((error: PageLost) => void) | undefined
   private packs: Array<Pack> = []
+  /** The packs whose header or index is damaged. */
+  private refused: Array<StorageCorrupt> = []
   private nextNumber = 1
   /** Gets the pages that are written until the next flush. */
   private forming: PackWriter | undefined
@@ -58,10 +62,11 @@ export class FilePages implements PageStore {
     private readonly node: string
   ) {}
 
-  static async open(files: FileSystem, directory: string, node: string): Promise<FilePages> {
+  /** Fails if a pack cannot be opened, unless `toleratesDamage` is set. Then the pages of that pack are missing. */
+  static async open(files: FileSystem, directory: string, node: string, toleratesDamage = false): Promise<FilePages> {
     const store = new FilePages(files, directory, node)
     try {
-      await store.recover()
+      await store.recover(toleratesDamage)
     } catch (error) {
       await store.close()
       throw error
@@ -69,7 +74,7 @@ export class FilePages implements PageStore {
     return store
   }
 
-  private async recover(): Promise<void> {
+  private async recover(toleratesDamage: boolean): Promise<void> {
     const { directory, files, index, packs } = this
     const names = await files.readdir(directory)
     for (const name of names) if (isUnfinishedPack(name)) await files.unlink(`${directory}/${name}`)
@@ -80,7 +85,12 @@ export class FilePages implements PageStore {
       // If the sync of a name failed, no later sync writes it. A new name is written by the next one.
       const path = `${directory}/${packName(this.nextNumber++)}`
       await files.rename(`${directory}/${packName(number)}`, path)
-      const { entries, pack } = await openPack(files, path)
+      const opened = await openPack(files, path).catch((error: unknown) => {
+        if (!toleratesDamage || !(error instanceof StorageCorrupt)) throw error
+        this.refused.push(error)
+      })
+      if (opened === undefined) continue
+      const { entries, pack } = opened
       packs.push(pack)
       let steps = 0
       for (const { at, children, name, size, total } of entries) {
@@ -136,7 +146,7 @@ export class FilePages implements PageStore {
 
   private entryOf(name: PageName): Stored {
     const entry = this.index.find(name)
-    if (entry === undefined) throw new PageLost(name, `it is not in ${this.directory}`)
+    if (entry === undefined) throw this.lost(name, `it is not in ${this.directory}`)
     return entry
   }
 
@@ -148,7 +158,58 @@ export class FilePages implements PageStore {
     } catch (error) {
       detail = String(error)
     }
-    throw new PageLost(name, `${pack.path} at byte ${at}: ${detail}`)
+    throw this.lost(name, `${pack.path} at byte ${at}: ${detail}`)
+  }
+
+  private lost(name: PageName, reason: string): PageLost {
+    const error = new PageLost(name, reason)
+    if (this.dead === undefined) this.onDamage?.(error)
+    return error
+  }
+
+  unreadable(): StorageCorrupt | undefined {
+    return this.refused[0]
+  }
+
+  orphan(name: PageName): Buffer | undefined {
+    const entry = this.index.orphans.get(name)
+    return entry && intact(name, entry)
+  }
+
+  async setAside(checksPages: boolean): Promise<ReadonlyArray<string>> {
+    const paths: Array<string> = []
+    const turn = this.tidying.then(() =>
+      this.guarded("the repair", async () => {
+        const damaged = checksPages ? await this.replaceDamaged() : []
+        for (const path of [...this.refused.splice(0).map(({ file }) => file), ...damaged]) {
+          paths.push(await setAside(this.files, path))
+        }
+      })
+    )
+    this.tidying = turn.catch(() => undefined)
+    await turn
+    return paths
+  }
+
+  /** Reads every page, and writes the packs with damage again without it. Returns the paths of the old packs. */
+  private async replaceDamaged(): Promise<ReadonlyArray<string>> {
+    const { index } = this
+    const old = new Set<Pack>()
+    let steps = 0
+    for (const [name, entry] of [...index, ...index.orphans]) {
+      if (++steps % movedOfStep === 0) await this.breathe()
+      if (intact(name, entry) !== undefined) continue
+      old.add(entry.pack)
+      index.discard(name)
+    }
+    if (old.size === 0) return []
+    const orphans = [...index.orphans].filter(([, { pack }]) => old.has(pack))
+    await this.rewrite(old, [...index, ...orphans])
+    for (const [, { pack, size }] of orphans) pack.live -= size
+    for (const _ of index.complete()) await nextTurn()
+    this.packs = this.packs.filter((pack) => !old.has(pack))
+    for (const pack of old) await pack.close()
+    return Array.from(old, ({ path }) => path)
   }
 
   private contentOf(page: Page): Buffer {
@@ -259,17 +320,17 @@ export class FilePages implements PageStore {
       this.packs.toSorted((a, b) => a.live - b.live)
         .filter(({ bytes, live }, place) => 2 * live < bytes || (isMany && 2 * place < maxPacks))
     )
-    if ([...old].some(({ live }) => live > 0)) await this.rewrite(old)
+    if ([...old].some(({ live }) => live > 0)) await this.rewrite(old, this.index)
     this.packs = this.packs.filter((pack) => !old.has(pack))
     for (const pack of old) await pack.remove()
   }
 
-  private async rewrite(old: ReadonlySet<Pack>): Promise<void> {
+  private async rewrite(old: ReadonlySet<Pack>, pages: Iterable<readonly [PageName, Stored]>): Promise<void> {
     const writer = this.newPack()
     const moved: Array<readonly [Stored, number]> = []
     try {
       let steps = 0
-      for (const [name, entry] of this.index) {
+      for (const [name, entry] of pages) {
         if (++steps % pagesOfStep === 0) await this.breathe()
         if (!old.has(entry.pack)) continue
         moved.push([entry, writer.add(name, this.contentAt(name, entry), entry.total)])
@@ -288,5 +349,15 @@ export class FilePages implements PageStore {
       entry.at = at
       if (i % pagesOfStep === 0) await nextTurn()
     }
+  }
+}
+
+/** Returns the content of a page, or `undefined` if it is damaged or the disk cannot read it. */
+const intact = (name: PageName, { at, pack, size }: Stored): Buffer | undefined => {
+  try {
+    const content = pack.read(at, size)
+    return nameOf(content) === name ? content : undefined
+  } catch {
+    return undefined
   }
 }

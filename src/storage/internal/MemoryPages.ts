@@ -18,6 +18,7 @@ export class MemoryPages implements PageStore {
   private readonly index = new PageIndex<Stored>(({ content }) => {
     this.bytes -= content.length
   })
+  onDamage: ((error: PageLost) => void) | undefined
   private bytes = 0
   private writtenBytes = 0
   private unsynced: Array<PageName> = []
@@ -43,11 +44,29 @@ export class MemoryPages implements PageStore {
 
   readonly read = (name: PageName): Buffer => {
     const entry = this.index.find(name)
-    if (entry === undefined) throw new PageLost(name, `it is not on the memory disk of ${this.node}`)
-    return entry.content
+    if (entry !== undefined && nameOf(entry.content) === name) return entry.content
+    const error = new PageLost(name, `it is ${entry ? "damaged" : "not"} on the memory disk of ${this.node}`)
+    if (this.closed === undefined) this.onDamage?.(error)
+    throw error
   }
 
-  readonly readUnchecked = (name: PageName): Page => pageOf(this.read(name))
+  readonly readUnchecked = (name: PageName): Page => pageOf(this.index.find(name)?.content ?? this.read(name))
+
+  readonly orphan = (name: PageName): Buffer | undefined => {
+    const content = this.index.orphans.get(name)?.content
+    return content !== undefined && nameOf(content) === name ? content : undefined
+  }
+
+  /** A memory disk has no files to keep. */
+  readonly setAside = async (checksPages: boolean): Promise<ReadonlyArray<string>> => {
+    for (const [name, { content }] of checksPages ? this.disk : []) {
+      if (nameOf(content) === name) continue
+      this.index.discard(name)
+      this.disk.delete(name)
+    }
+    for (const _ of this.index.complete()) continue
+    return []
+  }
 
   readonly write = (page: Page): PageName => {
     const { children } = page

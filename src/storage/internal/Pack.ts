@@ -68,7 +68,7 @@ export class Pack {
 
   async remove(): Promise<void> {
     await this.close()
-    await this.files.unlink(this.path)
+    if (this.files.exists(this.path)) await this.files.unlink(this.path) // an open file outlives its name
   }
 }
 

@@ -19,6 +19,8 @@ const pagesOfStep = 2_048
 
 export class PageIndex<E extends Indexed> {
   private readonly entries = new Map<PageName, E>()
+  /** The pages that `complete` has removed. A repair can use them until the next `retain`. */
+  readonly orphans = new Map<PageName, E>()
   private round = 0
   /** While `retain` searches: pages that were reached, and whose children were not yet visited. */
   private reached: Array<PageName> | undefined
@@ -78,9 +80,17 @@ export class PageIndex<E extends Indexed> {
     this.entries.set(name, entry)
   }
 
+  /** Removes a damaged page. Call `complete` after the last one. */
+  discard(name: PageName): void {
+    const entry = this.entries.get(name)
+    this.entries.delete(name)
+    this.orphans.delete(name)
+    if (entry !== undefined) this.removed(entry)
+  }
+
   /**
-   * Removes recovered pages without all of their children. They are left when a crash interrupts the deletion of pages
-   * that nothing needed.
+   * Removes the pages without all of their children. Damage leaves them, and so does a crash that interrupts the
+   * deletion of pages that nothing needed.
    */
   *complete(): Generator<void> {
     let steps = 0
@@ -90,6 +100,7 @@ export class PageIndex<E extends Indexed> {
         if (++steps % pagesOfStep === 0) yield
         if (entry.children.every((child) => this.entries.has(child))) continue
         this.entries.delete(name)
+        this.orphans.set(name, entry)
         this.removed(entry)
         isComplete = false
       }
@@ -113,6 +124,7 @@ export class PageIndex<E extends Indexed> {
   *retain(roots: ReadonlyArray<PageName>): Generator<void, PageName | undefined> {
     const missing = roots.find((root) => !this.entries.has(root))
     if (missing !== undefined) return missing
+    this.orphans.clear()
     this.round++
     const reached = this.reached = [...roots, ...this.held]
     let steps = 0

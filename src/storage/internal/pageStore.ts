@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import type { Buffer } from "node:buffer"
 import { type Page, PageLost, type PageName, type PageReader } from "../../core/Pages.js"
 import type { Pages, PagesError, PageStats } from "../Pages.js"
+import type { StorageCorrupt } from "../StorageError.js"
 import { StorageClosed, StorageFailed } from "../StorageError.js"
 import { pageOf } from "./PageFormat.js"
 
@@ -23,12 +24,17 @@ export interface PageStore {
   /** `roots` is called when the search begins. */
   readonly retain: (roots: () => ReadonlyArray<PageName>) => Promise<void>
   readonly stats: () => PageStats
+  /** See `Salvage`. */
+  readonly unreadable?: () => StorageCorrupt | undefined
+  onDamage: ((error: PageLost) => void) | undefined
+  readonly setAside: (checksPages: boolean) => Promise<ReadonlyArray<string>>
+  readonly orphan: (name: PageName) => Buffer | undefined
 }
 
 const isPagesError = (error: unknown): error is PagesError =>
   error instanceof StorageFailed || error instanceof StorageClosed
 
-const waiting = (work: () => Promise<void>): Effect.Effect<void, PagesError> =>
+const waiting = <A>(work: () => Promise<A>): Effect.Effect<A, PagesError> =>
   Effect.catchAll(
     Effect.tryPromise({ try: work, catch: (error) => error }),
     (error) => isPagesError(error) ? Effect.fail(error) : Effect.die(error)
@@ -72,6 +78,17 @@ export const pagesOf = (store: PageStore): Pages => {
         }),
         (error) => isPagesError(error) || error instanceof PageLost ? Effect.fail(error) : Effect.die(error)
       ),
-    stats: () => store.stats()
+    stats: () => store.stats(),
+    salvage: {
+      unreadable: () => store.unreadable?.(),
+      onDamage: (listener) => {
+        store.onDamage = listener
+      },
+      setAside: (checksPages) => waiting(() => store.setAside(checksPages)),
+      orphan: (name) => {
+        const content = store.orphan(name)
+        return content && pageOf(content)
+      }
+    }
   }
 }
