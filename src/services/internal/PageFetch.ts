@@ -20,12 +20,15 @@ export class PageFetch {
   bytes = 0
   /** The names to request. The last one is the next. */
   private readonly wanted: Array<PageName> = []
+  /** Wanted pages that the store still has, although damage has taken a page below them. */
+  private readonly orphans: Array<readonly [PageName, Page]> = []
   private readonly asked = new Set<PageName>()
   /** For each page, the pages that wait for it. */
   private readonly above = new Map<PageName, Array<Parent>>()
 
-  constructor(readonly root: PageName, private readonly store: Pick<Pages, "has" | "write">) {
+  constructor(readonly root: PageName, private readonly store: Pick<Pages, "has" | "salvage" | "write">) {
     if (!store.has(root)) this.want(root)
+    this.takeOrphans()
   }
 
   /** Whether the store has the root, and so everything below it. */
@@ -53,6 +56,16 @@ export class PageFetch {
     if (!this.asked.delete(name)) return true // it arrived twice
     this.pages++
     this.bytes += sizeOf(page)
+    const isRight = this.add(name, page)
+    this.takeOrphans()
+    return isRight
+  }
+
+  private takeOrphans(): void {
+    for (let next = this.orphans.pop(); next !== undefined; next = this.orphans.pop()) this.add(...next)
+  }
+
+  private add(name: PageName, page: Page): boolean {
     const missing = new Set(page.children.filter((child) => !this.store.has(child)))
     if (missing.size > 0 ? nameOf(contentOf(page)) !== name : this.store.write(page) !== name) {
       this.wanted.push(name)
@@ -72,7 +85,9 @@ export class PageFetch {
 
   private want(name: PageName): void {
     this.above.set(name, [])
-    this.wanted.push(name)
+    const orphan = this.store.salvage?.orphan(name)
+    if (orphan === undefined) this.wanted.push(name)
+    else this.orphans.push([name, orphan])
   }
 
   /** Stores the pages that waited only for this one, and those that waited only for them. */

@@ -52,20 +52,25 @@ export class PageRequests {
     return requests
   }
 
-  /** Stores the pages of an answer. The others are requested again. `sent` is `undefined` if no answer arrived. */
-  answered({ names, to }: PageRequest, sent: PagesSent | undefined): void {
+  /**
+   * Stores the pages of an answer. The others are requested again. `sent` is `undefined` if no answer arrived. Returns a
+   * page that was damaged, if there is one.
+   */
+  answered({ names, to }: PageRequest, sent: PagesSent | undefined): PageName | undefined {
     const { fetch, lacking } = this
+    let damaged: PageName | undefined
     this.open--
     if (sent === undefined) this.silent.add(to)
     else {
       this.silent.delete(to)
       const absent = new Set(sent.absent)
-      for (const [name, page] of sent.pages) if (!fetch.take(name, page)) absent.add(name)
+      for (const [name, page] of sent.pages) if (!fetch.take(name, page)) absent.add(damaged = name)
       for (const name of absent) lacking.set(name, new Set(lacking.get(name)).add(to))
       const isCut = sent.pages.length + sent.absent.length < names.length
       this.length = isCut ? Math.max(leastNames, sent.pages.length) : Math.min(mostNames, 2 * this.length)
     }
     fetch.again(names)
+    return damaged
   }
 
   /** Returns why no page arrives, as a sentence. */

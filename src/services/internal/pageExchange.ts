@@ -9,7 +9,9 @@
  * and then from others that can be reached. It never requests pages that are in its store, so an interrupted fetch
  * continues where it stopped, even after a restart.
  *
- * The receiver checks each page, and requests a damaged one from another member. So the sender does not check it.
+ * The receiver checks each page, and requests a damaged one from another member. So the sender checks a page
+ * only if it is requested alone. The receiver requests a damaged page once more in this way, so that the sender learns
+ * of its damage.
  *
  * A member keeps the pages of an image for some time after a request for them, even if it has a newer image by then.
  *
@@ -137,7 +139,7 @@ export class PageExchange {
     const absent: Array<PageName> = []
     let bytes = 0
     for (const name of wanted.names) {
-      const page = readable(pages, name)
+      const page = readable(pages, name, wanted.names.length === 1)
       if (page === undefined) {
         absent.push(name)
         continue
@@ -206,7 +208,8 @@ export class PageExchange {
         }
         if (requests.open > 0) {
           const [request, exit] = yield* Queue.take(answers)
-          requests.answered(request, yield* exit)
+          const damaged = requests.answered(request, yield* exit)
+          if (damaged !== undefined) this.port.send(request.to, new PagesWanted(this.requests++, wish.root, [damaged]))
         } else yield* Effect.sleep(patienceMillis / 4)
         yield* pages.room
         if (fetch.bytes - durable >= flushBytes) {
@@ -280,9 +283,11 @@ const joined = (id: number, name: PageName, parts: ReadonlyArray<Uint8Array>): P
   return isPage ? new PagesSent(id, [[name, pageOf(content)]], []) : new PagesSent(id, [], [name])
 }
 
-const readable = (pages: Pages | undefined, name: PageName): Page | undefined => {
+const readable = (pages: Pages | undefined, name: PageName, isChecked = false): Page | undefined => {
   try {
-    return pages?.has(name) === true ? pages.readUnchecked(name) : undefined
+    if (pages?.has(name) !== true) return pages?.salvage?.orphan(name)
+    if (isChecked) pages.read(name)
+    return pages.readUnchecked(name)
   } catch (error) {
     if (error instanceof PageLost) return undefined
     throw error
