@@ -91,7 +91,8 @@ export const make = <S, C, R>(
     const failure = new TransferFailure(warn, now)
     const restoring = yield* Restoring.make<Versioned<S>, Results<R>>({
       restore: restorerOf(machine, layout, images, exchange, digests),
-      ask: (answer, onReply) => request(answer, (reply) => onReply(reply?._tag === "SnapshotKept")),
+      // Without a reply the node has crashed, and its journal may name the state. So the state is not released.
+      ask: (answer, onReply) => request(answer, (reply) => reply && onReply(reply._tag === "SnapshotKept")),
       kept: (restored) => {
         size.begin(restored.size)
         const cleaned = disk?.installed(restored.image.state.state) ?? Effect.void
