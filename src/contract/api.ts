@@ -99,6 +99,13 @@ export class MemberStatus extends Schema.Class<MemberStatus>("MemberStatus")({
   })).annotations({
     description: "progress while the member receives a large store from another member; absent otherwise"
   }),
+  repair: Schema.optional(Schema.Struct({
+    damage: Schema.String,
+    setAside: Schema.Array(Schema.String),
+    isComplete: Schema.Boolean
+  })).annotations({
+    description: "the present or last repair of damaged data, with the files that were set aside; absent without one"
+  }),
   members: Schema.Array(Schema.Struct({
     node: Schema.String,
     role: Schema.Literal("voter", "learner", "leaving"),

@@ -96,6 +96,21 @@ export interface CatchUp {
 }
 
 /**
+ * The repair of a node whose pages or whose state on disk were damaged.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface RepairStatus {
+  /** What the node has found, as a sentence. */
+  readonly damage: string
+  /** The new paths of the damaged files. The node never deletes them. */
+  readonly setAside: ReadonlyArray<string>
+  /** Whether the node has a good state again. Until then `problem` says what it waits for. */
+  readonly isComplete: boolean
+}
+
+/**
  * The status of a replica.
  *
  * @since 0.1.0
@@ -113,7 +128,7 @@ export interface Status {
   readonly peers: ReadonlyArray<PeerStatus>
   /** The number of starts on this storage, including this one. */
   readonly incarnation: number
-  /** Why the node cannot serve, as a sentence. Absent while it knows a leader. */
+  /** Why the node cannot serve, as a sentence. Absent while it knows a leader and has its state. */
   readonly problem?: string | undefined
   /** The version of the machine that is in force at this node. Absent while the node restarts. */
   readonly version?: number | undefined
@@ -131,6 +146,8 @@ export interface Status {
   readonly divergence?: string | undefined
   /** Set while the node receives a large state from another one. */
   readonly catchUp?: CatchUp | undefined
+  /** The present repair of this node, or the last one since its layer was built. */
+  readonly repair?: RepairStatus | undefined
   /** The sizes that have limits. Absent while the node restarts. */
   readonly sizes?: Sizes | undefined
 }

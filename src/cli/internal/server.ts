@@ -253,9 +253,10 @@ const probeRoutes = ({ algorithm, network, store: { replica } }: Options, gate: 
 
 const health = (replica: KeyValueService["replica"], gate: RequestGate): Effect.Effect<Api.Healthy, Api.Unhealthy> =>
   Effect.gen(function*() {
-    const { leader, node, problem, role } = yield* replica.status
+    const { leader, node, problem, repair, role } = yield* replica.status
     if (gate.isDraining) return yield* new Api.Unhealthy({ status: "draining", node })
     if (role === "restarting" || role === "stopped") return yield* new Api.Unhealthy({ status: role, node, problem })
+    if (repair?.isComplete === false) return yield* new Api.Unhealthy({ status: "restarting", node, problem })
     if (leader === undefined) return yield* new Api.Unhealthy({ status: "no leader", node, problem })
     return new Api.Healthy({ status: "serving", node, leader })
   })

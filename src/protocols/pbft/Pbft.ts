@@ -96,12 +96,14 @@ const start = <S, C, R>(
 ): State<S, C, R> => {
   const { checkpoint, image, leaving, slots } = durable
   const { sessions, state } = imageOf(config.machine, image)
+  // without its state it executes nothing, and fetches the state of its own checkpoint like that of a later one
+  const isLost = config.machine.isLost?.(state) === true
   const draft: Draft<S, C, R> = {
     self: self.id,
     durable,
     votes: [],
     executed: checkpoint.sequence,
-    isPausing: false,
+    isPausing: isLost,
     applied: lastIndexOf(config, checkpoint.sequence),
     machine: state,
     sessions,
@@ -113,14 +115,14 @@ const start = <S, C, R>(
     checkpoints: [],
     images: [],
     due: undefined,
-    transfer: undefined,
+    transfer: isLost ? { checkpoint, source: 0, received: 0, chunks: [], isMoving: false, age: 0 } : undefined,
     arrived: undefined,
     failures: 0,
     told: -1
   }
   out.setTimer("status", config.statusInterval)
   const last = checkpoint.sequence + slots.length
-  resume(config, draft, out)
+  if (!isLost) resume(config, draft, out)
   if (leaving === undefined && !leads(config, draft)) {
     // it still supports what it supported in this view, because others will ask for it
     for (let sequence = draft.executed + 1; sequence <= last; sequence++) {

@@ -10,7 +10,7 @@ import { join } from "../replication/Images.js"
 import type { Image, SnapshotLost, SnapshotRestored } from "../replication/Types.js"
 import { moveTo } from "./Checkpoints.js"
 import type { Config } from "./Config.js"
-import { execute, lastIndexOf } from "./Executing.js"
+import { execute, lastIndexOf, resume } from "./Executing.js"
 import { isComparing } from "./Images.js"
 import type { Draft, Out } from "./Node.js"
 import { copy, keepPatience, oldest } from "./Node.js"
@@ -179,6 +179,7 @@ const take = <S, C, R>(
   data: Uint8Array,
   out: Out<S, C, R>
 ): void => {
+  const wasLost = config.machine.isLost?.(draft.machine) === true
   draft.machine = state
   draft.sessions = sessions
   draft.executed = checkpoint.sequence
@@ -192,5 +193,9 @@ const take = <S, C, R>(
   keepPatience(config, draft, before, out)
   moveTo(config, draft, checkpoint, data, out)
   out.now.emit({ _tag: "StateInstalled", sequence: checkpoint.sequence })
+  if (wasLost) {
+    draft.isPausing = false
+    resume(config, draft, out)
+  }
   execute(config, draft, out)
 }

@@ -148,6 +148,7 @@ export const apply = <S, C, R, E extends Entry<C>>(
     config.machine.series?.()
   )
   const size = sizeOf(config)
+  const isLost = config.machine.isLost?.(draft.machine) === true
   for (let index = draft.applied + 1; index <= decided; index++) {
     const entry = log.at(index)!
     draft.appliedBytes += size(entry)
@@ -155,7 +156,8 @@ export const apply = <S, C, R, E extends Entry<C>>(
       others(entry, index)
       continue
     }
-    const reply = execution.run(index, entry)
+    // without a state the node passes the command, and the client repeats it
+    const reply = isLost ? { _tag: "LeadershipLost" } as const : execution.run(index, entry)
     const waiting = pending?.at(index)
     // the term is compared too, because the index alone may hold an entry of another leader
     if (waiting?.id !== undefined && waiting.term === entry.term) answer(waiting.from, waiting.id, reply, out)
@@ -163,7 +165,7 @@ export const apply = <S, C, R, E extends Entry<C>>(
   draft.machine = execution.state
   draft.sessions = execution.sessions
   draft.applied = decided
-  if (draft.arrived !== undefined && draft.arrived.snapshot.index <= decided) draft.arrived = undefined
+  if (!isLost && draft.arrived !== undefined && draft.arrived.snapshot.index <= decided) draft.arrived = undefined
   draft.reads = serve(draft.reads, decided, out.now)
 }
 

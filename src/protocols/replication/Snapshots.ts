@@ -141,6 +141,7 @@ export const begin = <S, C, R, Snapshot extends Kept, N extends Node<S, C, R, Sn
   head: Omit<Snapshot, "data">,
   out: Outlet<S, R, Snapshot>
 ): void => {
+  if (config.machine.isLost?.(draft.machine) === true) return
   config.machine.keep?.()
   const image = { state: draft.machine, sessions: draft.sessions }
   draft.appliedBytes = 0

@@ -57,6 +57,13 @@ export interface StateMachine<S, C, R> {
   readonly costOf?: ((bytes: Uint8Array) => number) | undefined
   /** Converts bytes that another node encoded in its `layout` into the bytes that `encode` would produce here. */
   readonly renewed?: ((bytes: Uint8Array, layout: string, index: number) => Uint8Array) | undefined
+  /**
+   * Whether a state only stands for one that the node has lost. Such a node votes and accepts as before. It executes no
+   * command and takes no snapshot until it has the state of another node (`Repair.ts`).
+   *
+   * @internal
+   */
+  isLost?(state: S): boolean
 }
 
 /**

@@ -131,18 +131,27 @@ export class Reads<S, C, R> {
 
   /** Gives the current local state to the readers. */
   private serve(readers: ReadonlyArray<Reader<S>>): void {
-    const { applied, machine } = this.port.state()!
+    const state = this.port.state()
+    if (state === undefined) return this.postpone(readers, this.seen)
+    const { applied, machine } = state
     this.saw(applied)
     if (!readers.every(({ isBrief }) => isBrief)) this.port.keep?.()
-    for (const reader of readers) {
+    for (const [i, reader] of readers.entries()) {
       let outcome: Exit.Exit<unknown>
       try {
         outcome = Exit.succeed(reader.f(machine.state, machine.revision))
       } catch (error) {
         outcome = Exit.die(error)
       }
+      if (this.port.state() === undefined) return this.postpone(readers.slice(i), applied)
       this.settle(reader, outcome)
     }
+  }
+
+  /** The state is damaged. The readers wait for a repaired one that is as recent. */
+  private postpone(readers: ReadonlyArray<Reader<S>>, index: number): void {
+    for (const reader of readers) this.behind.push({ reader, index })
+    this.port.busy()
   }
 
   private drop(group: Group<S>): void {

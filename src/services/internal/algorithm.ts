@@ -17,6 +17,7 @@ import type { Limit } from "./limits.js"
 import type { Waiting } from "./obstacle.js"
 import type { Configurations } from "./origin.js"
 import type { PagedImages } from "./pagedImages.js"
+import type { Guard } from "./repair/Guard.js"
 import type { Layout } from "./written.js"
 
 /** The options with their defaults. */
@@ -71,6 +72,8 @@ export interface Algorithm<P extends Vocabulary> {
   readonly isBehind?: (state: P["state"]) => boolean
   /** Set if its snapshots may refer to pages of its journal. */
   readonly images?: PagedImages
+  /** Set if the node can continue without its state, and get that of another member. */
+  readonly guard?: Pick<Guard<never>, "report">
   /** Called before a part of the replica keeps a state of the machine (`StateMachine.keep`). */
   readonly keep?: (() => void) | undefined
   /** Returns what the first release cannot read in these data, as a sentence. */

@@ -14,6 +14,9 @@ import type { Algorithm } from "./algorithm.js"
 export class Host<P extends Vocabulary> {
   private node: ProtocolNode<Remembering<P>> | undefined
 
+  /** Set if the node can repair a damaged state. */
+  repair: { readonly isDamaged: () => boolean; readonly crash: (defect: unknown) => void } | undefined
+
   /** The time of the start. */
   begun = 0
 
@@ -29,7 +32,10 @@ export class Host<P extends Vocabulary> {
     this.node?.unsafeRequest(request, onReply) ?? "overloaded"
 
   /** `undefined` while the node restarts. */
-  readonly state = (): P["state"] | undefined => this.node?.unsafeState()
+  readonly protocolState = (): P["state"] | undefined => this.node?.unsafeState()
+
+  /** For those who use the machine. `undefined` also while its state is damaged. */
+  readonly state = (): P["state"] | undefined => this.repair?.isDamaged() === true ? undefined : this.protocolState()
 
   readonly links: ProtocolNode<P>["unsafeLinks"] = () => this.node?.unsafeLinks()
 
@@ -37,14 +43,21 @@ export class Host<P extends Vocabulary> {
 
   /** The members according to the state of the node. Empty while it restarts. */
   readonly members = (): Status["members"] => {
-    const state = this.state()
+    const state = this.protocolState()
     return state === undefined ? [] : this.algorithm.progress(state).members
   }
 
   readonly isLeader = (): boolean => {
-    const state = this.state()
+    const state = this.protocolState()
     return state !== undefined && this.algorithm.leadership(state).role === "leader"
   }
 
-  readonly crash = (defect: unknown): void => Effect.runSync(this.node?.crash(defect) ?? Effect.void)
+  readonly hasLeader = (): boolean => {
+    const state = this.protocolState()
+    return state !== undefined && this.algorithm.leadership(state).leader !== undefined
+  }
+
+  readonly crash = (defect: unknown): void => this.repair ? this.repair.crash(defect) : this.crashNode(defect)
+
+  readonly crashNode = (defect: unknown): void => Effect.runSync(this.node?.crash(defect) ?? Effect.void)
 }

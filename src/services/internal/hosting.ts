@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import type { NodeOptions } from "../../node/ProtocolNode.js"
 import type { Remembering } from "../../protocols/replication/Origin.js"
 import type { Applied } from "../../protocols/replication/Types.js"
+import { toleratingDamage } from "../../storage/internal/Salvage.js"
 import type { Machine } from "../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "./algorithm.js"
 import type { Batch, Results } from "./batch.js"
@@ -17,6 +18,8 @@ import type { Keeping } from "./keeping.js"
 import { withOrigin } from "./origin.js"
 import type { Oversight } from "./oversight.js"
 import { withPages } from "./pageMessages.js"
+import { withRepairs } from "./repair/messages.js"
+import type { Repair } from "./repair/Repair.js"
 import { Report, withReports } from "./report.js"
 import { refuseCondemned } from "./verdict.js"
 
@@ -25,6 +28,7 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly keeping: Keeping
   /** `undefined` if the protocol compares the states itself. */
   readonly oversight: Oversight<S> | undefined
+  readonly repair: Repair<S, C, R, P> | undefined
   readonly onBatch: (state: P["state"]) => void
   readonly onLifeEnd: () => void
 }
@@ -33,7 +37,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   settings: Settings,
   machine: Machine<S, C, R>,
   algorithm: Algorithm<P>,
-  { feed, keeping, onBatch, onLifeEnd, oversight }: Parts<S, C, R, P>
+  { feed, keeping, onBatch, onLifeEnd, oversight, repair }: Parts<S, C, R, P>
 ): NodeOptions<Remembering<P>> => {
   const { images, onEvent } = algorithm
   const hosted = withOrigin(algorithm, settings)
@@ -49,20 +53,26 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
     ...(oversight !== undefined && {
       codecs: {
         ...codecs,
-        message: withPieces(withPages(withReports(codecs.message, machine.version ?? 1, hasPages))),
+        message: withRepairs(withPieces(withPages(withReports(codecs.message, machine.version ?? 1, hasPages)))),
         onRecovery: (frames) => {
           refuseCondemned(frames)
           codecs.onRecovery?.(frames)
         }
       },
       aside: (from, message) => {
-        if (!(message instanceof Report)) return keeping.received(from, message)
+        if (!(message instanceof Report)) {
+          return repair?.received(from, message) === true || keeping.received(from, message)
+        }
         oversight.received(from, message)
         return true
       }
     }),
     onOpen: (journal) =>
-      Effect.zipRight(images?.open(journal) ?? Effect.void, machine.disk?.open(journal, settings.node) ?? Effect.void),
+      Effect.all([
+        toleratingDamage(images?.open(journal) ?? Effect.void),
+        machine.disk?.open(journal, settings.node) ?? Effect.void,
+        repair?.opened() ?? Effect.void
+      ], { discard: true }),
     node: settings.node,
     nodes: settings.nodes,
     cluster: clusterOf(settings, machine),
@@ -71,6 +81,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
     onEvent: (event) => {
       if (!isApplied(event)) {
         keeping.heard(event)
+        repair?.heard(event)
         onEvent?.(event)
       } else if (event.command.size > 0) {
         keeping.applied(event.index)

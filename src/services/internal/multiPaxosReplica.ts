@@ -24,6 +24,8 @@ import { membersOf, waitingOf } from "./membership.js"
 import { durableCodec, entryCodec, messageCodec, recordCodec } from "./multiPaxosCodec.js"
 import { PagedImages } from "./pagedImages.js"
 import { isBehind } from "./recovery.js"
+import { adopting } from "./repair/adoption.js"
+import { Guard } from "./repair/Guard.js"
 import { decodedBy, Written } from "./written.js"
 
 /** The settings of Multi-Paxos, with all defaults filled. */
@@ -44,8 +46,12 @@ export const multiPaxos = <S, C, R>(
   const written = new Written(machine)
   const images = new PagedImages(pagedImageBytes, loadedStateBytes)
   const entry = entryCodec(written.batches)
+  const guard = new Guard<S>()
   const config = Config.make({
-    machine: { ...batched(machine, size, written, { images, readUnder: written.readUnder }), renewed: written.renewed },
+    machine: guard.machine({
+      ...batched(machine, size, written, { images, readUnder: written.readUnder }),
+      renewed: written.renewed
+    }),
     beatInterval,
     patience,
     quorums,
@@ -56,7 +62,7 @@ export const multiPaxos = <S, C, R>(
   return {
     name: quorums === undefined ? "multi-paxos" : `multi-paxos with quorums of ${quorums.elect} and ${quorums.commit}`,
     configurations: knownTo,
-    protocol: admitting(config, Protocol.protocol(config)),
+    protocol: admitting(config, adopting(guard.protocol(Protocol.protocol(config)), guard.isLost)),
     codecs: {
       message: written.messages<Message<Batch<C>, Results<R>>>((command, result, layout) =>
         messageCodec(command, result, layout, limits.resultBytes)
@@ -81,6 +87,7 @@ export const multiPaxos = <S, C, R>(
     isBehind,
     keep: config.machine.keep,
     images,
+    guard,
     leadership,
     progress: (state) => ({
       commitIndex: state.decided,

@@ -23,6 +23,7 @@ import type { Keys } from "./identity.js"
 import { identify } from "./identity.js"
 import { PagedImages } from "./pagedImages.js"
 import { durableCodec, messageCodec, recordCodec } from "./pbftCodec.js"
+import { Guard } from "./repair/Guard.js"
 import type { SealedWords } from "./sealed.js"
 import { sealed, sealedCodec } from "./sealed.js"
 import { Written } from "./written.js"
@@ -59,9 +60,10 @@ export const pbft = <S, C, R>(
   // know
   const images = new PagedImages(pagedImageBytes > limits.snapshotBytes ? Infinity : pagedImageBytes, loadedStateBytes)
   const codec = imageCodec(machine)
+  const guard = new Guard<S>()
   const config = Config.make<Versioned<S>, Batch<C>, Results<R>>({
     // all replicas have the same Schemas, as far as the bytes show them
-    machine: batched(machine, size, undefined, { images, readUnder: (_, decode) => decode(codec) }),
+    machine: guard.machine(batched(machine, size, undefined, { images, readUnder: (_, decode) => decode(codec) })),
     snapshotsBy: "application",
     authenticator: identity,
     nodes,
@@ -79,7 +81,7 @@ export const pbft = <S, C, R>(
   })
   return {
     name: faults === Math.floor((nodes.length - 1) / 3) ? "pbft" : `pbft with f = ${faults}`,
-    protocol: sealed(Protocol.protocol(config), {
+    protocol: sealed(guard.protocol(Protocol.protocol(config)), {
       codec: message,
       needsSeal,
       // an answer refers to a request of its receiver, and could be mistaken for an answer to another node's request
@@ -95,6 +97,7 @@ export const pbft = <S, C, R>(
     },
     layout: written,
     images,
+    guard,
     later: ({ durable: { checkpoint } }) =>
       kindOf(checkpoint.digest) === "Tree" ? "replicas have signed a digest of the state's tree" : undefined,
     leadership: (state) => ({

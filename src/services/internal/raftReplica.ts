@@ -23,6 +23,8 @@ import { membersOf, waitingOf } from "./membership.js"
 import { PagedImages } from "./pagedImages.js"
 import { durableCodec, entryCodec, messageCodec, recordCodec } from "./raftCodec.js"
 import { isBehind } from "./recovery.js"
+import { adopting } from "./repair/adoption.js"
+import { Guard } from "./repair/Guard.js"
 import { decodedBy, Written } from "./written.js"
 
 /** The settings of Raft, with all defaults filled. */
@@ -46,8 +48,12 @@ export const raft = <S, C, R>(
   const written = new Written(machine)
   const images = new PagedImages(pagedImageBytes, loadedStateBytes)
   const entry = entryCodec(written.batches)
+  const guard = new Guard<S>()
   const config = Config.make({
-    machine: { ...batched(machine, size, written, { images, readUnder: written.readUnder }), renewed: written.renewed },
+    machine: guard.machine({
+      ...batched(machine, size, written, { images, readUnder: written.readUnder }),
+      renewed: written.renewed
+    }),
     electionTimeout,
     heartbeatInterval,
     clockDrift,
@@ -58,7 +64,9 @@ export const raft = <S, C, R>(
   return {
     name: "raft",
     configurations: knownTo,
-    protocol: admitting(config, Protocol.protocol(config), { joins: isJoining }),
+    protocol: admitting(config, adopting(guard.protocol(Protocol.protocol(config)), guard.isLost), {
+      joins: isJoining
+    }),
     codecs: {
       message: written.messages<Message<Batch<C>, Results<R>>>((command, result, layout) =>
         messageCodec(command, result, layout, limits.resultBytes)
@@ -83,6 +91,7 @@ export const raft = <S, C, R>(
     keep: config.machine.keep,
     measuresSilence: (timer) => timer === "election",
     images,
+    guard,
     leadership,
     progress: (state) => ({
       commitIndex: state.commit,

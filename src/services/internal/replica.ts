@@ -8,6 +8,7 @@
  * | `Feed` | the executed commands, for watchers |
  * | `Keeping` | the images of the state |
  * | `Oversight` | compares the states of the members |
+ * | `Repair` | replaces a damaged state by that of another member |
  * | `Standing`, `Logbook`, `Changes` | the status, also as log messages and as a stream |
  *
  * @internal
@@ -35,6 +36,8 @@ import { haltOf } from "./obstacle.js"
 import type { Oversight } from "./oversight.js"
 import { oversee } from "./oversight.js"
 import { clientOf } from "./proposing.js"
+import type { Repair } from "./repair/Repair.js"
+import { make as makeRepair, refusingJournal } from "./repair/Repair.js"
 import { replicaOf } from "./serving.js"
 import { Standing } from "./standing.js"
 import { Changes } from "./statusChanges.js"
@@ -64,26 +67,19 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       onDoubt: () => keeping.measure()
     })
     const standing = new Standing(settings, algorithm, host, (whole) => ({
-      rollbackObstacles: rollbackObstacles(
-        algorithm.layout,
-        whole.machine.version,
-        algorithm.images?.isUsed === true,
-        machine.later?.state(whole.machine.state) ?? algorithm.later?.(whole)
-      ),
+      rollbackObstacles: obstaclesOf(machine, algorithm, whole),
       version: whole.machine.version,
       catchUp: keeping.progress(),
       versionChange: oversight?.versionChange(whole.machine.version),
       divergence: oversight?.divergence,
       sizes: { ...capacity.sizes(client.counters.largestCommandBytes), ...machine.disk?.sizes() }
-    }))
+    }), () => ({ repair: repair?.status, problem: repair?.problem(keeping.progress()?.problem) }))
     const { status } = standing
-    const logbook = new Logbook(
-      yield* Effect.runtime<never>(),
-      { node: settings.node, machine: machine.name },
-      status,
-      now,
-      settings.attemptMillis
-    )
+    const runtime = yield* Effect.runtime<never>()
+    const named = { node: settings.node, machine: machine.name }
+    const logbook: Logbook = new Logbook(runtime, named, status, now, settings.attemptMillis)
+    const port = { node: settings.node, disk: machine.disk, limits: capacity.limits, logbook, now }
+    const repair: Repair<S, C, R, P> | undefined = yield* makeRepair<S, C, R, P>(algorithm, host, port)
     const changes = new Changes(status, () => client.kick())
     const oversight = algorithm.isSelfChecking ? undefined : yield* oversee(machine, {
       node: settings.node,
@@ -107,8 +103,10 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
         feed,
         keeping,
         oversight,
+        repair,
         onBatch: (state) => {
-          client.reads.advanced(state.applied)
+          repair?.see()
+          if (repair?.isDamaged() !== true) client.reads.advanced(state.applied)
           keeping.see(state)
           machine.disk?.see(state.machine.state)
           const leadership = standing.relied(algorithm.leadership(state))
@@ -118,14 +116,15 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
         },
         onLifeEnd: () => {
           keeping.forget()
+          repair?.forget()
           changes.publish()
         }
       })),
       Network,
       declaredOnly(yield* Network, algorithm.layout, (text) => logbook.alarm(text))
-    )
-    yield* machine.disk?.check(node.unsafeState()?.machine.state) ?? Effect.void
+    ).pipe(Effect.catchTag("StorageCorrupt", (error) => repair === undefined ? error : refusingJournal(error)))
     host.runs(node, now())
+    yield* repair?.started ?? machine.disk?.check(node.unsafeState()?.machine.state) ?? Effect.void
     feed.begin(node.unsafeState()?.machine.revision ?? 0)
     yield* warnOfUnknown(settings, status().members.map((member) => member.node))
     const stop = Effect.sync(() => {
@@ -145,6 +144,18 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     yield* Effect.forkScoped(ticking(alarm, client))
     return replicaOf(settings, algorithm, { changes, client, feed, node, status })
   })
+
+const obstaclesOf = <S, C, R, P extends Replicating<S, C, R>>(
+  { later }: Machine<S, C, R>,
+  algorithm: Algorithm<P>,
+  whole: P["state"]
+): ReadonlyArray<string> =>
+  rollbackObstacles(
+    algorithm.layout,
+    whole.machine.version,
+    algorithm.images?.isUsed === true,
+    later?.state(whole.machine.state) ?? algorithm.later?.(whole)
+  )
 
 const cannotUseDisk = ({ node }: Settings, { name }: { readonly name: string }): RecoveryFailed => {
   const detail = `${name} proves its states, and cannot keep them on disk; use Raft or Multi-Paxos`

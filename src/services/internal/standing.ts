@@ -25,7 +25,8 @@ export class Standing<P extends Vocabulary & { readonly state: { readonly applie
     private readonly settings: Pick<Settings, "node" | "nodes">,
     private readonly algorithm: Algorithm<P>,
     private readonly host: Host<P>,
-    private readonly details: (state: P["state"]) => Details
+    private readonly details: (state: P["state"]) => Details,
+    private readonly repair: () => Pick<Status, "problem" | "repair">
   ) {}
 
   /** The leadership that a client may rely on. */
@@ -35,14 +36,16 @@ export class Standing<P extends Vocabulary & { readonly state: { readonly applie
 
   readonly status = (): Status => {
     const { algorithm, details, halt, host, settings } = this
-    const state = host.state()
+    const state = host.protocolState()
     const links = host.links()
     const known = this.relied(this.known(state))
     const waiting = state === undefined ? undefined : algorithm.waiting?.(state)
+    const { problem, repair } = this.repair()
     return {
       ...known,
+      ...(repair !== undefined && { repair }),
       members: introduced(known.members, settings.node, algorithm.layout, links),
-      problem: halt ?? obstacleOf(known, waiting, links, algorithm.quorum),
+      problem: halt ?? (this.isStopped ? undefined : problem) ?? obstacleOf(known, waiting, links, algorithm.quorum),
       ...(state !== undefined && details(state))
     }
   }
