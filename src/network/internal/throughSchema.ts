@@ -10,6 +10,7 @@ import { constructorOf, schemaOf } from "./effectTypes.js"
 import { anything, refused } from "./leafCodec.js"
 import type { Compile, Node } from "./schemaCodec.js"
 import { encodedSide, encodingOf } from "./sides.js"
+import { ordered } from "./variants.js"
 
 /** A data type of Effect has no transformation around it if it is in a class or a container. */
 export const compileEffectType = (ast: AST.Declaration, go: Compile): Node | undefined => {
@@ -25,7 +26,7 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
   }
   const schema = Schema.make<unknown, unknown>(ast)
   const encode = ParseResult.encodeUnknownEither(schema)
-  const decode = ParseResult.decodeUnknownEither(schema)
+  const decode = ParseResult.decodeUnknownEither(Schema.make<unknown, unknown>(ordered(ast)))
   const side = ast._tag === "Transformation" ? encodedSide(ast.from) : ast
   const isStructural = side !== ast && (side._tag !== "Declaration" || isDescribed(side))
   const inner = isStructural ? go(side) : anything
