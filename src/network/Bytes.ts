@@ -249,6 +249,12 @@ export class Writer {
  * @category models
  */
 export class Reader {
+  /**
+   * The number of values that have broken a filter of their Schema. `undefined` if such a value is refused.
+   *
+   * @internal
+   */
+  breaches: number | undefined = undefined
   private depth = 0
   private view: DataView | undefined
   private text: Buffer | undefined
@@ -265,6 +271,27 @@ export class Reader {
 
   fail(reason: string): never {
     throw new CodecError({ reason, offset: this.offset })
+  }
+
+  /**
+   * Accepts values that break a filter from now on. Use it for what a replica has stored, because to refuse that would
+   * lose it.
+   *
+   * @internal
+   */
+  stored(): this {
+    this.breaches ??= 0
+    return this
+  }
+
+  /**
+   * A value breaks a filter.
+   *
+   * @internal
+   */
+  breach(reason: string): void {
+    if (this.breaches === undefined) this.fail(reason)
+    this.breaches++
   }
 
   u8(): number {

@@ -134,7 +134,9 @@ const whole = <A>(codec: Codec<A>): Paged<A> => ({
     names.forEach((name, i) => bytes.set(piece(name, pages), i * pieceBytes))
     bytes.set(rest, names.length * pieceBytes)
     const whole = new Reader(bytes)
+    whole.breaches = reader.breaches
     const value = codec.decode(whole)
+    reader.breaches = whole.breaches
     return whole.remaining === 0 ? value : whole.fail(`${whole.remaining} bytes too many`)
   }
 })

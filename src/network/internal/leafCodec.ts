@@ -63,7 +63,8 @@ export const checked = (node: Node, ast: AST.AST): Node => {
     ...node,
     decode: (reader) => {
       const value = node.decode(reader)
-      return is(value) ? value : reader.fail(`not a ${String(ast)}`)
+      if (!is(value)) reader.breach(`not a ${String(ast)}`)
+      return value
     },
     shape: { kind: "refined", rules: [{ name: String(ast) }], of: node }
   }

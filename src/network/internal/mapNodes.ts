@@ -9,6 +9,7 @@ import { Branch, Known, Leaf, unread, UnreadLeaf } from "../../core/internal/tri
 import type { PageName, PageReader } from "../../core/Pages.js"
 import { PageLost } from "../../core/Pages.js"
 import type { Reader } from "../Bytes.js"
+import { surveyPage } from "./conformance/conformance.js"
 import type { Decode, LongValue, Values } from "./mapEntries.js"
 import {
   bits,
@@ -60,6 +61,7 @@ export class PageOfBranch<V> implements Stored<V> {
         ? readPacked(reader, values, name, level, path)
         : readNode(reader, values, pages, level, path)
       if (!(node instanceof Branch) || node.bitmap === 0) return reader.fail("not a branch")
+      if (reader.breaches !== 0) surveyPage(node, values, pages)
       this.age = values.age
       this.lowestBytes = lowestBytesOf(node, values, bytes, children)
       this.pages = undefined
@@ -152,15 +154,20 @@ const readLong = <V>(
   const hash = hashAt(reader, key, level, path)
   const name = readName(reader)
   const long = { name, bytes: kind === LONG ? reader.varint() : pages.read(name).bytes.length, pages }
-  const read = reading(long, values)
+  const read = reading(key, long, values)
   const leaf = kind === LONG ? new UnreadLeaf(hash, key, readKnown(reader, values), read) : new Leaf(hash, key, read())
   remember(values, leaf, long)
   return leaf
 }
 
 /** A function of its own, so that the result holds no reader besides that of `long`. */
-const reading = <V>(long: LongValue, { codec }: Values<V>) => (): V => {
-  const value = readPage(long.name, long.pages!, (content) => codec.decode(content)) // a value is read once
+const reading = <V>(key: string, long: LongValue, values: Values<V>) => (): V => {
+  const pages = long.pages! // a value is read once
+  const value = readPage(long.name, pages, (content) => {
+    const one = values.codec.decode(content)
+    if (content.breaches !== 0) surveyPage(new Leaf(0, key, one), values, pages)
+    return one
+  })
   long.pages = undefined
   return value
 }

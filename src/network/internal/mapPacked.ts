@@ -57,7 +57,7 @@ class PackedChildren<V> extends PackedValues<V> {
 
   read(place: Place, slot: number): Node<V> {
     const { bytes, level, name, path, values } = this
-    const reader = new Reader(bytes, Number(place))
+    const reader = new Reader(bytes, Number(place)).stored()
     const below = path | slot << level * bits
     try {
       switch (reader.u8()) {
@@ -78,7 +78,7 @@ class PackedChildren<V> extends PackedValues<V> {
     const { bytes, values } = this
     if (add !== values.add) return false
     try {
-      digestBytes(new Reader(bytes, Number(place)), values, into)
+      digestBytes(new Reader(bytes, Number(place)).stored(), values, into)
       return true
     } catch (error) {
       throw this.lost(error)
@@ -86,7 +86,7 @@ class PackedChildren<V> extends PackedValues<V> {
   }
 
   copy(place: Place, writer: Writer): void {
-    const reader = new Reader(this.bytes, Number(place))
+    const reader = new Reader(this.bytes, Number(place)).stored()
     passOver(reader, this.values)
     writer.raw(this.bytes.subarray(Number(place), reader.offset))
   }

@@ -171,7 +171,7 @@ class MapWriter<V> {
     const name = pages.write({ children, bytes })
     writer.truncate(start)
     if (node.known?.by !== values.add && values.codec.pass !== undefined && isLowest(values, children)) {
-      node.known = new Known(values.add, digestOfBranch(new Reader(bytes, 1), values)) // the bytes are in the cache
+      node.known = new Known(values.add, digestOfBranch(new Reader(bytes, 1).stored(), values)) // the bytes are in the cache
     }
     if (node.bitmap !== 0) {
       const lowestBytes = lowestBytesOf(node, values, bytes, children)

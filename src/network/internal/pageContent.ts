@@ -21,13 +21,14 @@ export const readName = (reader: Reader): PageName => Buffer.from(reader.raw(nam
  */
 export const readPage = <A>(name: PageName, pages: PageReader, decode: (reader: Reader, page: Page) => A): A => {
   const page = pages.read(name)
-  const reader = new Reader(page.bytes)
+  const reader = new Reader(page.bytes).stored()
   try {
     const value = decode(reader, page)
     return reader.remaining === 0 ? value : reader.fail(`${reader.remaining} bytes too many`)
   } catch (error) {
-    if (error instanceof CodecError) throw new PageLost(name, `its content cannot be read: ${error.message}`)
-    throw error
+    // an error without an offset concerns the Schemas, and not the page
+    if (!(error instanceof CodecError) || error.offset < 0) throw error
+    throw new PageLost(name, `its content cannot be read: ${error.message}`)
   }
 }
 

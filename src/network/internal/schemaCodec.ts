@@ -31,18 +31,40 @@ export interface Node extends Described {
   refusal?: string | undefined
 }
 
-export type Compile = (ast: AST.AST) => Node
+export interface Compile {
+  (ast: AST.AST): Node
+  /**
+   * Whether a replica stores the values. One that breaks a filter is then encoded also where the parser of Effect would
+   * refuse it.
+   */
+  isStored: boolean
+}
 
-export const compile = (root: AST.AST): Node => {
+const compilers = new WeakMap<Described, Compile>()
+
+/** Declares that a replica stores the values of a node that `compile` returned. */
+export const stored = (node: Described): void => {
+  const go = compilers.get(node)
+  if (go !== undefined) go.isStored = true
+}
+
+export const compiler = (isStored: boolean): Compile => {
   const known = new Map<AST.AST, Node>()
-  const go: Compile = (ast) => {
+  const go = (ast: AST.AST): Node => {
     const seen = known.get(ast)
     if (seen !== undefined) return seen
     const box: Node = { encode: unfilled, decode: unfilled, isEmpty: true, shape: { kind: "never" } }
     known.set(ast, box)
     return Object.assign(box, branded(ast, compileNode(ast, go)))
   }
+  go.isStored = isStored
+  return go
+}
+
+export const compile = (root: AST.AST): Node => {
+  const go = compiler(false)
   const node = go(root)
+  compilers.set(node, go)
   const found = refusalIn(node, "", new Set())
   if (found !== undefined) throw new CodecError({ reason: found, offset: -1 })
   return node
@@ -109,9 +131,7 @@ const compileNode = (ast: AST.AST, go: Compile): Node => {
     case "TupleType":
       return compileTuple(ast, go)
     case "TypeLiteral":
-      return ast.indexSignatures.length > 1 || ast.propertySignatures.some((p) => typeof p.name === "symbol")
-        ? compileOddStruct(ast, go)
-        : compileStruct(ast, go)
+      return isOdd(ast) ? compileOddStruct(ast, go) : compileStruct(ast, go)
     case "Union":
       return compileUnion(ast, go)
     case "Suspend":
@@ -136,7 +156,8 @@ const compileRefinement = (ast: AST.Refinement, go: Compile): Node => {
       for (let i = 0; i < chain.length; i++) {
         const refinement = chain[i]!
         if (refinement.filter(value, AST.defaultParseOption, refinement)._tag === "Some") {
-          reader.fail(`not a ${String(refinement)}`)
+          reader.breach(`not a ${String(refinement)}`)
+          break
         }
       }
       return value
@@ -254,7 +275,10 @@ const compileStruct = (ast: AST.TypeLiteral, go: Compile): Node => {
   }
 }
 
-/** Structs with several kinds of entries, or with symbols as names. Plain data have neither. */
+/** Whether a struct has several kinds of entries, or symbols as names. Plain data have neither. */
+export const isOdd = (ast: AST.TypeLiteral): boolean =>
+  ast.indexSignatures.length > 1 || ast.propertySignatures.some((p) => typeof p.name === "symbol")
+
 const compileOddStruct = (ast: AST.TypeLiteral, go: Compile): Node => {
   const symbols = ast.propertySignatures.filter(({ isOptional, name }) => typeof name === "symbol" && !isOptional)
   return symbols.length === 0
@@ -293,14 +317,17 @@ const compileTransformation = (ast: AST.Transformation, go: Compile): Node => {
     throughSchema(ast, go)
 }
 
-const isDefect = (ast: AST.Transformation): boolean =>
+export const isDefect = (ast: AST.Transformation): boolean =>
   ast.to._tag === "UnknownKeyword" && Option.getOrUndefined(AST.getIdentifierAnnotation(ast)) === "Defect"
 
 /**
- * `Schema.Class` and similar classes. Both the class and its transformation have a surrogate, and the transformation's
- * decode constructs without validation.
+ * The fields of `Schema.Class` and similar classes, and how an instance is made of them. Both the class and its
+ * transformation have a surrogate, and the transformation's decode constructs without validation.
  */
-const compileClass = (ast: AST.Transformation, to: AST.Declaration, go: Compile): Node | undefined => {
+export const classOf = (
+  ast: AST.Transformation,
+  to: AST.Declaration
+): { readonly fields: AST.AST; readonly make: (properties: unknown) => unknown } | undefined => {
   const surrogate = AST.getSurrogateAnnotation(to)
   const { transformation } = ast
   if (
@@ -308,12 +335,20 @@ const compileClass = (ast: AST.Transformation, to: AST.Declaration, go: Compile)
     !AST.isFinalTransformation(transformation)
   ) return undefined
   const [written = surrogate.value] = to.typeParameters
-  const fields = go(isLacking(surrogate.value) ? written : surrogate.value)
+  return {
+    fields: isLacking(surrogate.value) ? written : surrogate.value,
+    make: (properties) => transformation.decode(properties, AST.defaultParseOption, ast, properties)
+  }
+}
+
+const compileClass = (ast: AST.Transformation, to: AST.Declaration, go: Compile): Node | undefined => {
+  const found = classOf(ast, to)
+  if (found === undefined) return undefined
+  const fields = go(found.fields)
   return {
     encode: fields.encode,
     decode: (reader) => {
-      const properties = fields.decode(reader)
-      const made = transformation.decode(properties, AST.defaultParseOption, ast, properties)
+      const made = found.make(fields.decode(reader))
       return Either.isEither(made) && Either.isRight(made) ? made.right : reader.fail(`not a ${String(to)}`)
     },
     isEmpty: fields.isEmpty,

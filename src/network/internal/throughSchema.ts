@@ -10,7 +10,7 @@ import { constructorOf, schemaOf } from "./effectTypes.js"
 import { anything, refused } from "./leafCodec.js"
 import type { Compile, Node } from "./schemaCodec.js"
 import { encodedSide, encodingOf } from "./sides.js"
-import { ordered } from "./variants.js"
+import { ordered, unfiltered } from "./variants.js"
 
 /** A data type of Effect has no transformation around it if it is in a class or a container. */
 export const compileEffectType = (ast: AST.Declaration, go: Compile): Node | undefined => {
@@ -24,21 +24,25 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
   if (foreign !== undefined) {
     return refused(ast, `a ${foreign} has no encoding; annotate its Schema with Codec.AnnotationId, or transform it`)
   }
-  const schema = Schema.make<unknown, unknown>(ast)
-  const encode = ParseResult.encodeUnknownEither(schema)
-  const decode = ParseResult.decodeUnknownEither(Schema.make<unknown, unknown>(ordered(ast)))
+  const encoder = (of: AST.AST): Parse => ParseResult.encodeUnknownEither(Schema.make(of))
+  const decoder = (of: AST.AST): Parse => ParseResult.decodeUnknownEither(Schema.make(ordered(of)))
+  const [encode, decode] = [encoder(ast), decoder(ast)]
+  const [encodeAny, decodeAny] = [withoutFilters(ast, encoder), withoutFilters(ast, decoder)]
   const side = ast._tag === "Transformation" ? encodedSide(ast.from) : ast
   const isStructural = side !== ast && (side._tag !== "Declaration" || isDescribed(side))
   const inner = isStructural ? go(side) : anything
   return {
     encode: (value, writer) => {
-      const encoded = encode(value)
+      const encoded = Either.orElse(encode(value), (issue) => go.isStored ? encodeAny(value) : Either.left(issue))
       if (Either.isLeft(encoded)) throw new CodecError({ reason: `not a ${String(ast)}`, offset: -1 })
       inner.encode(encoded.right, writer)
     },
     decode: (reader) => {
-      const decoded = decode(inner.decode(reader))
-      return Either.isRight(decoded) ? decoded.right : reader.fail(`not a ${String(ast)}`)
+      const encoded = inner.decode(reader)
+      const decoded = decode(encoded)
+      if (Either.isRight(decoded)) return decoded.right
+      reader.breach(`not a ${String(ast)}`)
+      return Either.getOrElse(decodeAny(encoded), () => reader.fail(`not a ${String(ast)}`))
     },
     isEmpty: inner.isEmpty,
     shape: {
@@ -47,6 +51,14 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
       of: inner
     }
   }
+}
+
+type Parse = (value: unknown) => Either.Either<unknown, unknown>
+
+/** The parser for a value that breaks a filter. A transformation may throw for such a value. */
+const withoutFilters = (ast: AST.AST, parserOf: (ast: AST.AST) => Parse): Parse => {
+  let parse: Parse | undefined
+  return (value) => Either.flatMap(Either.try(() => (parse ??= parserOf(unfiltered(ast)))(value)), (parsed) => parsed)
 }
 
 /** A declaration with a codec. The result of its encoding need not be plain data. */

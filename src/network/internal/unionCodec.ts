@@ -9,10 +9,11 @@ import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
 import { CodecError } from "../Bytes.js"
 import type { Compile, Node } from "./schemaCodec.js"
+import { unfiltered } from "./variants.js"
 
 export const compileUnion = (ast: AST.Union, go: Compile): Node => {
   const members = ast.types.map(go)
-  const indexOf = byTag(ast) ?? byGuard(ast)
+  const indexOf = memberOf(ast, go)
   return {
     encode: (value, writer) => {
       const index = indexOf(value)
@@ -27,6 +28,21 @@ export const compileUnion = (ast: AST.Union, go: Compile): Node => {
 }
 
 type IndexOf = (value: unknown) => number
+
+/**
+ * Returns the position of a value's member, or -1. A stored value that breaks a filter belongs to the member of its
+ * type.
+ */
+export const memberOf = (ast: AST.Union, mode: Pick<Compile, "isStored">): IndexOf => {
+  const tagged = byTag(ast)
+  if (tagged !== undefined) return tagged
+  const exact = byGuard(ast.types)
+  let typed: IndexOf | undefined
+  return (value) => {
+    const index = exact(value)
+    return index >= 0 || !mode.isStored ? index : (typed ??= byGuard(ast.types.map(unfiltered)))(value)
+  }
+}
 
 interface Member {
   readonly ast: AST.AST
@@ -81,8 +97,8 @@ const literalsOf = (ast: AST.AST): Map<PropertyKey, AST.LiteralValue> => {
 const literalOf = (ast: AST.AST): AST.Literal | undefined =>
   ast._tag === "Literal" ? ast : ast._tag === "Transformation" ? literalOf(ast.to) : undefined
 
-const byGuard = (ast: AST.Union): IndexOf => {
-  const guards = ast.types.map(guardOf)
+const byGuard = (members: ReadonlyArray<AST.AST>): IndexOf => {
+  const guards = members.map(guardOf)
   return (value) => guards.findIndex((guard) => guard(value))
 }
 

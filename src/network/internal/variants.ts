@@ -55,6 +55,9 @@ const withParts = (ast: AST.AST, go: Rewrite): AST.AST => {
   }
 }
 
+/** The Schema without its filters. */
+export const unfiltered: Rewrite = rewriting((ast) => ast._tag === "Refinement" ? ast.from : ast)
+
 /**
  * The Schema that decodes a `HashMap` and a `HashSet` in the order in which they were encoded.
  *

@@ -13,6 +13,7 @@ import type { Machine } from "../StateMachine.js"
 import type { Limit, Limits, Wished } from "./limits.js"
 import { limitsOf } from "./limits.js"
 import { growthOf, StateSize } from "./StateSize.js"
+import { Warnings } from "./Warnings.js"
 
 /** The fraction of a limit at which the log contains a warning. */
 const warningPart = 0.8
@@ -21,6 +22,8 @@ const isNear = (bytes: number, limit: Limit): boolean => bytes >= warningPart * 
 
 export class Capacity {
   readonly size: StateSize
+  /** About the values of the machine. */
+  readonly warnings = new Warnings()
   private readonly warned = new Set<string>()
 
   constructor(readonly limits: Limits) {
@@ -57,9 +60,10 @@ export class Capacity {
     }
   }
 
-  /** Calls `warn` once for each limit that is nearly reached. */
+  /** Calls `warn` once for each limit that is nearly reached, and for each warning about a value. */
   see(largestCommandBytes: number, warn: (text: string) => void, onDoubt: () => void): void {
     const { limits, size } = this
+    this.warnings.drain(warn)
     if (isNear(largestCommandBytes, limits.command)) this.warn("a command", largestCommandBytes, limits.command, warn)
     if (size.isDoubtful) onDoubt()
     else if (isNear(size.bytes, limits.state)) this.warn("the state", size.bytes, limits.state, warn)

@@ -21,6 +21,7 @@ import { allOf } from "./imaging.js"
 import type { PagedImages, ReadUnder } from "./pagedImages.js"
 import { costOf } from "./pagedImages.js"
 import type { StateSize } from "./StateSize.js"
+import { storedState } from "./storedState.js"
 
 /**
  * A state, the number of commands that produced it (without those that threw), and the version of the machine that
@@ -55,7 +56,7 @@ interface Applied<S, R> {
 
 /** Applies the commands together, if the machine can, does not throw and answers every command. */
 const together = <S, C, R>(
-  { applyAll, name }: Machine<S, C, R>,
+  { applyAll, name }: Pick<Machine<S, C, R>, "applyAll" | "name">,
   { revision, state: before, version }: Versioned<S>,
   commands: ReadonlyArray<C>,
   series: object
@@ -78,7 +79,7 @@ const incomplete = (machine: string, { message }: PageLost): NodeHalted =>
  * stops the node instead, because the other replicas have this part and continue with it.
  */
 const oneByOne = <S, C, R>(
-  { apply, name }: Machine<S, C, R>,
+  { apply, name }: Pick<Machine<S, C, R>, "apply" | "name">,
   { revision, state: before, version }: Versioned<S>,
   commands: ReadonlyArray<C>
 ): Applied<S, R> => {
@@ -93,10 +94,19 @@ const oneByOne = <S, C, R>(
     } catch (error) {
       if (error instanceof PageLost) throw incomplete(name, error)
       if (error instanceof StorageFailed || error instanceof StorageCorrupt) throw error // a state on disk
-      return new Thrown(String(error))
+      return new Thrown(textOf(error))
     }
   })
   return { state, executed, results }
+}
+
+/** `apply` may throw any value, also one without a text. */
+const textOf = (error: unknown): string => {
+  try {
+    return String(error)
+  } catch {
+    return Object.prototype.toString.call(error)
+  }
 }
 
 /** Throws if the code does not know the version, because it would produce another state than the other replicas. */
@@ -182,7 +192,7 @@ export const imageCodec = <S, C, R>(machine: Machine<S, C, R>, chronicle?: Chron
     Image<Versioned<S>, Results<R>>,
     readonly [Omit<Versioned<S>, "state">, S, Sessions<Results<R>>, Chronicle | undefined]
   >(
-    [headCodec(machine), machine.state, sessionsCodec(resultsCodec(machine.result)), chronicleCodec(chronicle)],
+    [headCodec(machine), storedState(machine), sessionsCodec(resultsCodec(machine.result)), chronicleCodec(chronicle)],
     ({ sessions, state }) => [state, state.state, sessions, chronicle],
     ({ revision, version }, state, sessions) => ({ state: { state, revision, version }, sessions })
   )
@@ -234,8 +244,9 @@ export const batched = <S, C, R>(
         return { state: { ...before, revision: before.revision + result.executed }, result }
       }
       size?.applied(machine, before.state, commands, batch.bytes.length)
-      const { executed, results, state } = together(machine, before, commands, given === marked ? series : given) ??
-        oneByOne(machine, before, commands)
+      const rules = machine
+      const { executed, results, state } = together(rules, before, commands, given === marked ? series : given) ??
+        oneByOne(rules, before, commands)
       applied(batch)
       return {
         state: { state, revision: before.revision + executed, version: before.version },

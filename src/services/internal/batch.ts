@@ -183,26 +183,45 @@ export const encodeResult = <R>(codec: Codec<R>, result: R, writer: Writer): voi
   }
 }
 
-/** For each command, its result or why `apply` threw. */
+/** The start of the text that replaces a result without an encoding. Only an unchecked batch has such results. */
+const unwritten = "the result has no encoding: "
+
+const writeResult = <R>(codec: Codec<R>, one: R | Thrown, writer: Writer): void => {
+  const start = writer.length
+  writer.boolean(one instanceof Thrown)
+  if (one instanceof Thrown) return writer.string(one.detail)
+  try {
+    codec.encode(one, writer)
+  } catch (error) {
+    writer.truncate(start)
+    writeResult(codec, new Thrown(unwritten + (error instanceof CodecError ? error.reason : String(error))), writer)
+  }
+}
+
+const readThrown = (reader: Reader): Thrown => {
+  const detail = reader.string()
+  return detail.startsWith(unwritten) ? new Unreadable(detail) : new Thrown(detail)
+}
+
+/** For each command, its result or why `apply` threw. A result may break a filter, because its command was executed. */
 export const resultsCodec = <R>(result: Codec<R>): Codec<Results<R>> => ({
   encode: ({ results, revision }, writer) => {
     writer.varint(revision)
     writer.varint(results.length)
-    for (const one of results) {
-      writer.boolean(one instanceof Thrown)
-      if (one instanceof Thrown) writer.string(one.detail)
-      else encodeResult(result, one, writer)
-    }
+    for (const one of results) writeResult(result, one, writer)
   },
   decode: (reader) => {
     const revision = reader.varint()
     const results: Array<R | Thrown> = []
+    const { breaches } = reader
+    reader.stored()
     let executed = 0
     for (let count = reader.count(); count > 0; count--) {
-      const isThrown = reader.boolean()
-      if (!isThrown) executed++
-      results.push(isThrown ? new Thrown(reader.string()) : result.decode(reader))
+      const thrown = reader.boolean() ? readThrown(reader) : undefined
+      if (thrown === undefined || thrown instanceof Unreadable) executed++
+      results.push(thrown ?? result.decode(reader))
     }
+    reader.breaches = breaches
     return new Results(revision, executed, results)
   }
 })

@@ -6,6 +6,7 @@
  */
 import { Buffer } from "node:buffer"
 import type { Codec, Reader, Writer } from "../../network/Codec.js"
+import { trusted } from "../../network/internal/conformance/conformance.js"
 import { ledgerOf } from "../../protocols/key-value/Entries.js"
 import type { Command, Result, Store } from "../../protocols/key-value/KeyValue.js"
 import * as Semantics from "../../protocols/key-value/KeyValue.js"
@@ -187,9 +188,9 @@ export const definition = {
     series?: object
   ) => Semantics.applyAll(store, commands, revision, series, packers),
   growth,
-  command,
-  result,
-  state,
+  command: trusted(command),
+  result: trusted(result),
+  state: trusted(state),
   later: {
     command: (store: Store, { _tag }: Command): boolean =>
       (_tag === "Transact" || _tag === "Lease") && ledgerOf(store) === undefined,

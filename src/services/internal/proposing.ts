@@ -31,6 +31,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   { alarm, now, onDoubt }: Port
 ): Client<S, C, R> => {
   const recentMembers = remembered(now, host.members)
+  capacity.warnings.follow(machine)
   return new Client<S, C, R>(
     {
       request: (request, onReply) =>

@@ -1,0 +1,87 @@
+/**
+ * A walk through the parts of a value that have changed.
+ *
+ * @internal
+ */
+
+/**
+ * Returns the value as it is after encoding and decoding, and throws `Misfit` if it has no encoding. A value that
+ * already has this form is returned itself. `before` is what was in the same place before, or `nothing`. The parts that
+ * both share are not visited.
+ */
+export type Conform = (value: unknown, before: unknown, walk: Walk) => unknown
+
+/** Takes the place of an earlier value that does not exist. */
+export const nothing: unique symbol = Symbol("nothing")
+
+/** Receives what is wrong with a value that can still be stored. `place` returns its path. */
+export type Warn = (reason: string, place: () => string) => void
+
+/** The end of the reason for a value that breaks a filter. */
+export const breach = ", so it breaks a filter of its Schema"
+
+/** A value that has no encoding. The message starts with its path. */
+export class Misfit extends TypeError {}
+
+/** Maximum number of keys at each end of a path in a message. */
+const shownKeys = 6
+
+export class Walk {
+  /** The nesting, as a `Writer` counts it. */
+  depth = 0
+  /** Set while excess fields are expected. */
+  isSilent = false
+  private readonly keys: Array<unknown> = []
+
+  constructor(
+    private readonly root: string,
+    private readonly onWarning?: Warn,
+    /**
+     * Whether it visits all of a value that is in memory, and no further page. The filters of objects then run too,
+     * which may take time for the whole object.
+     */
+    readonly isThorough = false
+  ) {}
+
+  get isHeard(): boolean {
+    return this.onWarning !== undefined
+  }
+
+  /** Visits the part at a key, if it has changed. */
+  part(key: unknown, conform: Conform, value: unknown, before: unknown): unknown {
+    if (Object.is(value, before)) return value
+    this.keys.push(key)
+    const conformed = conform(value, before, this)
+    this.keys.pop()
+    return conformed
+  }
+
+  fail(reason: string): never {
+    throw new Misfit(`${this.path()}: ${reason}`)
+  }
+
+  /** Fails for a value of another type. The message does not show the value, which may be a secret. */
+  expect(what: string, value: unknown): never {
+    return this.fail(`expected ${what}, found ${kindOf(value)}`)
+  }
+
+  warn(reason: string): void {
+    this.onWarning?.(reason, () => this.path())
+  }
+
+  private path(): string {
+    const steps = this.keys.map(stepOf)
+    if (steps.length > 2 * shownKeys) steps.splice(shownKeys, steps.length - 2 * shownKeys, ".(...)")
+    return this.root + steps.join("")
+  }
+}
+
+const stepOf = (key: unknown): string => {
+  if (typeof key !== "string") return `[${typeof key === "object" && key !== null ? kindOf(key) : String(key)}]`
+  return /^[A-Za-z_$][\w$]{0,63}$/.test(key) ? `.${key}` : `[${JSON.stringify(key.slice(0, 200))}]`
+}
+
+const kindOf = (value: unknown): string => {
+  if (value === undefined || value === null) return String(value)
+  return Array.isArray(value) ? "an array" : typeof value === "object" ? "an object" : `a ${typeof value}`
+}

@@ -1,0 +1,224 @@
+/**
+ * The collections in a value. Only the elements that have changed are visited. To find them takes a comparison of
+ * references for each element, or less if the versions of a collection share their structure.
+ *
+ * @internal
+ */
+import * as Chunk from "effect/Chunk"
+import * as Equal from "effect/Equal"
+import * as HashMap from "effect/HashMap"
+import * as HashSet from "effect/HashSet"
+import * as List from "effect/List"
+import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
+import * as SortedSet from "effect/SortedSet"
+import type { Node } from "../../../core/internal/trie.js"
+import { Branch, childrenOf, UnreadLeaf, walk as entriesOf } from "../../../core/internal/trie.js"
+import { PersistentMap } from "../../../core/PersistentMap.js"
+import type { Conform } from "./Walk.js"
+import { nothing } from "./Walk.js"
+
+export const array = (item: Conform): Conform => (value, before, walk) => {
+  if (!Array.isArray(value)) return walk.expect("an array", value)
+  const earlier: ReadonlyArray<unknown> = Array.isArray(before) ? before : []
+  const shift = earlier.length - value.length
+  let copy: Array<unknown> | undefined = Object.getPrototypeOf(value) === Array.prototype ? undefined : [...value]
+  // `at` follows the same element in the earlier array, across insertions and removals
+  for (let i = 0, at = 0; i < value.length; i++, at++) {
+    const one: unknown = value[i]
+    if (one === undefined) {
+      if (!(i in value)) copy ??= [...value] // a hole
+    } else if (Object.is(one, earlier[at])) continue
+    else if (Object.is(one, earlier[at + 1])) {
+      at++
+      continue
+    } else if (i + shift >= 0 && Object.is(one, earlier[i + shift])) {
+      at = i + shift
+      continue
+    }
+    const conformed = walk.part(i, item, one, at < earlier.length ? earlier[at] : nothing)
+    if (!Object.is(conformed, one)) (copy ??= [...value])[i] = conformed
+    if (at < earlier.length && value[i + 1] === earlier[at]) at--
+  }
+  return copy ?? value
+}
+
+export const map = (key: Conform, member: Conform): Conform => (value, before, walk) => {
+  if (!(value instanceof Map)) return walk.expect("a Map", value)
+  const earlier = before instanceof Map ? before : undefined
+  let changes: Map<unknown, readonly [unknown, unknown]> | undefined
+  value.forEach((one, at) => {
+    const known = earlier?.get(at)
+    const isKnown = known !== undefined || earlier?.has(at) === true
+    if (isKnown && Object.is(known, one)) return
+    const name = isKnown ? at : walk.part(at, key, at, nothing)
+    const conformed = walk.part(at, member, one, isKnown ? known : nothing)
+    if (!Object.is(name, at) || !Object.is(conformed, one)) (changes ??= new Map()).set(at, [name, conformed])
+  })
+  if (changes === undefined && Object.getPrototypeOf(value) === Map.prototype) return value
+  return new Map(Array.from(value, (entry) => changes?.get(entry[0]) ?? entry))
+}
+
+export const set = (item: Conform): Conform => (value, before, walk) => {
+  if (!(value instanceof Set)) return walk.expect("a Set", value)
+  const earlier = before instanceof Set ? before : undefined
+  let changes: Map<unknown, unknown> | undefined
+  let i = 0
+  for (const one of value) {
+    const conformed = earlier?.has(one) === true ? one : walk.part(i, item, one, nothing)
+    if (!Object.is(conformed, one)) (changes ??= new Map()).set(one, conformed)
+    i++
+  }
+  if (changes === undefined && Object.getPrototypeOf(value) === Set.prototype) return value
+  return new Set(Array.from(value, (one) => changes?.has(one) === true ? changes.get(one) : one))
+}
+
+export const persistentMap = (member: Conform): Conform => (value, before, walk) => {
+  if (!(value instanceof PersistentMap)) return walk.expect("a PersistentMap", value)
+  const earlier: PersistentMap<unknown> = before instanceof PersistentMap ? before : PersistentMap.empty()
+  let all: PersistentMap<unknown> = value
+  for (const [key, one] of walk.isThorough ? inMemory(PersistentMap.rootOf(all)) : all.changesSince(earlier)) {
+    if (typeof key !== "string") return walk.expect("a string as a key", key)
+    const known = typeof one === "object" ? earlier.get(key) : undefined
+    const conformed = walk.part(key, member, one, known ?? nothing)
+    if (!Object.is(conformed, one)) all = all.set(key, conformed)
+  }
+  return all
+}
+
+function* inMemory(node: Node<unknown> | undefined): Generator<Entry> {
+  if (node === undefined || node instanceof UnreadLeaf) return
+  if (!(node instanceof Branch)) yield* entriesOf(node)
+  else if (node.bitmap !== 0) { for (const child of childrenOf(node)) yield* inMemory(child) }
+}
+
+/** A collection of Effect that is read as an array. */
+const sequence = <A>(
+  name: string,
+  is: (value: unknown) => value is A,
+  toArray: (all: A) => ReadonlyArray<unknown>,
+  make: (items: ReadonlyArray<unknown>, like: A) => A
+) =>
+(item: Conform): Conform => {
+  const items = array(item)
+  return (value, before, walk) => {
+    if (!is(value)) return walk.expect(name, value)
+    const all = toArray(value)
+    const conformed = items(all, is(before) ? toArray(before) : nothing, walk)
+    return conformed === all ? value : make(conformed as ReadonlyArray<unknown>, value) // `array` returns an array
+  }
+}
+
+export const chunk = sequence<Chunk.Chunk<unknown>>(
+  "a Chunk",
+  Chunk.isChunk,
+  Chunk.toReadonlyArray,
+  (items) => Chunk.unsafeFromArray(items)
+)
+
+export const sortedSet = sequence<SortedSet.SortedSet<unknown>>(
+  "a SortedSet",
+  SortedSet.isSortedSet,
+  (all) => Array.from(all),
+  (items, like) => SortedSet.union(SortedSet.filter(like, () => false), items)
+)
+
+export const list = (item: Conform): Conform => {
+  const items = array(item)
+  return (value, before, walk) => {
+    if (!List.isList(value)) return walk.expect("a List", value)
+    const earlier = List.isList(before) ? before : List.nil()
+    const rest = List.isCons(earlier) ? earlier.tail : earlier
+    const front: Array<unknown> = []
+    let shared = value
+    for (; List.isCons(shared) && shared !== earlier && shared !== rest; shared = shared.tail) front.push(shared.head)
+    const conformed = items(front, List.isNil(shared) ? List.toArray(earlier) : nothing, walk)
+    if (conformed === front) return value
+    return List.prependAll(shared, List.fromIterable(conformed as ReadonlyArray<unknown>)) // `array` returns an array
+  }
+}
+
+/** A key remains the same object, because another one could have another hash. */
+const hashKey = (key: Conform): Conform => (value, before, walk) => {
+  if (!Equal.equals(key(value, before, walk), value)) walk.warn("the key is not equal to itself after it is stored")
+  return value
+}
+
+export const hashMap = (key: Conform, member: Conform): Conform => {
+  const name = hashKey(key)
+  return (value, before, walk) => {
+    if (!HashMap.isHashMap(value)) return walk.expect("a HashMap", value)
+    const earlier = HashMap.isHashMap(before) ? before : HashMap.empty<unknown, unknown>()
+    let all = value
+    for (const [at, one] of changesOf(value, earlier)) {
+      const known = HashMap.get(earlier, at)
+      if (Option.isNone(known)) walk.part(at, name, at, nothing)
+      const conformed = walk.part(at, member, one, Option.isNone(known) ? nothing : known.value)
+      if (!Object.is(conformed, one)) all = HashMap.set(all, at, conformed)
+    }
+    return all
+  }
+}
+
+export const hashSet = (item: Conform): Conform => {
+  const name = hashKey(item)
+  return (value, before, walk) => {
+    if (!HashSet.isHashSet(value)) return walk.expect("a HashSet", value)
+    const earlier = HashSet.isHashSet(before) ? before : HashSet.empty<unknown>()
+    const [own, other] = [keysOf(value), keysOf(earlier)]
+    for (const one of own === undefined || other === undefined ? value : changesOf(own, other).map(([key]) => key)) {
+      if (!HashSet.has(earlier, one)) walk.part(one, name, one, nothing)
+    }
+    return value
+  }
+}
+
+// Effect has no public way to compare two versions of a `HashMap` by what they share. The functions below read its
+// tree, and use the public iteration if they do not recognise it.
+
+type Entry = readonly [unknown, unknown]
+
+type Tree =
+  | { readonly _tag: "EmptyNode" }
+  | { readonly _tag: "LeafNode"; readonly key: unknown; readonly value: Option.Option<unknown> }
+  | { readonly _tag: "IndexedNode" | "ArrayNode" | "CollisionNode"; readonly children: ReadonlyArray<Tree | undefined> }
+
+const keysOf = (all: HashSet.HashSet<unknown>): HashMap.HashMap<unknown, unknown> | undefined =>
+  Predicate.hasProperty(all, "_keyMap") && HashMap.isHashMap(all._keyMap) ? all._keyMap : undefined
+
+const treeOf = (all: HashMap.HashMap<unknown, unknown>): Tree | undefined =>
+  Predicate.hasProperty(all, "_root") ? all._root as Tree : undefined // `collect` checks the tags
+
+/** Returns at least the entries that the earlier version lacks or has with another value. */
+const changesOf = (
+  all: HashMap.HashMap<unknown, unknown>,
+  earlier: HashMap.HashMap<unknown, unknown>
+): ReadonlyArray<Entry> => {
+  const entries: Array<Entry> = []
+  const tree = treeOf(all)
+  return tree !== undefined && collect(tree, treeOf(earlier), entries) ? entries : Array.from(all)
+}
+
+/** Returns false for an unknown kind of node. */
+const collect = (node: Tree, before: Tree | undefined, into: Array<Entry>): boolean => {
+  switch (node._tag) {
+    case "EmptyNode":
+      return true
+    case "LeafNode":
+      if (Option.isSome(node.value)) into.push([node.key, node.value.value])
+      return true
+    case "IndexedNode":
+    case "ArrayNode":
+    case "CollisionNode": {
+      const earlier = before !== undefined && "children" in before ? before.children : [before]
+      const { children } = node
+      const isAligned = before?._tag === node._tag && earlier.length === children.length
+      return children.every((child, i) =>
+        child === undefined || child === earlier[i] || (!isAligned && earlier.includes(child)) ||
+        collect(child, earlier[i], into)
+      )
+    }
+    default:
+      return false
+  }
+}
