@@ -19,12 +19,13 @@ import { backoff, Patience } from "./backoff.js"
 import type { Results } from "./batch.js"
 import { Batch, commandsOf, Thrown } from "./batch.js"
 import type { ClientOptions, Port, Refusals } from "./clientPort.js"
+import type { Proposal } from "./copies.js"
+import { proposals } from "./copies.js"
 import type { Operation } from "./Flight.js"
 import { earliest, Flight } from "./Flight.js"
 import { tooLarge } from "./limits.js"
 import { oncePerTurn } from "./oncePerTurn.js"
 import { defectOf, unavailable, unknown } from "./outcomes.js"
-import { assertReadable } from "./readable.js"
 import { Reads } from "./Reads.js"
 import { Waiting } from "./Waiting.js"
 
@@ -41,24 +42,26 @@ export class Client<S, C, R> {
   private flights: ReadonlyArray<Flight<C, R>> = []
   private ordered: Flight<C, R> | undefined
   /** The commands of the next batches. Short ones overtake long ones, which have batches of their own. */
-  private readonly short = new Waiting<C, R>()
-  private readonly long = new Waiting<C, R>()
+  private readonly short = new Waiting<Proposal<C>, R>()
+  private readonly long = new Waiting<Proposal<C>, R>()
   private wasLong = false
   private readonly writer = new Writer(4_096)
   private readonly flushSoon = oncePerTurn((run) => this.port.soon(run), () => this.pump())
   private readonly decode: (bytes: Uint8Array, size: number) => ReadonlyArray<C>
+  private readonly proposalOf: (command: C) => Proposal<C>
   private readonly patience: Patience
   private pending = 0
   private refusal: Unavailable["reason"] = "NoLeader"
 
   constructor(
     private readonly port: Port<S, C, R>,
-    private readonly command: Codec<C>,
+    command: Codec<C>,
     private readonly options: ClientOptions
   ) {
     this.reads = new Reads(port, options)
     this.patience = new Patience(options.attemptMillis)
     this.decode = commandsOf(command)
+    this.proposalOf = proposals(command)
   }
 
   /** The number of commands and reads that wait for their end. */
@@ -70,8 +73,14 @@ export class Client<S, C, R> {
     if (this.isStopped) return onDone(unavailable("Stopped"))
     if (this.pending >= this.options.maxPending) return onDone(unavailable("Overloaded"))
     this.counters.proposals++
+    let proposal: Proposal<C>
+    try {
+      proposal = this.proposalOf(command)
+    } catch (error) {
+      return onDone(Exit.die(error))
+    }
     this.pending++
-    this.short.push(command, { onDone, deadline: this.port.now() + timeoutMillis })
+    this.short.push(proposal, { onDone, deadline: this.port.now() + timeoutMillis })
     this.port.busy()
     this.flushSoon()
   }
@@ -112,51 +121,54 @@ export class Client<S, C, R> {
     return count === 0 || count < Math.floor(this.options.maxInflight * 0.75)
   }
 
-  /** The next batch, as large as the limits allow. `undefined` if none of its commands could be encoded. */
+  /** The next batch, as large as the limits allow. `undefined` if all of its commands were refused. */
   private form(session: number, isLong: boolean): Flight<C, R> | undefined {
     const { maxBatchBytes, maxBatchCommands } = this.options
-    const { writer } = this
     const waiting = isLong ? this.long : this.short
-    const commands: Array<C> = []
+    const chosen: Array<Proposal<C>> = []
     const operations: Array<Operation<R>> = []
     const refusalOf = this.port.refusals?.()
-    writer.reset()
+    let bytes = 0
     let taken = 0
-    for (; taken < waiting.length && commands.length < maxBatchCommands; taken++) {
-      const command = waiting.commands[taken]!
+    for (; taken < waiting.length && chosen.length < maxBatchCommands && chosen[0]?.isAlone !== true; taken++) {
+      const proposal = waiting.commands[taken]!
       const operation = waiting.operations[taken]!
-      const before = writer.length
-      const refused = this.encode(command, refusalOf)
-      if (refused !== undefined) this.refuse(command, operation, refused)
-      else if (!isLong && writer.length - before > maxBatchBytes / 8) {
-        writer.truncate(before)
-        this.long.push(command, operation)
-      } else if (writer.length > maxBatchBytes && commands.length > 0) {
-        writer.truncate(before)
-        break
-      } else {
-        commands.push(command)
+      const { length } = proposal.bytes
+      const refusal = this.refusalOf(proposal, refusalOf)
+      if (refusal !== undefined) this.refuse(proposal, operation, refusal)
+      else if (!isLong && length > maxBatchBytes / 8) this.long.push(proposal, operation)
+      else if (chosen.length > 0 && (bytes + length > maxBatchBytes || proposal.isAlone)) break
+      else {
+        bytes += length
+        chosen.push(proposal)
         operations.push(operation)
       }
     }
     waiting.drop(taken)
-    if (commands.length === 0) return undefined
-    const batch = new Batch(commands, writer.finish(), this.decode)
-    const flight = new Flight<C, R>(session, ++this.sequence, batch, operations, this.port.now(), isLong)
+    if (chosen.length === 0) return undefined
+    this.sequence++
+    const flight = new Flight(session, this.sequence, this.batchOf(chosen), operations, this.port.now(), isLong, chosen)
     this.flights = [...this.flights, flight]
     this.counters.entries++
     return flight
   }
 
+  private batchOf(chosen: ReadonlyArray<Proposal<C>>): Batch<C> {
+    const { writer } = this
+    writer.reset()
+    for (const { bytes } of chosen) writer.raw(bytes)
+    return new Batch(chosen.map(({ command }) => command), writer.finish(), this.decode)
+  }
+
   /** The state may have room although it seems full. The node checks once more when it has caught up. */
-  private refuse(command: C, operation: Operation<R>, refused: Exit.Exit<never, Unavailable>): void {
-    const isFull = refused._tag === "Failure" && refused.cause._tag === "Fail" && refused.cause.error.reason === "Full"
-    if (!isFull || operation.isChecked === true) return this.settle(operation, refused)
+  private refuse(proposal: Proposal<C>, operation: Operation<R>, refusal: Unavailable): void {
+    const refused = Exit.fail(refusal)
+    if (refusal.reason !== "Full" || operation.isChecked === true) return this.settle(operation, refused)
     this.reads.read(
       () => undefined,
       (outcome) => {
         if (Exit.isFailure(outcome)) return this.settle(operation, refused)
-        this.short.push(command, { ...operation, isChecked: true })
+        this.short.push(proposal, { ...operation, isChecked: true })
         this.flushSoon()
       },
       "linearizable",
@@ -164,28 +176,16 @@ export class Client<S, C, R> {
     )
   }
 
-  /** Appends a command to the writer, or returns the outcome of a command that cannot be sent. */
-  private encode(command: C, refusalOf: Refusals<C>): Exit.Exit<never, Unavailable> | undefined {
-    const { writer } = this
-    const before = writer.length
-    const refuse = (exit: Exit.Exit<never, Unavailable>) => {
-      writer.truncate(before)
-      return exit
-    }
-    try {
-      this.command.encode(command, writer)
-      assertReadable(this.command, writer, before)
-    } catch (error) {
-      return refuse(Exit.die(error))
-    }
-    const size = writer.length - before
+  /** Returns why a command cannot be sent. */
+  private refusalOf({ bytes, command }: Proposal<C>, refusalOf: Refusals<C>): Unavailable | undefined {
     const { largestCommand } = this.options
-    const refusal = size > largestCommand.bytes
-      ? tooLarge(size, largestCommand)
-      : refusalOf?.(new Reader(writer.bytes, before, writer.length), command)
-    if (refusal !== undefined) return refuse(Exit.fail(refusal))
-    if (size > this.counters.largestCommandBytes) this.counters.largestCommandBytes = size
-    return undefined
+    const refusal = bytes.length > largestCommand.bytes
+      ? tooLarge(bytes.length, largestCommand)
+      : refusalOf?.(new Reader(bytes), command)
+    if (refusal === undefined) {
+      this.counters.largestCommandBytes = Math.max(this.counters.largestCommandBytes, bytes.length)
+    }
+    return refusal
   }
 
   private attempt(flight: Flight<C, R>): void {
@@ -249,13 +249,16 @@ export class Client<S, C, R> {
     this.patience.answered(this.port.now() - flight.begun)
     this.reads.saw(index)
     const { operations } = flight
+    const { copyOf } = this.port
     for (let i = 0; i < operations.length; i++) {
       const operation = operations[i]
       if (operation === undefined) continue
       const result = results[i] as R | Thrown // one result per command
       this.settle(
         operation,
-        result instanceof Thrown ? Exit.die(defectOf(result)) : Exit.succeed(result)
+        result instanceof Thrown
+          ? Exit.die(defectOf(result))
+          : Exit.succeed(copyOf === undefined ? result : copyOf(result))
       )
     }
     this.flushSoon()
@@ -266,15 +269,11 @@ export class Client<S, C, R> {
     if (flight.session === this.session) this.session = undefined
     if (flight.open > 0) return this.giveUp(flight, unknown("SessionExpired"))
     this.end(flight)
-    const asked = flight.batch.commands
-    const commands: Array<C> = []
-    const operations: Array<Operation<R>> = []
-    flight.operations.forEach((operation, i) => {
-      if (operation === undefined) return
-      commands.push(asked[i]!)
-      operations.push(operation)
-    })
-    this.short.restore(commands, operations)
+    const { operations } = flight
+    this.short.restore(
+      flight.proposals.filter((_, i) => operations[i] !== undefined),
+      operations.filter((operation) => operation !== undefined)
+    )
     this.flushSoon()
   }
 
@@ -346,11 +345,9 @@ export class Client<S, C, R> {
 
   /** Removes the commands that were given up from a batch that no node has, so that none is executed. */
   private shrink(flight: Flight<C, R>): void {
-    const { batch, operations } = flight
-    const commands = batch.commands.filter((_, i) => operations[i] !== undefined)
-    this.writer.reset()
-    for (const command of commands) this.command.encode(command, this.writer)
-    flight.batch = new Batch(commands, this.writer.finish(), this.decode)
+    const { operations } = flight
+    flight.proposals = flight.proposals.filter((_, i) => operations[i] !== undefined)
+    flight.batch = this.batchOf(flight.proposals)
     flight.operations = operations.filter((operation) => operation !== undefined)
   }
 

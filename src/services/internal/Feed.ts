@@ -7,12 +7,15 @@
  */
 import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
+import { identity } from "effect/Function"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import type { Codec } from "../../network/Codec.js"
 import type { Applied } from "../ReplicatedStateMachine.js"
 import { Compacted } from "../ReplicatedStateMachine.js"
 import type { Batch, Results } from "./batch.js"
 import { Thrown } from "./batch.js"
+import { copier } from "./copies.js"
 
 interface Executed<C, R> {
   readonly index: number
@@ -36,8 +39,18 @@ export class Feed<C, R> {
 
   private bytes = 0
 
+  private copyOfCommand: (command: C) => C = identity
+  private copyOfResult: (result: R) => R = identity
+
   /** Keeps at least `capacity` commands and at most about twice as many, unless they exceed `maxBytes`. */
   constructor(private readonly capacity: number, private readonly maxBytes = 16_777_216) {}
+
+  /** Gives each watcher its own copies, because commands and results may share objects with the state. */
+  copying({ command, result }: { readonly command: Codec<C>; readonly result: Codec<R> }): this {
+    this.copyOfCommand = copier(command)
+    this.copyOfResult = copier(result)
+    return this
+  }
 
   /** The state of a node that has not reported any command yet. */
   begin(revision: number): void {
@@ -148,15 +161,15 @@ export class Feed<C, R> {
       if (this.batches[middle]!.last < revision) low = middle + 1
       else high = middle
     }
-    const { command, first, index, result } = this.batches[low]!
-    const { commands } = command
+    const { command: { commands }, first, index, result } = this.batches[low]!
     const found: Array<Applied<C, R>> = []
     let next = first
     for (let i = 0; i < commands.length; i++) {
       const one = result.results[i]
       if (one instanceof Thrown) continue // it has no revision
       if (next >= revision) {
-        found.push({ revision: next, index, command: commands[i]!, result: one as R }) // one result per command
+        const command = this.copyOfCommand(commands[i]!)
+        found.push({ revision: next, index, command, result: this.copyOfResult(one as R) }) // one result per command
       }
       next++
     }

@@ -5,6 +5,7 @@
  */
 import type { Outcome } from "../ReplicatedStateMachine.js"
 import type { Batch } from "./batch.js"
+import type { Proposal } from "./copies.js"
 
 export interface Operation<R> {
   readonly onDone: (outcome: Outcome<R>) => void
@@ -30,7 +31,9 @@ export class Flight<C, R> {
     public operations: Array<Operation<R> | undefined>,
     readonly begun: number,
     /** Whether it has long commands. */
-    readonly isLong = false
+    readonly isLong = false,
+    /** The commands of the batch. */
+    public proposals: ReadonlyArray<Proposal<C>> = []
   ) {
     this.deadline = earliest(operations)
   }

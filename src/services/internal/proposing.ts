@@ -9,6 +9,7 @@ import { maxBatchCommands } from "./batch.js"
 import type { Results } from "./batch.js"
 import type { Capacity } from "./Capacity.js"
 import { Client } from "./Client.js"
+import { copier } from "./copies.js"
 import type { Host } from "./host.js"
 import { isAdministered } from "./membershipCodec.js"
 import { laterRefusalsOf, refusalsOf, remembered } from "./refusals.js"
@@ -44,6 +45,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
       now,
       soon: queueMicrotask,
       busy: () => alarm.ring(),
+      copyOf: copier(machine.result),
       refusals: () => {
         const around = [settings.node, recentMembers(), host.links(), now() - host.begun] as const
         const unreadable = refusalsOf(layout, ...around)
