@@ -18,6 +18,7 @@ import type { Unavailable } from "../ReplicatedStateMachine.js"
 import { backoff, Patience } from "./backoff.js"
 import type { Results } from "./batch.js"
 import { Batch, commandsOf, Thrown } from "./batch.js"
+import { sequenceAfter } from "./checking.js"
 import type { ClientOptions, Port, Refusals } from "./clientPort.js"
 import type { Proposal } from "./copies.js"
 import { proposals } from "./copies.js"
@@ -146,7 +147,7 @@ export class Client<S, C, R> {
     }
     waiting.drop(taken)
     if (chosen.length === 0) return undefined
-    this.sequence++
+    this.sequence = sequenceAfter(this.sequence, this.port.isChecked?.() === true)
     const flight = new Flight(session, this.sequence, this.batchOf(chosen), operations, this.port.now(), isLong, chosen)
     this.flights = [...this.flights, flight]
     this.counters.entries++

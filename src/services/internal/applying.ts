@@ -13,6 +13,7 @@ import { StorageCorrupt, StorageFailed } from "../../storage/StorageError.js"
 import type { Machine } from "../ReplicatedStateMachine.js"
 import type { Batch } from "./batch.js"
 import { executable, Results, resultsCodec, Thrown } from "./batch.js"
+import { checking, isCheckedAt } from "./checking.js"
 import type { Chronicle } from "./chronicle.js"
 import { chronicleCodec } from "./chronicle.js"
 import type { Control } from "./control.js"
@@ -214,6 +215,7 @@ export const batched = <S, C, R>(
   paging?: Paging<S, R>
 ): StateMachine<Versioned<S>, Batch<C>, Results<R>> => {
   const codec = imageCodec(machine, chronicle)
+  const checked = checking(machine)
   let series = {}
   let marked: object | undefined
   /** It remains decoded, because watchers read it next. */
@@ -228,7 +230,7 @@ export const batched = <S, C, R>(
     keep: () => {
       series = {}
     },
-    apply: (before, batch, index = 0, given = {}) => {
+    apply: (before, batch, index = 0, given = {}, sequence = 0) => {
       if (batch.size === 0) {
         marked = given // a mark keeps the state before the next command
         series = {}
@@ -244,7 +246,7 @@ export const batched = <S, C, R>(
         return { state: { ...before, revision: before.revision + result.executed }, result }
       }
       size?.applied(machine, before.state, commands, batch.bytes.length)
-      const rules = machine
+      const rules = isCheckedAt(sequence) ? checked : machine
       const { executed, results, state } = together(rules, before, commands, given === marked ? series : given) ??
         oneByOne(rules, before, commands)
       applied(batch)

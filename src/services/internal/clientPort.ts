@@ -31,6 +31,8 @@ export interface Port<S, C, R> {
   readonly busy: () => void
   /** The check that refuses a command which some voter cannot read or which does not fit into the state. */
   readonly refusals?: () => Refusals<C>
+  /** Whether the replicas must check the next batch (`checking.ts`). */
+  readonly isChecked?: () => boolean
   /** Returns a copy of a result for its caller. */
   readonly copyOf?: (result: R) => R
 }

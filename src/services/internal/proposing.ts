@@ -3,17 +3,22 @@
  *
  * @internal
  */
+import type { NodeId } from "../../core/NodeId.js"
 import type { Machine } from "../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "./algorithm.js"
 import { maxBatchCommands } from "./batch.js"
 import type { Results } from "./batch.js"
 import type { Capacity } from "./Capacity.js"
+import { firstChecking, needsCheck } from "./checking.js"
 import { Client } from "./Client.js"
 import { copier } from "./copies.js"
 import type { Host } from "./host.js"
 import { isAdministered } from "./membershipCodec.js"
 import { laterRefusalsOf, refusalsOf, remembered } from "./refusals.js"
 import type { Alarm } from "./ticking.js"
+
+/** For so long after the start, a member that has not connected counts as one of an earlier release. */
+const meetingMillis = 10_000
 
 /** The functions of its replica that the client uses, apart from the node. */
 interface Port {
@@ -32,6 +37,11 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   { alarm, now, onDoubt }: Port
 ): Client<S, C, R> => {
   const recentMembers = remembered(now, host.members)
+  const isCheckNeeded = needsCheck(machine)
+  const checks = (node: NodeId): boolean => {
+    const protocol = node === settings.node ? firstChecking : host.links()?.peer?.(node)?.protocol
+    return protocol === undefined ? now() - host.begun >= meetingMillis : protocol >= firstChecking
+  }
   capacity.warnings.follow(machine)
   return new Client<S, C, R>(
     {
@@ -45,6 +55,10 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
       now,
       soon: queueMicrotask,
       busy: () => alarm.ring(),
+      isChecked: () => {
+        const members = isCheckNeeded ? recentMembers() : []
+        return members.length > 0 && members.every(({ node }) => checks(node))
+      },
       copyOf: copier(machine.result),
       refusals: () => {
         const around = [settings.node, recentMembers(), host.links(), now() - host.begun] as const
