@@ -4,11 +4,15 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as FiberHandle from "effect/FiberHandle"
 import * as Metric from "effect/Metric"
 import * as MetricBoundaries from "effect/MetricBoundaries"
 import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
-import type { Image, SnapshotMade, SnapshotReply } from "../../protocols/replication/Types.js"
+import { CodecError } from "../../network/Codec.js"
+import { misfitIn } from "../../network/internal/conformance/conformance.js"
+import { nothing } from "../../network/internal/conformance/Walk.js"
+import type { Image, SnapshotMade, SnapshotReply, TakeSnapshot } from "../../protocols/replication/Types.js"
 import { StorageClosed } from "../../storage/StorageError.js"
 import type { Machine } from "../StateMachine.js"
 import type { Versioned } from "./applying.js"
@@ -18,6 +22,7 @@ import type { CheckpointDigests } from "./checkpointDigests.js"
 import * as Imaging from "./imaging.js"
 import type { Made, PagedImages } from "./pagedImages.js"
 import type { StateSize } from "./StateSize.js"
+import { warningOf } from "./Warnings.js"
 import type { Layout } from "./written.js"
 
 const times = Metric.histogram(
@@ -32,10 +37,28 @@ const latePart = 0.25
 /** An image is behind when `latePart` of the state was applied since its request, within these limits. */
 const [leastBehindBytes, mostBehindBytes] = [16 * 1024 * 1024, 64 * 1024 * 1024]
 
+/** The pause before an image is tried again. It is also at least `retryRarity` times as long as the last attempt. */
+const retryMillis = 1_000
+const retryRarity = 10
+
+/** A state without an encoding. An unchecked command has produced it. */
+class Unstorable extends TypeError {}
+
+/** Explains an error of an image, if the state is its cause. */
+const unstorable = <S, C, R>({ disk, state }: Machine<S, C, R>, value: S, cause: unknown): unknown => {
+  const isOfValue = cause instanceof CodecError || cause instanceof TypeError || cause instanceof RangeError
+  if (!isOfValue || disk !== undefined) return cause
+  return new Unstorable(
+    `the state cannot be encoded (${misfitIn(state, value, nothing) ?? cause.message}); propose a command that ` +
+      "repairs it, or start the nodes with a Schema that has this value",
+    { cause }
+  )
+}
+
 /** The functions of its replica that the images need. */
 export interface Host {
   readonly request: (
-    made: SnapshotMade,
+    made: SnapshotMade | TakeSnapshot,
     onReply: (reply: SnapshotReply | { readonly _tag: string } | undefined) => void
   ) => "accepted" | "overloaded" | "stopped"
   readonly crash: (defect: unknown) => void
@@ -66,12 +89,32 @@ export const make = <S, C, R>(
     let dueAt = now()
     let bytesAtDue = size.appliedBytes
     const { disk } = machine
+    /** Set while the protocol waits for an image that cannot be made. */
+    let stall: { readonly bytes: number; readonly until: number } | undefined
+    function* encoded(image: Image<Versioned<S>, Results<R>>): Imaging.Making<Made> {
+      try {
+        return yield* images.make(codec, image, layout.text, { expected: size.bytes, isAllowed: mayPage })
+      } catch (error) {
+        throw unstorable(machine, image.state.state, error)
+      }
+    }
+    /** Asks for the snapshot of a later state, which a command may have repaired. */
+    const retrying = Effect.whileLoop({
+      while: () => stall !== undefined,
+      body: () => Effect.sleep(retryMillis),
+      step: () => {
+        if (stall === undefined || size.appliedBytes === stall.bytes || now() < stall.until) return
+        request({ _tag: "TakeSnapshot" }, () => {})
+      }
+    })
+    const retry = yield* FiberHandle.makeRuntime<never>()
     function* making(image: Image<Versioned<S>, Results<R>>): Imaging.Making<Digested> {
+      stall = undefined
       measured = size.due("Snapshot")
       dueAt = now()
       bytesAtDue = size.appliedBytes
       if (disk !== undefined) yield disk.flush // the image refers to the state
-      const made = yield* images.make(codec, image, layout.text, { expected: size.bytes, isAllowed: mayPage })
+      const made = yield* encoded(image)
       if (digests === undefined) return made
       let digest: string | undefined
       try {
@@ -110,6 +153,12 @@ export const make = <S, C, R>(
         isPast(Math.max(lateBytes(), leastBehindBytes)),
       drop: (made) => made.release(),
       fail: (error) => {
+        // the log still has the commands; members that prove their states cannot continue without the image
+        if (error instanceof Unstorable && digests === undefined) {
+          warningOf(machine)(error.message, () => "no snapshot is taken")
+          stall = { bytes: bytesAtDue, until: now() + retryRarity * (now() - dueAt) }
+          return void retry(retrying)
+        }
         // the storage is closed, so this image is no longer needed
         if (!(error instanceof StorageClosed)) {
           crash(error)
