@@ -28,6 +28,7 @@ import * as Stream from "effect/Stream"
 import * as ActorSystem from "../actor/ActorSystem.js"
 import * as NodeId from "../core/NodeId.js"
 import type { Codec } from "../network/Codec.js"
+import { decodeSync, encodeSync } from "../network/Codec.js"
 import type { Network } from "../network/Network.js"
 import * as Node from "../node/ProtocolNode.js"
 import type { Operation } from "../protocols/two-phase-commit/Store.js"
@@ -197,7 +198,7 @@ const participant = (
     )
   const vote = (request: Request & { readonly _tag: "Prepare" | "Write" }): Effect.Effect<void, VoteNo | Transient> =>
     Effect.flatMap(
-      ask(request),
+      Effect.flatMap(copyOf(request.operations), (operations) => ask({ ...request, operations })),
       (reply) => reply._tag === "Refused" ? Effect.fail(new VoteNo({ reason: reply.reason })) : Effect.void
     )
   const decide = (decision: "commit" | "abort") => (transaction: TxId) =>
@@ -230,3 +231,10 @@ const never: Codec<never> = {
   encode: () => undefined,
   decode: (reader) => reader.fail("a store hears no messages")
 }
+
+/** The operations as the journal will have them. The caller may change its own while they wait for a lock. */
+const copyOf = (operations: ReadonlyArray<Operation>): Effect.Effect<ReadonlyArray<Operation>, VoteNo> =>
+  Effect.try({
+    try: () => decodeSync(operationsCodec, encodeSync(operationsCodec, operations)),
+    catch: (error) => new VoteNo({ reason: `the operations cannot be stored: ${String(error)}` })
+  })
