@@ -42,6 +42,14 @@ const bank = (westLate: (length: number) => number = () => 0, eastLate = westLat
   })
 
 describe("a transactional store", () => {
+  it.scoped("votes no for a value that it cannot store", () =>
+    Effect.gen(function*() {
+      const { commit, east } = yield* bank()
+      const outcome = yield* going(commit.run([enlist(east, [{ _tag: "Put", key: "x", value: 5 as never }])]))
+      expect(outcome).toMatchObject({ _tag: "Aborted", reason: "VotedNo" })
+      expect(yield* going(east.get("x"))).toEqual(Option.none())
+    }))
+
   it.scoped("executes a whole transaction or nothing", () =>
     Effect.gen(function*() {
       const { balances, commit, east, west } = yield* bank()

@@ -1,0 +1,111 @@
+/** Generates Schemas with their values: valid ones, ones that decoding would change, and ones of another type. */
+import * as Chunk from "effect/Chunk"
+import * as Either from "effect/Either"
+import * as HashMap from "effect/HashMap"
+import * as HashSet from "effect/HashSet"
+import * as List from "effect/List"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import type { Prng } from "synod/core/Prng"
+
+export type Any = Schema.Schema<unknown, unknown>
+
+export interface Kind {
+  readonly schema: Any
+  /** Returns a value that shares parts with an earlier one. `leaf` may replace each value without parts. */
+  readonly next: (before: unknown, leaf: (valid: unknown) => unknown) => unknown
+}
+
+/** The first three have the same hash in Effect, and so have the next two. */
+export const keys = ["?u", "@j", "ak", "Xq", "yp", "7", "__proto__", "\ud800"]
+
+const kind = (schema: Schema.Schema.All, next: Kind["next"]): Kind => ({ schema: schema as Any, next })
+
+const cast = <A>(before: unknown, otherwise: A): A => before === undefined ? otherwise : before as A
+
+export const kindOf = (random: Prng, depth: number): Kind => {
+  const pick = <A>(...all: ReadonlyArray<A>): A => all[random.below(all.length)]!
+  const plain = (schema: Schema.Schema.All, ...all: ReadonlyArray<unknown>) => kind(schema, (_, f) => f(pick(...all)))
+  if (depth === 0) {
+    return pick(
+      plain(Schema.String, "", "a", "\udc00", "\uFEFFa"),
+      plain(Schema.Number, 0, -0, NaN, 1.5, 2 ** 60),
+      plain(Schema.NonNegativeInt, 0, 7, -1),
+      plain(Schema.NumberFromString, 0, -0, 3),
+      plain(Schema.Boolean, true, false),
+      plain(Schema.Literal("x", 1), "x", 1),
+      plain(Schema.Date, new Date(0), new Date(5)),
+      plain(Schema.Uint8ArrayFromSelf, Uint8Array.of(1), Buffer.of(2)),
+      plain(Schema.Unknown, null, [1, { b: 1, a: undefined }], Object.create(null))
+    )
+  }
+  const { next, schema: of } = kindOf(random, depth - 1)
+  const other = kindOf(random, random.below(depth))
+  const items = (before: Iterable<unknown>, leaf: (valid: unknown) => unknown): Array<unknown> => {
+    const all = [...before]
+    const at = random.below(all.length + 1)
+    return pick(
+      () => all.toSpliced(at, 0, next(undefined, leaf)),
+      () => all.toSpliced(at, 1, next(all[at], leaf)),
+      () => [...all.slice(1), next(undefined, leaf)]
+    )()
+  }
+  const fields = { note: Schema.optional(other.schema), a: of, b: other.schema }
+  const record: Kind["next"] = (before, leaf) => {
+    const { a, b } = cast<{ a?: unknown; b?: unknown }>(before, {})
+    const own = { a: next(a, leaf), b: before === undefined ? other.next(b, leaf) : b }
+    return pick<() => object>(
+      () => own,
+      () => ({ b: own.b, a: own.a }),
+      () => ({ ...own, excess: 1 }),
+      () => ({ note: undefined, ...own }),
+      () => ({ note: other.next(undefined, leaf), ...own })
+    )()
+  }
+  class Box extends Schema.Class<Box>("Box")({ a: of, b: other.schema }) {}
+  class Crate extends Box {}
+  const key = () => pick(...keys)
+  return pick(
+    kind(Schema.Struct(fields), record),
+    kind(Schema.Array(of), (before, leaf) => items(cast(before, []), leaf)),
+    kind(Schema.Chunk(of), (before, leaf) => Chunk.fromIterable(items(cast(before, []), leaf))),
+    kind(Schema.List(of), (before, leaf) => List.cons(next(undefined, leaf), cast(before, List.empty()))),
+    kind(Schema.Tuple(of, other.schema), (_, leaf) => [next(undefined, leaf), other.next(undefined, leaf)]),
+    kind(Schema.NullOr(of), (before, leaf) => random.below(5) === 0 ? null : next(before ?? undefined, leaf)),
+    kind(Schema.Option(of), (_, leaf) => Option.some(next(undefined, leaf))),
+    kind(Schema.Either({ left: of, right: of }), (_, leaf) => pick(Either.left, Either.right)(next(undefined, leaf))),
+    kind(Schema.ReadonlySet(of), (before, leaf) => new Set(items(cast(before, []), leaf))),
+    kind(Schema.HashSet(Schema.String), (before, leaf) => HashSet.add(cast(before, HashSet.empty()), leaf(key()))),
+    kind(Box, (before, leaf) => {
+      const { a, b } = record(before, leaf) as Box
+      return new (pick(Box, Crate))({ b, a }, { disableValidation: true })
+    }),
+    kind(Schema.Record({ key: Schema.String, value: of }), (before, leaf) => ({
+      ...cast(before, {}),
+      [pick("b", "a", "7")]: next(undefined, leaf)
+    })),
+    kind(Schema.ReadonlyMap({ key: Schema.String, value: of }), (before, leaf) => {
+      const [all, at] = [new Map(cast<Map<string, unknown>>(before, new Map())), key()]
+      return all.set(at, next(all.get(at), leaf))
+    }),
+    ...[Schema.HashMap, Schema.HashMap, Schema.HashMapFromSelf].map((make) =>
+      kind(make({ key: Schema.String, value: of }), (before, leaf) => {
+        const [all, at] = [cast(before, HashMap.empty<string, unknown>()), key()]
+        return HashMap.set(all, at, next(Option.getOrUndefined(HashMap.get(all, at)), leaf))
+      })
+    )
+  )
+}
+
+/** All that a program can observe of a value, with the order of iteration. */
+export const observed = (value: unknown): unknown => {
+  if (typeof value !== "object" || value === null) return value
+  const name = Object.getPrototypeOf(value)?.constructor?.name
+  if (value instanceof Date) return [name, value.getTime()]
+  if (Option.isOption(value)) return [value._tag, ...Option.toArray(value).map(observed)]
+  if (Either.isEither(value)) return [value._tag, observed(Either.merge(value))]
+  return [
+    name,
+    Symbol.iterator in value ? Array.from(value as Iterable<unknown>, observed) : observed(Object.entries(value))
+  ]
+}
