@@ -6,6 +6,7 @@
  * decides. After a crash, the restarted node rolls back what it had prepared without promising to commit it.
  * Requirements: `max_prepared_transactions` above 0, which is not PostgreSQL's default, and the package `@effect/sql`
  * with a client for PostgreSQL. Because of this package, import the module by its path.
+ * Connections: the work uses the pool of the client. The participant opens up to four more, which end branches.
  * Non-goals: isolation beyond that of PostgreSQL for the rows of each database.
  * Source: the PostgreSQL manual, "PREPARE TRANSACTION" and "pg_prepared_xacts".
  *
@@ -31,7 +32,6 @@
  */
 import * as SqlClient from "@effect/sql/SqlClient"
 import type { SqlError } from "@effect/sql/SqlError"
-import type { Fragment } from "@effect/sql/Statement"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -40,6 +40,8 @@ import { codeOf, quoted, reasonOf, unquoted } from "../network/internal/postgres
 import type { Participant, TxId } from "./AtomicCommit.js"
 import { Transient, VoteNo } from "./AtomicCommit.js"
 import { make as branchNames, maxBytes } from "./internal/branchNames.js"
+import type { Access } from "./internal/postgresAccess.js"
+import { accessOf } from "./internal/postgresAccess.js"
 import { backendOf, code, prepare, preparing } from "./internal/postgresBranch.js"
 
 /**
@@ -105,52 +107,59 @@ export const make = <P>(
   options: Options<P>
 ): Effect.Effect<Participant<P>, PreparedTransactionsDisabled | SqlError, SqlClient.SqlClient> =>
   Effect.gen(function*() {
-    const sql = (yield* SqlClient.SqlClient).withoutTransforms()
+    const client = yield* SqlClient.SqlClient
+    const sql = client.withoutTransforms()
     const [settings] = yield* sql<{ readonly database: string; readonly most: string }>`
       SELECT current_database() AS database, current_setting('max_prepared_transactions') AS most`
     if (settings === undefined || Number(settings.most) === 0) {
       return yield* new PreparedTransactionsDisabled({ database: settings?.database ?? "" })
     }
-    return participant(sql, options)
+    const access = accessOf(client)
+    yield* Effect.ignore(access.examine) // the first branch tries again
+    return participant(access, options)
   })
 
-const participant = <P>(sql: SqlClient.SqlClient, { id, owner, work }: Options<P>): Participant<P> => {
+const participant = <P>(access: Access, { id, owner, work }: Options<P>): Participant<P> => {
   const names = branchNames(owner, id)
   /** The branches that PostgreSQL has prepared, and that have not ended. */
   const prepared = new Set<TxId>()
   /** The branches whose connection broke during the preparation, with the backend that may still complete it. */
-  const unsure = new Map<TxId, unknown>()
+  const unsure = new Map<TxId, string>()
 
   /** Ends a branch. Returns whether it existed. */
   const end = (command: "COMMIT" | "ROLLBACK", tx: TxId): Effect.Effect<boolean, Transient> =>
     Effect.exists(names.all(tx), (name) =>
-      Effect.matchEffect(sql.unsafe(`${command} PREPARED ${quoted(name)}`), {
+      Effect.matchEffect(access.run(`${command} PREPARED ${quoted(name)}`), {
         onSuccess: () => Effect.succeed(true),
         onFailure: (error) =>
           codeOf(error) === code.undefinedObject ? Effect.succeed(false) : Effect.fail(transient(error))
       }))
 
   const commit = (tx: TxId): Effect.Effect<void, Transient> =>
-    Effect.flatMap(
-      end("COMMIT", tx),
-      (isThere) => prepared.delete(tx) && !isThere ? Effect.logWarning(vanished(names.of(tx))) : Effect.void
-    )
+    Effect.flatMap(end("COMMIT", tx), (isThere) => {
+      access.ended(names.of(tx))
+      return prepared.delete(tx) && !isThere ? Effect.logWarning(vanished(names.of(tx))) : Effect.void
+    })
 
   const abort = (tx: TxId): Effect.Effect<void, Transient> =>
     Effect.suspend(() => {
       const stopped = unsure.has(tx)
-        ? terminate(sql, sql.literal(`${backendOf("pid", "xact_start")} = ${quoted(String(unsure.get(tx)))}`))
+        ? terminate(access, `${backendOf("pid", "xact_start")} = $1`, unsure.get(tx))
         : Effect.void
       return Effect.map(Effect.zipRight(stopped, end("ROLLBACK", tx)), () => {
+        access.ended(names.of(tx))
         unsure.delete(tx)
         prepared.delete(tx)
       })
     })
 
   /** The preparations that a former process of this node started, and that may still run. */
-  const leftRunning = sql<{ readonly pid: number; readonly query: string }>`SELECT pid, query FROM pg_stat_activity
-    WHERE datname = current_database() AND state = 'active' AND query LIKE ${`${preparing}%`}`.pipe(
-    Effect.map((rows) => rows.filter(({ query }) => names.txOf(unquoted(query.slice(preparing.length))) !== undefined))
+  const leftRunning = Effect.map(
+    access.run(
+      "SELECT pid, query FROM pg_stat_activity WHERE datname = current_database() AND state = 'active' AND query LIKE $1",
+      `${preparing}%`
+    ),
+    (rows) => rows.filter(({ query }) => names.txOf(unquoted(String(query).slice(preparing.length))) !== undefined)
   )
 
   return {
@@ -160,21 +169,29 @@ const participant = <P>(sql: SqlClient.SqlClient, { id, owner, work }: Options<P
       if (Buffer.byteLength(name) > maxBytes) {
         return Effect.fail(new VoteNo({ reason: `PostgreSQL accepts names of at most ${maxBytes} bytes, got ${name}` }))
       }
-      return prepare(sql, Effect.suspend(() => work(payload, tx)), name, (backend) => unsure.set(tx, backend)).pipe(
-        Effect.tap((answer) => Effect.sync(() => answer === "Prepared" && prepared.add(tx))),
-        Effect.tapError(() => unsure.has(tx) ? Effect.orDie(Effect.retry(abort(tx), patience)) : Effect.void)
+      const onUnsure = (backend: string) => unsure.set(tx, backend)
+      return prepare(access, { name, tx, work: Effect.suspend(() => work(payload, tx)), onUnsure }).pipe(
+        Effect.tap((answer) => Effect.sync(() => answer === "Prepared" ? prepared.add(tx) : access.ended(name))),
+        Effect.tapError(() =>
+          unsure.has(tx) ? Effect.orDie(Effect.retry(abort(tx), patience)) : Effect.sync(() => access.ended(name))
+        )
       )
     },
     commit,
     abort,
     recover: Stream.unwrap(
       Effect.gen(function*() {
+        yield* access.examine
         const left = yield* leftRunning
-        if (left.length > 0) yield* terminate(sql, sql.in("pid", left.map(({ pid }) => pid)))
-        const rows = yield* sql<{ readonly gid: string }>`
-          SELECT gid FROM pg_prepared_xacts WHERE database = current_database() AND gid LIKE 'synod%'`
-        const all = rows.flatMap(({ gid }) => names.txOf(gid) ?? [])
-        for (const tx of all) prepared.add(tx)
+        if (left.length > 0) yield* terminate(access, "pid = ANY($1::int[])", left.map(({ pid }) => pid))
+        const rows = yield* access.run(
+          "SELECT gid FROM pg_prepared_xacts WHERE database = current_database() AND gid LIKE 'synod%'"
+        )
+        const all = rows.flatMap(({ gid }) => names.txOf(String(gid)) ?? [])
+        for (const tx of all) {
+          prepared.add(tx)
+          access.found(names.of(tx), tx)
+        }
         return Stream.fromIterable(all)
       }).pipe(Effect.mapError((error) => error instanceof Transient ? error : transient(error)))
     )
@@ -185,8 +202,8 @@ const participant = <P>(sql: SqlClient.SqlClient, { id, owner, work }: Options<P
 const patience = Schedule.union(Schedule.exponential(50), Schedule.spaced(1_000))
 
 /** Terminates backends, and returns when they have ended. */
-const terminate = (sql: SqlClient.SqlClient, which: Fragment): Effect.Effect<void, Transient> =>
-  sql`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE ${which}`.pipe(
+const terminate = (access: Access, which: string, value: unknown): Effect.Effect<void, Transient> =>
+  access.run(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE ${which}`, value).pipe(
     Effect.mapError(transient),
     Effect.flatMap((rows) =>
       rows.length === 0

@@ -47,6 +47,10 @@ export const codeOf = (error: unknown): string | undefined => {
   return undefined
 }
 
+/** Errors of the client have other codes, or none. */
+export const isSqlState = (code: string | undefined): code is string =>
+  code !== undefined && /^[0-9A-Z]{5}$/.test(code) && code !== "EPIPE"
+
 /** The innermost message of an error. */
 export const reasonOf = (error: unknown): string => {
   let reason = String(error)

@@ -8,8 +8,13 @@ import type { Connection } from "@effect/sql/SqlConnection"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import type { Rows } from "../../network/internal/postgresSessions.js"
 import { codeOf, quoted, reasonOf } from "../../network/internal/postgresSql.js"
+import * as Durations from "../../time/Durations.js"
+import type { TxId } from "../AtomicCommit.js"
 import { VoteNo } from "../AtomicCommit.js"
+import type { Access } from "./postgresAccess.js"
 
 /** SQLSTATEs that matter here. @internal */
 export const code = { undefinedObject: "42704", deadlock: "40P01", lockNotAvailable: "55P03" }
@@ -23,48 +28,74 @@ export const backendOf = (pid: string, start: string): string =>
 
 const begin = `BEGIN; SELECT ${backendOf("pg_backend_pid()", "now()")} AS backend`
 
+/** @internal */
+export interface Branch {
+  readonly name: string
+  readonly tx: TxId
+  readonly work: Effect.Effect<unknown, unknown>
+  /** The connection broke on the way, and this backend may still prepare the transaction. */
+  readonly onUnsure: (backend: string) => void
+}
+
 /**
  * Runs the work in a transaction and prepares it under the name. Work that answers "ReadOnly" wrote nothing, so its
- * transaction ends at once. The work can be interrupted, the end of the transaction cannot. `onUnsure`: the connection
- * broke on the way, and this backend may still prepare the transaction.
+ * transaction ends at once. The work can be interrupted, the end of the transaction cannot.
  *
  * @internal
  */
-export const prepare = (
-  sql: SqlClient.SqlClient,
-  work: Effect.Effect<unknown, unknown>,
-  name: string,
-  onUnsure: (backend: unknown) => void
-): Effect.Effect<"Prepared" | "ReadOnly", VoteNo> =>
+export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared" | "ReadOnly", VoteNo> =>
   Effect.uninterruptibleMask((restore) =>
-    Effect.flatMap(restore(sql.reserve), (connection) => {
-      const worked = Effect.provideService(restore(work), SqlClient.TransactionConnection, [connection, 0])
-      // a late request to cancel the work can hit the first attempt, and an open transaction must not return to the
-      // pool
+    Effect.gen(function*() {
+      const connection = yield* restore(access.admit(branch.name, branch.tx))
+      // a late request to cancel can hit the first attempt, and an open transaction must not return to the pool
       const rollback = Effect.ignore(Effect.retry(run(connection, "ROLLBACK"), { times: 2 }))
-      return run(connection, begin).pipe(
-        Effect.flatMap((rows) => Effect.map(worked, (answer) => [answer, rows.flat()[0]?.["backend"]] as const)),
-        Effect.onError(() => rollback),
-        Effect.flatMap(([answer, backend]) => {
-          if (answer === "ReadOnly") return Effect.as(run(connection, "COMMIT"), "ReadOnly" as const)
-          const prepared = Effect.tapError(
-            prepareTransaction(connection, name),
-            () => Effect.sync(() => onUnsure(backend))
-          )
-          return Effect.flatMap(
-            prepared,
-            (isPrepared) => isPrepared ? Effect.succeed("Prepared" as const) : new VoteNo({ reason: rolledBack })
-          )
-        })
+      const { backend, isReadOnly } = yield* Effect.gen(function*() {
+        const [begun] = (yield* run(connection, begin)).flat()
+        const backend = String(begun?.["backend"])
+        const own = cancellable(connection, access, backend)
+        const answer = yield* Effect.provideService(restore(branch.work), SqlClient.TransactionConnection, [own, 0])
+        return { backend, isReadOnly: answer === "ReadOnly" }
+      }).pipe(Effect.onError(() => rollback))
+      if (isReadOnly) return yield* Effect.as(run(connection, "COMMIT"), "ReadOnly" as const)
+      const isPrepared = yield* Effect.tapError(
+        prepareTransaction(connection, branch.name),
+        () => Effect.sync(() => branch.onUnsure(backend))
       )
+      return isPrepared ? "Prepared" as const : yield* new VoteNo({ reason: rolledBack })
     })
   ).pipe(Effect.scoped, Effect.catchAllCause((cause) => Effect.fail(refused(Cause.squash(cause)))))
+
+/**
+ * The connection for the work. The client would cancel an interrupted statement through its pool, which may be full of
+ * work that waits for this one. Its request could also arrive late, and hit another transaction.
+ */
+const cancellable = (connection: Connection, access: Access, backend: string): Connection => {
+  const cancel = access.run(
+    `SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE ${backendOf("pid", "xact_start")} = $1`,
+    backend
+  )
+  // a request has no effect before its statement has begun
+  const cancelling = Effect.repeatN(Effect.zipRight(Effect.ignore(cancel), Durations.sleep(100)), 50)
+  const guarded = <A>(statement: Effect.Effect<A, SqlError>) =>
+    Effect.uninterruptibleMask((restore) =>
+      Effect.flatMap(Effect.forkDaemon(statement), (fiber) =>
+        Effect.onInterrupt(
+          restore(Fiber.join(fiber)),
+          () => Effect.raceFirst(Effect.interruptible(Fiber.await(fiber)), Effect.interruptible(cancelling))
+        ))
+    )
+  return {
+    execute: (...all) => guarded(connection.execute(...all)),
+    executeRaw: (...all) => guarded(connection.executeRaw(...all)),
+    executeValues: (...all) => guarded(connection.executeValues(...all)),
+    executeUnprepared: (...all) => guarded(connection.executeUnprepared(...all)),
+    executeStream: (...all) => connection.executeStream(...all)
+  }
+}
 
 const rolledBack =
   "PostgreSQL rolled the transaction back, because one of its statements had failed or had ended it. " +
   "To go on after a statement that fails, run it in sql.withTransaction"
-
-type Rows = ReadonlyArray<Readonly<Record<string, unknown>>>
 
 const run = (connection: Connection, statement: string): Effect.Effect<Rows, SqlError> =>
   connection.executeUnprepared(statement, [], undefined)

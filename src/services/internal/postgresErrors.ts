@@ -4,14 +4,12 @@
  * @internal
  */
 import type { SqlError } from "@effect/sql/SqlError"
-import { codeOf, reasonOf } from "../../network/internal/postgresSql.js"
+import { codeOf, isSqlState, reasonOf } from "../../network/internal/postgresSql.js"
 import { LogOutcomeUnknown, LogRefused, LogUnavailable } from "../SharedLogError.js"
 
 export const engine = "PostgreSQL"
 
 export const tooLarge = (detail: string) => new LogRefused({ engine, reason: "TooLarge", detail })
-
-const isSqlState = (code: string | undefined): code is string => code !== undefined && /^[0-9A-Z]{5}$/.test(code)
 
 /** By the class of the SQLSTATE, or by all of it. */
 const reasons: { readonly [code: string]: LogRefused["reason"] } = {
