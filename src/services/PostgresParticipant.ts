@@ -109,17 +109,17 @@ export const make = <P>(
   Effect.gen(function*() {
     const client = yield* SqlClient.SqlClient
     const sql = client.withoutTransforms()
-    const [settings] = yield* sql<{ readonly database: string; readonly most: string }>`
-      SELECT current_database() AS database, current_setting('max_prepared_transactions') AS most`
+    const [settings] = yield* sql<{ readonly database: string; readonly most: string; readonly role: string }>`
+      SELECT current_database() AS database, current_setting('max_prepared_transactions') AS most, current_user AS role`
     if (settings === undefined || Number(settings.most) === 0) {
       return yield* new PreparedTransactionsDisabled({ database: settings?.database ?? "" })
     }
     const access = accessOf(client)
     yield* Effect.ignore(access.examine) // the first branch tries again
-    return participant(access, options)
+    return participant(access, settings.role, options)
   })
 
-const participant = <P>(access: Access, { id, owner, work }: Options<P>): Participant<P> => {
+const participant = <P>(access: Access, role: string, { id, owner, work }: Options<P>): Participant<P> => {
   const names = branchNames(owner, id)
   /** The branches that PostgreSQL has prepared, and that have not ended. */
   const prepared = new Set<TxId>()
@@ -129,7 +129,7 @@ const participant = <P>(access: Access, { id, owner, work }: Options<P>): Partic
   /** Ends a branch. Returns whether it existed. */
   const end = (command: "COMMIT" | "ROLLBACK", tx: TxId): Effect.Effect<boolean, Transient> =>
     Effect.exists(names.all(tx), (name) =>
-      Effect.matchEffect(access.run(`${command} PREPARED ${quoted(name)}`), {
+      Effect.matchEffect(endPrepared(access, command, name), {
         onSuccess: () => Effect.succeed(true),
         onFailure: (error) =>
           codeOf(error) === code.undefinedObject ? Effect.succeed(false) : Effect.fail(transient(error))
@@ -170,7 +170,7 @@ const participant = <P>(access: Access, { id, owner, work }: Options<P>): Partic
         return Effect.fail(new VoteNo({ reason: `PostgreSQL accepts names of at most ${maxBytes} bytes, got ${name}` }))
       }
       const onUnsure = (backend: string) => unsure.set(tx, backend)
-      return prepare(access, { name, tx, work: Effect.suspend(() => work(payload, tx)), onUnsure }).pipe(
+      return prepare(access, { name, tx, role, work: Effect.suspend(() => work(payload, tx)), onUnsure }).pipe(
         Effect.tap((answer) => Effect.sync(() => answer === "Prepared" ? prepared.add(tx) : access.ended(name))),
         Effect.tapError(() =>
           unsure.has(tx) ? Effect.orDie(Effect.retry(abort(tx), patience)) : Effect.sync(() => access.ended(name))
@@ -196,6 +196,16 @@ const participant = <P>(access: Access, { id, owner, work }: Options<P>): Partic
       }).pipe(Effect.mapError((error) => error instanceof Transient ? error : transient(error)))
     )
   }
+}
+
+/** A branch that version 0.1.0 or 0.2.0 prepared belongs to the role that its work had set, and is ended as that role. */
+const endPrepared = (access: Access, command: string, name: string): Effect.Effect<unknown, SqlError> => {
+  const statement = `${command} PREPARED ${quoted(name)}`
+  return Effect.catchIf(access.run(statement), (error) => codeOf(error) === code.notAllowed, (error) =>
+    Effect.flatMap(
+      access.run("SELECT owner FROM pg_prepared_xacts WHERE gid = $1", name),
+      ([row]) => typeof row?.["owner"] === "string" ? access.runAs(row["owner"], statement) : Effect.fail(error)
+    ))
 }
 
 /** The delay between attempts to roll back a branch: 50 ms, doubling up to 1 second. */

@@ -15,9 +15,9 @@ import * as Either from "effect/Either"
 import type * as Scope from "effect/Scope"
 import { driverOf, sharing } from "../../network/internal/postgresDriver.js"
 import { Runner } from "../../network/internal/postgresRunner.js"
-import type { Done, Session, Sessions } from "../../network/internal/postgresSessions.js"
+import type { Done, Rows, Session, Sessions } from "../../network/internal/postgresSessions.js"
 import { borrowed, pooled, reserve } from "../../network/internal/postgresSessions.js"
-import { codeOf, isSqlState } from "../../network/internal/postgresSql.js"
+import { codeOf, identifier, isSqlState } from "../../network/internal/postgresSql.js"
 import type { TxId } from "../AtomicCommit.js"
 
 const timeoutMillis = 10_000
@@ -40,6 +40,20 @@ export class Access {
 
   constructor(private readonly sql: SqlClient) {
     this.spare = new Spare(borrowed(sql), () => this.mayWait)
+  }
+
+  /** Runs a statement as another role. The connection is dropped afterwards, so that nothing else has that role. */
+  runAs(role: string, statement: string): Effect.Effect<Rows, SqlError> {
+    const text = `RESET SESSION AUTHORIZATION; SET ROLE ${identifier(role)}`
+    const inRole = ({ drop, query }: Session): Session => ({
+      query: (next, values, done) =>
+        query({ text }, [], (set) => Either.isLeft(set) ? done(set) : query(next, values, done)),
+      release: drop,
+      drop
+    })
+    const sessions: Sessions = (onTaken, isWanted) =>
+      this.sessions((taken) => onTaken(Either.map(taken, inRole)), isWanted)
+    return new Runner(sessions, timeoutMillis).run(statement)
   }
 
   /** Chooses the connections, once. */

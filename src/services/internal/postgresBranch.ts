@@ -10,14 +10,20 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type { Rows } from "../../network/internal/postgresSessions.js"
-import { codeOf, quoted, reasonOf } from "../../network/internal/postgresSql.js"
+import { codeOf, identifier, quoted, reasonOf } from "../../network/internal/postgresSql.js"
 import * as Durations from "../../time/Durations.js"
 import type { TxId } from "../AtomicCommit.js"
 import { VoteNo } from "../AtomicCommit.js"
 import type { Access } from "./postgresAccess.js"
 
 /** SQLSTATEs that matter here. @internal */
-export const code = { undefinedObject: "42704", deadlock: "40P01", lockNotAvailable: "55P03" }
+export const code = {
+  undefinedObject: "42704",
+  deadlock: "40P01",
+  lockNotAvailable: "55P03",
+  notAllowed: "42501",
+  failedBefore: "25P02"
+}
 
 /**
  * SQL that names a backend during one transaction. The start of the transaction tells it from a later process with the
@@ -32,6 +38,8 @@ const begin = `BEGIN; SELECT ${backendOf("pg_backend_pid()", "now()")} AS backen
 export interface Branch {
   readonly name: string
   readonly tx: TxId
+  /** The role that will end the branch. */
+  readonly role: string
   readonly work: Effect.Effect<unknown, unknown>
   /** The connection broke on the way, and this backend may still prepare the transaction. */
   readonly onUnsure: (backend: string) => void
@@ -54,7 +62,9 @@ export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared
         const backend = String(begun?.["backend"])
         const own = cancellable(connection, access, backend)
         const answer = yield* Effect.provideService(restore(branch.work), SqlClient.TransactionConnection, [own, 0])
-        return { backend, isReadOnly: answer === "ReadOnly" }
+        const isReadOnly = answer === "ReadOnly"
+        if (!isReadOnly) yield* restore(conclude(own, branch.role))
+        return { backend, isReadOnly }
       }).pipe(Effect.onError(() => rollback))
       if (isReadOnly) return yield* Effect.as(run(connection, "COMMIT"), "ReadOnly" as const)
       const isPrepared = yield* Effect.tapError(
@@ -64,6 +74,18 @@ export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared
       return isPrepared ? "Prepared" as const : yield* new VoteNo({ reason: rolledBack })
     })
   ).pipe(Effect.scoped, Effect.catchAllCause((cause) => Effect.fail(refused(Cause.squash(cause)))))
+
+/**
+ * Only the role that prepares a transaction may end it, so this returns from a role that the work has set. Deferred
+ * triggers run before, with the role of the work.
+ */
+const conclude = (connection: Connection, role: string): Effect.Effect<void, SqlError | VoteNo> =>
+  run(
+    connection,
+    `SET CONSTRAINTS ALL IMMEDIATE; SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL ROLE ${identifier(role)}`
+  ).pipe(
+    Effect.mapError((error) => codeOf(error) === code.failedBefore ? new VoteNo({ reason: rolledBack }) : error)
+  )
 
 /**
  * The connection for the work. The client would cancel an interrupted statement through its pool, which may be full of
