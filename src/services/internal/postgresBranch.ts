@@ -32,7 +32,13 @@ export const code = {
 export const backendOf = (pid: string, start: string): string =>
   `${pid} || ' ' || (extract(epoch FROM ${start}) * 1000000)::bigint`
 
-const begin = `BEGIN; SELECT ${backendOf("pg_backend_pid()", "now()")} AS backend`
+const ownBackend = `${backendOf("pg_backend_pid()", "now()")} AS backend`
+
+/**
+ * The work can set its isolation level only before the first query, so the query has a transaction of its own. All
+ * transactions of one request have the same start.
+ */
+const begin = `BEGIN; SELECT ${ownBackend}; COMMIT; BEGIN`
 
 /** @internal */
 export interface Branch {
