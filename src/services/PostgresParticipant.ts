@@ -73,7 +73,8 @@ export interface Options<in P> {
   readonly owner: string
   /**
    * Executes the work with the client of the participant. Its statements run in the transaction that is then prepared.
-   * A failure is a vote for abort. Return "ReadOnly" if nothing was written. Any other result is ignored.
+   * A failure is a vote for abort. Return "ReadOnly" if nothing was written; work that has written or locked a row is
+   * prepared nevertheless. Any other result is ignored.
    */
   readonly work: (payload: P, tx: TxId) => Effect.Effect<unknown, unknown>
 }

@@ -52,8 +52,8 @@ export interface Branch {
 }
 
 /**
- * Runs the work in a transaction and prepares it under the name. Work that answers "ReadOnly" wrote nothing, so its
- * transaction ends at once. The work can be interrupted, the end of the transaction cannot.
+ * Runs the work in a transaction and prepares it under the name. If the work answers "ReadOnly" and wrote nothing,
+ * its transaction ends at once. The work can be interrupted, the end of the transaction cannot.
  *
  * @internal
  */
@@ -68,8 +68,8 @@ export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared
         const backend = String(begun?.["backend"])
         const own = cancellable(connection, access, backend)
         const answer = yield* Effect.provideService(restore(branch.work), SqlClient.TransactionConnection, [own, 0])
-        const isReadOnly = answer === "ReadOnly"
-        if (!isReadOnly) yield* restore(conclude(own, branch.role))
+        const isReadOnly = answer === "ReadOnly" && !(yield* hasWritten(connection))
+        if (!isReadOnly) yield* restore(conclude(own, branch.role, backend))
         return { backend, isReadOnly }
       }).pipe(Effect.onError(() => rollback))
       if (isReadOnly) return yield* Effect.as(run(connection, "COMMIT"), "ReadOnly" as const)
@@ -81,16 +81,25 @@ export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared
     })
   ).pipe(Effect.scoped, Effect.catchAllCause((cause) => Effect.fail(refused(Cause.squash(cause)))))
 
+/** A transaction that failed leaves nothing. Writes to temporary tables cannot be told from others, or be prepared. */
+const hasWritten = (connection: Connection): Effect.Effect<boolean, SqlError> =>
+  run(connection, "SELECT 1 WHERE txid_current_if_assigned() IS NOT NULL AND pg_my_temp_schema() = 0").pipe(
+    Effect.map((rows) => rows.length > 0),
+    Effect.catchIf((error) => codeOf(error) === code.failedBefore, () => Effect.succeed(false))
+  )
+
 /**
  * Only the role that prepares a transaction may end it, so this returns from a role that the work has set. Deferred
- * triggers run before, with the role of the work.
+ * triggers run before, with the role of the work. Fails if the work has ended its transaction.
  */
-const conclude = (connection: Connection, role: string): Effect.Effect<void, SqlError | VoteNo> =>
+const conclude = (connection: Connection, role: string, backend: string): Effect.Effect<void, SqlError | VoteNo> =>
   run(
     connection,
-    `SET CONSTRAINTS ALL IMMEDIATE; SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL ROLE ${identifier(role)}`
+    `SET CONSTRAINTS ALL IMMEDIATE; SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL ROLE ${identifier(role)};
+     SELECT ${ownBackend}`
   ).pipe(
-    Effect.mapError((error) => codeOf(error) === code.failedBefore ? new VoteNo({ reason: rolledBack }) : error)
+    Effect.catchIf((error) => codeOf(error) === code.failedBefore, () => Effect.succeed<Rows>([])),
+    Effect.flatMap((rows) => rows.flat()[0]?.["backend"] === backend ? Effect.void : new VoteNo({ reason: rolledBack }))
   )
 
 /**
