@@ -36,7 +36,7 @@ import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
-import { codeOf, quoted, reasonOf, unquoted } from "../network/internal/postgresSql.js"
+import { codeOf, quoted, reasonOf, server, unquoted } from "../network/internal/postgresSql.js"
 import type { Participant, TxId } from "./AtomicCommit.js"
 import { Transient, VoteNo } from "./AtomicCommit.js"
 import { make as branchNames, maxBytes } from "./internal/branchNames.js"
@@ -186,7 +186,7 @@ const participant = <P>(access: Access, role: string, { id, owner, work }: Optio
         const left = yield* leftRunning
         if (left.length > 0) yield* terminate(access, "pid = ANY($1::int[])", left.map(({ pid }) => pid))
         const rows = yield* access.run(
-          "SELECT gid FROM pg_prepared_xacts WHERE database = current_database() AND gid LIKE 'synod%'"
+          `SELECT standby, gid FROM ${server} LEFT JOIN pg_prepared_xacts ON database = current_database() AND gid LIKE 'synod%'`
         )
         const all = rows.flatMap(({ gid }) => names.txOf(String(gid)) ?? [])
         for (const tx of all) {

@@ -39,6 +39,9 @@ export const readOnly = "25006"
 /** A column that says whether the server is a standby, whose data may be old. */
 export const standby = "pg_is_in_recovery() AS standby"
 
+/** One row with that column. A read joins its tables to it, so that it finds a standby also where they have no row. */
+export const server = `(SELECT ${standby}) AS server`
+
 /** The SQLSTATE of an error, wherever in it. */
 export const codeOf = (error: unknown): string | undefined => {
   for (let at = error; typeof at === "object" && at !== null; at = "cause" in at ? at.cause : undefined) {

@@ -10,7 +10,8 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import type { Rows } from "../../network/internal/postgresSessions.js"
-import { codeOf, identifier, quoted, reasonOf } from "../../network/internal/postgresSql.js"
+import { terminateSelf } from "../../network/internal/postgresSessions.js"
+import { codeOf, identifier, quoted, readOnly, reasonOf, standby } from "../../network/internal/postgresSql.js"
 import * as Durations from "../../time/Durations.js"
 import type { TxId } from "../AtomicCommit.js"
 import { VoteNo } from "../AtomicCommit.js"
@@ -38,7 +39,7 @@ const ownBackend = `${backendOf("pg_backend_pid()", "now()")} AS backend`
  * The work can set its isolation level only before the first query, so the query has a transaction of its own. All
  * transactions of one request have the same start.
  */
-const begin = `BEGIN; SELECT ${ownBackend}; COMMIT; BEGIN`
+const begin = `BEGIN; SELECT ${ownBackend}, ${standby}; COMMIT; BEGIN`
 
 /** @internal */
 export interface Branch {
@@ -63,15 +64,23 @@ export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared
       const connection = yield* restore(access.admit(branch.name, branch.tx))
       // a late request to cancel can hit the first attempt, and an open transaction must not return to the pool
       const rollback = Effect.ignore(Effect.retry(run(connection, "ROLLBACK"), { times: 2 }))
+      let isStandby = false
       const { backend, isReadOnly } = yield* Effect.gen(function*() {
         const [begun] = (yield* run(connection, begin)).flat()
         const backend = String(begun?.["backend"])
+        isStandby = begun?.["standby"] === true
         const own = cancellable(connection, access, backend)
         const answer = yield* Effect.provideService(restore(branch.work), SqlClient.TransactionConnection, [own, 0])
         const isReadOnly = answer === "ReadOnly" && !(yield* hasWritten(connection))
+        if (isStandby && !isReadOnly) return yield* new VoteNo({ reason: "the server is a standby" })
         if (!isReadOnly) yield* restore(conclude(own, branch.role, backend))
         return { backend, isReadOnly }
-      }).pipe(Effect.onError(() => rollback))
+      }).pipe(Effect.onError((cause) =>
+        // the address may lead to the primary by now
+        isStandby || codeOf(Cause.squash(cause)) === readOnly
+          ? Effect.zipRight(rollback, terminateSelf(connection))
+          : rollback
+      ))
       if (isReadOnly) return yield* Effect.as(run(connection, "COMMIT"), "ReadOnly" as const)
       const isPrepared = yield* Effect.tapError(
         prepareTransaction(connection, branch.name),

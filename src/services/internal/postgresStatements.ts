@@ -10,7 +10,7 @@ import type * as Effect from "effect/Effect"
 import { createHash } from "node:crypto"
 import type { Statement } from "../../network/internal/postgresRunner.js"
 import type { Query, Row, Rows } from "../../network/internal/postgresSessions.js"
-import { standby } from "../../network/internal/postgresSql.js"
+import { server } from "../../network/internal/postgresSql.js"
 import type { LogError } from "../SharedLogError.js"
 import type { Tables } from "./postgresTables.js"
 
@@ -29,9 +29,6 @@ const prepared = (text: string): Query => ({ name: `synod_${idOf(text)}`, text }
 
 /** Bytes of one page, unless one entry has more. */
 const pageBytes = 8_388_608
-
-/** The only row of the server. A read joins its tables to it, so that it finds a standby also where they have none. */
-const server = `(SELECT ${standby}) AS server`
 
 /** Returns the first row of a read, unless its table had none. */
 export const rowWith = (column: string, [row]: Rows): Row | undefined => row?.[column] === null ? undefined : row
