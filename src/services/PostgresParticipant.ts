@@ -127,6 +127,16 @@ const participant = <P>(access: Access, role: string, { id, owner, work }: Optio
   /** The branches whose connection broke during the preparation, with the backend that may still complete it. */
   const unsure = new Map<TxId, string>()
 
+  /** Why the last attempt to end a branch failed. */
+  let problem: string | undefined
+
+  /** Warns once for each cause, because the caller repeats the attempt in silence. */
+  const report = (name: string, { reason }: Transient): Effect.Effect<void> => {
+    if (reason === problem) return Effect.void
+    problem = reason
+    return Effect.logWarning(`PostgreSQL cannot end the prepared transaction ${name} yet: ${reason}`)
+  }
+
   /** Ends a branch. Returns whether it existed. */
   const end = (command: "COMMIT" | "ROLLBACK", tx: TxId): Effect.Effect<boolean, Transient> =>
     Effect.exists(names.all(tx), (name) =>
@@ -134,7 +144,12 @@ const participant = <P>(access: Access, role: string, { id, owner, work }: Optio
         onSuccess: () => Effect.succeed(true),
         onFailure: (error) =>
           codeOf(error) === code.undefinedObject ? Effect.succeed(false) : Effect.fail(transient(error))
-      }))
+      })).pipe(
+        Effect.tapBoth({
+          onFailure: (error) => report(names.of(tx), error),
+          onSuccess: () => Effect.sync(() => problem = undefined)
+        })
+      )
 
   const commit = (tx: TxId): Effect.Effect<void, Transient> =>
     Effect.flatMap(end("COMMIT", tx), (isThere) => {
