@@ -32,7 +32,8 @@ export class Access {
   /** Undefined until the client was examined. */
   private chosen: Sessions | undefined
   private readonly examination = Effect.unsafeMakeSemaphore(1)
-  private readonly admission = Effect.unsafeMakeSemaphore(1)
+  /** The branches that wait for a connection. Only the first latch is open. */
+  private readonly queue: Array<Effect.Latch> = []
   private readonly sessions: Sessions = (onTaken, isWanted) => (this.chosen ?? this.spare.sessions)(onTaken, isWanted)
 
   /** Runs a statement that must not wait for work. */
@@ -76,11 +77,25 @@ export class Access {
         branch.isWorking = false
         this.spare.settle()
       }))
-    const shared = Effect.suspend(() => this.mayWait ? this.open : Effect.void)
-    return Effect.flatMap(this.examine, () =>
-      this.chosen === this.spare.sessions
-        ? this.admission.withPermits(1)(enter.pipe(Effect.zipRight(shared), Effect.zipRight(reserve(this.sql))))
-        : Effect.zipRight(this.open, reserve(this.sql)))
+    const ready = Effect.suspend(() =>
+      this.chosen !== this.spare.sessions
+        ? this.open
+        : Effect.flatMap(enter, () => this.mayWait ? this.open : Effect.void)
+    )
+    return this.inTurn(this.examine.pipe(Effect.zipRight(ready), Effect.zipRight(reserve(this.sql))))
+  }
+
+  /** No branch overtakes another, or it could wait for a transaction whose second branch waits for its connection. */
+  private inTurn<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return Effect.acquireUseRelease(
+      Effect.sync(() => this.queue[this.queue.push(Effect.unsafeMakeLatch(this.queue.length === 0)) - 1]!),
+      (latch) => latch.whenOpen(effect),
+      (latch) =>
+        Effect.sync(() => {
+          this.queue.splice(this.queue.indexOf(latch), 1)
+          this.queue[0]?.unsafeOpen()
+        })
+    )
   }
 
   /** Notes a branch that an earlier process has prepared. */
