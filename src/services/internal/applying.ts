@@ -119,9 +119,16 @@ const known = <S, C, R>({ name, version: highest = 1 }: Machine<S, C, R>, versio
   })
 }
 
-const control = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, entry: Control) =>
+/** A state on disk changes in place, so its digest is taken at once. */
+const markOf = <S, C, R>({ disk }: Machine<S, C, R>, before: Versioned<S>, index: number): Marked<S> => {
+  if (disk === undefined) return new Marked(before)
+  const state = disk.marked(before.state, index)
+  return new Marked(state === undefined ? undefined : { ...before, state })
+}
+
+const control = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, entry: Control, index: number) =>
   entry._tag === "Mark"
-    ? { state: before, result: new Marked(before) }
+    ? { state: before, result: markOf(machine, before, index) }
     : {
       state: { ...before, version: Math.max(before.version, known(machine, entry.version)) },
       result: new Results<never>(0, 0, [])
@@ -234,7 +241,7 @@ export const batched = <S, C, R>(
       if (batch.size === 0) {
         marked = given // a mark keeps the state before the next command
         series = {}
-        return control(machine, before, controlOf(batch.bytes))
+        return control(machine, before, controlOf(batch.bytes), index)
       }
       const commands = executable(machine.name, `the command at log index ${index}`, () => batch.commands)
       if (machine.disk !== undefined) {
