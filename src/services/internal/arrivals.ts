@@ -87,7 +87,7 @@ export const make = <S, C, R>(
       now
     })
     const { disk } = machine
-    disk?.connect(links)
+    disk?.connect(links, limits.resultBytes)
     const failure = new TransferFailure(warn, now)
     const restoring = yield* Restoring.make<Versioned<S>, Results<R>>({
       restore: restorerOf(machine, layout, images, exchange, digests),
