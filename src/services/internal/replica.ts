@@ -59,7 +59,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const algorithm = algorithmOf(capacity)
     if (algorithm.isSelfChecking && machine.disk !== undefined) return yield* cannotUseDisk(settings, algorithm)
     const host = new Host<P>(algorithm)
-    const feed = new Feed<C, R>(settings.watchCapacity)
+    const feed = new Feed<C, R>(settings.watchCapacity).copying(machine)
     const alarm = new Alarm()
     const client = clientOf(settings, machine, algorithm, capacity, host, {
       alarm,
