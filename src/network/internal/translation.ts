@@ -231,7 +231,7 @@ const relateUnion = (out: Relation, members: ReadonlyArray<Described>, r: Descri
       const choice = choices === undefined
         ? { of: r, relation: go(member, r), path: [] }
         : choose(member, siblings, choices, go)
-      if (choice === undefined || choice.relation.isForeign) {
+      if (choice === undefined || choice.relation.isForeign || isMerged(member, choice.of, siblings)) {
         const literals = new Relation()
         relateToConstants(literals, member, r, choices?.members ?? [])
         if (!literals.isForeign) {
@@ -253,6 +253,24 @@ const relateUnion = (out: Relation, members: ReadonlyArray<Described>, r: Descri
   for (const { of } of choices?.members ?? []) {
     if (!chosen.has(of)) out.note("widened", say({ shape: { kind: "union", members } }), `also ${say(of)}`)
   }
+}
+
+/** Whether the reader could not tell a member from another one, because it lacks their tag or has the other's class. */
+const isMerged = (member: Described, r: Described, { members, tags }: Choices): boolean => {
+  const [from, to] = [bare(member).base.shape, bare(r).base.shape]
+  if (from.kind !== "struct" || to.kind !== "struct") return false
+  const others = members.filter(({ of }) => of !== member).map(({ of }) => of)
+  const own = from.fields.filter(({ name }) =>
+    tags.has(name) && tagsOf(member).has(name) && others.some((other) => tagsOf(other).has(name))
+  )
+  const isKept = own.some(({ name, alias = name }) =>
+    to.fields.some((field) => field.name === name || (field.alias ?? field.name) === alias)
+  )
+  if (own.length > 0) return !isKept
+  return to.class !== undefined && to.class !== from.class && others.some((other) => {
+    const { shape } = bare(other).base
+    return shape.kind === "struct" && shape.class === to.class
+  })
 }
 
 const unknownMember: Run = (reader) => reader.fail("an unknown member of a union")
