@@ -9,7 +9,16 @@ import type { Defaults } from "./defaults.js"
 import * as dynamic from "./dynamicCodec.js"
 import { relateRefined } from "./refinedTranslation.js"
 import { has, Refusal, refusing, Relation, type Run, some } from "./relation.js"
-import { type Constant, type Described, follow, isComposed, isContainer, type Leaf, valueOf } from "./shape.js"
+import {
+  type Constant,
+  type Described,
+  type Encoded,
+  follow,
+  isComposed,
+  isContainer,
+  type Leaf,
+  valueOf
+} from "./shape.js"
 import { relateStruct } from "./structTranslation.js"
 import { bare, memberName, say, tagNames, tagsOf } from "./typeNames.js"
 
@@ -85,7 +94,7 @@ const relateNodes = (out: Relation, w: Described, r: Described, go: Relate, term
   } else if (from.kind === "tuple" && to.kind === "tuple") {
     relateTuple(out, w, r, go)
   } else if (from.kind === "encoded" && to.kind === "encoded" && from.by === to.by) {
-    out.run = out.wrap(go(from.of, to.of))
+    relateEncoded(out, from, to, go)
   } else if (isComposed(from) && isComposed(to) && from.kind === to.kind) {
     relateComposed(out, from, to, go)
   } else if (isContainer(from) && isContainer(to) && from.kind === to.kind) {
@@ -103,6 +112,26 @@ const relateNodes = (out: Relation, w: Described, r: Described, go: Relate, term
     }
   } else if (from.kind === "never" && to.kind === "never") out.run = refusing("never", "never")
   else relateToConstants(out, w, r, [{ of: r, path: [] }])
+}
+
+const relateEncoded = (out: Relation, from: Encoded<Described>, to: Encoded<Described>, go: Relate): void => {
+  const inner = go(from.of, to.of)
+  out.run = out.wrap(inner)
+  // a new field may get a default when it is decoded, and the value then has other bytes
+  if (has(inner, ["absent"])) out.isDirect = false
+  const [before, after] = [keyOf(from), keyOf(to)]
+  if (before !== undefined && after !== undefined && has(go(before, after), ["skipped"])) {
+    out.refuse(`${say({ shape: from })} by ${say(before)}`, `${say({ shape: to })} by ${say(after)}`)
+  }
+}
+
+/** The keys of a collection that keeps only one of equal keys. They may become equal if they lose a field. */
+const keyOf = ({ by, of }: Encoded<Described>): Described | undefined => {
+  const list = bare(of).base.shape
+  const entry = list.kind === "tuple" ? list.rest[0] : undefined
+  if (/effect\/(Hash|Sorted)Set$/.test(by)) return entry
+  const pair = entry !== undefined && by.endsWith("effect/HashMap") ? bare(entry).base.shape : undefined
+  return pair?.kind === "tuple" ? pair.elements[0]?.of : undefined
 }
 
 /** A type whose values may be among the literals of the reader, as from `String` to `Literal("a", "b")`. */
