@@ -78,7 +78,7 @@ const relateNodes = (out: Relation, w: Described, r: Described, go: Relate, term
     }
   } else if (from.kind === "union") {
     relateUnion(out, from.members, r, go)
-  } else if (to.kind === "union" && bare(w).base.shape.kind !== "union") {
+  } else if (to.kind === "union" && isOneMember(w, to.members)) {
     const choices = choicesOf(to.members)
     const member = choose(w, choicesOf([w]), choices, go)
     out.isDirect = false
@@ -112,6 +112,12 @@ const relateNodes = (out: Relation, w: Described, r: Described, go: Relate, term
     }
   } else if (from.kind === "never" && to.kind === "never") out.run = refusing("never", "never")
   else relateToConstants(out, w, r, [{ of: r, path: [] }])
+}
+
+/** Whether a written type is one member of a union. A union with markers is, if the reader has such a member. */
+const isOneMember = (w: Described, members: ReadonlyArray<Described>): boolean => {
+  const isUnion = (node: Described) => bare(node).base.shape.kind === "union"
+  return !isUnion(w) || membersOf(members).some(({ of }) => isUnion(of))
 }
 
 const relateEncoded = (out: Relation, from: Encoded<Described>, to: Encoded<Described>, go: Relate): void => {
