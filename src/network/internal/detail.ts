@@ -41,7 +41,9 @@ export const detailed = (root: Described, ast: AST.AST, inside: Inside): Describ
   const describeNode = (node: Described, view: View, encoded: AST.AST | undefined): Described => {
     const { base, rules } = bare(node)
     const used = new Set<Source>()
-    const inner = withBase(node, { ...base, shape: partsOf(base, view, used) })
+    const whole = { ...base, shape: partsOf(base, view, used) }
+    const by = view.collection
+    const inner = withBase(node, by === undefined ? whole : { ...base, shape: { kind: "encoded", by, of: whole } })
     const unused = [...view.parts.values()].flat().filter((source) => !used.has(source))
     const left = markersIn([...unused.map(({ ast }) => ast), ...view.others])
     const placed = left.length === 0 ? [] : markersIn([...used].map(({ ast }) => ast))
@@ -66,6 +68,7 @@ export const detailed = (root: Described, ast: AST.AST, inside: Inside): Describ
         const { entries, fields } = shape
         return {
           ...shape,
+          ...(view.class !== undefined && { class: view.class }),
           fields: fields.map((field) => {
             const alias = view.aliases.get(field.name) ?? field.name
             return { ...field, ...(alias !== field.name && { alias }), of: at(`.${field.name}`, field.of) }

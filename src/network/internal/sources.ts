@@ -3,7 +3,7 @@ import * as Option from "effect/Option"
 import * as AST from "effect/SchemaAST"
 import { partsOf as childrenOf } from "./defaults.js"
 import { schemaOf } from "./effectTypes.js"
-import { brandsIn, type Described, isContainer, type Rule, ruleOf, type Shape } from "./shape.js"
+import { brandsIn, type Described, isContainer, nameOf, type Rule, ruleOf, type Shape } from "./shape.js"
 import { isStruct, isTypeOf, partsOf } from "./sides.js"
 
 /** A Schema of a stored value. `isEncoded` says whether its encoded side is stored, or its Type side. */
@@ -25,6 +25,10 @@ export class View {
   /** Schemas that take part in a transformation of the value, and have no place in it. */
   readonly others: Array<AST.AST> = []
   declaration: AST.Declaration | undefined
+  /** The class that an encoded struct becomes. */
+  class: string | undefined
+  /** The collection with unique keys that an encoded list becomes, if the shape does not name it. */
+  collection: string | undefined
   private readonly open = new Set<AST.AST>()
 
   constructor(sources: ReadonlyArray<Source>, private readonly shape: Shape<Described>) {
@@ -95,6 +99,10 @@ export class View {
   /** A transformation whose encoded side is stored. */
   private addEncoding(ast: AST.Transformation, named: Named): void {
     const { from, to } = ast
+    if (to._tag === "Declaration" && isStruct(to)) this.class ??= nameOf(to)
+    if (this.shape.kind === "tuple" && /^effect\/(HashMap|HashSet|SortedSet)$/.test(nameOf(to))) {
+      this.collection = nameOf(to)
+    }
     if (!isStructural(ast)) {
       this.others.push(to)
       // The limits of the Type side do not concern the stored value, so only their equality counts.
