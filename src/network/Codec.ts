@@ -12,7 +12,7 @@ import type { PersistentMap } from "../core/PersistentMap.js"
 import { CodecError, Reader, Writer } from "./Bytes.js"
 import { combinations } from "./internal/combinations.js"
 import { condensedBy } from "./internal/condensed.js"
-import { composed, derivations } from "./internal/derivations.js"
+import { composed, derivations, original } from "./internal/derivations.js"
 import { mapCodec } from "./internal/mapCodec.js"
 import { compile } from "./internal/schemaCodec.js"
 import { pagedBy } from "./Paging.js"
@@ -146,7 +146,7 @@ export const fromSchema = <A, I>(schema: Schema.Schema<A, I>): Codec<A> => {
   const compiled = node as unknown as Codec<A>
   const codec: Codec<A> = { encode: compiled.encode, decode: (reader) => guarded(reader, compiled) }
   derivations.set(codec, { node, ast: schema.ast })
-  return codec
+  return original(codec)
 }
 
 /**

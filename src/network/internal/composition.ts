@@ -6,7 +6,7 @@ import type * as AST from "effect/SchemaAST"
 import type { Codec } from "../Codec.js"
 import { AnnotationId } from "./declaredCodec.js"
 import { type Defaults, defaultsOf, noDefaults } from "./defaults.js"
-import { compositions, derivations } from "./derivations.js"
+import { compositions, derivations, originalOf } from "./derivations.js"
 import { detailed } from "./detail.js"
 import { type Described, unnamed } from "./shape.js"
 
@@ -20,8 +20,10 @@ export interface Side {
 }
 
 /** Whether a codec or one of its parts was derived from a Schema, or has a `format`. */
-export const isDescribed = <A>(codec: Codec<A>): boolean =>
-  derivations.has(codec) || codec.format !== undefined || (compositions.get(codec)?.parts.some(isDescribed) ?? false)
+export const isDescribed = <A>(codec: Codec<A>): boolean => codec.format !== undefined || hasParts(codec)
+
+const hasParts = <A>(codec: Codec<A>): boolean =>
+  derivations.has(originalOf(codec)) || (compositions.get(originalOf(codec))?.parts.some(isDescribed) ?? false)
 
 const sides = new WeakMap<object, Side>()
 
@@ -32,18 +34,24 @@ export const sideOf = <A>(codec: Codec<A>): Side => {
 }
 
 const derive = <A>(codec: Codec<A>): Side => {
-  const derivation = derivations.get(codec)
-  if (derivation !== undefined) return ofSchema(derivation.node, derivation.ast)
   const own: Omit<Described, "shape"> = {
     // a Described has lost its type: only values of this codec arrive
     encode: (value, writer) => codec.encode(value as A, writer),
     decode: (reader) => codec.decode(reader)
   }
-  const composition = codec.format === undefined && isDescribed(codec) ? compositions.get(codec) : undefined
-  if (composition === undefined) {
-    const node: Described = { ...own, shape: { kind: "codec", format: codec.format ?? unnamed } }
-    return { plain: node, node, defaults: noDefaults }
-  }
+  const inside = hasParts(codec) ? fromParts(originalOf(codec), own) : undefined
+  if (inside !== undefined && codec.format === undefined) return inside
+  const shape = { kind: "codec", format: codec.format ?? unnamed } as const
+  const plain = { ...own, shape }
+  return inside === undefined
+    ? { plain, node: plain, defaults: noDefaults }
+    : { plain, node: { ...own, shape: { ...shape, of: inside.node } }, defaults: inside.defaults }
+}
+
+const fromParts = (codec: object, own: Omit<Described, "shape">): Side => {
+  const derivation = derivations.get(codec)
+  if (derivation !== undefined) return ofSchema(derivation.node, derivation.ast)
+  const composition = compositions.get(codec)! // the codec has parts
   const { kind } = composition
   const parts = composition.parts.map(sideOf)
   const composed = (of: ReadonlyArray<Described>): Described => ({ ...own, shape: { kind, of } })
@@ -59,7 +67,7 @@ const ofSchema = (plain: Described, ast: AST.AST): Side => {
   const parts: Array<Pick<Side, "defaults">> = [{ defaults: defaultsOf(ast) }]
   const node = detailed(plain, ast, ({ annotations }) => {
     const codec = annotations[AnnotationId] as Codec<unknown> | undefined // the annotation exists for this
-    if (codec === undefined || codec.format !== undefined || !isDescribed(codec)) return undefined
+    if (codec === undefined || !hasParts(codec)) return undefined
     parts.push(sideOf(codec))
     return sideOf(codec).node
   })

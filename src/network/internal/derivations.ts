@@ -18,10 +18,26 @@ export interface Composition {
 export const compositions = new WeakMap<object, Composition>()
 
 /** Records the parts of a codec, and returns the codec. */
-export const composed = <C extends object, Part>(
+export const composed = <C extends Functions, Part>(
   composition: Omit<Composition, "parts"> & { readonly parts: ReadonlyArray<Codec<Part>> },
   codec: C
 ): C => {
   compositions.set(codec, composition as Composition) // each part gets only the values that it has read
+  return original(codec)
+}
+
+type Functions = Pick<Codec<never>, "encode"> & { readonly decode: object; readonly paged?: object }
+
+const originals = new WeakMap<object, Functions>()
+
+/** Records a codec whose copies are to be recognised, and returns it. */
+export const original = <C extends Functions>(codec: C): C => {
+  originals.set(codec.decode, codec)
   return codec
+}
+
+/** The codec of which this one is a copy with the same bytes, as in `{ ...codec, format }`, or else this one. */
+export const originalOf = (codec: Functions): object => {
+  const found = originals.get(codec.decode)
+  return found?.encode === codec.encode && found.paged === codec.paged ? found : codec
 }

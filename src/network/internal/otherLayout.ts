@@ -11,8 +11,9 @@ import type { Codec, Paged } from "../Codec.js"
 import { pagedBy } from "../Paging.js"
 import * as SchemaChange from "../SchemaChange.js"
 import { combinations } from "./combinations.js"
-import { compositions } from "./derivations.js"
+import { compositions, originalOf } from "./derivations.js"
 import * as description from "./description.js"
+import { withoutFilters } from "./detail.js"
 import { mapCodec } from "./mapCodec.js"
 import { follow, isComposed } from "./shape.js"
 
@@ -59,10 +60,14 @@ const pagesUnder = <A>(
   options: SchemaChange.ReadOptions,
   path: string
 ): Paged<unknown>["read"] | undefined => {
-  const composition = compositions.get(codec)
+  const composition = compositions.get(originalOf(codec))
   if (composition === undefined || codec.paged === undefined) return undefined
   const stored = Either.getOrThrow(description.readSide(written)) // `decoder` has read it
-  const [plain, node] = [follow(stored.plain).shape, follow(stored.node).shape]
+  const { shape } = follow(stored.node)
+  // under a format, only the details have the parts
+  const inside = shape.kind === "codec" ? shape.of : undefined
+  const plain = follow(inside === undefined ? stored.plain : withoutFilters(inside)).shape
+  const node = follow(inside ?? stored.node).shape
   if (!isComposed(plain) || !isComposed(node)) return undefined
   const { parts } = composition
   const join = combinations.get(codec.encode)?.join

@@ -84,7 +84,7 @@ export interface Composed<N> {
 export interface HandWritten<N> {
   readonly kind: "codec"
   readonly format: string
-  /** The shape of an annotation's codec. It is a detail. */
+  /** The shape of the codec, if it is known besides the format. It is a detail. */
   readonly of?: N
   /** Never stored. */
   readonly digest?: ((value: unknown, into: Digest) => Iterable<void>) | undefined

@@ -89,8 +89,8 @@ const parts = combine<Lock.State, readonly [Head, Lock.State["sessions"], Lock.S
   ({ epoch, keeper, revision }, sessions, locks) => ({ revision, epoch, keeper, sessions, locks })
 )
 
-/** A copy has no description. Members of every release then declare the same Schemas. */
-const state = { ...parts }
+/** With its own `decode` it has no description. Members of every release then declare the same Schemas. */
+const state: typeof parts = { ...parts, decode: (reader) => parts.decode(reader) }
 
 /** @internal */
 /** A full service still releases locks, and ends sessions. */
