@@ -7,6 +7,7 @@
 import * as Schema from "effect/Schema"
 import type { Codec } from "../../network/Codec.js"
 import { combine, encodeSync, fromSchema, persistentMap } from "../../network/Codec.js"
+import { trusted } from "../../network/internal/conformance/conformance.js"
 import type * as Lock from "../../protocols/lock/index.js"
 import { apply, applyAll, initial } from "../../protocols/lock/index.js"
 
@@ -96,4 +97,13 @@ const state: typeof parts = { ...parts, decode: (reader) => parts.decode(reader)
 /** A full service still releases locks, and ends sessions. */
 const growth = (_: Lock.State, { _tag }: Lock.Command): number => _tag === "Open" || _tag === "Acquire" ? 1 : 0
 
-export const definition = { initial, apply, applyAll, growth, isGrowthVague: true, command, result, state }
+export const definition = {
+  initial,
+  apply,
+  applyAll,
+  growth,
+  isGrowthVague: true,
+  command,
+  result: trusted(fromSchema(result)),
+  state: trusted(state)
+}
