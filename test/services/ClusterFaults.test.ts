@@ -100,9 +100,11 @@ describe("ClusterStorage", () => {
       let isMixed = true
       const { state, storage } = yield* storageOf(({ propose }) => ({
         propose: (command) =>
-          isMixed && !["Save", "Control", "Reply", "Reset", "Clear"].includes(command._tag)
-            ? new Unavailable({ reason: "Unsupported" })
-            : propose(command)
+          Effect.suspend(() =>
+            isMixed && !["Save", "Control", "Reply", "Reset", "Clear"].includes(command._tag)
+              ? new Unavailable({ reason: "Unsupported" })
+              : propose(command)
+          )
       }))
       const request = yield* order(1)
       yield* storage.saveRequest(request)
