@@ -25,6 +25,11 @@ export class TransferFailure {
     this.failure = { from, bytes: 0, pages: 0, totalBytes, problem }
   }
 
+  /** A state was installed. */
+  end(): void {
+    this.failure = undefined
+  }
+
   /** Called with the index that the node has applied. */
   see(applied: number): void {
     if (applied > this.applied) this.failure = undefined

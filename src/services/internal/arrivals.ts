@@ -95,6 +95,7 @@ export const make = <S, C, R>(
       ask: (answer, onReply) => request(answer, (reply) => reply && onReply(reply._tag === "SnapshotKept")),
       kept: (restored) => {
         size.begin(restored.size)
+        failure.end()
         const cleaned = disk?.installed(restored.image.state.state) ?? Effect.void
         Runtime.runFork(runtime)(Effect.catchAll(Effect.zipRight(images.kept(restored), cleaned), (error) =>
           Effect.sync(() => {
