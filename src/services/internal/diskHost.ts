@@ -22,12 +22,14 @@ import { codeOf, nodeFileSystem, removeAll, setAside, syncDirectory } from "../.
 import type { Journal } from "../../storage/Storage.js"
 import type { OpenError } from "../../storage/StorageError.js"
 import { StorageClosed, StorageCorrupt, StorageFailed } from "../../storage/StorageError.js"
-import type { Engine } from "../DiskState.js"
+import type { Engine, OpenState } from "../DiskState.js"
 import type { CatchUp, Sizes } from "../ReplicaStatus.js"
 import type { Results } from "./batch.js"
 import { asDamage, StateDamaged } from "./diskDamage.js"
 import { DiskExchange } from "./diskExchange.js"
 import { DiskLedger } from "./diskLedger.js"
+import type { Stamp } from "./diskStamp.js"
+import { checkStamp, JournalOutdated, stampOf } from "./diskStamp.js"
 import type { Making } from "./imaging.js"
 
 /** A reference to a state on disk. */
@@ -145,6 +147,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
   })
   private root = ""
   private node = ""
+  private stamp: (() => Stamp) | undefined
 
   /** The state of a new cluster. */
   readonly initial: Held<T> = new Held(this, 0, 0)
@@ -175,14 +178,16 @@ export class DiskHost<T> implements Disk<Held<T>> {
 
   constructor(private readonly engine: Engine<T>) {}
 
-  readonly open = ({ folder }: Journal, node: string): Effect.Effect<void, OpenError, Scope.Scope> =>
+  readonly open = (journal: Journal, node: string): Effect.Effect<void, OpenError, Scope.Scope> =>
     Effect.gen(this, function*() {
+      const { folder } = journal
       if (folder === undefined) {
         const cause = new Error("the storage has no files; provide Storage.layerFile")
         return yield* new StorageFailed({ operation: "the opening", file: "a state on disk", code: "ENOTSUP", cause })
       }
       this.root = `${folder}/${statesName}`
       this.node = node
+      this.stamp = yield* this.files(() => stampOf(folder, journal))
       this.found = yield* this.files(async () => {
         await nodeFileSystem.mkdir(this.root)
         return (await nodeFileSystem.readdir(this.root)).filter((name) => /^\d+$/.test(name)).map(Number)
@@ -207,7 +212,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
         yield* Effect.catchTag(
           this.openFolder(one),
           "StorageCorrupt",
-          (error) => Effect.sync(() => this.damaged.set(one, asDamage(error)))
+          (error) =>
+            error instanceof JournalOutdated ? error : Effect.sync(() => this.damaged.set(one, asDamage(error)))
         )
       }
     })
@@ -254,7 +260,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       yield* this.files(() => nodeFileSystem.mkdir(path))
       const scope = yield* Scope.fork(this.scope, ExecutionStrategy.sequential)
       const ledger = yield* Scope.extend(this.engine.open(path), scope).pipe(
-        Effect.flatMap((state) => undamaged(() => new DiskLedger(state))),
+        Effect.flatMap((state) => undamaged(() => this.ledgerOf(state, path))),
         Effect.onError(() => Scope.close(scope, Exit.void))
       )
       this.opened.set(folder, { ledger, scope })
@@ -263,6 +269,13 @@ export class DiskHost<T> implements Disk<Held<T>> {
       for (const one of [path, this.root]) yield* this.files(() => syncDirectory(nodeFileSystem, one))
       return ledger
     })
+  }
+
+  /** Throws if the state does not belong to the journal. */
+  private ledgerOf(state: OpenState<T>, file: string): DiskLedger<T> {
+    const ledger = new DiskLedger(state, this.stamp)
+    checkStamp(file, ledger.written, this.stamp?.())
+    return ledger
   }
 
   /** Returns the state of a reference. Throws if it is damaged, missing, or older than the snapshot that names it. */

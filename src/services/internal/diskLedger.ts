@@ -14,9 +14,11 @@ import type { StorageFailed } from "../../storage/StorageError.js"
 import type { OpenState } from "../DiskState.js"
 import { Results, Unreadable } from "./batch.js"
 import { StateDamaged } from "./diskDamage.js"
+import type { Stamp } from "./diskStamp.js"
+import { readStamp, writeStamp } from "./diskStamp.js"
 
-/** The last entry, and the entry after which the results begin. */
-const positionName = "position"
+/** The last entry with the stamp of the journal, and the entry after which the results begin. */
+export const positionName = "position"
 const floorName = "floor"
 
 export class DiskLedger<out T> {
@@ -29,7 +31,8 @@ export class DiskLedger<out T> {
   /** The index of the latest snapshot. */
   private snapshot: number
 
-  constructor(readonly state: OpenState<T>) {
+  /** `stamp` returns the present stamp of the journal. */
+  constructor(readonly state: OpenState<T>, private readonly stamp?: () => Stamp) {
     this.position = this.durable = this.read(positionName)
     this.floor = this.snapshot = this.read(floorName)
   }
@@ -39,9 +42,19 @@ export class DiskLedger<out T> {
     return bytes === undefined ? 0 : new Reader(bytes).varint()
   }
 
-  private set(name: string, value: number): void {
-    const writer = new Writer(8)
+  /** The stamp of the journal when the last entry was executed. */
+  get written(): Stamp | undefined {
+    const bytes = this.state.note(positionName)
+    if (bytes === undefined) return undefined
+    const reader = new Reader(bytes)
+    reader.varint()
+    return readStamp(reader)
+  }
+
+  private set(name: string, value: number, stamp?: Stamp): void {
+    const writer = new Writer(32)
     writer.varint(value)
+    if (stamp !== undefined) writeStamp(stamp, writer)
     this.state.setNote(name, writer.finish())
   }
 
@@ -55,7 +68,7 @@ export class DiskLedger<out T> {
       writer.varint(results.revision)
       codec.encode(results, writer)
       this.state.setNote(String(index), writer.finish())
-      this.set(positionName, index)
+      this.set(positionName, index, this.stamp?.())
       return results
     })
     this.position = index
@@ -91,6 +104,7 @@ export class DiskLedger<out T> {
   readonly received: Effect.Effect<void, StorageFailed> = Effect.suspend(() => {
     this.position = this.read(positionName)
     this.floor = this.snapshot = this.read(floorName)
+    this.state.write(() => this.set(positionName, this.position, this.stamp?.()))
     return this.flush
   })
 
