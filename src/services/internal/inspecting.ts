@@ -15,21 +15,28 @@ import type { Entry } from "../../protocols/replication/Applying.js"
 import { imageOf } from "../../protocols/replication/Applying.js"
 import { Execution } from "../../protocols/replication/Execution.js"
 import type { Remembering } from "../../protocols/replication/Origin.js"
-import { makeFile } from "../../storage/internal/FileStorage.js"
+import { makeFile, statesName } from "../../storage/internal/FileStorage.js"
 import type { FileSystem } from "../../storage/internal/FileSystem.js"
 import { nodeFileSystem } from "../../storage/internal/FileSystem.js"
 import { overlay } from "../../storage/internal/Overlay.js"
 import type { Journal } from "../../storage/Storage.js"
 import type { OpenError } from "../../storage/StorageError.js"
+import { StorageCorrupt } from "../../storage/StorageError.js"
 import { KeyValue } from "../KeyValue.js"
 import type { Machine } from "../StateMachine.js"
 import type { OpenAlgorithm } from "./algorithm.js"
 import { multiPaxosAtRest, raftAtRest } from "./atRest.js"
 import type { Batch } from "./batch.js"
+import type { Held } from "./diskHost.js"
+import type { InspectedState } from "./diskInspection.js"
+import { inspectState } from "./diskInspection.js"
 import { definitionOnDisk } from "./diskKeyValue.js"
 import { diskMachine } from "./diskMachine.js"
+import { stampOf } from "./diskStamp.js"
 import { clusterOf } from "./hosting.js"
+import { errorOf } from "./lmdbErrors.js"
 import { withOrigin } from "./origin.js"
+import { readReference } from "./pagedImages.js"
 
 /** The data to read. */
 export interface Owner {
@@ -37,6 +44,8 @@ export interface Owner {
   readonly cluster: string
   readonly node: string
   readonly store: "memory" | "disk"
+  /** Whether the member is known to change the data meanwhile. */
+  readonly isRunning?: boolean
 }
 
 export interface Inspected {
@@ -44,8 +53,10 @@ export interface Inspected {
   readonly members: ReadonlyArray<string>
   /** The number of log entries after the latest snapshot. */
   readonly entries: number
-  /** The content of the store after these entries. Absent for a store on disk, whose values are not read. */
+  /** The content of the store after these entries. Absent for a store on disk. */
   readonly content?: { readonly keys: number; readonly revision: number }
+  /** The content of a store on disk. */
+  readonly state?: InspectedState
 }
 
 /** Fails with a sentence that names the damage and its place. */
@@ -72,13 +83,15 @@ const inspectOn = (
         () => contentOf(node, journal, multiPaxosAtRest(machine, settings))
       )
     if (store === "disk") {
-      return yield* Effect.map(read(diskMachine(machine.name, definitionOnDisk)), ({ about }) => about)
+      const { about, first } = yield* read(diskMachine(machine.name, definitionOnDisk))
+      return { ...about, state: yield* stateOf(journal, first().state.state, owner.isRunning === true) }
     }
-    const { about, replay } = yield* read(machine)
+    const { about, readPages, replay } = yield* read(machine)
     const content = yield* Effect.try({
       try: () => {
+        readPages()
         const { revision, state } = replay()
-        for (const _ of state) continue // a page is checked when it is read
+        for (const _ of state) continue
         return { keys: state.size, revision }
       },
       catch: (error) => {
@@ -88,6 +101,21 @@ const inspectOn = (
     })
     return { ...about, content }
   }))
+
+const stateOf = (
+  journal: Journal,
+  held: Held<unknown>,
+  isRunning: boolean
+): Effect.Effect<InspectedState, OpenError> => {
+  const folder = journal.folder! // the storage has files
+  return Effect.tryPromise({
+    try: async () => {
+      const stamp = isRunning ? undefined : await stampOf(folder, journal)
+      return inspectState(`${folder}/${statesName}`, held, stamp?.(), isRunning)
+    },
+    catch: (error) => error instanceof StorageCorrupt ? error : errorOf("the reading", `${folder}/${statesName}`, error)
+  })
+}
 
 /** These settings have no effect on reading. */
 const settings = { pagedImageBytes: Infinity, snapshotEvery: 4_096 }
@@ -117,6 +145,14 @@ const contentOf = <S, C, R, P extends Logging<C>>(
     const present = configurations?.(inner).at(-1)?.configuration.voters ?? origin?.nodes ?? []
     return {
       about: { algorithm: name, members: present, entries: log.last - start },
+      /** Returns the image with which the log begins. */
+      first: () => imageOf(config.machine, snapshot?.data),
+      /** Reads each page of the snapshot. A page is checked when it is read. */
+      readPages: () => {
+        const root = snapshot && readReference(snapshot.data)?.root
+        const names = new Set(root === undefined ? [] : [root])
+        for (const name of names) for (const child of images.pages!.read(name).children) names.add(child) // files have pages
+      },
       /** Executes the whole log. Its last entries may not be committed yet. */
       replay: () => {
         const { sessions, state } = imageOf(config.machine, snapshot?.data)

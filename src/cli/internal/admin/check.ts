@@ -6,12 +6,14 @@
  */
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
-import { existsSync } from "node:fs"
-import { readdir, readFile, stat } from "node:fs/promises"
 import { join } from "node:path"
 import type { Inspected } from "../../../services/internal/inspecting.js"
 import { inspect } from "../../../services/internal/inspecting.js"
+import { fileIn } from "../../../services/internal/lmdbCheck.js"
+import { statesName } from "../../../storage/internal/FileStorage.js"
+import { nodeFileSystem, statOf } from "../../../storage/internal/FileSystem.js"
 import { getFolderHeader } from "../../../storage/internal/Format.js"
+import { readIfThere } from "../../../storage/internal/Recovery.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { printJson, printLine } from "../../Output.js"
 import { reasonOf } from "../reasons.js"
@@ -19,6 +21,8 @@ import { journal, refuseUnfinished } from "./folder.js"
 
 /** How often a folder is read again that has changed meanwhile. */
 const attempts = 8
+
+const { exists, readdir } = nodeFileSystem
 
 export const check = (folder: string, json: boolean): Effect.Effect<void, BadInput | CheckFailed> =>
   Effect.gen(function*() {
@@ -35,15 +39,18 @@ export const check = (folder: string, json: boolean): Effect.Effect<void, BadInp
       return yield* refuse("is not a data folder of `synod node`")
     }
     const files = join(folder, journal)
-    const bytes = existsSync(join(files, "HEADER")) ? yield* step(() => readFile(join(files, "HEADER"))) : undefined
+    const bytes = yield* step(() => readIfThere(nodeFileSystem, join(files, "HEADER")))
     const header = bytes && getFolderHeader(bytes)
     if (header === undefined) return yield* failed(`${join(files, "HEADER")} is missing or damaged`)
     const owner = { node: header.node, cluster: header.cluster.replace(/\/key-value$/, "") }
-    const store = existsSync(join(files, "state")) ? "disk" : "memory"
+    const store = exists(join(files, statesName)) ? "disk" : "memory"
+    let isRunning = false
     const look = Effect.gen(function*() {
       const before = yield* step(() => fingerprint(files))
-      const found = yield* Effect.either(inspect({ ...owner, store, directory: folder }))
-      return { found, isSettled: Either.isRight(found) || before === (yield* step(() => fingerprint(files))) }
+      const found = yield* Effect.either(inspect({ ...owner, store, directory: folder, isRunning }))
+      const isSettled = Either.isRight(found) || before === (yield* step(() => fingerprint(files)))
+      isRunning ||= !isSettled
+      return { found, isSettled }
     })
     const { found, isSettled } = yield* Effect.repeat(look, { until: (one) => one.isSettled, times: attempts - 1 })
     if (!isSettled) yield* refuse("a running member keeps changing it; stop the member, or check a copy")
@@ -53,21 +60,31 @@ export const check = (folder: string, json: boolean): Effect.Effect<void, BadInp
   })
 
 const describe = (
-  { algorithm, content, entries, members }: Inspected,
+  { algorithm, content, entries, members, state }: Inspected,
   { cluster, node }: { readonly node: string; readonly cluster: string }
 ): ReadonlyArray<string> => [
   `whole: a member can start from it`,
   `${node} of the cluster ${cluster}, with ${algorithm}; voters: ${members.join(", ")}`,
-  content === undefined
-    ? `the values are in LMDB and were not read; ${entries} log entries after the snapshot`
-    : `${content.keys} keys at revision ${content.revision}; ${entries} log entries after the snapshot`
+  ...content === undefined
+    ? []
+    : [`${content.keys} keys at revision ${content.revision}; ${entries} log entries after the snapshot`],
+  ...state === undefined
+    ? []
+    : [`${state.keys} keys on disk at log index ${state.index}; ${entries} log entries after the snapshot`],
+  ...state?.hasChecksums === false
+    ? ["the rows have no checksums until the next start; only their structure was checked"]
+    : []
 ]
 
 /** The names, sizes and times of the files. It differs if a member has written meanwhile. */
 const fingerprint = async (folder: string): Promise<string> => {
-  const names = await readdir(folder)
+  const states = await readdir(join(folder, statesName)).catch(() => [])
+  const paths = [
+    ...(await readdir(folder)).map((name) => join(folder, name)),
+    ...states.map((name) => fileIn(join(folder, statesName, name)))
+  ]
   const found = await Promise.all(
-    names.map((name) => stat(join(folder, name)).then(({ mtimeMs, size }) => `${name} ${size} ${mtimeMs}`, () => name))
+    paths.map((path) => statOf(path).then(({ mtimeMs, size }) => `${path} ${size} ${mtimeMs}`, () => path))
   )
   return found.join("\n")
 }
