@@ -26,6 +26,7 @@ import { acquire } from "./Lock.js"
 import { packNumber } from "./PageFormat.js"
 import { pagesOf } from "./pageStore.js"
 import { checkpointName, type Found, headerName, indexOf, readIfThere, recover } from "./Recovery.js"
+import { toleratesDamage } from "./Salvage.js"
 import { type Active, closeActive, isTemporary, openActive } from "./Segments.js"
 
 /** The folder in which a replica keeps its states on disk. */
@@ -111,7 +112,14 @@ const openFolder = async (disk: FileSystem, directory: string, bounds: Bounds, o
     const recovered = { checkpoint: found.checkpoint, checkpointUpTo: found.upTo, frames: found.frames, incarnation }
     const pages = Effect.map(
       Effect.acquireRelease(
-        Effect.tryPromise({ try: () => FilePages.open(files, directory, options.node), catch: openError(directory) }),
+        Effect.flatMap(
+          toleratesDamage,
+          (tolerates) =>
+            Effect.tryPromise({
+              try: () => FilePages.open(files, directory, options.node, tolerates),
+              catch: openError(directory)
+            })
+        ),
         (store) => Effect.promise(() => store.close())
       ),
       pagesOf
