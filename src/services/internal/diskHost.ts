@@ -294,11 +294,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
     const detail = ledger === undefined
       ? "the state that the latest snapshot names is missing"
       : `the state has the commands up to log index ${ledger.position}, and the latest snapshot needs ${least}`
-    return new StateDamaged({
-      file: `${this.root}/${folder}`,
-      offset: 0,
-      detail: `${detail}; move the data folder of this node away, and it gets the state of the others`
-    })
+    return new StateDamaged({ file: `${this.root}/${folder}`, offset: 0, detail })
   }
 
   check(held: Held<T> | undefined): Effect.Effect<void, OpenError> {
