@@ -1,6 +1,8 @@
 /** `synod admin check` on data folders of running, stopped and damaged members. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -50,19 +52,59 @@ describe("synod admin check", () => {
     )
   }
 
-  it.scopedLive("reads only the journal of a store on disk, not its values", () =>
+  it.scopedLive("reads all of a store on disk, also while the member writes, and changes nothing", () =>
     quiet(Effect.gen(function*() {
       const { folder, start } = yield* makeCluster("a", { settings: { store: "disk", snapshotEvery: 16 } })
       const member = yield* start("a")
-      for (let i = 0; i < 40; i++) yield* member.store.put("k", String(i))
+      for (let i = 0; i < 40; i++) yield* member.store.put(`k${i}`, `value ${i}`)
+      const writing = yield* Effect.fork(Effect.forever(member.store.put("k0", "again")))
+      assert.deepInclude(yield* check(join(folder, "a")), { status: 0, stderr: "" })
+      yield* Fiber.interrupt(writing)
       yield* member.stop
       const before = contentOf(join(folder, "a"))
       const { status, stdout } = yield* check(join(folder, "a"))
       assert.strictEqual(status, 0, stdout)
       const found = JSON.parse(stdout)
       assert.deepInclude(found, { isWhole: true, store: "disk", members: ["a"] })
-      assert.isUndefined(found.content)
+      assert.deepInclude(found.state, { keys: 40, hasChecksums: true })
       assert.deepEqual(contentOf(join(folder, "a")), before)
+      const file = join(folder, "a", "journal-key-value", "state", "0", "data.mdb")
+      const whole = readFileSync(file)
+      const damages = [
+        [
+          "do not match their checksums",
+          Buffer.from(whole.toString("latin1").replaceAll("value 7", "value 6"), "latin1")
+        ],
+        ["cut short", whole.subarray(0, 12_288)],
+        ["the latest snapshot needs", Buffer.alloc(0)]
+      ] as const
+      for (const [problem, bytes] of damages) {
+        writeFileSync(file, bytes)
+        const ended = yield* check(join(folder, "a"))
+        assert.strictEqual(ended.status, 1, problem)
+        assert.include(JSON.parse(ended.stdout).problem, problem)
+      }
+    })))
+
+  it.scopedLive("reads the pages of a snapshot that no value needs", () =>
+    quiet(Effect.gen(function*() {
+      const { folder, start } = yield* makeCluster("a", { settings: { pagedImageBytes: 65_536 } })
+      const member = yield* start("a")
+      const contentType = "text/marker"
+      for (let i = 0; i < 10; i++) {
+        const success = Array.from(
+          { length: 100 },
+          (_, j) => ({ key: `${i} ${j}`, value: "x".repeat(100), contentType })
+        )
+        yield* member.store.transact({ success: success.map((put) => ({ _tag: "Put", ...put })) })
+      }
+      yield* member.stop
+      const files = join(folder, "a", "journal-key-value")
+      for (const name of readdirSync(files).filter((name) => name.endsWith(".pack"))) {
+        const text = readFileSync(join(files, name), "latin1")
+        writeFileSync(join(files, name), text.replaceAll(contentType, "text/market"), "latin1")
+      }
+      assert.include(JSON.parse((yield* check(join(folder, "a"))).stdout).problem, "its bytes are damaged")
     })))
 
   it.scopedLive("names the damaged file and the position in it", () =>

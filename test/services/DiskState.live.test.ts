@@ -135,7 +135,7 @@ describe("law: a store on disk gives the same answers as one in memory", () => {
       fs.writeFileSync(path.join(state, "0", "data.mdb"), Buffer.alloc(8_192, 7))
       expect(yield* Effect.flip(alone(own))).toMatchObject({ _tag: "StorageCorrupt" })
       fs.rmSync(state, { recursive: true })
-      expect((yield* Effect.flip(alone(own))).message).toContain("move the data folder of this node away")
+      expect((yield* Effect.flip(alone(own))).message).toContain("restore a backup")
     })))
 })
 
@@ -291,14 +291,19 @@ describe("a state that is ahead of its journal", () => {
       for (const by of [1, 2, 3]) yield* a.sum.propose(by)
       yield* before.stop
       const journal = path.join(directory, "c", "journal-Sum")
-      fs.cpSync(journal, `${directory}/earlier`, { recursive: true, filter: (file) => !file.endsWith("state") })
       const during = yield* start("c")
       for (const by of range(30)) yield* a.sum.propose(by)
       expect(Exit.isFailure(yield* Effect.exit(a.sum.propose(-1)))).toBe(true)
       expect(yield* during.sum.read((map) => map.get("sum"))).toBe("441")
+      // as a crash leaves it: the state has the commands, and no snapshot has them
+      const isWritten = () => fs.readFileSync(`${journal}/state/0/data.mdb`).includes("sum441")
+      yield* Effect.repeat(Effect.sleep(10), { until: isWritten })
+      const crashed = `${directory}/crashed`
+      fs.cpSync(`${journal}/state`, `${crashed}/state`, { recursive: true })
+      fs.cpSync(journal, crashed, { recursive: true, filter: (file) => !/\/(state|LOCK[^/]*)$/.test(file) })
       for (const node of [during, a, b]) yield* node.stop
-      for (const name of fs.readdirSync(journal)) if (name !== "state") fs.rmSync(path.join(journal, name))
-      fs.cpSync(`${directory}/earlier`, journal, { recursive: true })
+      fs.rmSync(journal, { recursive: true })
+      fs.renameSync(crashed, journal)
       const all = [yield* start("a"), yield* start("b"), yield* start("c")]
       expect(yield* all[2]!.sum.propose(9)).toBe(450)
       for (const { sum } of all) expect(yield* sum.read((map) => map.get("sum"))).toBe("450")

@@ -1,0 +1,36 @@
+/** The names in a data folder are durable before anything depends on them. */
+import { assert, it, vi } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as fs from "node:fs"
+import * as DiskMap from "synod/services/DiskMap"
+import { DiskHost } from "synod/services/internal/diskHost"
+import { nodeFileSystem } from "synod/storage/internal/FileSystem"
+import type { Journal } from "synod/storage/Storage"
+import { temporary } from "./support.js"
+
+it.scopedLive("the folders of a state on disk are synced when they have their content", () =>
+  Effect.gen(function*() {
+    const folder = fs.realpathSync(yield* temporary)
+    const synced = new Map<string, ReadonlyArray<string>>()
+    const { fsync } = nodeFileSystem
+    const spy = vi.spyOn(nodeFileSystem, "fsync").mockImplementation((fd) => {
+      const path = fs.readlinkSync(`/proc/self/fd/${fd}`)
+      synced.set(path, fs.readdirSync(path))
+      return fsync(fd)
+    })
+    yield* Effect.addFinalizer(() => Effect.sync(() => spy.mockRestore()))
+    yield* new DiskHost(DiskMap.engine).open({ folder } as Journal, "a")
+    assert.include(synced.get(`${folder}/state/0`), "data.mdb")
+    assert.include(synced.get(`${folder}/state`), "0")
+  }))
+
+it("only the file system of the storage changes the data of a node", () => {
+  /** These write the results of a sort or of a command, and not the data of a node. */
+  const others = ["Datasets.ts", "internal/replaceFile.ts", "internal/scratch.ts"].map((name) => `services/${name}`)
+  const own = ["FileSystem.ts", "Lock.ts", "ReadWhole.ts"].map((name) => `storage/internal/${name}`)
+  const users = fs.readdirSync("src", { recursive: true }).map(String).filter((name) =>
+    /^(network|node|services|storage)\/.*\.ts$/.test(name) &&
+    /^import .*"node:fs/m.test(fs.readFileSync(`src/${name}`, "utf8"))
+  )
+  assert.sameMembers(users, [...others, ...own])
+})
