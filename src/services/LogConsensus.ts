@@ -49,7 +49,7 @@ import type { ReplicaOptions } from "./ReplicaOptions.js"
 import { decide } from "./ReplicaOptions.js"
 import type { Machine, Replica, StartError } from "./ReplicatedStateMachine.js"
 import { Consensus } from "./ReplicatedStateMachine.js"
-import type { Log, SharedLogService } from "./SharedLog.js"
+import type { SharedLogService } from "./SharedLog.js"
 import { SharedLog } from "./SharedLog.js"
 import type { LogCompacted, LogError, LogOutcomeUnknown } from "./SharedLogError.js"
 import { LogRefused, LogUnavailable } from "./SharedLogError.js"
@@ -170,8 +170,7 @@ const start = <S, C, R>(
     return yield* replicate(
       { ...settings, largestEntry: { bytes: appendBytes, option: "the largest append of the shared log" } },
       machine,
-      (capacity) =>
-        sharedLog({ snapshotEvery: settings.snapshotEvery, appendBytes }, machine, written, contact, capacity)
+      (capacity) => sharedLog({ snapshotEvery: settings.snapshotEvery, appendBytes }, written, contact, capacity)
     ).pipe(
       Effect.provideService(Network, logNetwork(logs, entries, contact)),
       Effect.provideService(Storage, Context.get(storage, Storage))
@@ -198,28 +197,36 @@ const logsOf = <S, C, R>(
   const log = (part: string) => persistently(service.open(nameOf(cluster, machine.name, part)), timeout)
   return Effect.gen(function*() {
     const logs = { commands: yield* log("commands"), notes: yield* log("notes") }
-    const admit = (texts: ReadonlyArray<string>) =>
-      written.isForeignTo(texts) ? refuseOthers(service.engine, cluster, machine.name, logs.commands) : Effect.void
+    const refuse = (
+      refusal: Pick<LogRefused, "detail" | "reason">,
+      isNeeded: (head: number, covered?: number) => boolean
+    ) =>
+      Effect.flatMap(
+        Effect.zip(logs.commands.head, logs.commands.snapshot.load),
+        ([head, snapshot]) =>
+          isNeeded(head, Option.getOrUndefined(snapshot)?.position)
+            ? new LogRefused({ engine: service.engine, ...refusal })
+            : Effect.void
+      )
+    const admit = {
+      schemas: (texts: ReadonlyArray<string>) =>
+        written.isForeignTo(texts)
+          ? refuse(ofOthers(cluster, machine.name), (head, covered = 0) => head > covered)
+          : Effect.void,
+      initial: (detail: string) =>
+        refuse({ reason: "Configuration", detail }, (head, covered) => head > 0 && covered === undefined)
+    }
     const schemas = yield* persistently(Schemas.make(yield* log("schemas"), written, admit), timeout)
     return { logs, entries: new Entries(machine.name, written, schemas) }
   })
 }
 
-/**
- * Refuses a node whose machine can read no command of the log, if it would have to read one. So the log belongs to a
- * different machine of the same name.
- */
-const refuseOthers = (engine: string, cluster: string, machine: string, log: Log): Effect.Effect<void, LogError> =>
-  Effect.flatMap(Effect.zip(log.head, log.snapshot.load), ([head, snapshot]) => {
-    const covered = Option.match(snapshot, { onNone: () => 0, onSome: ({ position }) => position })
-    return head <= covered ? Effect.void : new LogRefused({
-      engine,
-      reason: "NameTaken",
-      detail:
-        `the machine ${JSON.stringify(machine)} of the cluster ${JSON.stringify(cluster)} has commands that this ` +
-        "program cannot read, so they seem to be those of another application. Take another name for this cluster"
-    })
-  })
+/** The refusal of a node that would have to read commands, and can read none. */
+const ofOthers = (cluster: string, machine: string): Pick<LogRefused, "detail" | "reason"> => ({
+  reason: "NameTaken",
+  detail: `the machine ${JSON.stringify(machine)} of the cluster ${JSON.stringify(cluster)} has commands that this ` +
+    "program cannot read, so they seem to be those of another application. Take another name for this cluster"
+})
 
 /**
  * Makes a state from elsewhere the first state of a machine, for example that of a cluster over `Raft`. Do it before

@@ -69,7 +69,14 @@ export interface Definition<S, C, R, SI, CI, RI> {
   readonly command: Shape<C, CI>
   readonly result: Shape<R, RI>
   readonly state: Shape<S, SI>
+  /** The state of a new cluster. Data keep the state with which they began, so an edit does not affect them. */
   readonly initial: NoInfer<S>
+  /**
+   * Set by the machines of Synod, whose initial states never change and need no record.
+   *
+   * @internal
+   */
+  readonly isInitialFixed?: boolean | undefined
   /** The latest version of `apply` that this code supports: a positive integer. Defaults to 1. */
   readonly version?: number | undefined
   /**
@@ -120,6 +127,8 @@ export interface Definition<S, C, R, SI, CI, RI> {
 export interface Machine<S, C, R> {
   readonly name: string
   readonly initial: S
+  /** @internal */
+  readonly isInitialFixed?: boolean | undefined
   /** Defaults to 1. */
   readonly version?: number | undefined
   /** `version` defaults to the latest one. */
@@ -172,21 +181,17 @@ export interface Machine<S, C, R> {
  */
 export const machine = <const S, C, const R, SI, CI, RI>(
   name: string,
-  { apply, applyAll, command, growth, initial, isGrowthVague, later, result, state, version: known = 1 }: Definition<
-    S,
-    C,
-    R,
-    SI,
-    CI,
-    RI
-  >
+  definition: Definition<S, C, R, SI, CI, RI>
 ): Machine<S, C, R> => {
+  const { apply, applyAll, command, growth, initial, isGrowthVague, later, result, state, version: known = 1 } =
+    definition
   if (!Number.isSafeInteger(known) || known < 1) {
     throw new RangeError(`machine ${JSON.stringify(name)}: version must be a positive integer, got ${known}`)
   }
   return {
     name,
     initial,
+    isInitialFixed: definition.isInitialFixed,
     version: known,
     apply: (before, one, version = known, revision = 1) => apply(before, one, version, revision),
     applyAll: applyAll &&

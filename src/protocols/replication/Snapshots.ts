@@ -163,7 +163,8 @@ export const keep = <S, C, R, Snapshot extends Kept, N extends Node<S, C, R, Sna
   snapshot: Snapshot,
   out: Outlet<S, R, Snapshot>
 ): void => {
-  const record = { _tag: "Snapshot", snapshot, floor: floorFor(config, draft, snapshot.index) } as const
+  const floor = Math.max(floorFor(config, draft, snapshot.index), config.machine.mayInitialChange === true ? 1 : 0)
+  const record = { _tag: "Snapshot", snapshot, floor } as const
   out.persist(record)
   draft.durable = config.rules.fold(draft.durable, record)
   out.now.emit({ _tag: "SnapshotTaken", index: snapshot.index, bytes: snapshot.data.length })

@@ -28,6 +28,11 @@ export interface Image<out S, out R> {
 export interface StateMachine<S, C, R> {
   readonly initial: S
   /**
+   * Set if another node may have another `initial`. A log with a snapshot then lacks its first entry, so that a blank
+   * node receives the snapshot. Defaults to false.
+   */
+  readonly mayInitialChange?: boolean | undefined
+  /**
    * `index` is the index of the entry in the log. It appears in messages to people. Nobody uses the states between the
    * commands of a `series`, so each command may change in place what earlier ones of its series have created.
    * `sequence` is the number that the client gave the command in its session.

@@ -104,6 +104,7 @@ export const runnersMachine = (name: string): Machine<Runners.State, Runners.Com
     result: runnerResult,
     state: runnerState,
     initial: Runners.initial,
+    isInitialFixed: true,
     apply: Runners.apply
   })
 
@@ -220,6 +221,7 @@ export const messagesMachine = (name: string): Machine<Messages.State, Messages.
     result: messageResult,
     state: messageState,
     initial: Messages.initial,
+    isInitialFixed: true,
     apply: Messages.apply,
     applyAll: Messages.applyAll,
     growth: (state, command) => {

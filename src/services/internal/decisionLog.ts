@@ -40,6 +40,7 @@ const decisions = machine("two-phase-commit-decisions", {
     floors: Schema.ReadonlyMap({ key: NodeId, value: Position })
   }),
   initial: Decisions.initial,
+  isInitialFixed: true,
   apply: Decisions.apply
 })
 

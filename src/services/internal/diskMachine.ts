@@ -25,6 +25,7 @@ export const diskMachine = <T, C, R, CI, RI>(
     version,
     state: disk.codec,
     initial: disk.initial,
+    isInitialFixed: true,
     apply: (held: Held<T>, one: C, inForce: number, revision: number): readonly [Held<T>, R] => [
       held,
       held.write((data) => {

@@ -13,7 +13,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../core/NodeId.js"
 import type { Kind } from "../../protocols/pbft/Digests.js"
-import type { MemberStatus } from "../ReplicaStatus.js"
+import type { Status } from "../ReplicaStatus.js"
 import type { Machine } from "../StateMachine.js"
 import type { Algorithm, Replicating } from "./algorithm.js"
 import { imageCodec } from "./applying.js"
@@ -21,6 +21,8 @@ import type { Arrivals } from "./arrivals.js"
 import * as Arriving from "./arrivals.js"
 import type { Capacity } from "./Capacity.js"
 import { CheckpointDigests } from "./checkpointDigests.js"
+import type { Client } from "./Client.js"
+import { controlBatch } from "./control.js"
 import type { Host } from "./host.js"
 import type { Imaging } from "./imaging.js"
 import type { Logbook } from "./logbook.js"
@@ -28,11 +30,13 @@ import { make as makeMeasure } from "./measuring.js"
 import { PagedImages } from "./pagedImages.js"
 import { lacksPages, readPages } from "./report.js"
 import * as Snapshots from "./snapshots.js"
+import { PromptSnapshot } from "./upgrade/PromptSnapshot.js"
 
 /** The functions of its replica that it uses, apart from the node. */
 export interface Port {
   readonly node: NodeId
-  readonly members: () => ReadonlyArray<MemberStatus>
+  readonly status: () => Status
+  readonly client: Pick<Client<unknown, unknown, unknown>, "order">
   readonly logbook: Pick<Logbook, "tell" | "warn">
   readonly now: () => number
 }
@@ -44,6 +48,8 @@ export interface Keeping extends Pick<Arrivals, "progress" | "received"> {
   readonly applied: (index: number) => void
   /** Called with the state after each batch of steps. */
   readonly see: (state: Pick<Replicating<unknown, unknown, unknown>["state"], "applied" | "arrived">) => void
+  /** Whether calls wait for the snapshot of values that this node has converted. */
+  readonly isSaving: () => boolean
   /** Called when a lifetime of the node has ended. */
   readonly forget: () => void
   /** Measures the state, because its size is uncertain. */
@@ -60,10 +66,25 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
   >,
   { limits, size }: Capacity,
   host: Host<P>,
-  { logbook, members, node, now }: Port
+  { client, logbook, node, now, status }: Port
 ): Effect.Effect<Keeping, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { crash, links, request } = host
+    const members = () => status().members
+    const prompt = new PromptSnapshot({
+      request,
+      commitIndex: () => {
+        const { commitIndex, leader } = status()
+        return leader === undefined ? undefined : commitIndex
+      },
+      extendLog: () => void client.order(controlBatch({ _tag: "Mark" })),
+      now
+    })
+    const noteUnsaved = () => {
+      const unsaved = host.state()?.arrived === undefined ? layout.takeUnsaved() : undefined
+      if (unsaved !== undefined && isSelfChecking !== true) prompt.need(unsaved) // signed snapshots have fixed places
+    }
+    const answered = (index: number, isKept: boolean) => isKept ? prompt.kept(index) : prompt.abandoned()
     const mayPage = () => readPages(members(), node, links())
     const mayUseTree = (kind: Kind) =>
       images.threshold < Infinity &&
@@ -71,7 +92,14 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
     const digests = isSelfChecking === true
       ? new CheckpointDigests(imageCodec(machine), mayUseTree, limits.snapshotBytes)
       : undefined
-    const imaging = yield* Snapshots.make(machine, layout, images, size, { request, crash, mayPage, now }, digests)
+    const imaging = yield* Snapshots.make(
+      machine,
+      layout,
+      images,
+      size,
+      { request, crash, answered, mayPage, now },
+      digests
+    )
     const arrivals = yield* Arriving.make(
       machine,
       layout,
@@ -95,6 +123,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
     }, now)
     return {
       heard: (event) => {
+        if (event._tag === "SnapshotInstalled") prompt.abandoned()
         digests?.heard(event)
         imaging.heard(event)
         arrivals.heard(event)
@@ -102,8 +131,17 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       applied: (index) => {
         imaging.applied = index
       },
-      see: ({ applied, arrived }) => arrivals.see(arrived?.snapshot.index, applied),
+      see: ({ applied, arrived }) => {
+        arrivals.see(arrived?.snapshot.index, applied)
+        noteUnsaved()
+        prompt.see(applied)
+      },
+      isSaving: () => {
+        noteUnsaved()
+        return prompt.isSaving
+      },
       forget: () => {
+        prompt.forget()
         imaging.forget()
         arrivals.forget()
         size.begin()

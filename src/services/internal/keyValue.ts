@@ -179,6 +179,7 @@ const growthOf = (store: Store, operations: ReadonlyArray<Operation>): number =>
 /** @internal */
 export const definition = {
   initial: Semantics.initial,
+  isInitialFixed: true,
   apply: (store: Store, one: Command, _version?: number, revision?: number) => Semantics.apply(store, one, revision),
   applyAll: (
     store: Store,

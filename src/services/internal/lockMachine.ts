@@ -99,6 +99,7 @@ const growth = (_: Lock.State, { _tag }: Lock.Command): number => _tag === "Open
 
 export const definition = {
   initial,
+  isInitialFixed: true,
   apply,
   applyAll,
   growth,

@@ -9,10 +9,8 @@ import type { Codec, Reader } from "../../network/Codec.js"
 import { CodecError } from "../../network/Codec.js"
 import * as SharedLog from "../../protocols/shared-log/SharedLog.js"
 import type { SharedLog as Words, State } from "../../protocols/shared-log/Types.js"
-import type { Machine } from "../StateMachine.js"
 import type { Algorithm } from "./algorithm.js"
 import type { Versioned } from "./applying.js"
-import { batched } from "./applying.js"
 import type { Batch, Results } from "./batch.js"
 import type { Capacity } from "./Capacity.js"
 import type { Contact, Received } from "./logLink.js"
@@ -35,13 +33,12 @@ interface LogSettings {
 
 export const sharedLog = <S, C, R>(
   { appendBytes, snapshotEvery }: LogSettings,
-  machine: Machine<S, C, R>,
   written: Written<S, C, R>,
   contact: Contact,
   { limits, size }: Capacity
 ): Algorithm<Linked<S, C, R>> => {
   const config = SharedLog.config<Versioned<S>, Batch<C>, Results<R>>({
-    machine: { ...batched(machine, size), renewed: written.renewed },
+    machine: written.executor(size),
     log: logId,
     maxBytes: appendBytes,
     snapshotEvery,

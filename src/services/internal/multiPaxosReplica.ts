@@ -14,7 +14,6 @@ import * as Configuration from "../../protocols/raft/Configuration.js"
 import type { Machine, PeerStatus } from "../ReplicatedStateMachine.js"
 import type { Leadership, OpenAlgorithm } from "./algorithm.js"
 import type { Versioned } from "./applying.js"
-import { batched } from "./applying.js"
 import type { Batch, Results } from "./batch.js"
 import { lengthOfLog } from "./batch.js"
 import { Capacity } from "./Capacity.js"
@@ -48,10 +47,7 @@ export const multiPaxos = <S, C, R>(
   const entry = entryCodec(written.batches)
   const guard = new Guard<S>()
   const config = Config.make({
-    machine: guard.machine({
-      ...batched(machine, size, written, { images, readUnder: written.readUnder }),
-      renewed: written.renewed
-    }),
+    machine: guard.machine(written.executor(size, images)),
     beatInterval,
     patience,
     quorums,

@@ -74,10 +74,16 @@ export const withOrigin = <P extends Vocabulary>(
     ...(codecs.sizeOf && { sizeOf: ({ inner }) => codecs.sizeOf!(inner) }),
     uncheckpointed: ({ origin }) => origin === undefined ? [] : [origin],
     onRecovery: (frames) => {
-      const first = firstWithLayout(frames, name)
+      const first = firstWithLayout(frames, name, layout)
       layout?.follows(first?.layout, first?.layouts)
     },
-    ...(recovered && { onRecovered: ({ inner, origin }) => ({ inner: recovered(inner), origin }) })
+    ...(recovered && {
+      onRecovered: ({ inner, origin }) => ({
+        inner: recovered(inner),
+        // an origin without a layout is written again, and then records the initial state
+        origin: origin && layout?.initial.isMissing === true ? { ...origin, layout: undefined } : origin
+      })
+    })
   },
   inspect: ({ inner, origin }) => contradiction(started, origin, configurations?.(inner))
 })
@@ -144,12 +150,13 @@ const recordCodec = <R>(inner: Codec<R>, algorithm: string, layout: Layout | und
     const { layout: text, layouts } = record
     writer.u8(text === undefined ? kind : layouts.length === 1 ? kindWithLayout : kindWithLayouts)
     writeOrigin(record, writer)
-    if (text !== undefined) writer.string(text)
-    if (layouts.length > 1) layoutsCodec.encode(layouts, writer)
+    const stored = (one: string) => layout?.initial.stored(one) ?? one
+    if (text !== undefined) writer.string(stored(text))
+    if (layouts.length > 1) layoutsCodec.encode(layouts.map(stored), writer)
   },
   decode: (reader) => {
     if (!isOriginNext(reader)) return inner.decode(reader)
-    const origin = readRecord(algorithm, reader)
+    const origin = readRecord(algorithm, reader, layout)
     if (origin.layout !== undefined) layout?.follows(origin.layout, origin.layouts)
     return origin
   }
@@ -160,21 +167,30 @@ const isOriginNext = ({ bytes, offset }: Pick<Reader, "bytes" | "offset">): bool
   return byte === kind || byte === kindWithLayout || byte === kindWithLayouts
 }
 
-const readRecord = (algorithm: string, reader: Reader): Origin => {
+const readRecord = (algorithm: string, reader: Reader, layout: Layout | undefined): Origin => {
   const found = reader.u8()
   const origin = readOrigin(algorithm, reader)
   if (found === kind) return origin
-  const layout = reader.string()
-  return { ...origin, layout, layouts: found === kindWithLayout ? [layout] : layoutsCodec.decode(reader) }
+  const plain = (stored: string) => layout?.initial.note(stored) ?? stored
+  const text = plain(reader.string())
+  return {
+    ...origin,
+    layout: text,
+    layouts: found === kindWithLayout ? [text] : layoutsCodec.decode(reader).map(plain)
+  }
 }
 
 /**
  * The first origin with a layout. It is also the layout of the earlier records: the start that wrote it had read or
  * written them under this layout. An origin is the first record of a start, and so of its frame.
  */
-const firstWithLayout = (frames: ReadonlyArray<Uint8Array>, algorithm: string): Origin | undefined => {
+const firstWithLayout = (
+  frames: ReadonlyArray<Uint8Array>,
+  algorithm: string,
+  layout: Layout | undefined
+): Origin | undefined => {
   for (const bytes of frames) {
-    const origin = isOriginNext({ bytes, offset: 0 }) ? readRecord(algorithm, new Reader(bytes)) : undefined
+    const origin = isOriginNext({ bytes, offset: 0 }) ? readRecord(algorithm, new Reader(bytes), layout) : undefined
     if (origin?.layout !== undefined) return origin
   }
   return undefined

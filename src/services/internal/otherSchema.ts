@@ -77,6 +77,13 @@ export const lacking = <A>(written: string, codec: Codec<A>): string | undefined
   return first && `${first.path} was removed by the Schemas that wrote it`
 }
 
+/** Whether the codec fills or removes parts of the values that were written under another Schema. */
+export const isConverted = <A>(written: string | null, codec: Codec<A>): boolean => {
+  if (written === null || !SchemaChange.isDescribed(codec) || isSameMeaning(written, codec)) return false
+  const change = SchemaChange.check(written, codec)
+  return change._tag === "Safe" && change.filled.length + change.skipped.length > 0
+}
+
 /** Whether no value of the written Schema is one of the codec. False if one of them has no description. */
 export const isForeign = <A>(written: string | null, codec: Codec<A>): boolean => {
   const own = describe(codec)

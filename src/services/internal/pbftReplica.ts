@@ -15,7 +15,6 @@ import type { Evidence, Message, Pbft } from "../../protocols/pbft/Types.js"
 import type { Machine } from "../ReplicatedStateMachine.js"
 import type { Algorithm } from "./algorithm.js"
 import type { Versioned } from "./applying.js"
-import { batched, imageCodec } from "./applying.js"
 import type { Batch, Results } from "./batch.js"
 import { batchCodec, resultsCodec } from "./batch.js"
 import type { Capacity } from "./Capacity.js"
@@ -59,11 +58,9 @@ export const pbft = <S, C, R>(
   // a size that no state reaches means that this node must not use pages, nor a digest that the first release does not
   // know
   const images = new PagedImages(pagedImageBytes > limits.snapshotBytes ? Infinity : pagedImageBytes, loadedStateBytes)
-  const codec = imageCodec(machine)
   const guard = new Guard<S>()
   const config = Config.make<Versioned<S>, Batch<C>, Results<R>>({
-    // all replicas have the same Schemas, as far as the bytes show them
-    machine: guard.machine(batched(machine, size, undefined, { images, readUnder: (_, decode) => decode(codec) })),
+    machine: guard.machine(written.executor(size, images)),
     snapshotsBy: "application",
     authenticator: identity,
     nodes,
@@ -96,6 +93,10 @@ export const pbft = <S, C, R>(
       durable: durableCodec(command)
     },
     layout: written,
+    recovered: (durable) => {
+      if (durable.image !== undefined || durable.slots.length === 0) written.initial.reset()
+      return durable
+    },
     images,
     guard,
     later: ({ durable: { checkpoint } }) =>

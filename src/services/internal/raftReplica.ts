@@ -13,7 +13,6 @@ import type { Message, Raft, State } from "../../protocols/raft/Types.js"
 import type { Machine, PeerStatus } from "../ReplicatedStateMachine.js"
 import type { Leadership, OpenAlgorithm } from "./algorithm.js"
 import type { Versioned } from "./applying.js"
-import { batched } from "./applying.js"
 import type { Batch, Results } from "./batch.js"
 import { lengthOfLog } from "./batch.js"
 import { Capacity } from "./Capacity.js"
@@ -50,10 +49,7 @@ export const raft = <S, C, R>(
   const entry = entryCodec(written.batches)
   const guard = new Guard<S>()
   const config = Config.make({
-    machine: guard.machine({
-      ...batched(machine, size, written, { images, readUnder: written.readUnder }),
-      renewed: written.renewed
-    }),
+    machine: guard.machine(written.executor(size, images)),
     electionTimeout,
     heartbeatInterval,
     clockDrift,

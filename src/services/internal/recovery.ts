@@ -46,6 +46,14 @@ export const withReadableLog = <D extends Logged>(durable: D): D => {
   return floor > log.floor ? { ...durable, log: log.compactTo(floor) } : durable
 }
 
+/** The index of the last command after the snapshot that another Schema wrote. */
+export const lastForeign = ({ log, snapshot }: Logged): number | undefined => {
+  for (let index = log.last; index > Math.max(log.floor, snapshot?.index ?? 0); index--) {
+    if (log.at(index)?.command?.foreign !== undefined) return index
+  }
+  return undefined
+}
+
 /** Why a command cannot be read. */
 const problemOf = (entry: Entry | undefined): string | undefined => {
   const batch = entry?.command

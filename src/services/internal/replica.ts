@@ -44,6 +44,7 @@ import { Changes } from "./statusChanges.js"
 import { leave } from "./stopping.js"
 import { Alarm, ticking } from "./ticking.js"
 import { declaredOnly } from "./undeclared.js"
+import { guarded } from "./upgrade/guard.js"
 import { rollbackObstacles } from "./upgrading.js"
 import { condemn } from "./verdict.js"
 
@@ -92,12 +93,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       alarm: (text) => logbook.alarm(text),
       now
     })
-    const keeping: Keeping = yield* makeKeeping(machine, algorithm, capacity, host, {
-      node: settings.node,
-      members: () => status().members,
-      logbook,
-      now
-    })
+    const keeping: Keeping = yield* makeKeeping(machine, algorithm, capacity, host, { ...port, status, client })
     const node = yield* Effect.provideService(
       Node.make(nodeOptionsOf(settings, machine, algorithm, {
         feed,
@@ -142,7 +138,8 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       })
     ))
     yield* Effect.forkScoped(ticking(alarm, client))
-    return replicaOf(settings, algorithm, { changes, client, feed, node, status })
+    const replica = replicaOf(settings, algorithm, { changes, client, feed, node, status })
+    return yield* guarded(replica, machine, settings, { isSaving: keeping.isSaving, now })
   })
 
 const obstaclesOf = <S, C, R, P extends Replicating<S, C, R>>(

@@ -183,7 +183,16 @@ export const replicate = (name: string): Effect.Effect<Log, StartError, Consensu
     Consensus,
     (consensus) =>
       consensus.replicate(
-        machine(`store ${name}`, { command, result, state, initial, apply, growth, isGrowthVague: true })
+        machine(`store ${name}`, {
+          command,
+          result,
+          state,
+          initial,
+          isInitialFixed: true,
+          apply,
+          growth,
+          isGrowthVague: true
+        })
       )
   )
 

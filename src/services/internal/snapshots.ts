@@ -62,6 +62,8 @@ export interface Host {
     onReply: (reply: SnapshotReply | { readonly _tag: string } | undefined) => void
   ) => "accepted" | "overloaded" | "stopped"
   readonly crash: (defect: unknown) => void
+  /** Called when the protocol has answered the image up to an index. */
+  readonly answered: (index: number, isKept: boolean) => void
   /** Whether every member supports snapshots in pages. */
   readonly mayPage: () => boolean
   readonly now: () => number
@@ -78,7 +80,7 @@ export const make = <S, C, R>(
   layout: Layout,
   images: PagedImages,
   size: StateSize,
-  { crash, mayPage, now, request }: Host,
+  { answered, crash, mayPage, now, request }: Host,
   digests?: CheckpointDigests<Versioned<S>, Results<R>>
 ): Effect.Effect<Imaging.Imaging<Versioned<S>, Results<R>, Digested>, never, Scope.Scope> =>
   Effect.gen(function*() {
@@ -130,6 +132,7 @@ export const make = <S, C, R>(
         const { data, digest } = made
         const verdict = request({ _tag: "SnapshotMade", index, data, ...(digest && { digest }) }, (reply) => {
           onReply()
+          answered(index, reply?._tag === "SnapshotKept")
           if (reply?._tag !== "SnapshotKept") return made.release()
           times.unsafeUpdate((now() - dueAt) / 1_000, [])
           Runtime.runFork(runtime)(

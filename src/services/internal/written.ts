@@ -13,7 +13,7 @@ import * as Either from "effect/Either"
 import type { Codec } from "../../network/Codec.js"
 import { CodecError, Reader } from "../../network/Codec.js"
 import { shortened } from "../../network/internal/declarations.js"
-import type { Image } from "../../protocols/replication/Types.js"
+import type { Image, StateMachine } from "../../protocols/replication/Types.js"
 import type { Machine } from "../ReplicatedStateMachine.js"
 import type { Versioned } from "./applying.js"
 import { batched, imageCodec } from "./applying.js"
@@ -23,6 +23,7 @@ import type { Chronicle } from "./chronicle.js"
 import { merged } from "./chronicle.js"
 import {
   describe,
+  isConverted,
   isForeign,
   isSameLayout,
   isSameMeaning,
@@ -34,8 +35,11 @@ import {
 import type { Decode, PagedImages, ReadUnder, Reference } from "./pagedImages.js"
 import { isReference } from "./pagedImages.js"
 import type { Logged } from "./recovery.js"
-import { advising, withReadableLog } from "./recovery.js"
+import { advising, lastForeign, withReadableLog } from "./recovery.js"
 import { schemasIn } from "./report.js"
+import type { StateSize } from "./StateSize.js"
+import { InitialState } from "./upgrade/InitialState.js"
+import type { Unsaved } from "./upgrade/PromptSnapshot.js"
 
 /** What the journal of a node needs to know about the Schemas of its values. */
 export interface Layout extends Chronicle {
@@ -61,6 +65,12 @@ export interface Layout extends Chronicle {
   readonly isMixed: boolean
   /** Whether the Schemas are still the first ones of these data. */
   readonly isFirst: boolean
+  /** The record of the initial state, which is stored with a text. */
+  readonly initial: Pick<InitialState<unknown>, "isMissing" | "note" | "problem" | "reset" | "stored">
+  /** Returns why the state needs a snapshot, once for each time that it was read. */
+  readonly takeUnsaved: () => Unsaved | undefined
+  /** Requests a snapshot if this node fills or removes parts of what was written under a text. */
+  readonly noteConversion: (text: string) => void
 }
 
 type ImageOf<S, R> = Image<Versioned<S>, Results<R>>
@@ -92,7 +102,9 @@ const maxKnown = 64
 
 export class Written<S, C, R> implements Layout {
   readonly text: string
+  readonly initial: InitialState<S>
   private readonly own: Descriptions
+  private unsaved: Unsaved | undefined
   /** The Schemas that these data have had, the oldest first. */
   private history: ReadonlyArray<Descriptions> = []
   /** The Schemas of the journal, as far as it is read. `undefined` for the Schemas of this node. */
@@ -111,6 +123,48 @@ export class Written<S, C, R> implements Layout {
     const { command, result, state } = machine
     this.own = { command: describe(command), result: describe(result), state: describe(state) }
     this.text = textOf(this.own)
+    const first = { state: { state: machine.initial, revision: 0, version: 1 }, sessions: [] }
+    this.initial = new InitialState({
+      state: machine.initial,
+      text: this.text,
+      encode: () => batched(machine).encode(first),
+      read: (data, text) => this.readUnder(text, (codec) => codec.decode(new Reader(data))).state.state,
+      hasLayout: (text) => parse(text).state === this.own.state
+    }, machine.isInitialFixed === true)
+  }
+
+  takeUnsaved(): Unsaved | undefined {
+    const { unsaved } = this
+    this.unsaved = undefined
+    return unsaved
+  }
+
+  noteConversion(text: string): void {
+    const { command, state } = parse(text)
+    if (isConverted(state, this.machine.state) || isConverted(command, this.machine.command)) this.converted(0)
+  }
+
+  private converted(index: number): void {
+    this.unsaved = { reason: "Converted", index: Math.max(index, this.unsaved?.index ?? 0) }
+  }
+
+  /**
+   * The machine that the protocol runs. It begins with the initial state that the data have recorded. `images` is set
+   * if snapshots may be in pages.
+   */
+  executor(size: StateSize, images?: PagedImages): StateMachine<Versioned<S>, Batch<C>, Results<R>> {
+    const { initial, isSigned, machine } = this
+    // signed images are equal at all replicas: they have one layout, and no chronicle
+    const readUnder: ReadUnder<ImageOf<S, R>> = isSigned ? (_, decode) => decode(imageCodec(machine)) : this.readUnder
+    const paging = images && { images, readUnder }
+    return {
+      ...batched(machine, size, isSigned || images === undefined ? undefined : this, paging),
+      ...(!isSigned && { renewed: this.renewed }),
+      mayInitialChange: !initial.isFixed,
+      get initial() {
+        return { state: initial.state, revision: 0, version: 1 }
+      }
+    }
   }
 
   follows(text: string | undefined, known: ReadonlyArray<string> = text === undefined ? [] : [text]): void {
@@ -242,11 +296,18 @@ export class Written<S, C, R> implements Layout {
    * commands after it. Throws `CodecError` if this node cannot read them whole.
    */
   readonly recovered = <D extends Logged>(durable: D): D => {
-    const { snapshot } = durable
-    const text = snapshot && this.images.get(snapshot.data)
-    if (snapshot === undefined || text === undefined) return withReadableLog(durable)
-    const data = advising(() => this.image(snapshot.data, text))
-    return withReadableLog({ ...durable, snapshot: { ...snapshot, data } })
+    const { initial } = this
+    const { log, snapshot } = durable
+    if (log.last === 0 || snapshot !== undefined) initial.reset()
+    if (snapshot === undefined && !initial.isFixed) this.unsaved = { reason: "Initial", index: 1 }
+    const foreign = lastForeign(durable)
+    if (foreign !== undefined) this.converted(foreign)
+    if (snapshot === undefined) return withReadableLog(durable)
+    const text = this.images.get(snapshot.data)
+    const data = text === undefined ? snapshot.data : advising(() => this.image(snapshot.data, text))
+    // a blank member gets the snapshot, and not the whole log, which it would apply to its own initial state
+    const rest = initial.isFixed || log.floor > 0 ? log : log.compactTo(1)
+    return withReadableLog({ ...durable, log: rest, snapshot: { ...snapshot, data } })
   }
 
   /** The image of another Schema in the layout of this node. */
@@ -265,6 +326,7 @@ export class Written<S, C, R> implements Layout {
     const { result } = this.reading(text)
     const whole = readerOf("state", written, machine.state, false)
     if (result === machine.result && whole === machine.state) return undefined
+    if (isConverted(written, machine.state)) this.converted(0)
     const read = (state: Codec<S>) => {
       const image = decode(imageCodec({ ...machine, result, state }, this))
       // this node is new, and the other one has had no other Schemas, so they are the earlier ones
