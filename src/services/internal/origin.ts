@@ -20,7 +20,7 @@ import type { Origin, Remembering } from "../../protocols/replication/Origin.js"
 import { isOrigin, remembering } from "../../protocols/replication/Origin.js"
 import { readSomeNode } from "./clientCodec.js"
 import { list } from "./codecs.js"
-import type { Layout } from "./written.js"
+import { isSameSchemas, type Layout } from "./written.js"
 
 /**
  * The kinds of record that contain an origin: without a layout, with one, and with several. No protocol uses these
@@ -70,7 +70,7 @@ export const withOrigin = <P extends Vocabulary>(
     message: codecs.message,
     record: recordCodec(codecs.record, name, layout),
     durable: durableCodec(codecs.durable, name, layout),
-    isNote: (record) => isOrigin(record) ? record.layouts.length < 2 : codecs.isNote?.(record) === true,
+    isNote: (record) => isOrigin(record) ? isOneLayout(record) : codecs.isNote?.(record) === true,
     ...(codecs.sizeOf && { sizeOf: ({ inner }) => codecs.sizeOf!(inner) }),
     uncheckpointed: ({ origin }) => origin === undefined ? [] : [origin],
     onRecovery: (frames) => {
@@ -87,6 +87,9 @@ export const withOrigin = <P extends Vocabulary>(
   },
   inspect: ({ inner, origin }) => contradiction(started, origin, configurations?.(inner))
 })
+
+const isOneLayout = ({ layouts }: Origin): boolean =>
+  layouts.every((a, i) => layouts.slice(i + 1).every((b) => isSameSchemas(a, b)))
 
 const firstOf = (configurations: Configurations = []): ReadonlyArray<NodeId> | undefined =>
   configurations[0]?.index === 0 ? configurations[0].configuration.voters : undefined

@@ -8,6 +8,7 @@ import type { Codec } from "../../network/Codec.js"
 import { CodecError, Reader } from "../../network/Codec.js"
 import { noDefaults } from "../../network/internal/defaults.js"
 import * as description from "../../network/internal/description.js"
+import { readerUnder } from "../../network/internal/otherLayout.js"
 import { bytesOf, has } from "../../network/internal/relation.js"
 import { relate } from "../../network/internal/translation.js"
 import * as SchemaChange from "../../network/SchemaChange.js"
@@ -19,13 +20,19 @@ export const describe = <A>(codec: Codec<A>): string | null =>
 
 /** Whether equal bytes mean equal values. A codec without a description reads all bytes as its own. */
 export const isSameMeaning = <A>(written: string, codec: Codec<A>): boolean =>
-  !SchemaChange.isDescribed(codec) || SchemaChange.describe(codec).fingerprint === fingerprintOf(written)
+  isSameDescription(written, describe(codec))
 
-const fingerprintOf = (written: string): unknown => {
-  const description: unknown = JSON.parse(written)
-  return typeof description === "object" && description !== null && "fingerprint" in description
-    ? description.fingerprint
-    : undefined
+/** Whether two descriptions mean the same. One may say more than the other, or be missing. */
+export const isSameDescription = (a: string | null, b: string | null): boolean =>
+  a === null || b === null || a === b || description.isSame(parsed(a), parsed(b))
+
+/** Its content is checked when a value is read under it. */
+const parsed = (text: string) => JSON.parse(text) as SchemaChange.Description
+
+/** Returns why the codec does not accept every value of the written Schema, as sentences. */
+export const unsafety = <A>(written: string, codec: Codec<A>): string | undefined => {
+  const change = SchemaChange.isDescribed(codec) ? SchemaChange.check(written, codec) : undefined
+  return change?._tag === "Unsafe" ? change.differences.map(({ message }) => message).join("\n") : undefined
 }
 
 /**
@@ -40,30 +47,8 @@ export const readerOf = <A>(
   isOlder: boolean
 ): Codec<A> => {
   if (written === null || !SchemaChange.isDescribed(codec)) return codec
-  const decode = decoderOf(written, codec, isOlder)
-  if (decode === codec.decode) return codec
-  return {
-    encode: codec.encode,
-    decode: (reader) => {
-      try {
-        return decode(reader)
-      } catch (error) {
-        if (!(error instanceof CodecError)) throw error
-        // the error concerns the Schemas, not a byte
-        throw new CodecError({ reason: `${what}: ${error.reason}`, offset: -1 })
-      }
-    }
-  }
-}
-
-const decoderOf = <A>(written: string, codec: Codec<A>, isOlder: boolean): Codec<A>["decode"] => {
   try {
-    return Either.getOrElse(
-      SchemaChange.decoder(written, codec, { lossless: !isOlder }),
-      ({ message }) => (): never => {
-        throw new CodecError({ reason: message, offset: -1 })
-      }
-    )
+    return readerUnder(written, codec, { lossless: !isOlder }, what)
   } catch (error) {
     throw new CodecError({ reason: `the description of their Schemas cannot be read: ${String(error)}`, offset: -1 })
   }

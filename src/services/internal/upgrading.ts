@@ -8,7 +8,7 @@ import type { NodeId } from "../../core/NodeId.js"
 import type { Endpoint } from "../../network/Network.js"
 import type { MemberStatus } from "../ReplicaStatus.js"
 import { schemasIn } from "./report.js"
-import type { Layout } from "./written.js"
+import { isSameSchemas, type Layout } from "./written.js"
 
 /** The members, with their latest declarations. */
 export const introduced = (
@@ -24,7 +24,7 @@ export const introduced = (
     return {
       ...member,
       protocol: speech.protocol,
-      ...(declaration !== undefined && { hasSameSchemas: schemasIn(declaration) === text })
+      ...(declaration !== undefined && { hasSameSchemas: isSameSchemas(schemasIn(declaration), text) })
     }
   })
 

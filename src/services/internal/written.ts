@@ -25,6 +25,7 @@ import {
   describe,
   isConverted,
   isForeign,
+  isSameDescription,
   isSameLayout,
   isSameMeaning,
   lacking,
@@ -129,7 +130,7 @@ export class Written<S, C, R> implements Layout {
       text: this.text,
       encode: () => batched(machine).encode(first),
       read: (data, text) => this.readUnder(text, (codec) => codec.decode(new Reader(data))).state.state,
-      hasLayout: (text) => parse(text).state === this.own.state
+      hasLayout: (text) => isSameDescription(this.completed(text, "state"), this.own.state)
     }, machine.isInitialFixed === true)
   }
 
@@ -212,26 +213,46 @@ export class Written<S, C, R> implements Layout {
   }
 
   get isMixed(): boolean {
-    return this.history.some((one) => textOf(one) !== this.text) ||
+    return this.history.some((one) => !isSameSchemas(textOf(one), this.text)) ||
       [...this.commands.values()].some((foreign) => foreign !== undefined)
   }
 
   get isFirst(): boolean {
     const [first] = this.history
-    return first === undefined || textOf(first) === this.text
+    return first === undefined || isSameSchemas(textOf(first), this.text)
   }
 
   /** Whether these data had a Schema before they had that of this node. */
   private isOlder(part: keyof Descriptions, description: string): boolean {
-    const all = this.history.map((one) => one[part])
-    const [its, own] = [all.indexOf(description), all.indexOf(this.own[part])]
+    const [its, own] = [this.positionOf(part, description), this.positionOf(part, this.own[part])]
     return its >= 0 && (own < 0 || its < own)
   }
 
   private isLater(part: keyof Descriptions, description: string): boolean {
-    const all = this.history.map((one) => one[part])
-    const own = all.indexOf(this.own[part])
-    return own >= 0 && own < all.indexOf(description)
+    const own = this.positionOf(part, this.own[part])
+    return own >= 0 && own < this.positionOf(part, description)
+  }
+
+  /** When these data first had a Schema, or -1. */
+  private positionOf(part: keyof Descriptions, description: string | null): number {
+    return this.history.findIndex((one) => {
+      const known = this.completed(textOf(one), part)
+      return (known === null) === (description === null) && isSameDescription(known, description)
+    })
+  }
+
+  /**
+   * The description of a part in a text. Version 0.2.0 wrote no details, and no description of a combinator. The next
+   * start of these data that had the same Schemas has described them.
+   */
+  private completed(text: string, part: keyof Descriptions): string | null {
+    let description = parse(text)[part]
+    const at = this.history.findIndex((one) => textOf(one) === text)
+    for (const { [part]: next } of at < 0 ? [] : this.history.slice(at + 1)) {
+      if (!isSameDescription(description, next)) break
+      if (next !== null && next.length > (description?.length ?? 0)) description = next
+    }
+    return description
   }
 
   private reading(text: string): Reading<C, R> {
@@ -322,7 +343,7 @@ export class Written<S, C, R> implements Layout {
    */
   private read(text: string, decode: Decode<ImageOf<S, R>>): ImageOf<S, R> | undefined {
     const { machine } = this
-    const written = parse(text).state
+    const written = this.completed(text, "state")
     const { result } = this.reading(text)
     const whole = readerOf("state", written, machine.state, false)
     if (result === machine.result && whole === machine.state) return undefined
@@ -429,6 +450,16 @@ export const decodedBy = <A, Of extends Codec<A>>(codec: Of & Codec<A>, f: (valu
 const signed = (part: keyof Descriptions): string =>
   `the Schema of the ${part} lays out its values in another way than the one that wrote them, and the replicas have ` +
   "signed those bytes. Start this node with the earlier Schemas, or begin a new cluster with the new ones"
+
+/** Whether two texts describe the same Schemas. One may say more about them than the other. */
+export const isSameSchemas = (a: string, b: string): boolean =>
+  a === b || Either.getOrElse(
+    Either.try(() => {
+      const [one, other] = [parse(a), parse(b)]
+      return (["command", "result", "state"] as const).every((part) => isSameDescription(one[part], other[part]))
+    }),
+    () => false
+  )
 
 /** Returns the same text as `JSON.stringify` for an object with the three descriptions. */
 const textOf = ({ command, result, state }: Descriptions): string =>
