@@ -31,7 +31,8 @@ import {
   lacking,
   lossOf,
   readerOf,
-  resultReaderOf
+  resultReaderOf,
+  unsafety
 } from "./otherSchema.js"
 import type { Decode, PagedImages, ReadUnder, Reference } from "./pagedImages.js"
 import { isReference } from "./pagedImages.js"
@@ -371,11 +372,17 @@ export class Written<S, C, R> implements Layout {
   private state<A>(read: (state: Codec<S>) => A, whole: Codec<S>, written: string): A {
     const { state } = this.machine
     const found = Either.try(() => read(whole))
+    const unsafe = unsafety(written, state)
+    // a node that goes back reads every state that its earlier Schema accepts
+    if (unsafe !== undefined && Either.isRight(found) && this.isOlder("state", written)) {
+      throw new CodecError({ reason: `state: ${unsafe.replace(/\.$/, "")}`, offset: -1 })
+    }
     if (Either.isRight(found)) {
       const removed = this.isLater("state", written) ? lacking(written, state) : undefined
       if (removed === undefined) return found.right
       throw new CodecError({ reason: `state: ${removed}`, offset: -1 })
     }
+    if (unsafe !== undefined) throw found.left
     const rest = Either.try(() => read(readerOf("state", written, state, true)))
     if (Either.isRight(rest) && this.isOlder("state", written)) return rest.right
     throw found.left
