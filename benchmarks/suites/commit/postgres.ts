@@ -3,8 +3,8 @@
  * prepares transactions.
  */
 import { spawn, spawnSync } from "node:child_process"
-import { chownSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs"
-import { delimiter, join } from "node:path"
+import { chownSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs"
+import { delimiter, dirname, join } from "node:path"
 import process from "node:process"
 import { temporaryFolder } from "../../harness/Machine.js"
 import { freePort } from "../../harness/Ports.js"
@@ -18,9 +18,10 @@ export const binaries = (): string | undefined => {
   const newest = existsSync(versions)
     ? readdirSync(versions).toSorted((a, b) => Number(b) - Number(a)).map((version) => join(versions, version, "bin"))
     : []
-  return [...(process.env["PATH"] ?? "").split(delimiter), ...newest].find((folder) =>
+  const found = [...(process.env["PATH"] ?? "").split(delimiter), ...newest].find((folder) =>
     folder !== "" && existsSync(join(folder, "initdb")) && existsSync(join(folder, "pg_ctl"))
   )
+  return found && dirname(realpathSync(join(found, "initdb"))) // the PATH may have links to only some of them
 }
 
 export const requires = {
@@ -56,10 +57,15 @@ export interface Server {
 
 /**
  * Starts a server. `prepared`: how many transactions it prepares at a time. `folder`: where its own folder is made.
- * Throws if a program fails, with its output.
+ * `standbyOf`: the server that it copies and follows. Throws if a program fails, with its output.
  */
 export const start = async (
-  options: { readonly prepared?: number; readonly fsync?: boolean; readonly folder?: string } = {}
+  options: {
+    readonly prepared?: number
+    readonly fsync?: boolean
+    readonly folder?: string
+    readonly standbyOf?: Server
+  } = {}
 ): Promise<Server> => {
   const folder = binaries()
   if (folder === undefined) throw new Error("PostgreSQL is not installed")
@@ -89,7 +95,12 @@ export const start = async (
   ]
   const control = (...args: ReadonlyArray<string>): void => run("pg_ctl", ["-D", data, "-w", "-t", "60", ...args])
   const begin = (): void => control("-l", join(home, "log"), "-o", settings.join(" "), "start")
-  run("initdb", ["-D", data, "-U", "synod", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"])
+  if (options.standbyOf === undefined) {
+    run("initdb", ["-D", data, "-U", "synod", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"])
+  } else {
+    const source = ["-h", options.standbyOf.host, "-p", String(options.standbyOf.port), "-U", "synod"]
+    run("pg_basebackup", ["-D", data, ...source, "-R", "-c", "fast", "--no-sync"])
+  }
   begin()
   // this process may be killed: then the standard input of the shell closes
   const end = "cat >/dev/null; [ -d \"$1\" ] && \"$0\" -D \"$1/data\" -m immediate stop >/dev/null 2>&1; rm -rf \"$1\""
