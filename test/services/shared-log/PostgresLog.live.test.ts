@@ -4,6 +4,7 @@ import { afterAll, beforeAll, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Stream from "effect/Stream"
 import { execFile, spawn } from "node:child_process"
 import { join } from "node:path"
 import process from "node:process"
@@ -56,11 +57,17 @@ it.scopedLive.skipIf(!isInstalled)(
   "a proxy that pools transactions may lose the prepared statements",
   () =>
     quiet(Effect.gen(function*() {
-      const context = yield* Layer.build(Layer.provideMerge(PostgresLog.layer(), client(server, { maxConnections: 1 })))
+      const context = yield* Layer.build(
+        Layer.provideMerge(PostgresLog.layer({ schema: "pooled" }), client(server, { maxConnections: 1 }))
+      )
       const log = yield* Context.get(context, SharedLog).open("pooled")
       const bytes = new Uint8Array([1])
       yield* log.append([bytes])
-      yield* Context.get(context, PgClient).unsafe("DEALLOCATE ALL")
+      // only the connection of the log can forget them
+      yield* Context.get(context, PgClient).unsafe(`
+        CREATE FUNCTION forget() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN DEALLOCATE ALL; RETURN NULL; END';
+        CREATE TRIGGER forget AFTER INSERT ON pooled.snapshot EXECUTE FUNCTION forget()`)
+      yield* log.snapshot.save({ position: 1, pieces: Stream.make(bytes) })
       expect(yield* log.append([bytes])).toEqual({ positions: [2], previous: 1 })
     }))
 )

@@ -1,0 +1,199 @@
+/** A participant in PostgreSQL that has voted yes can commit, whatever its work did and whoever waits for it. */
+import * as SqlClient from "@effect/sql/SqlClient"
+import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Layer from "effect/Layer"
+import * as Random from "effect/Random"
+import * as Schedule from "effect/Schedule"
+import * as Stream from "effect/Stream"
+import * as Network from "synod/network/Network"
+import type { TxId } from "synod/services/AtomicCommit"
+import * as PostgresParticipant from "synod/services/PostgresParticipant"
+import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
+import * as Storage from "synod/storage/Storage"
+import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
+import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
+import { clientOf, kinds } from "../../network/postgresClient.js"
+import { quiet } from "../support.js"
+
+const txOf = (number: number) => `a:1:${number}` as TxId
+const add = "UPDATE stock SET total = total + 1"
+
+/** A participant whose work is a list of statements. */
+const participantOf = (sql: SqlClient.SqlClient, id = "p", answer?: "ReadOnly") =>
+  PostgresParticipant.make({
+    id,
+    owner: "a",
+    work: (statements: ReadonlyArray<string>) => Effect.as(Effect.forEach(statements, (one) => sql.unsafe(one)), answer)
+  }).pipe(Effect.provideService(SqlClient.SqlClient, sql))
+
+describe.skipIf(binaries() === undefined)("the promise of a participant in PostgreSQL", { concurrent: false }, () => {
+  let server: Server
+  beforeAll(async () => {
+    server = await start()
+    await Effect.runPromise(
+      Effect.scoped(
+        Effect.flatMap(
+          clientOf("own", server.port),
+          (sql) =>
+            sql.unsafe(`CREATE ROLE tenant; CREATE ROLE "an app" LOGIN IN ROLE tenant;
+        CREATE TABLE stock (total int); CREATE TABLE sale (seller text); GRANT ALL ON stock, sale TO tenant`)
+        )
+      )
+    )
+  })
+  afterAll(() => server?.stop())
+
+  const fresh = Effect.gen(function*() {
+    const admin = yield* clientOf("own", server.port)
+    yield* admin.unsafe("DELETE FROM stock; DELETE FROM sale; INSERT INTO stock VALUES (0)")
+    const state = Effect.map(
+      admin`SELECT (SELECT total FROM stock), (SELECT count(*)::int FROM sale) AS sales,
+        (SELECT count(*)::int FROM pg_prepared_xacts) AS prepared`,
+      ([row]) => row
+    )
+    const blocked = (count: number) =>
+      Effect.repeat(admin`SELECT 1 FROM pg_stat_activity WHERE wait_event_type = 'Lock'`, {
+        until: (rows) => rows.length === count,
+        schedule: Schedule.spaced(5)
+      })
+    return { admin, blocked, state }
+  })
+
+  const pools = kinds.flatMap((kind) => [1, 2, 5].map((max) => ({ kind, max })))
+  it.scopedLive.each(pools)(
+    "law: more transactions on one row than a pool of $max holds all end ($kind connections)",
+    ({ kind, max }) =>
+      quiet(Effect.gen(function*() {
+        const { state } = yield* fresh
+        const sql = yield* clientOf(kind, server.port, { max })
+        const [stock, sales] = [yield* participantOf(sql, "stock"), yield* participantOf(sql, "sales")]
+        const layer = TwoPhaseCommit.layer({
+          node: "a",
+          nodes: ["a"],
+          participants: [stock, sales],
+          prepareTimeout: "5 minutes"
+        })
+        const context = yield* Layer.build(Layer.provide(layer, [Network.layerMemory(), Storage.layerMemory]))
+        const { run } = Context.get(context, TwoPhaseCommit.TwoPhaseCommit)
+        const random = Random.make(max)
+        const wanted = yield* Effect.replicateEffect(Effect.map(random.next, (number) => number < 0.7), 12)
+        const outcomes = yield* Effect.forEach(wanted, (isWanted) =>
+          run([
+            TwoPhaseCommit.enlist(stock, [add]),
+            TwoPhaseCommit.enlist(sales, [isWanted ? "INSERT INTO sale VALUES ('a')" : "SELECT 1 / 0"])
+          ], { await: "allAcked" }), { concurrency: "unbounded" })
+        expect(outcomes.map(({ _tag }) => _tag === "Committed")).toEqual(wanted)
+        const total = wanted.filter(Boolean).length
+        yield* Effect.repeat(state, { until: (row) => row?.["prepared"] === 0, schedule: Schedule.spaced(5) })
+        expect(yield* state).toEqual({ total, sales: total, prepared: 0 })
+      }))
+  )
+
+  it.scopedLive("a branch is recovered and ended while queries of the application wait for it in the whole pool", () =>
+    Effect.gen(function*() {
+      const { blocked, state } = yield* fresh
+      const sql = yield* clientOf("own", server.port, { max: 2 })
+      const participant = yield* participantOf(sql)
+      yield* participant.prepare(txOf(1), [add])
+      const waiting = yield* Effect.fork(Effect.all([1, 2, 3].map(() => sql.unsafe(add)), { concurrency: 3 }))
+      yield* blocked(2)
+      expect([...yield* Stream.runCollect(participant.recover)]).toEqual([txOf(1)])
+      yield* participant.commit(txOf(1))
+      yield* Fiber.join(waiting)
+      expect(yield* state).toMatchObject({ total: 4, prepared: 0 })
+    }))
+
+  it.scopedLive.each(kinds)(
+    "interrupted work returns its connection, whether it waits for a row or for the pool (%s connections)",
+    (kind) =>
+      quiet(Effect.gen(function*() {
+        const { blocked, state } = yield* fresh
+        const sql = yield* clientOf(kind, server.port, { max: 2 })
+        const participant = yield* participantOf(sql)
+        yield* participant.prepare(txOf(1), [add])
+        const waiting = yield* Effect.forEach([2, 3, 4, 5], (i) => Effect.fork(participant.prepare(txOf(i), [add])))
+        yield* blocked(kind === "own" ? 2 : 1)
+        yield* Effect.forEach(waiting.toReversed(), Fiber.interrupt)
+        yield* blocked(0)
+        yield* participant.abort(txOf(1))
+        yield* Effect.all([sql.reserve, sql.reserve])
+        expect(yield* state).toMatchObject({ total: 0, prepared: 0 })
+      }))
+  )
+
+  const settings = [
+    "SET LOCAL ROLE tenant",
+    "SET ROLE tenant",
+    "RESET ROLE",
+    "SET LOCAL SESSION AUTHORIZATION tenant",
+    "SET SESSION AUTHORIZATION tenant",
+    "SET search_path = nowhere",
+    "SET default_transaction_isolation = serializable",
+    "SET standard_conforming_strings = off"
+  ]
+  it.scopedLive.each(kinds.flatMap((kind) => ["an app", "synod"].map((username) => ({ kind, username }))))(
+    "law: work of $username that changes its session is ended as decided ($kind connections)",
+    ({ kind, username }) =>
+      quiet(Effect.gen(function*() {
+        const { admin, state } = yield* fresh
+        const participant = yield* participantOf(yield* clientOf(kind, server.port, { max: 1, username }))
+        const allowed = settings.filter((one) => username === "synod" || !one.includes("AUTHORIZATION"))
+        const random = Random.make(username)
+        let total = 0
+        for (const [i, setting] of allowed.entries()) {
+          const other = allowed[yield* random.nextIntBetween(0, allowed.length)]!
+          yield* participant.prepare(txOf(i + 1), [other, "UPDATE public.stock SET total = total + 1", setting])
+          expect(yield* admin`SELECT owner FROM pg_prepared_xacts`).toEqual([{ owner: username }])
+          const isCommitted = yield* random.nextBoolean
+          yield* isCommitted ? participant.commit(txOf(i + 1)) : participant.abort(txOf(i + 1))
+          total += Number(isCommitted)
+          expect(yield* state).toMatchObject({ total, prepared: 0 })
+        }
+      }))
+  )
+
+  it.scopedLive("a deferred trigger runs with the role of the work", () =>
+    Effect.gen(function*() {
+      const { admin } = yield* fresh
+      yield* admin.unsafe(`CREATE TABLE cart (n int); GRANT ALL ON cart TO tenant;
+        CREATE FUNCTION sell() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO sale VALUES (current_user); RETURN NULL; END';
+        CREATE CONSTRAINT TRIGGER sell AFTER INSERT ON cart INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION sell()`)
+      const participant = yield* participantOf(admin)
+      yield* participant.prepare(txOf(1), ["SET LOCAL ROLE tenant", "INSERT INTO cart VALUES (1)"])
+      yield* participant.commit(txOf(1))
+      expect(yield* admin`SELECT seller FROM sale`).toEqual([{ seller: "tenant" }])
+    }))
+
+  it.scopedLive("a branch that version 0.2.0 prepared with another role is committed", () =>
+    Effect.gen(function*() {
+      const { state } = yield* fresh
+      const sql = yield* clientOf("own", server.port, { username: "an app" })
+      yield* sql.unsafe(`BEGIN; SET LOCAL ROLE tenant; ${add}; PREPARE TRANSACTION 'synod:a:p:a:1:1'`)
+      yield* (yield* participantOf(sql)).commit(txOf(1))
+      expect(yield* state).toMatchObject({ total: 1, prepared: 0 })
+    }))
+
+  it.scopedLive("work chooses its isolation level", () =>
+    Effect.gen(function*() {
+      const { admin, state } = yield* fresh
+      const participant = yield* participantOf(admin)
+      yield* participant.prepare(txOf(1), ["SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", add])
+      yield* participant.commit(txOf(1))
+      expect(yield* state).toMatchObject({ total: 1, prepared: 0 })
+    }))
+
+  it.scopedLive("a vote covers the whole work", () =>
+    Effect.gen(function*() {
+      const { admin, state } = yield* fresh
+      const reader = yield* participantOf(admin, "reader", "ReadOnly")
+      expect(yield* reader.prepare(txOf(1), ["SELECT * FROM stock"])).toBe("ReadOnly")
+      expect(yield* reader.prepare(txOf(2), [add])).toBe("Prepared")
+      yield* reader.abort(txOf(2))
+      const halves = (yield* participantOf(admin)).prepare(txOf(3), [add, "ROLLBACK", "BEGIN", add])
+      expect(yield* Effect.flip(halves)).toMatchObject({ _tag: "VoteNo" })
+      expect(yield* state).toMatchObject({ total: 0, prepared: 0 })
+    }))
+})
