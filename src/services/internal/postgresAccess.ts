@@ -43,12 +43,15 @@ export class Access {
     this.spare = new Spare(borrowed(sql), () => this.mayWait)
   }
 
-  /** Runs a statement as another role. The connection is dropped afterwards, so that nothing else has that role. */
+  /** Runs a statement as another role. The connection is reset and dropped afterwards, so that nothing else has that role. */
   runAs(role: string, statement: string): Effect.Effect<Rows, SqlError> {
     const text = `RESET SESSION AUTHORIZATION; SET ROLE ${identifier(role)}`
     const inRole = ({ drop, query }: Session): Session => ({
       query: (next, values, done) =>
-        query({ text }, [], (set) => Either.isLeft(set) ? done(set) : query(next, values, done)),
+        query({ text }, [], (set) =>
+          Either.isLeft(set)
+            ? done(set)
+            : query(next, values, (result) => query({ text: "RESET ROLE" }, [], () => done(result)))),
       release: drop,
       drop
     })
