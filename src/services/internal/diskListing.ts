@@ -13,6 +13,7 @@ import { Compacted } from "../ReplicatedStateMachine.js"
 import { type DiskStore, entriesIn } from "./diskStore.js"
 import type { ListOptions, Page } from "./keyListing.js"
 import { defaultLimit, Held, inSlices, pageCharacters } from "./keyListing.js"
+import { rereading } from "./repair/rereading.js"
 
 /** Each kept version occupies a reader of the database. */
 const maxKept = 64
@@ -35,6 +36,9 @@ export class DiskListing {
   constructor(private readonly read: Read) {}
 
   readonly list = (prefix: string, options: ListOptions = {}): Effect.Effect<Page, Unavailable | Compacted> =>
+    rereading(this.attempt(prefix, options), () => this.end())
+
+  private readonly attempt = (prefix: string, options: ListOptions): Effect.Effect<Page, Unavailable | Compacted> =>
     Effect.suspend((): Effect.Effect<Page, Unavailable | Compacted> => {
       const { revision: wanted } = options
       const known = wanted === undefined ? undefined : this.usable(wanted)
