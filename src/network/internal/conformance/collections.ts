@@ -13,7 +13,16 @@ import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as SortedSet from "effect/SortedSet"
 import type { Node } from "../../../core/internal/trie.js"
-import { Branch, childrenOf, UnreadLeaf, walk as entriesOf } from "../../../core/internal/trie.js"
+import {
+  Branch,
+  childrenOf,
+  Collision,
+  differing,
+  Leaf,
+  leafOf,
+  loaded,
+  UnreadLeaf
+} from "../../../core/internal/trie.js"
 import { PersistentMap } from "../../../core/PersistentMap.js"
 import type { Conform } from "./Walk.js"
 import { nothing } from "./Walk.js"
@@ -75,21 +84,52 @@ export const set = (item: Conform): Conform => (value, before, walk) => {
 
 export const persistentMap = (member: Conform): Conform => (value, before, walk) => {
   if (!(value instanceof PersistentMap)) return walk.expect("a PersistentMap", value)
-  const earlier: PersistentMap<unknown> = before instanceof PersistentMap ? before : PersistentMap.empty()
   let all: PersistentMap<unknown> = value
-  for (const [key, one] of walk.isThorough ? inMemory(PersistentMap.rootOf(all)) : all.changesSince(earlier)) {
-    if (typeof key !== "string") return walk.expect("a string as a key", key)
-    const known = typeof one === "object" ? earlier.get(key) : undefined
-    const conformed = walk.part(key, member, one, known ?? nothing)
+  const visit: Visit = ({ key, value: one }, known) => {
+    if (typeof key !== "string") walk.expect("a string as a key", key)
+    const conformed = walk.part(key, member, one, known)
     if (!Object.is(conformed, one)) all = all.set(key, conformed)
   }
+  const root = PersistentMap.rootOf(all)
+  const earlier: PersistentMap<unknown> = before instanceof PersistentMap ? before : PersistentMap.empty()
+  if (root === undefined) return value
+  if (walk.isThorough) inMemory(root, visit)
+  else changed(root, PersistentMap.rootOf(earlier), earlier, visit)
   return all
 }
 
-function* inMemory(node: Node<unknown> | undefined): Generator<Entry> {
-  if (node === undefined || node instanceof UnreadLeaf) return
-  if (!(node instanceof Branch)) yield* entriesOf(node)
-  else if (node.bitmap !== 0) { for (const child of childrenOf(node)) yield* inMemory(child) }
+/** Receives a leaf, and the earlier value of its key or `nothing`. */
+type Visit = (leaf: Leaf<unknown>, known: unknown) => void
+
+/** Each command runs this. `PersistentMap.changesSince` takes several times as long. */
+const changed = (
+  node: Node<unknown>,
+  before: Node<unknown> | undefined,
+  map: PersistentMap<unknown>,
+  visit: Visit
+): void => {
+  if (node instanceof Leaf) {
+    const known = before instanceof Leaf && before.key === node.key
+      ? before
+      : before && leafOf(PersistentMap.rootOf(map), node.key)
+    if (known !== node) visit(node, known === undefined ? nothing : known.value)
+  } else if (node instanceof Collision) {
+    for (const leaf of node.leaves) changed(leaf, before, map, visit)
+  } else if (!(before instanceof Branch)) {
+    for (const child of childrenOf(node)) changed(child, before, map, visit)
+  } else if (
+    loaded(node).bitmap === loaded(before).bitmap && node.packed === undefined && before.packed === undefined
+  ) {
+    const [own, others] = [childrenOf(node), childrenOf(before)]
+    for (let i = 0; i < own.length; i++) if (own[i] !== others[i]) changed(own[i]!, others[i], map, visit)
+  } else for (const [one, other] of differing(before, node)) if (other !== undefined) changed(other, one, map, visit)
+}
+
+const inMemory = (node: Node<unknown>, visit: Visit): void => {
+  if (node instanceof Leaf) {
+    if (!(node instanceof UnreadLeaf)) visit(node, nothing)
+  } else if (node instanceof Collision) { for (const leaf of node.leaves) visit(leaf, nothing) }
+  else if (node.bitmap !== 0) { for (const child of childrenOf(node)) inMemory(child, visit) }
 }
 
 /** A collection of Effect that is read as an array. */

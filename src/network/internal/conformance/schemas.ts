@@ -4,7 +4,9 @@
  *
  * @internal
  */
+import * as Data from "effect/Data"
 import * as Either from "effect/Either"
+import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"
 import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
@@ -295,6 +297,9 @@ const transformation = (ast: AST.Transformation, context: Context): Conform => {
   const { from, to } = ast
   const known = to._tag === "Declaration" ? collection(from, to, parsed) : undefined
   if (known !== undefined) return known
+  if (to._tag === "Declaration" && constructorOf(to) === "Data" && isTypeOf(from, to.typeParameters[0])) {
+    return data(parsed(from))
+  }
   const found = to._tag === "Declaration" ? classOf(ast, to) : undefined
   if (found !== undefined && (!isParsed || from._tag === "TypeLiteral")) {
     return instance(to, isParsed ? from : found.fields, context, found.make)
@@ -305,15 +310,22 @@ const transformation = (ast: AST.Transformation, context: Context): Conform => {
   return container._tag === "Declaration" && isKnown(container) ? go(container) : whole(ast)
 }
 
+/** A transformation of the user may make other elements of those that it decodes. */
+const isTypeOf = (part: AST.AST, type: AST.AST | undefined): boolean => String(AST.typeAST(part)) === String(type)
+
+const data = (content: Conform): Conform => (value, before, walk) => {
+  if (!Equal.isEqual(value)) return walk.expect("a value of Data", value)
+  const plain = content(value, before, walk)
+  return Array.isArray(plain) ? Data.array(plain) : Data.struct(plain as object) // the content is a struct or an array
+}
+
 /** The collections of Effect that their Schemas encode as arrays. */
 const collection = (from: AST.AST, to: AST.Declaration, parsed: Part): Conform | undefined => {
   const item = from._tag === "TupleType" && from.elements.length === 0 && from.rest.length === 1
     ? from.rest[0]!.type
     : undefined
   const [key, member] = item?._tag === "TupleType" ? item.elements.map(({ type }) => type) : []
-  // another transformation may make other elements of those in the array
-  const has = (...parts: ReadonlyArray<AST.AST>) =>
-    parts.every((part, i) => String(AST.typeAST(part)) === String(to.typeParameters[i]))
+  const has = (...parts: ReadonlyArray<AST.AST>) => parts.every((part, i) => isTypeOf(part, to.typeParameters[i]))
   if (item === undefined || to.annotations[AnnotationId] !== undefined) return undefined
   switch (constructorOf(to)) {
     case "effect/HashMap":
