@@ -1,5 +1,6 @@
 /** Generates Schemas with their values: valid ones, ones that decoding would change, and ones of another type. */
 import * as Chunk from "effect/Chunk"
+import * as Data from "effect/Data"
 import * as Either from "effect/Either"
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
@@ -67,6 +68,7 @@ export const kindOf = (random: Prng, depth: number): Kind => {
   const key = () => pick(...keys)
   return pick(
     kind(Schema.Struct(fields), record),
+    kind(Schema.Data(Schema.Struct(fields) as never), (before, leaf) => Data.struct(record(before, leaf) as object)),
     kind(Schema.Array(of), (before, leaf) => items(cast(before, []), leaf)),
     kind(Schema.Chunk(of), (before, leaf) => Chunk.fromIterable(items(cast(before, []), leaf))),
     kind(Schema.List(of), (before, leaf) => List.cons(next(undefined, leaf), cast(before, List.empty()))),
