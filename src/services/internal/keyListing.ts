@@ -18,6 +18,7 @@ import * as Durations from "../../time/Durations.js"
 import { turn } from "../../time/EventLoop.js"
 import type { ReadOptions, Unavailable } from "../ReplicatedStateMachine.js"
 import { Compacted } from "../ReplicatedStateMachine.js"
+import { rereading } from "./repair/rereading.js"
 
 /** How long a node keeps the store of a listing after its last page, so that the next page shows the same revision. */
 const keepMillis = 60_000
@@ -106,11 +107,14 @@ export class KeyListing {
   constructor(private readonly read: Read) {}
 
   readonly list = (prefix: string, options: ListOptions = {}): Effect.Effect<Page, Unavailable | Compacted> =>
-    Effect.map(this.versionOf(options), (version) => {
-      const page = pageOf(version, prefix, options)
-      if (page.more) this.keep(version)
-      return page
-    })
+    rereading(
+      Effect.map(Effect.suspend(() => this.versionOf(options)), (version) => {
+        const page = pageOf(version, prefix, options)
+        if (page.more) this.keep(version)
+        return page
+      }),
+      () => [this.latest, ...this.kept.values()].forEach((held) => held?.end())
+    )
 
   private versionOf(options: ListOptions): Effect.Effect<Version, Unavailable | Compacted> {
     const { revision: wanted } = options
