@@ -19,9 +19,9 @@
 import * as Data from "effect/Data"
 import * as Either from "effect/Either"
 import type * as Schema from "effect/Schema"
-import { CodecError, type Reader, Writer } from "./Bytes.js"
+import { CodecError, Reader, Writer } from "./Bytes.js"
 import type { Codec } from "./Codec.js"
-import { decodeSync, fromSchema } from "./Codec.js"
+import { fromSchema } from "./Codec.js"
 import * as composition from "./internal/composition.js"
 import * as description from "./internal/description.js"
 import { withoutFilters } from "./internal/detail.js"
@@ -226,7 +226,7 @@ export const decoder = <A, I>(
   const codec = "ast" in shape ? fromSchema(shape) : shape
   return Either.map(
     resolve(sideOf(written), derive(codec), options),
-    (translate) => translate === undefined ? codec.decode : (input) => decodeSync(codec, translatedBy(translate, input))
+    (translate) => translate === undefined ? codec.decode : (input) => translatedBy(translate, codec, input)
   )
 }
 
@@ -333,7 +333,14 @@ const resolve = (
   })
 }
 
-const translatedBy = (translate: Translate, input: Reader): Uint8Array => bytesOf((writer) => translate(input, writer))
+/** The translation checks the filters that have changed. The others are as strict as they are for `input`. */
+const translatedBy = <A>(translate: Translate, codec: Codec<A>, input: Reader): A => {
+  const reader = new Reader(bytesOf((writer) => translate(input, writer)))
+  reader.breaches = input.breaches
+  const value = codec.decode(reader)
+  input.breaches = reader.breaches
+  return reader.remaining === 0 ? value : reader.fail(`${reader.remaining} bytes too many`)
+}
 
 /** Turns any error into a `CodecError`, also one that a default throws, or a stack overflow by endless nesting. */
 const codecErrorOf = (error: unknown, { offset }: Reader): CodecError =>
