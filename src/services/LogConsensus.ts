@@ -39,6 +39,7 @@ import * as Durations from "../time/Durations.js"
 import type { Settings } from "./internal/algorithm.js"
 import { Entries } from "./internal/logEntries.js"
 import { importInto } from "./internal/logImport.js"
+import { keepCampaigning } from "./internal/logLeadership.js"
 import type { Contact } from "./internal/logLink.js"
 import { logNetwork } from "./internal/logNetwork.js"
 import { logId, sharedLog } from "./internal/logReplica.js"
@@ -329,6 +330,5 @@ const claim = (
     })
     const first = yield* Effect.timeoutFail(log.campaign(node), { duration: claimMillis, onTimeout: () => taken })
     // after a lost connection the name may have a new owner; both nodes are right then, and only people mix them up
-    const again = Effect.scoped(Effect.flatMap(log.campaign(node), ({ lost }) => lost))
-    yield* Effect.forkScoped(Effect.zipRight(first.lost, Effect.forever(again)))
+    yield* Effect.forkScoped(Effect.zipRight(first.lost, keepCampaigning(log, node, () => {})))
   })

@@ -21,6 +21,7 @@ import type { Batch } from "./batch.js"
 import { directAppendOf } from "./directAppend.js"
 import type { Entries } from "./logEntries.js"
 import { isImport } from "./logImport.js"
+import { keepCampaigning } from "./logLeadership.js"
 
 /** The node must stop, and must not start again from the same log. */
 interface Halt {
@@ -110,7 +111,7 @@ export const link = <S, C, R>(
     yield* Effect.forkScoped(
       Stream.runForEach(log.news, (position) => Effect.sync(() => receive({ _tag: "News", position })))
     )
-    yield* Effect.forkScoped(leading(log, node, leads))
+    yield* Effect.forkScoped(keepCampaigning(log, node, leads))
 
     /** A defect halts the node. An interrupted request has no answer, because its log was closed. */
     const answer = (
@@ -175,13 +176,3 @@ const imported = (log: Log, ticket: Ticket): Effect.Effect<Received<never>, LogE
     Option.isSome(found)
       ? Effect.succeed({ _tag: "Compacted", ticket })
       : new LogUnavailable({ engine: "The shared log", detail: "the import of a state is not complete: repeat it" }))
-
-/** Repeatedly tries to become the leader. `leads` is called with the term, and with 0 when the leadership ends. */
-const leading = (log: Log, node: NodeId, leads: (term: number) => void): Effect.Effect<void> =>
-  Effect.forever(Effect.scoped(Effect.flatMap(log.campaign(node), ({ lost, term }) =>
-    Effect.suspend(() => {
-      leads(term)
-      return Effect.zipRight(lost, Effect.sync(() => leads(0)))
-    })))).pipe(
-      Effect.catchAll((error) => Effect.logError(`${node} cannot lead: ${error.message}`))
-    )
