@@ -328,7 +328,9 @@ const claim = (
       detail: `another process runs the node ${JSON.stringify(node)} of the cluster ${JSON.stringify(cluster)}. ` +
         "If it belongs to another application, take another name for this cluster"
     })
-    const first = yield* Effect.timeoutFail(log.campaign(node), { duration: claimMillis, onTimeout: () => taken })
+    const first = yield* Effect.timeoutOption(log.campaign(node), claimMillis)
+    // a campaign also waits for an engine that is away
+    if (Option.isNone(first)) return yield* Effect.zipRight(log.head, taken)
     // after a lost connection the name may have a new owner; both nodes are right then, and only people mix them up
-    yield* Effect.forkScoped(Effect.zipRight(first.lost, keepCampaigning(log, node, () => {})))
+    yield* Effect.forkScoped(Effect.zipRight(first.value.lost, keepCampaigning(log, node, () => {})))
   })
