@@ -8,8 +8,8 @@
  * @internal
  */
 import * as Deferred from "effect/Deferred"
-import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Durations from "../../time/Durations.js"
 import type { Leadership } from "../SharedLog.js"
@@ -46,20 +46,17 @@ export const campaign = (
       (held) => Effect.ignore(release(held.term))
     )
     const lost = yield* Deferred.make<void>()
-    const hold = (until: number, lastAsked: number): Effect.Effect<void> =>
-      Effect.gen(function*() {
-        yield* Durations.sleep(Math.max(0, Math.min(lastAsked + millis / 3, until) - now()))
-        const asked = now()
+    const hold = Effect.gen(function*() {
+      for (let asked = begun, until = begun + heldPart * millis;;) {
+        yield* Durations.sleep(Math.max(0, Math.min(asked + millis / 3, until) - now()))
+        asked = now()
         if (asked >= until) return
-        const answer = yield* Effect.option(renew(term)).pipe(
-          Effect.timeoutTo({
-            duration: Duration.millis(until - asked),
-            onSuccess: (found) => found._tag === "Some" ? found.value : undefined,
-            onTimeout: () => undefined
-          })
-        )
-        if (answer !== false) yield* hold(answer === true ? asked + heldPart * millis : until, asked)
-      })
-    yield* Effect.forkScoped(Effect.zipRight(hold(begun + heldPart * millis, begun), Deferred.succeed(lost, undefined)))
+        const answer = yield* Effect.option(Effect.timeout(renew(term), until - asked))
+        if (Option.isNone(answer)) continue
+        if (!answer.value) return
+        until = asked + heldPart * millis
+      }
+    })
+    yield* Effect.forkScoped(Effect.zipRight(hold, Deferred.succeed(lost, undefined)))
     return { term, lost: Deferred.await(lost) }
   })
