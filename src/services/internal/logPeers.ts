@@ -121,19 +121,25 @@ class Peers {
     return { _tag: "Greeting", from: node, ...speech, term: this.term }
   }
 
-  /** Writes the waiting notes, then reads new ones. */
-  private readonly turn: Effect.Effect<void, unknown> = Effect.suspend(() => {
+  /** Writes the waiting notes. Mail may be lost, and a greeting stays due until the log has it. */
+  private readonly write: Effect.Effect<void> = Effect.suspend(() => {
     const notes = this.outgoing
     this.outgoing = []
-    if (this.now() >= this.greetAt) {
+    const isGreeting = this.now() >= this.greetAt
+    if (isGreeting) {
       notes.push(this.greeting())
       this.greetAt = this.now() + greetMillis
     }
-    return Effect.zipRight(
-      notes.length === 0 ? Effect.void : this.log.append(notes.map(encodeNote)),
-      Effect.catchTag(this.read, "LogCompacted", () => Effect.zipRight(this.load, this.read))
-    )
+    if (notes.length === 0) return Effect.void
+    return Effect.orElseSucceed(Effect.asVoid(this.log.append(notes.map(encodeNote))), () => {
+      if (isGreeting) this.greetAt = 0
+    })
   })
+
+  /** Writes, and then reads new notes, also if the engine refuses writes. */
+  private readonly turn: Effect.Effect<void, LogCompacted | LogError> = Effect.suspend(() =>
+    Effect.zipRight(this.write, Effect.catchTag(this.read, "LogCompacted", () => Effect.zipRight(this.load, this.read)))
+  )
 
   private readonly read: Effect.Effect<void, LogCompacted | LogError> = Effect.suspend(() =>
     Effect.flatMap(this.log.read(this.through, compactEvery), ({ entries, through }) => {
@@ -161,14 +167,13 @@ class Peers {
   private readonly compact = Effect.suspend(() => {
     const greetings = [this.greeting(), ...this.present.map(({ greeting }) => greeting)]
     const pieces = Stream.fromIterable(greetings.map(encodeNote))
-    this.count = 0
-    return Effect.zipRight(
-      this.log.snapshot.save({ position: this.through, pieces }),
-      this.log.compact(this.through)
+    return this.log.snapshot.save({ position: this.through, pieces }).pipe(
+      Effect.zipRight(this.log.compact(this.through)),
+      Effect.map(() => void (this.count = 0))
     )
   })
 
-  /** Fails only if the engine fails. The next turn tries again. */
+  /** A turn fails only if the engine fails. The next one tries again. */
   readonly run: Effect.Effect<never> = Effect.suspend(() =>
     Effect.forever(Effect.zipRight(
       Effect.ignore(this.turn),
