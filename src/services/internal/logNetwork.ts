@@ -4,7 +4,9 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Scope from "effect/Scope"
+import type { NodeId } from "../../core/NodeId.js"
 import { encodeSync, Reader } from "../../network/Codec.js"
 import { ownVersion } from "../../network/internal/handshake.js"
 import type { Endpoint, JoinOptions, NetworkService } from "../../network/Network.js"
@@ -49,12 +51,17 @@ export const logNetwork = <S, C, R>(
     const receive: JoinOptions<Received<C>>["receive"] = (from, message) => {
       if (!isOver) (options as unknown as JoinOptions<Received<C>>).receive(from, message)
     }
+    /** Mail that this release cannot read is lost, as any message may be. */
+    const onMail = (from: NodeId, bytes: Uint8Array): void => {
+      const message = Either.try(() => codec.decode(new Reader(bytes)))
+      if (Either.isRight(message)) receive(from, message.right)
+    }
     return Effect.flatMap(patientScope(() => void (isOver = true)), (own) =>
       Effect.gen(function*() {
         const peers = yield* Peers.make(notes, {
           node,
           speech: { protocol: ownVersion, declaration: codec.declaration ?? "" },
-          onMail: (from, bytes) => receive(from, codec.decode(new Reader(bytes))),
+          onMail,
           onLeader: (leader, term) => receive(logId, { _tag: "Led", leader, term })
         })
         contact.members = () => peers.members
