@@ -15,7 +15,7 @@ import type { NodeId } from "../../core/NodeId.js"
 import { NodeHalted } from "../../node/NodeError.js"
 import type { Message, Ticket } from "../../protocols/shared-log/Types.js"
 import type { Appended, Entry, Log } from "../SharedLog.js"
-import type { LogCompacted, LogError, LogOutcomeUnknown } from "../SharedLogError.js"
+import type { LogCompacted, LogError, LogOutcomeUnknown, LogRefused } from "../SharedLogError.js"
 import { LogUnavailable } from "../SharedLogError.js"
 import type { Batch } from "./batch.js"
 import { directAppendOf } from "./directAppend.js"
@@ -37,6 +37,14 @@ type Requested<C> = Extract<Message<C>, { readonly _tag: "Append" | "Load" | "Lo
 const isRequest = <C>(message: Received<C>): message is Requested<Batch<C>> =>
   message._tag === "Append" || message._tag === "Look" || message._tag === "Read" || message._tag === "Load" ||
   message._tag === "Save"
+
+const actions = {
+  Append: "append to",
+  Look: "read the head of",
+  Read: "read",
+  Load: "load the snapshot of",
+  Save: "save a snapshot of"
+}
 
 /**
  * A node applies a page of entries in one step, and does nothing else meanwhile. So it asks for about this number of
@@ -113,6 +121,14 @@ export const link = <S, C, R>(
     )
     yield* Effect.forkScoped(keepCampaigning(log, node, leads))
 
+    /** The last refusal of each kind of request. The status alone would hide that only snapshots are refused. */
+    const refusals = new Map<Requested<Batch<C>>["_tag"], string>()
+    const report = ({ _tag }: Requested<Batch<C>>, { message }: LogRefused): void => {
+      if (refusals.get(_tag) === message) return
+      refusals.set(_tag, message)
+      run(Effect.logWarning(`${node} cannot ${actions[_tag]} the log ${log.name}, and keeps trying: ${message}`))
+    }
+
     /** A defect halts the node. An interrupted request has no answer, because its log was closed. */
     const answer = (
       request: Requested<Batch<C>>,
@@ -120,9 +136,11 @@ export const link = <S, C, R>(
     ): void => {
       if (Exit.isSuccess(exit)) {
         contact.problem = undefined
+        refusals.delete(request._tag)
         receive(exit.value)
       } else if (!Cause.isInterruptedOnly(exit.cause)) {
         const error = Option.getOrElse(Cause.failureOption(exit.cause), () => halted(Cause.squash(exit.cause)))
+        if (error._tag === "LogRefused") report(request, error)
         receive(failed(contact, request, error))
       }
     }
