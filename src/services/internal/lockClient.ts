@@ -47,6 +47,9 @@ const beatsPerLease = 8
 /** How often the end of a lease is checked during it. */
 const looksPerLease = 20
 
+/** The pause before the state is read again, if the replica was overloaded or had none. */
+const rereadMillis = 50
+
 type Opened = (life: Life | Unavailable["reason"]) => void
 
 /** @internal */
@@ -171,8 +174,11 @@ const follow = (
       (revision) => read(revision + 1)
     )
     // a reader that is too slow for the kept commands reads the state instead
-    const again: Effect.Effect<void, Unavailable> = Effect.catchTag(catchUp, "Compacted", () => again)
-    yield* Effect.forkScoped(Effect.ignore(Effect.catchTag(read(start + 1), "Compacted", () => again)))
+    const again: Effect.Effect<void> = Effect.catchTags(catchUp, {
+      Compacted: () => again,
+      Unavailable: ({ reason }) => reason === "Stopped" ? Effect.void : Effect.delay(again, rereadMillis)
+    })
+    yield* Effect.forkScoped(Effect.catchTag(read(start + 1), "Compacted", () => again))
   })
 
 /** The locks of a machine within this process. @internal */
