@@ -1,6 +1,7 @@
 /**
- * Shared logs in an etcd cluster. Needs etcd 3.4 or later, with its JSON gateway. `layer` sends transactions over gRPC
- * to each endpoint that answers it, and uses the gateway for everything else.
+ * Shared logs in an etcd cluster. Needs etcd 3.4 or later. `layer` uses gRPC if the packages `@grpc/grpc-js` and
+ * `@grpc/proto-loader` are installed. Without them, and at an endpoint that does not answer gRPC, it uses etcd's JSON
+ * gateway. A cluster with both users and client certificates needs gRPC.
  *
  * An append is one transaction with two writes, however many entries it has. Appends that come while one is under way
  * share the next one, up to the largest request that etcd accepts. A request whose answer was lost is repeated at the
@@ -42,9 +43,10 @@ import type * as Scope from "effect/Scope"
 import { configured } from "../network/internal/configured.js"
 import { makeStopwatch } from "../time/Durations.js"
 import { engine, makeClient, refusal, unavailable } from "./internal/etcd/client.js"
+import { overClient, overUndici } from "./internal/etcd/gateway.js"
 import { overGrpc } from "./internal/etcd/grpc.js"
 import { openLog } from "./internal/etcd/log.js"
-import { overClient, overUndici, type Transport } from "./internal/etcd/transport.js"
+import type { Transport } from "./internal/etcd/transport.js"
 import type { Limits } from "./SharedLog.js"
 import { SharedLog } from "./SharedLog.js"
 import type { LogError } from "./SharedLogError.js"
@@ -86,7 +88,7 @@ export interface Options {
 export interface Tls {
   /** The authority that signed the server's certificate. Defaults to those of Node. */
   readonly ca?: string | undefined
-  /** The certificate of this client, if the cluster requires one. */
+  /** The certificate of this client, if the cluster requires one. Without `login`, its common name is the user. */
   readonly cert?: string | undefined
   readonly key?: string | undefined
 }
@@ -95,9 +97,14 @@ const leastVersion = [3, 4] as const
 /** For keys, lengths and the message around them. */
 const overheadBytes = 65_536
 
+const isTooOld = (version: string): boolean => {
+  const [major = 0, minor = 0] = version.split(".").map(Number)
+  return major < leastVersion[0] || (major === leastVersion[0] && minor < leastVersion[1])
+}
+
 const make = <E, R>(
   options: Options,
-  transport: Effect.Effect<Transport, E, R>
+  transport: (endpoints: ReadonlyArray<string>) => Effect.Effect<Transport, E, R>
 ): Layer.Layer<SharedLog, E | LogError, Exclude<R, Scope.Scope>> => {
   const endpoints = [options.endpoints].flat().map((endpoint) => endpoint.replace(/\/+$/, ""))
   const timeoutMillis = Duration.toMillis(options.timeout ?? "5 seconds")
@@ -105,7 +112,9 @@ const make = <E, R>(
   const appendBytes = (options.maxRequestBytes ?? 1_572_864) - overheadBytes
   if (endpoints.length === 0) throw new RangeError("etcd log: no endpoints")
   for (const endpoint of endpoints) {
-    if (!/^https?:\/\/[^/]/.test(endpoint)) throw new RangeError(`etcd log: ${endpoint} is not an HTTP address`)
+    if (!/^https?:\/\/[^/]/.test(endpoint) || !URL.canParse(endpoint)) {
+      throw new RangeError(`etcd log: ${endpoint} is not an HTTP address`)
+    }
   }
   if (!(timeoutMillis >= 1)) throw new RangeError("etcd log: timeout must be at least 1 ms")
   if (!(leaseMillis >= 1_000)) throw new RangeError("etcd log: lease must be at least 1 second")
@@ -117,7 +126,7 @@ const make = <E, R>(
     SharedLog,
     Effect.gen(function*() {
       // half of the time, since an append may wait for the one before it
-      const client = makeClient(yield* transport, endpoints, {
+      const client = makeClient(yield* transport(endpoints), endpoints, {
         user: options.login,
         timeoutMillis: timeoutMillis / 2,
         now: yield* makeStopwatch
@@ -127,8 +136,7 @@ const make = <E, R>(
         "Unanswered",
         (error) => Effect.fail(unavailable(error))
       )
-      const [major = 0, minor = 0] = version.split(".").map(Number)
-      if (major < leastVersion[0] || (major === leastVersion[0] && minor < leastVersion[1])) {
+      if (version !== undefined && isTooOld(version)) {
         return yield* refusal("Version", `its version is ${version}, and ${leastVersion.join(".")} is needed`)
       }
       yield* Effect.forkScoped(client.follow)
@@ -158,11 +166,15 @@ const make = <E, R>(
 export const layer = (
   { grpc = true, tls, ...options }: Options & {
     readonly tls?: Tls | undefined
-    /** Whether transactions use gRPC where an endpoint answers it. Defaults to true. */
+    /** Whether requests use gRPC, if its packages are installed and an endpoint answers it. Defaults to true. */
     readonly grpc?: boolean | undefined
   }
 ): Layer.Layer<SharedLog, LogError> =>
-  make(options, overUndici(tls, (gateway) => grpc ? overGrpc(tls, gateway) : Effect.succeed(gateway)))
+  make(
+    options,
+    (endpoints) =>
+      grpc ? Effect.flatMap(overUndici(tls), (gateway) => overGrpc(endpoints, tls, gateway)) : overUndici(tls)
+  )
 
 /**
  * `layer` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.
@@ -201,7 +213,7 @@ export const layerConfig = (
  * @category layers
  */
 export const layerWithoutClient = (options: Options): Layer.Layer<SharedLog, LogError, HttpClient.HttpClient> =>
-  make(options, Effect.map(HttpClient.HttpClient, overClient))
+  make(options, () => Effect.map(HttpClient.HttpClient, overClient))
 
 /**
  * `layerWithoutClient` with options from Effect's `Config`, such as environment variables. An invalid option is a

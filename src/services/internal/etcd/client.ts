@@ -14,9 +14,9 @@ import * as Exit from "effect/Exit"
 import * as Stream from "effect/Stream"
 import type { Options } from "../../EtcdLog.js"
 import { LogOutcomeUnknown, LogRefused, LogUnavailable } from "../../SharedLogError.js"
-import { parseResult } from "./gateway.js"
+import { type Answers, type Method, resultOf, txnMessage, type WatchMessage } from "./messages.js"
 import type { Txn, TxnResponse } from "./requests.js"
-import { type Answer, type Request, type Transport, txnPath } from "./transport.js"
+import { type Answer, type Call, refusesCertificate, type Request, type Transport } from "./transport.js"
 
 export const engine = "etcd"
 
@@ -43,7 +43,7 @@ export interface EtcdClient {
   /** Milliseconds of the monotonic clock. */
   readonly now: () => number
   readonly timeoutMillis: number
-  readonly ask: <A>(path: string, body: unknown) => Effect.Effect<A, LogRefused | Unanswered>
+  readonly ask: <M extends Method>(method: M, message: object) => Effect.Effect<Answers[M], LogRefused | Unanswered>
   readonly txn: (txn: Txn) => Effect.Effect<TxnResponse, LogRefused | Unanswered>
   /**
    * `txn` without a fiber if the first try is answered. Then the argument of `onTried` is an `Exit`. Otherwise it is an
@@ -53,9 +53,9 @@ export interface EtcdClient {
     txn: Txn,
     onTried: (rest: Effect.Effect<TxnResponse, LogRefused | Unanswered>) => void
   ) => () => void
-  /** The lines of an answer without an end. */
-  readonly lines: (path: string, body: string) => Stream.Stream<string, unknown>
-  readonly version: Effect.Effect<string, LogRefused | Unanswered>
+  readonly watch: (messages: Call["messages"]) => Stream.Stream<WatchMessage, unknown>
+  /** Undefined if etcd tells it only to some users, as only versions after 3.5 do. */
+  readonly version: Effect.Effect<string | undefined, LogRefused | Unanswered>
   /**
    * Keeps sending requests to the member that leads, if its endpoint answers. The others would pass a write on to it,
    * and wait for it. Never ends.
@@ -100,14 +100,14 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
 
   const login = Effect.unsafeMakeSemaphore(1)
 
-  const to = (request: Request, as: string | undefined): Request => ({
+  const to = (request: Call, as: string | undefined): Request => ({
     ...request,
-    url: endpoints[current % endpoints.length]! + request.url,
+    endpoint: endpoints[current % endpoints.length]!,
     token: as
   })
-  const attempt = (request: Request, as: string | undefined): Effect.Effect<Answer, LogRefused | Unanswered> =>
+  const attempt = (request: Call, as: string | undefined): Effect.Effect<Answer, LogRefused | Unanswered> =>
     Effect.mapError(transport.send(to(request, as), attemptMillis), problemOf)
-  const tryOf = (request: Request): Try => ({ token, begun: now(), answer: attempt(request, token) })
+  const tryOf = (request: Call): Try => ({ token, begun: now(), answer: attempt(request, token) })
 
   /** A token in the place of a stale one. Requests that run at the same time share it. */
   const renew = (stale: string | undefined) =>
@@ -115,19 +115,22 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
       if (user === undefined) return Effect.fail(refusal("Authentication", "etcd requires a user and a password"))
       if (token !== stale) return Effect.void
       const credentials = { name: user.user, password: user.password }
-      return Effect.flatMap(attempt(post("/v3/auth/authenticate", credentials), undefined), checked).pipe(
-        Effect.map(({ text }) => void (token = (JSON.parse(text) as { readonly token: string }).token))
+      return Effect.flatMap(attempt(callOf("authenticate", credentials), undefined), checked("authenticate")).pipe(
+        Effect.map((answer) => void (token = messageOf("authenticate", answer).token))
       )
     }).pipe(login.withPermits(1))
 
   /** One request to one endpoint, and once more if it only lacked a valid token. */
-  const once = (request: Request, tried: Try) =>
+  const once = (request: Call, tried: Try) =>
     Effect.flatMap(tried.answer, (answer) =>
       lacksToken(answer)
-        ? Effect.flatMap(Effect.zipRight(renew(tried.token), Effect.suspend(() => attempt(request, token))), checked)
-        : checked(answer))
+        ? Effect.flatMap(
+          Effect.zipRight(renew(tried.token), Effect.suspend(() => attempt(request, token))),
+          checked(request.method)
+        )
+        : checked(request.method)(answer))
 
-  const persist = (request: Request, made?: Try) =>
+  const persist = (request: Call, made?: Try) =>
     Effect.gen(function*() {
       const first = made ?? tryOf(request)
       let isSent = false
@@ -165,7 +168,7 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
 
   /** Makes the first try without a fiber. */
   const start = transport.start &&
-    ((request: Request, onDone: (exit: Exit.Exit<Answer, unknown>, made: Try) => void) => {
+    ((request: Call, onDone: (exit: Exit.Exit<Answer, unknown>, made: Try) => void) => {
       const [used, begun] = [token, now()]
       return transport.start!(
         to(request, used),
@@ -177,7 +180,7 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
   return {
     persist,
     start,
-    stream: (request: Request) => Stream.suspend(() => transport.stream(to(request, token))),
+    stream: (request: Call) => Stream.suspend(() => transport.stream(to(request, token))),
     doubtLeader: () => isLeaderUnsure.unsafeOpen(),
     follow: endpoints.length > 1 ? Effect.forever(follow) : Effect.never
   }
@@ -187,28 +190,21 @@ export const makeClient = (transport: Transport, endpoints: ReadonlyArray<string
   const { doubtLeader, follow, persist, start, stream } = connect(transport, endpoints, settings)
   let termOfLeader: number | undefined
   const responseOf = (
-    { isRepeated = false, result, text }: Answer & { readonly isRepeated?: boolean }
+    answer: Answer & { readonly isRepeated?: boolean }
   ): TxnResponse => {
-    const { found, revision, succeeded, term } = result ?? parseResult(text)
+    const { found, revision, succeeded, term } = resultOf(messageOf("txn", answer))
     if (term !== termOfLeader) {
       termOfLeader = term
       doubtLeader()
     }
-    return { revision, term, succeeded, found, isRepeated }
-  }
-  const parsed = (answer: Answer): Exit.Exit<TxnResponse> => {
-    try {
-      return Exit.succeed(responseOf(answer))
-    } catch (defect) {
-      return Exit.die(defect)
-    }
+    return { revision, term, succeeded, found, isRepeated: answer.isRepeated ?? false }
   }
   const txn = (txn: Txn) => Effect.map(persist(transaction(txn)), responseOf)
   return {
     now: settings.now,
     timeoutMillis: settings.timeoutMillis,
     follow,
-    ask: <A>(path: string, body: unknown) => Effect.map(persist(post(path, body)), ({ text }) => JSON.parse(text) as A),
+    ask: (method, message) => Effect.map(persist(callOf(method, message)), (answer) => messageOf(method, answer)),
     txn,
     tryTxn: (asked, onTried) => {
       if (start === undefined) {
@@ -218,24 +214,22 @@ export const makeClient = (transport: Transport, endpoints: ReadonlyArray<string
       const request = transaction(asked)
       return start(request, (exit, made) =>
         onTried(
-          Exit.isSuccess(exit) && exit.value.status === 200
-            ? parsed(exit.value)
+          Exit.isSuccess(exit) && isSuccess("txn", exit.value)
+            ? Exit.succeed(responseOf(exit.value))
             : Effect.map(persist(request, made), responseOf)
         ))
     },
-    lines: (path, body) => Stream.splitLines(stream({ ...post(path, ""), body })),
-    version: Effect.flatMap(persist({ ...post("/version", ""), method: "GET", body: "" }), ({ text }) =>
-      Effect.try({
-        try: () => String((JSON.parse(text) as { readonly etcdserver: unknown }).etcdserver),
-        catch: () => refusal("Configuration", "the endpoint is not an etcd server")
-      }))
+    watch: (messages) =>
+      Stream.mapEffect(
+        stream({ method: "watch", messages }),
+        (answer) => Effect.map(checked("watch")(answer), () => messageOf("watch", answer))
+      ),
+    version: persist(callOf("version", {})).pipe(
+      Effect.map((answer) => messageOf("version", answer)),
+      Effect.map(({ etcdserver, version }) => etcdserver ?? version),
+      Effect.catchIf((error) => error._tag === "LogRefused" && isOfCluster(error), () => Effect.succeed(undefined))
+    )
   }
-}
-
-interface Status {
-  readonly header?: { readonly member_id?: string }
-  /** Missing during an election. */
-  readonly leader?: string
 }
 
 /** For each endpoint, whether its member leads. */
@@ -248,22 +242,18 @@ const leadingOf = (
   Effect.forEach(
     endpoints,
     (endpoint) =>
-      transport.send({ ...post(`${endpoint}/v3/maintenance/status`, {}), token }, timeoutMillis).pipe(
-        Effect.flatMap(({ text }) => Effect.try(() => JSON.parse(text) as Status)),
+      transport.send({ ...callOf("status", {}), endpoint, token }, timeoutMillis).pipe(
+        Effect.flatMap(checked("status")),
+        Effect.map((answer) => messageOf("status", answer)),
         Effect.map(({ header, leader }) => leader !== undefined && leader === header?.member_id),
         Effect.orElseSucceed(() => false)
       ),
     { concurrency: "unbounded" }
   )
 
-const post = (path: string, body: unknown): Request => ({
-  url: path,
-  method: "POST",
-  token: undefined,
-  body: JSON.stringify(body)
-})
+const callOf = (method: Method, message: object): Call => ({ method, messages: () => [message] })
 
-const transaction = (body: Txn): Request => ({ url: txnPath, method: "POST", token: undefined, body })
+const transaction = (txn: Txn): Call => ({ method: "txn", messages: (encode) => [txnMessage(txn, encode)] })
 
 const problemOf = (error: unknown): LogRefused | Unanswered => {
   const { code, message } = codeOf(error) ??
@@ -280,11 +270,31 @@ const problemOf = (error: unknown): LogRefused | Unanswered => {
 const lacksToken = ({ status, text }: Answer): boolean =>
   status === 401 || (status === 400 && /user name is empty|revision of auth store is old/.test(text))
 
+/** Whether every member would refuse the request in the same way. */
+const isOfCluster = ({ detail, reason }: LogRefused): boolean =>
+  reason === "TooLarge" || /^etcdserver: (permission denied|authentication failed)|^etcd requires a user/.test(detail)
+
+/** A proxy may answer with the status 200 too. */
+const isSuccess = (method: Method, { message }: Answer): boolean =>
+  message !== undefined && (method !== "txn" || "header" in message)
+
+/** The message of an answer that `checked` has accepted. */
+const messageOf = <M extends Method>(_method: M, { message }: Answer) => message as Answers[M]
+
 /** Fails with the error that an unsuccessful answer means. */
-const checked = (answer: Answer): Effect.Effect<Answer, LogRefused | Unanswered> => {
-  const { status, text } = answer
-  if (status === 200) return Effect.succeed(answer)
-  const detail = messageOf(text)
+const checked = (method: Method) => (answer: Answer): Effect.Effect<Answer, LogRefused | Unanswered> => {
+  const { status, text: detail } = answer
+  if (isSuccess(method, answer)) return Effect.succeed(answer)
+  if (status === 200 && method === "version") {
+    return Effect.fail(refusal("Configuration", "the endpoint is not an etcd server"))
+  }
+  if (refusesCertificate(answer)) {
+    return Effect.fail(refusal(
+      "Configuration",
+      "etcd has users, so its gateway refuses a client certificate with a common name. Such a client needs gRPC: " +
+        "install @grpc/grpc-js and @grpc/proto-loader, and use EtcdLog.layer with the addresses of the members"
+    ))
+  }
   if (/space exceeded/.test(detail)) return Effect.fail(new Unanswered({ isSent: false, isFull: true, detail }))
   if (/too large|larger than max|too many operations/.test(detail)) return Effect.fail(refusal("TooLarge", detail))
   switch (status) {
@@ -298,14 +308,5 @@ const checked = (answer: Answer): Effect.Effect<Answer, LogRefused | Unanswered>
       return Effect.fail(refusal("Version", `the endpoint does not serve etcd's API v3: ${detail}`))
     default:
       return Effect.fail(new Unanswered({ isSent: true, detail }))
-  }
-}
-
-const messageOf = (text: string): string => {
-  try {
-    const { error } = JSON.parse(text) as { readonly error?: unknown }
-    return typeof error === "string" ? error : text
-  } catch {
-    return text.trim().slice(0, 200)
   }
 }

@@ -1,8 +1,10 @@
 /**
- * Sends transactions over gRPC to the endpoints that serve it. The gateway costs etcd much more processor time.
+ * Sends requests over gRPC to the endpoints that serve it, and to the gateway of the others. The gateway costs etcd much
+ * more processor time, and it refuses client certificates if the cluster has users.
  *
- * An endpoint gets transactions only on a connection that has answered an empty one. Until then, and after that
- * connection has ended, they go through the gateway. So a proxy that knows only HTTP/1.1 needs no setting.
+ * A request uses only a connection on which etcd has answered. If there is none, it waits for one, and then tries the
+ * gateway. So a proxy that knows only HTTP/1.1 needs no setting, and the error of the gateway says whether anything was
+ * sent.
  *
  * @internal
  */
@@ -11,162 +13,162 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
-import { Buffer } from "node:buffer"
-import { type ClientHttp2Session, connect, constants, type IncomingHttpHeaders } from "node:http2"
-import { unescape } from "node:querystring"
+import * as Stream from "effect/Stream"
 import type { Tls } from "../../EtcdLog.js"
-import { decodeResult, encodeTxn } from "./protobuf.js"
-import type { Txn } from "./requests.js"
-import { type Answer, Late, type Start, txnPath } from "./transport.js"
+import { Connection, loadLibrary } from "./connection.js"
+import type { Answer, DirectTransport, Request, Start } from "./transport.js"
+import { direct, isOfEtcd, Late, refusesCertificate } from "./transport.js"
 
-/** The pause after a failed attempt to use gRPC doubles from the first to the longest one. */
+/** While only the gateway answers, the pause between attempts to use gRPC doubles from the first to the longest one. */
 const firstPauseMillis = 250
 const longestPauseMillis = 60_000
 
-/** Room for the largest answers, so that etcd does not wait for window updates. */
-const windowBytes = 16 * 1024 * 1024
+/** The time for a new connection and its first answer. */
+const connectMillis = 5_000
 
-/** The HTTP status that the gateway has for a gRPC status. All others mean that the outcome is unknown. */
-const statuses: { readonly [code: string]: number } = { 3: 400, 5: 404, 7: 403, 8: 429, 9: 400, 11: 400, 16: 401 }
+/** The gateway is turned off, or it refuses this client. */
+const needsGrpc = (answer: Answer): boolean =>
+  refusesCertificate(answer) || (answer.status === 404 && !isOfEtcd(answer.text))
 
-const answerOf = (ending: IncomingHttpHeaders | undefined, pieces: ReadonlyArray<Buffer>): Answer => {
-  const code = ending?.["grpc-status"]
-  if (typeof code !== "string") throw new Error("the answer is incomplete")
-  if (code !== "0") return { status: statuses[code] ?? 503, text: unescape(String(ending?.["grpc-message"] ?? code)) }
-  return { status: 200, text: "", result: decodeResult(pieces.length === 1 ? pieces[0]! : Buffer.concat(pieces)) }
-}
-
-/** One call. If it gets no answer, its connection is ended: that may be dead, or have used all its stream ids. */
-const call = (
-  session: ClientHttp2Session,
-  txn: Txn,
-  token: string | undefined,
-  timeoutMillis: number,
-  onDone: Parameters<Start>[2]
-): () => void => {
-  const stream = session.request({
-    ":method": "POST",
-    ":path": "/etcdserverpb.KV/Txn",
-    "content-type": "application/grpc",
-    te: "trailers",
-    token
-  })
-  const pieces: Array<Buffer> = []
-  let isOver = false
-  let ending: IncomingHttpHeaders | undefined
-  const end = (exit: Exit.Exit<Answer, unknown>): void => {
-    if (isOver) return
-    isOver = true
-    clearTimeout(timer)
-    onDone(exit)
-  }
-  /** The error loses its code, which could say that nothing was sent. */
-  const fail = ({ message }: Error): void => {
-    if (isOver) return
-    session.destroy()
-    end(Exit.fail(new Error(message)))
-  }
-  const onEnd = (): void => {
-    if (isOver) return
-    let answer: Answer
-    try {
-      answer = answerOf(ending, pieces)
-    } catch (error) {
-      return fail(error as Error)
-    }
-    end(Exit.succeed(answer))
-  }
-  // a refusal has its status in the first headers
-  const onHeaders = (headers: IncomingHttpHeaders): void => void (ending = headers)
-  stream.on("response", onHeaders).on("trailers", onHeaders).on("data", (piece: Buffer) => void pieces.push(piece))
-  stream.on("error", fail).on("end", onEnd).on("close", onEnd)
-  stream.end(encodeTxn(txn))
-  const timer = setTimeout(() => fail(new Late()), timeoutMillis)
-  return () => {
-    end(Exit.fail(new Late()))
-    stream.close(constants.NGHTTP2_CANCEL)
-  }
-}
-
-const reasonOf = (cause: Cause.Cause<unknown>): string => Cause.prettyErrors(cause)[0]?.message ?? "no answer"
-
-/** The gRPC connection to one endpoint. */
-class Channel {
-  private session: ClientHttp2Session | undefined
-  private isProven = false
+/** The ways to one endpoint. */
+class Route {
+  private connection: Connection | undefined
+  private connecting: Promise<void> | undefined
   private pause: NodeJS.Timeout | undefined
   private pauseMillis = firstPauseMillis
-  private isReported = false
+  /** Why the last attempt to connect failed, until the pause after it begins. */
+  private problem: string | undefined
+  /** Whether the gateway has answered since gRPC did. Then no request waits for a connection. */
+  private isOnGateway = false
+  private isClosed = false
 
-  /** `report` is called for a failed attempt, and again only after an attempt has succeeded. */
+  /** `report` is called when the gateway takes the place of gRPC. */
   constructor(
-    private readonly origin: string,
-    private readonly tls: Tls | undefined,
-    private readonly report: (reason: string) => void
+    private readonly open: () => Connection,
+    private readonly gateway: Start,
+    private readonly report: (problem: string) => void
   ) {}
 
-  /** Returns the connection if it can be used. Otherwise it may begin to open one. */
-  usable(token: string | undefined, timeoutMillis: number): ClientHttp2Session | undefined {
-    const { session } = this
-    if (session !== undefined && !session.closed && !session.destroyed) return this.isProven ? session : undefined
-    if (this.pause === undefined) this.open(token, timeoutMillis)
-    return undefined
+  get usable(): Connection | undefined {
+    return this.connecting === undefined && this.connection?.isOpen === true ? this.connection : undefined
   }
 
   close(): void {
-    this.session?.destroy()
+    this.isClosed = true
+    this.connection?.close()
     clearTimeout(this.pause)
   }
 
-  private open(token: string | undefined, timeoutMillis: number): void {
-    const settings = { enablePush: false, initialWindowSize: windowBytes }
-    const session = connect(this.origin, { ...this.tls, settings, maxSessionMemory: 1_024 })
-    session.on("error", () => {}) // its streams report it
-    session.on("connect", () => session.destroyed || session.setLocalWindowSize(windowBytes))
-    this.session = session
-    this.isProven = false
+  readonly start: Start = (request, timeoutMillis, onDone) => {
+    const { usable } = this
+    if (usable !== undefined) return usable.start(request, timeoutMillis, onDone)
+    let isOver = false
+    let abort = (): void => {}
+    const end = (exit: Exit.Exit<Answer, unknown>): void => {
+      if (isOver) return
+      isOver = true
+      clearTimeout(timer)
+      abort()
+      onDone(exit)
+    }
+    const timer = setTimeout(() => end(Exit.fail(new Late())), timeoutMillis)
+    const send = (start: Start) =>
+      new Promise<Exit.Exit<Answer, unknown>>((resolve) => {
+        if (!isOver) abort = start(request, timeoutMillis, resolve)
+      })
+    this.connectAndSend(request, timeoutMillis, send).then(end, (defect) => end(Exit.die(defect)))
+    return () => end(Exit.fail(new Late()))
+  }
+
+  private async connectAndSend(
+    request: Request,
+    timeoutMillis: number,
+    send: (start: Start) => Promise<Exit.Exit<Answer, unknown>>
+  ): Promise<Exit.Exit<Answer, unknown>> {
+    if (this.pause === undefined) {
+      const connecting = this.connect(request)
+      if (!this.isOnGateway) await within(connecting, timeoutMillis / 2)
+    }
+    if (this.usable !== undefined) return send(this.usable.start)
+    const exit = await send(this.gateway)
+    if (Exit.isFailure(exit)) return exit
+    if (!needsGrpc(exit.value)) {
+      this.rest()
+      return exit
+    }
+    await this.connect(request) // etcd may have started since the last attempt
+    return this.sendAgain(send) ?? exit
+  }
+
+  private sendAgain<A>(send: (start: Start) => A): A | undefined {
+    return this.usable && send(this.usable.start)
+  }
+
+  /** Replaces a connection that has ended. Requests at the same time share the attempt. */
+  private connect(request: Request): Promise<void> {
+    if (this.isClosed || this.usable !== undefined) return Promise.resolve()
+    return this.connecting ??= new Promise<Exit.Exit<Answer, unknown>>((resolve) => {
+      this.connection?.close()
+      this.connection = this.open()
+      this.connection.start({ ...request, method: "status", messages: () => [{}] }, connectMillis, resolve)
+    }).catch(Exit.fail).then((exit) => {
+      this.connecting = undefined
+      this.problem = Exit.isSuccess(exit) ? undefined : Cause.prettyErrors(exit.cause)[0]?.message
+      if (Exit.isFailure(exit)) return this.connection?.close()
+      this.pauseMillis = firstPauseMillis
+      this.isOnGateway = false
+    })
+  }
+
+  /** The gateway has answered. Pauses the attempts to use gRPC if the last one failed. */
+  private rest(): void {
+    this.isOnGateway = this.usable === undefined
+    if (this.problem === undefined || this.pause !== undefined || this.isClosed) return
+    if (this.pauseMillis === firstPauseMillis) this.report(this.problem)
+    this.problem = undefined
     this.pause = setTimeout(() => void (this.pause = undefined), this.pauseMillis).unref()
     this.pauseMillis = Math.min(2 * this.pauseMillis, longestPauseMillis)
-    call(session, { success: [] }, token, timeoutMillis, (exit) => {
-      const hasFailed = Exit.isFailure(exit) || exit.value.status !== 200
-      if (hasFailed && !this.isReported) this.report(Exit.isFailure(exit) ? reasonOf(exit.cause) : exit.value.text)
-      this.isReported = hasFailed
-      if (hasFailed) return session.destroy()
-      this.isProven = this.session === session
-      this.pauseMillis = firstPauseMillis
-    })
   }
 }
 
-/** Returns a function that sends transactions over gRPC where it can, and all other requests by `otherwise`. */
-export const overGrpc = (tls: Tls | undefined, otherwise: Start): Effect.Effect<Start, never, Scope.Scope> =>
+const within = (promise: Promise<void>, millis: number): Promise<void> =>
+  new Promise((resolve) => {
+    const timer = setTimeout(resolve, millis)
+    void promise.then(resolve).finally(() => clearTimeout(timer))
+  })
+
+const watch = (connection: Connection, request: Request): Stream.Stream<Answer, unknown> =>
+  Stream.async<Answer, unknown>((emit) => Effect.sync(connection.call(request, (exit) => void emit.done(exit))))
+
+/** Returns `gateway` itself if the packages for gRPC are not installed. */
+export const overGrpc = (
+  endpoints: ReadonlyArray<string>,
+  tls: Tls | undefined,
+  gateway: DirectTransport
+): Effect.Effect<DirectTransport, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const channels = new Map<string, Channel | undefined>()
-    let isClosed = false
+    const library = yield* Effect.promise(loadLibrary)
+    if (library instanceof Error) {
+      const problem = library.message.split("\n", 1)[0]
+      yield* Effect.logInfo(`shared log: requests use etcd's gateway, because gRPC needs @grpc/grpc-js (${problem})`)
+      return gateway
+    }
     const fork = Runtime.runFork(yield* Effect.runtime<never>())
-    const report = (origin: string) => (reason: string) => {
-      if (!isClosed) fork(Effect.logInfo(`shared log: no gRPC at ${origin} (${reason}); transactions use the gateway`))
+    const routes = new Map<string, Route>()
+    for (const endpoint of endpoints) {
+      const url = new URL(endpoint)
+      if (url.href !== `${url.origin}/`) continue // an endpoint with a path or a user is a proxy of the gateway
+      const report = (problem: string) =>
+        void fork(Effect.logInfo(`shared log: no gRPC at ${url.origin} (${problem}); requests use the gateway`))
+      routes.set(endpoint, new Route(() => new Connection(library, url, tls), gateway.start, report))
     }
-    yield* Effect.addFinalizer(() =>
-      Effect.sync(() => {
-        isClosed = true
-        for (const channel of channels.values()) channel?.close()
-      })
-    )
-    /** An endpoint with a path or a user is a proxy of the gateway. */
-    const channelOf = (url: string): Channel | undefined => {
-      if (!channels.has(url)) {
-        const { href, origin } = new URL(url)
-        channels.set(url, href === origin + txnPath ? new Channel(origin, tls, report(origin)) : undefined)
+    yield* Effect.addFinalizer(() => Effect.sync(() => routes.forEach((route) => route.close())))
+    return direct(
+      (request, timeoutMillis, onDone) =>
+        (routes.get(request.endpoint) ?? gateway).start(request, timeoutMillis, onDone),
+      (request) => {
+        const connection = routes.get(request.endpoint)?.usable
+        return connection === undefined ? gateway.stream(request) : watch(connection, request)
       }
-      return channels.get(url)
-    }
-    return (request, timeoutMillis, onDone) => {
-      const { body, token, url } = request
-      if (typeof body === "string" || isClosed) return otherwise(request, timeoutMillis, onDone)
-      const session = channelOf(url)?.usable(token, timeoutMillis)
-      return session === undefined
-        ? otherwise(request, timeoutMillis, onDone)
-        : call(session, body, token, timeoutMillis, onDone)
-    }
+    )
   })

@@ -8,22 +8,21 @@ import type { Log } from "../../SharedLog.js"
 import { campaign } from "../lease.js"
 import { type EtcdClient, unavailable } from "./client.js"
 import type { Keys } from "./keys.js"
+import type { Method } from "./messages.js"
 import { get, is, pairOf, put } from "./requests.js"
 
 export const campaignFor = (client: EtcdClient, keys: Keys, millis: number): Log["campaign"] => (candidate) => {
   const leases = new Map<number, string>()
-  const ask = <A>(path: string, body: unknown) =>
-    Effect.catchTag(client.ask<A>(path, body), "Unanswered", (error) => Effect.fail(unavailable(error)))
+  const ask = <M extends Method>(method: M, message: object) =>
+    Effect.catchTag(client.ask(method, message), "Unanswered", (error) => Effect.fail(unavailable(error)))
   const txn = (...[txn]: Parameters<EtcdClient["txn"]>) =>
     Effect.catchTag(client.txn(txn), "Unanswered", (error) => Effect.fail(unavailable(error)))
-  const revoke = (lease: string) => Effect.ignore(ask("/v3/lease/revoke", { ID: lease }))
+  const revoke = (lease: string) => Effect.ignore(ask("revoke", { ID: lease }))
 
   const acquire = Effect.gen(function*() {
     const holder = yield* txn({ success: [get(keys.leader)] })
     if (pairOf(holder, 0) !== undefined) return undefined
-    const { ID: lease } = yield* ask<{ readonly ID: string }>("/v3/lease/grant", {
-      TTL: String(Math.ceil(millis / 1_000))
-    })
+    const { ID: lease } = yield* ask("grant", { TTL: String(Math.ceil(millis / 1_000)) })
     const answer = yield* Effect.tapError(
       txn({
         compare: [is(keys.leader, undefined)],
@@ -49,11 +48,7 @@ export const campaignFor = (client: EtcdClient, keys: Keys, millis: number): Log
   return campaign({
     millis,
     acquire,
-    renew: (term) =>
-      Effect.map(
-        ask<{ readonly result?: { readonly TTL?: string } }>("/v3/lease/keepalive", { ID: leases.get(term) }),
-        ({ result }) => Number(result?.TTL ?? 0) > 0
-      ),
+    renew: (term) => Effect.map(ask("keepAlive", { ID: leases.get(term) }), ({ TTL }) => Number(TTL ?? 0) > 0),
     release: (term) => revoke(leases.get(term)!)
   })
 }

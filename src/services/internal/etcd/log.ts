@@ -11,9 +11,9 @@ import type { Entry, Limits, Log, Page } from "../../SharedLog.js"
 import { LogCompacted, type LogError } from "../../SharedLogError.js"
 import { formatVersion, makeAppend } from "./appends.js"
 import { type EtcdClient, refusal, unavailable } from "./client.js"
-import { newestOf, watchOthers } from "./gateway.js"
 import { keysOf, makeUnique, ordered, positionOf } from "./keys.js"
 import { campaignFor } from "./leadership.js"
+import { newestOf, watchOthers } from "./messages.js"
 import { get, is, put, remove, removeAll, scan, textOf, type Txn } from "./requests.js"
 import { makeSnapshots } from "./snapshots.js"
 import { View, viewed } from "./view.js"
@@ -99,8 +99,8 @@ export const openLog = (
     const append = yield* makeAppend(client, keys, view, limits, own)
 
     /** The position of the head when a watch begins, and of each batch of another client. */
-    const watch = Stream.mapEffect(client.lines("/v3/watch", watchOthers(keys.news, keys.news + own)), (line) => {
-      const batch = newestOf(line)
+    const watch = Stream.mapEffect(client.watch(watchOthers(keys.news, keys.news + own)), (message) => {
+      const batch = newestOf(message)
       return batch === undefined ? head : Effect.succeed(positionOf(batch))
     }).pipe(Stream.timeout(watchMillis), Stream.catchAll(() => Stream.empty))
 

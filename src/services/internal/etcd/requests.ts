@@ -1,5 +1,5 @@
 /**
- * The transactions of etcd that a shared log needs. `gateway.ts` writes them as JSON, and `protobuf.ts` for gRPC.
+ * The transactions of etcd that a shared log needs. `messages.ts` turns them into messages.
  *
  * @internal
  */
