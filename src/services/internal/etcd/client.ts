@@ -1,6 +1,6 @@
 /**
  * Requests to an etcd cluster: they go to one endpoint as long as it answers, then to the next, with a token
- * that is renewed when etcd no longer knows it.
+ * that is renewed when etcd no longer knows it. A member that refuses for a reason of its own is skipped too.
  *
  * Every request here may be executed twice without harm: it reads, or it compares first, or it writes the same again.
  * So a request whose answer was lost is repeated until its time is over.
@@ -86,6 +86,7 @@ interface Settings {
 
 /** A try at one endpoint, with the token that it used. */
 interface Try {
+  readonly at: number
   readonly token: string | undefined
   readonly begun: number
   readonly answer: Effect.Effect<Answer, LogRefused | Unanswered>
@@ -100,62 +101,57 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
 
   const login = Effect.unsafeMakeSemaphore(1)
 
-  const to = (request: Call, as: string | undefined): Request => ({
-    ...request,
-    endpoint: endpoints[current % endpoints.length]!,
+  const to = (call: Call, at: number, as: string | undefined): Request => ({
+    ...call,
+    endpoint: endpoints[at]!,
     token: as
   })
-  const attempt = (request: Call, as: string | undefined): Effect.Effect<Answer, LogRefused | Unanswered> =>
-    Effect.mapError(transport.send(to(request, as), attemptMillis), problemOf)
-  const tryOf = (request: Call): Try => ({ token, begun: now(), answer: attempt(request, token) })
+  const attempt = (call: Call, at: number, as: string | undefined): Effect.Effect<Answer, LogRefused | Unanswered> =>
+    Effect.mapError(transport.send(to(call, at, as), attemptMillis), problemOf)
+  const tryOf = (call: Call, at: number): Try => ({ at, token, begun: now(), answer: attempt(call, at, token) })
 
   /** A token in the place of a stale one. Requests that run at the same time share it. */
-  const renew = (stale: string | undefined) =>
+  const renew = (at: number, stale: string | undefined) =>
     Effect.suspend(() => {
       if (user === undefined) return Effect.fail(refusal("Authentication", "etcd requires a user and a password"))
       if (token !== stale) return Effect.void
       const credentials = { name: user.user, password: user.password }
-      return Effect.flatMap(attempt(callOf("authenticate", credentials), undefined), checked("authenticate")).pipe(
+      return Effect.flatMap(attempt(callOf("authenticate", credentials), at, undefined), checked("authenticate")).pipe(
         Effect.map((answer) => void (token = messageOf("authenticate", answer).token))
       )
     }).pipe(login.withPermits(1))
 
   /** One request to one endpoint, and once more if it only lacked a valid token. */
-  const once = (request: Call, tried: Try) =>
+  const once = (call: Call, tried: Try) =>
     Effect.flatMap(tried.answer, (answer) =>
       lacksToken(answer)
-        ? Effect.flatMap(
-          Effect.zipRight(renew(tried.token), Effect.suspend(() => attempt(request, token))),
-          checked(request.method)
-        )
-        : checked(request.method)(answer))
+        ? Effect.flatMap(renew(tried.at, tried.token), () => attempt(call, tried.at, token))
+        : Effect.succeed(answer)).pipe(Effect.flatMap(checked(call.method)))
 
-  const persist = (request: Call, made?: Try) =>
+  /** Each request goes round the endpoints by itself, so that those at the same time do not skip one. */
+  const persist = (call: Call, made?: Try) =>
     Effect.gen(function*() {
-      const first = made ?? tryOf(request)
-      let isSent = false
-      let isFull = false
-      for (let tries = 1, pause = firstPauseMillis;; tries++) {
-        const answer = yield* Effect.either(once(request, tries === 1 ? first : tryOf(request)))
-        if (Either.isRight(answer)) return { ...answer.right, isRepeated: isSent || isFull }
+      const first = made ?? tryOf(call, current)
+      const errors: Array<LogRefused | Unanswered> = []
+      for (let tried = first, pause = firstPauseMillis;;) {
+        const answer = yield* Effect.either(once(call, tried))
+        if (Either.isRight(answer)) return { ...answer.right, isRepeated: errors.some(mayBeExecuted) }
         const error = answer.left
-        if (error._tag === "LogRefused") {
-          if (!isSent && !isFull) return yield* error
-          return yield* new Unanswered({ isSent, isFull, detail: error.message, cause: error })
+        errors.push(error)
+        if (error._tag === "LogRefused" && isOfCluster(error)) {
+          return yield* (errors.some(mayBeExecuted) ? conclusionOf(errors) : error)
         }
-        current++
+        const next = (tried.at + 1) % endpoints.length
+        if (current === tried.at) current = next
         isLeaderUnsure.unsafeOpen()
-        isSent ||= error.isSent
-        isFull ||= error.isFull === true
         const isOver = now() - first.begun + pause + attemptMillis > timeoutMillis
         // what was never sent is not worth a wait: the caller knows better whether to try again
-        if (isOver || (!isSent && tries >= endpoints.length)) {
-          return yield* new Unanswered({ isSent, isFull, detail: error.detail, cause: error.cause })
-        }
-        if (tries % endpoints.length === 0) {
+        if (isOver || (!errors.some(isSent) && errors.length >= endpoints.length)) return yield* conclusionOf(errors)
+        if (errors.length % endpoints.length === 0) {
           yield* Effect.sleep(pause)
           pause = Math.min(2 * pause, longestPauseMillis)
         }
+        tried = tryOf(call, next)
       }
     })
 
@@ -163,24 +159,24 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
     yield* isLeaderUnsure.await
     yield* isLeaderUnsure.close
     const leading = yield* leadingOf(transport, endpoints, token, attemptMillis)
-    if (leading.includes(true) && !leading[current % endpoints.length]!) current = leading.indexOf(true)
+    if (leading.includes(true) && !leading[current]!) current = leading.indexOf(true)
   })
 
   /** Makes the first try without a fiber. */
   const start = transport.start &&
     ((request: Call, onDone: (exit: Exit.Exit<Answer, unknown>, made: Try) => void) => {
-      const [used, begun] = [token, now()]
+      const [at, used, begun] = [current, token, now()]
       return transport.start!(
-        to(request, used),
+        to(request, at, used),
         attemptMillis,
-        (exit) => onDone(exit, { token: used, begun, answer: Effect.mapError(exit, problemOf) })
+        (exit) => onDone(exit, { at, token: used, begun, answer: Effect.mapError(exit, problemOf) })
       )
     })
 
   return {
     persist,
     start,
-    stream: (request: Call) => Stream.suspend(() => transport.stream(to(request, token))),
+    stream: (request: Call) => Stream.suspend(() => transport.stream(to(request, current, token))),
     doubtLeader: () => isLeaderUnsure.unsafeOpen(),
     follow: endpoints.length > 1 ? Effect.forever(follow) : Effect.never
   }
@@ -274,6 +270,22 @@ const lacksToken = ({ status, text }: Answer): boolean =>
 const isOfCluster = ({ detail, reason }: LogRefused): boolean =>
   reason === "TooLarge" || /^etcdserver: (permission denied|authentication failed)|^etcd requires a user/.test(detail)
 
+const isSent = (error: LogRefused | Unanswered): boolean => error._tag === "Unanswered" && error.isSent
+const isFull = (error: LogRefused | Unanswered): boolean => error._tag === "Unanswered" && error.isFull === true
+const mayBeExecuted = (error: LogRefused | Unanswered): boolean => isSent(error) || isFull(error)
+
+/** The error of a request whose tries have failed. It is a refusal only if each member that was asked has refused. */
+const conclusionOf = (errors: ReadonlyArray<LogRefused | Unanswered>): LogRefused | Unanswered => {
+  const last = errors.at(-1)!
+  if (errors.every(({ _tag }) => _tag === "LogRefused")) return last
+  return new Unanswered({
+    isSent: errors.some(isSent),
+    isFull: errors.some(isFull),
+    detail: [...new Set(errors.map(({ detail }) => detail))].join("; "),
+    cause: last._tag === "LogRefused" ? last : last.cause
+  })
+}
+
 /** A proxy may answer with the status 200 too. */
 const isSuccess = (method: Method, { message }: Answer): boolean =>
   message !== undefined && (method !== "txn" || "header" in message)
@@ -296,6 +308,10 @@ const checked = (method: Method) => (answer: Answer): Effect.Effect<Answer, LogR
     ))
   }
   if (/space exceeded/.test(detail)) return Effect.fail(new Unanswered({ isSent: false, isFull: true, detail }))
+  // a learner may be promoted, and a lease ends by itself
+  if (/not supported for learner|lease not found/.test(detail)) {
+    return Effect.fail(new Unanswered({ isSent: false, detail }))
+  }
   if (/too large|larger than max|too many operations/.test(detail)) return Effect.fail(refusal("TooLarge", detail))
   switch (status) {
     case 400:
