@@ -264,7 +264,7 @@ const problemOf = (error: unknown): LogRefused | Unanswered => {
 }
 
 const lacksToken = ({ status, text }: Answer): boolean =>
-  status === 401 || (status === 400 && /user name is empty|revision of auth store is old/.test(text))
+  status === 401 || /user name is empty|revision (of auth store|in header) is old/.test(text)
 
 /** Whether every member would refuse the request in the same way. */
 const isOfCluster = ({ detail, reason }: LogRefused): boolean =>
