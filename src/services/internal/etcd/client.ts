@@ -16,7 +16,7 @@ import type { Options } from "../../EtcdLog.js"
 import { LogOutcomeUnknown, LogRefused, LogUnavailable } from "../../SharedLogError.js"
 import { type Answers, type Method, resultOf, txnMessage, type WatchMessage } from "./messages.js"
 import type { Txn, TxnResponse } from "./requests.js"
-import { type Answer, type Call, refusesCertificate, type Request, type Transport } from "./transport.js"
+import { type Answer, type Call, isOfEtcd, refusesCertificate, type Request, type Transport } from "./transport.js"
 
 export const engine = "etcd"
 
@@ -84,6 +84,46 @@ interface Settings {
   readonly now: () => number
 }
 
+/** The token of the user. */
+class Login {
+  token: string | undefined
+  /** Whether the first login is still to come. Without a token, etcd takes the name of a certificate for the user. */
+  isDue: boolean
+  private readonly turn = Effect.unsafeMakeSemaphore(1)
+  private refusal: LogRefused | undefined
+
+  constructor(
+    private readonly user: Options["login"],
+    private readonly authenticate: (at: number, message: object) => Effect.Effect<string, LogRefused | Unanswered>
+  ) {
+    this.isDue = user !== undefined
+  }
+
+  /** Whether a new token may change the answer. */
+  isLacking({ status, text }: Answer): boolean {
+    return (status === 401 && (this.user !== undefined || isOfEtcd(text))) ||
+      /user name is empty|revision (of auth store|in header) is old/.test(text) ||
+      (status === 403 && this.user !== undefined && this.token === undefined)
+  }
+
+  /** Replaces a stale token. Requests at the same time share the outcome, because a login costs etcd much time. */
+  renew(at: number, stale: string | undefined): Effect.Effect<void, LogRefused | Unanswered> {
+    const { refusal: before, user } = this
+    if (user === undefined) return Effect.fail(refusal("Authentication", "etcd requires a user and a password"))
+    return this.turn.withPermits(1)(Effect.gen(this, function*() {
+      if (this.token !== stale) return
+      if (this.refusal !== before) return yield* this.refusal!
+      const answer = yield* Effect.either(this.authenticate(at, { name: user.user, password: user.password }))
+      if (Either.isLeft(answer) && !answer.left.detail.includes("authentication is not enabled")) {
+        if (answer.left._tag === "LogRefused" && isOfCluster(answer.left)) this.refusal = answer.left
+        return yield* answer.left
+      }
+      this.token = Either.getOrUndefined(answer)
+      this.isDue = false
+    }))
+  }
+}
+
 /** A try at one endpoint, with the token that it used. */
 interface Try {
   readonly at: number
@@ -95,11 +135,8 @@ interface Try {
 /** Returns the functions that send a request to the current endpoint, and repeat it. */
 const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, timeoutMillis, user }: Settings) => {
   let current = 0
-  let token: string | undefined
   const isLeaderUnsure = Effect.unsafeMakeLatch(true)
   const attemptMillis = timeoutMillis / 3
-
-  const login = Effect.unsafeMakeSemaphore(1)
 
   const to = (call: Call, at: number, as: string | undefined): Request => ({
     ...call,
@@ -108,24 +145,26 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
   })
   const attempt = (call: Call, at: number, as: string | undefined): Effect.Effect<Answer, LogRefused | Unanswered> =>
     Effect.mapError(transport.send(to(call, at, as), attemptMillis), problemOf)
-  const tryOf = (call: Call, at: number): Try => ({ at, token, begun: now(), answer: attempt(call, at, token) })
-
-  /** A token in the place of a stale one. Requests that run at the same time share it. */
-  const renew = (at: number, stale: string | undefined) =>
-    Effect.suspend(() => {
-      if (user === undefined) return Effect.fail(refusal("Authentication", "etcd requires a user and a password"))
-      if (token !== stale) return Effect.void
-      const credentials = { name: user.user, password: user.password }
-      return Effect.flatMap(attempt(callOf("authenticate", credentials), at, undefined), checked("authenticate")).pipe(
-        Effect.map((answer) => void (token = messageOf("authenticate", answer).token))
+  const login = new Login(
+    user,
+    (at, message) =>
+      Effect.flatMap(attempt(callOf("authenticate", message), at, undefined), checked("authenticate")).pipe(
+        Effect.map((answer) => messageOf("authenticate", answer).token)
       )
-    }).pipe(login.withPermits(1))
+  )
+  const tryOf = (call: Call, at: number): Try => {
+    const { token } = login
+    const answer = login.isDue && call.method !== "version"
+      ? Effect.flatMap(login.renew(at, token), () => attempt(call, at, login.token))
+      : attempt(call, at, token)
+    return { at, token, begun: now(), answer }
+  }
 
   /** One request to one endpoint, and once more if it only lacked a valid token. */
-  const once = (call: Call, tried: Try) =>
-    Effect.flatMap(tried.answer, (answer) =>
-      lacksToken(answer)
-        ? Effect.flatMap(renew(tried.at, tried.token), () => attempt(call, tried.at, token))
+  const once = (call: Call, { answer, at, token }: Try) =>
+    Effect.flatMap(answer, (answer) =>
+      login.isLacking(answer)
+        ? Effect.flatMap(login.renew(at, token), () => attempt(call, at, login.token))
         : Effect.succeed(answer)).pipe(Effect.flatMap(checked(call.method)))
 
   /** Each request goes round the endpoints by itself, so that those at the same time do not skip one. */
@@ -158,14 +197,14 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
   const follow = Effect.gen(function*() {
     yield* isLeaderUnsure.await
     yield* isLeaderUnsure.close
-    const leading = yield* leadingOf(transport, endpoints, token, attemptMillis)
+    const leading = yield* leadingOf(transport, endpoints, login.token, attemptMillis)
     if (leading.includes(true) && !leading[current]!) current = leading.indexOf(true)
   })
 
   /** Makes the first try without a fiber. */
   const start = transport.start &&
     ((request: Call, onDone: (exit: Exit.Exit<Answer, unknown>, made: Try) => void) => {
-      const [at, used, begun] = [current, token, now()]
+      const [at, used, begun] = [current, login.token, now()]
       return transport.start!(
         to(request, at, used),
         attemptMillis,
@@ -176,7 +215,7 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
   return {
     persist,
     start,
-    stream: (request: Call) => Stream.suspend(() => transport.stream(to(request, current, token))),
+    stream: (request: Call) => Stream.suspend(() => transport.stream(to(request, current, login.token))),
     doubtLeader: () => isLeaderUnsure.unsafeOpen(),
     follow: endpoints.length > 1 ? Effect.forever(follow) : Effect.never
   }
@@ -262,9 +301,6 @@ const problemOf = (error: unknown): LogRefused | Unanswered => {
   }
   return new Unanswered({ isSent: !unsent.has(code), detail: message, cause: error })
 }
-
-const lacksToken = ({ status, text }: Answer): boolean =>
-  status === 401 || /user name is empty|revision (of auth store|in header) is old/.test(text)
 
 /** Whether every member would refuse the request in the same way. */
 const isOfCluster = ({ detail, reason }: LogRefused): boolean =>
