@@ -13,7 +13,7 @@ import { formatVersion, makeAppend } from "./appends.js"
 import { type EtcdClient, refusal, unavailable } from "./client.js"
 import { keysOf, makeUnique, ordered, positionOf } from "./keys.js"
 import { campaignFor } from "./leadership.js"
-import { newestOf, watchOthers } from "./messages.js"
+import { newestOf, type WatchMessage, watchOthers } from "./messages.js"
 import { get, is, put, remove, removeAll, scan, textOf, type Txn } from "./requests.js"
 import { makeSnapshots } from "./snapshots.js"
 import { View, viewed } from "./view.js"
@@ -24,6 +24,9 @@ const goodPageBytes = 512 * 1024
 
 /** A watch without an event for this long is opened again, because its connection may be dead. */
 const watchMillis = 15_000
+/** The pause before the next watch, and the further one while etcd does not serve this client. */
+const rewatchMillis = 200
+const refusedMillis = 800
 
 export const openLog = (
   client: EtcdClient,
@@ -98,12 +101,6 @@ export const openLog = (
     const own = makeUnique()
     const append = yield* makeAppend(client, keys, view, limits, own)
 
-    /** The position of the head when a watch begins, and of each batch of another client. */
-    const watch = Stream.mapEffect(client.watch(watchOthers(keys.news, keys.news + own)), (message) => {
-      const batch = newestOf(message)
-      return batch === undefined ? head : Effect.succeed(positionOf(batch))
-    }).pipe(Stream.timeout(watchMillis), Stream.catchAll(() => Stream.empty))
-
     yield* head // the rights and the connection are checked here, and not by the first append
     return {
       name,
@@ -111,15 +108,28 @@ export const openLog = (
       append,
       head,
       read,
-      news: Stream.filter(
-        Stream.forever(Stream.concat(watch, Stream.drain(Stream.fromEffect(Effect.sleep("200 millis"))))),
-        (position) => position > 0
-      ),
+      news: newsOf(client.watch(watchOthers(keys.news, keys.news + own)), head),
       campaign: campaignFor(client, keys, leaseMillis),
       snapshot: makeSnapshots(client, name, keys, limits),
       compact
     }
   })
+
+/** The position of the head when a watch begins, and of each batch of another client. */
+const newsOf = (messages: Stream.Stream<WatchMessage, unknown>, head: Log["head"]): Log["news"] => {
+  const watch = messages.pipe(
+    Stream.takeWhile(({ canceled }) => canceled !== true),
+    Stream.mapEffect((message) => {
+      const batch = newestOf(message)
+      return batch === undefined ? head : Effect.succeed(positionOf(batch))
+    }),
+    Stream.timeout(watchMillis),
+    Stream.catchAll(() => Stream.empty)
+  )
+  // between two watches, a request renews the token, and finds a member that answers
+  const pause = Effect.orElse(Effect.delay(head, rewatchMillis), () => Effect.as(Effect.sleep(refusedMillis), 0))
+  return Stream.filter(Stream.forever(Stream.concat(watch, Stream.fromEffect(pause))), (position) => position > 0)
+}
 
 /** The entries of a batch. Undefined for a later format. */
 const decode = (data: Uint8Array): ReadonlyArray<Uint8Array> | undefined => {
