@@ -6,12 +6,14 @@ import type {
   NatsConnection,
   NodeConnectionOptions,
   ServerErrorStatus,
-  Status
+  Status,
+  Subscription
 } from "@nats-io/transport-node"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import { createHash, randomBytes } from "node:crypto"
+import { makeStopwatch } from "../../time/Durations.js"
 import type { NatsOptions } from "../NatsNetwork.js"
 import type { NetworkService } from "../Network.js"
 import { BrokerError } from "../NetworkError.js"
@@ -37,6 +39,7 @@ export const tokenOf = (name: string): string => {
 const isPrefix = (text: string): boolean => /^[^\s.*>]+(\.[^\s.*>]+)*$/.test(text) && text.length <= longestToken
 
 const reconnectMillis = 250
+const resubscribeMillis = 500
 /** A connection that does not answer two consecutive pings is closed. */
 const pingMillis = 1_000
 const connectMillis = 5_000
@@ -81,12 +84,7 @@ export const makeNats = (
       post: (to, packet, link) => connection.publish(to, packet, { reply: `${address}.${link}` })
     })
     const subscribe = (subject: string, receive: (data: Uint8Array, subject: string) => void) =>
-      connection.subscribe(subject, {
-        callback: (error, message) => {
-          if (error === null) receive(message.data, message.subject)
-          else refusal = error
-        }
-      })
+      keepSubscribed(connection, subject, receive, (error) => void (refusal = error))
     /** Takes a new address, so that no earlier message arrives. */
     const move = (): () => void => {
       address = `${root}.link.${randomBytes(12).toString("hex")}`
@@ -95,7 +93,7 @@ export const makeNats = (
         subscribe(address, (data) => packets.receive(data)),
         subscribe(`${address}.*`, (_, subject) => packets.undelivered(subject.slice(begin)))
       ]
-      return () => own.forEach((subscription) => subscription.unsubscribe())
+      return () => own.forEach((unsubscribe) => unsubscribe())
     }
     subscribe(addressOf(node), (data) => packets.receive(data))
     let leave = move()
@@ -111,6 +109,7 @@ export const makeNats = (
     refusal ??= yield* Effect.promise(() => Promise.race([status.then(refusalIn), nextTurn()]))
     if (refusal !== undefined) return yield* fail("forbidden", refusal.message)
 
+    const warn = yield* makeWarning
     const onStatus = (status: Status): Effect.Effect<void> => {
       switch (status.type) {
         case "disconnect": {
@@ -125,7 +124,7 @@ export const makeNats = (
           return Effect.logInfo(`network: connected to the NATS server ${status.server} again`)
         }
         case "error":
-          return Effect.logWarning(`network: the NATS server reports: ${status.error.message}`)
+          return warn(status.error)
         default:
           return Effect.void
       }
@@ -142,8 +141,49 @@ export const makeNats = (
     return yield* makeBrokered(options, packets, addressOf)
   })
 
+/**
+ * Subscribes, and again after each refusal: the client forgets a subscription that the server has refused, and an
+ * operator may grant the permission later. Returns a function that unsubscribes.
+ */
+const keepSubscribed = (
+  connection: NatsConnection,
+  subject: string,
+  receive: (data: Uint8Array, subject: string) => void,
+  onRefusal: (error: Error) => void
+): () => void => {
+  let timer: NodeJS.Timeout | undefined
+  let subscription: Subscription | undefined
+  const subscribe = (): void => {
+    if (connection.isClosed()) return
+    subscription = connection.subscribe(subject, {
+      callback: (error, message) => {
+        if (error === null) return receive(message.data, message.subject)
+        onRefusal(error)
+        timer = setTimeout(subscribe, resubscribeMillis).unref()
+      }
+    })
+  }
+  subscribe()
+  return () => {
+    clearTimeout(timer)
+    subscription?.unsubscribe()
+  }
+}
+
 const refusalIn = ({ value }: IteratorResult<Status, unknown>): Error | undefined =>
   (value as Status | undefined)?.type === "error" ? (value as ServerErrorStatus).error : undefined
+
+/** A server that refuses does so for each packet and each attempt, so each kind of error is logged once in this time. */
+const warningMillis = 10_000
+
+const makeWarning = Effect.map(makeStopwatch, (now) => {
+  const warnedAt = new Map<string, number>()
+  return ({ message, name }: Error): Effect.Effect<void> => {
+    if (now() - (warnedAt.get(name) ?? -Infinity) < warningMillis) return Effect.void
+    warnedAt.set(name, now())
+    return Effect.logWarning(`network: the NATS server reports: ${message}`)
+  }
+})
 
 const nextTurn = (): Promise<undefined> => new Promise((resolve) => setImmediate(resolve, undefined))
 
