@@ -69,9 +69,14 @@ export const makeSnapshots = (client: EtcdClient, log: string, keys: Keys, limit
         const piece = (index: number) =>
           Effect.flatMap(txn([get(pieceOf(name, index)), get(keys.snapshot)]), (answer) => {
             const found = pairOf(answer, 0)
-            return found === undefined
-              ? Effect.fail(new LogCompacted({ log, floor: positionOf(textOf(answer, 1)) }))
-              : Effect.succeed(found.value)
+            if (found !== undefined) return Effect.succeed(found.value)
+            const now = textOf(answer, 1)
+            const detail =
+              `the snapshot at position ${positionOf(name)} of the log ${JSON.stringify(log)} lacks the key ` +
+              `${pieceOf(name, index)}; a node that still runs replaces it with its next snapshot, or else restore etcd`
+            return Effect.fail(
+              now === text ? refusal("Damaged", detail) : new LogCompacted({ log, floor: positionOf(now) })
+            )
           })
         return {
           position: positionOf(name),
