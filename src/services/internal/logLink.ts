@@ -68,6 +68,33 @@ export interface Contact {
   members: () => ReadonlyArray<NodeId>
 }
 
+/**
+ * Notices an engine that answers other requests while the node cannot read its entries. The node could answer no
+ * command, and would append each again whenever it seems to be connected. So it sends only reads until one succeeds.
+ */
+class Reading {
+  private phase: "answersOthers" | "fails" | "works" = "works"
+  private error: LogError | undefined
+
+  /** The error with which a request fails without being sent. */
+  obstacleTo({ _tag }: Requested<unknown>): LogError | undefined {
+    return _tag === "Append" || _tag === "Look" ? this.error : undefined
+  }
+
+  succeeded({ _tag }: Requested<unknown>): void {
+    if (_tag === "Read" || _tag === "Load") {
+      this.phase = "works"
+      this.error = undefined
+    } else if (this.phase === "fails") this.phase = "answersOthers"
+  }
+
+  failed({ _tag }: Requested<unknown>, error: LogError): void {
+    if (_tag !== "Read" && _tag !== "Load") return
+    if (this.phase === "answersOthers") this.error = error
+    else this.phase = "fails"
+  }
+}
+
 /** Connects a node with the log until the Scope closes. Returns the function that sends to the log. */
 export const link = <S, C, R>(
   log: Log,
@@ -80,6 +107,7 @@ export const link = <S, C, R>(
   Effect.gen(function*() {
     const run = yield* FiberSet.makeRuntime<never, void, never>()
     let pageEntries = firstEntries
+    const reading = new Reading()
     const encoded = ({ operations }: Extract<Requested<Batch<C>>, { readonly _tag: "Append" }>) =>
       operations.map((operation) => entries.encode(operation))
 
@@ -137,10 +165,12 @@ export const link = <S, C, R>(
       if (Exit.isSuccess(exit)) {
         contact.problem = undefined
         refusals.delete(request._tag)
+        reading.succeeded(request)
         receive(exit.value)
       } else if (!Cause.isInterruptedOnly(exit.cause)) {
         const error = Option.getOrElse(Cause.failureOption(exit.cause), () => halted(Cause.squash(exit.cause)))
         if (error._tag === "LogRefused") report(request, error)
+        if (error._tag === "LogRefused" || error._tag === "LogUnavailable") reading.failed(request, error)
         receive(failed(contact, request, error))
       }
     }
@@ -148,6 +178,8 @@ export const link = <S, C, R>(
     const append = directAppendOf(log)
     return (message) => {
       if (!isRequest(message)) return
+      const obstacle = reading.obstacleTo(message)
+      if (obstacle !== undefined) return void run(Effect.sync(() => receive(failed(contact, message, obstacle))))
       if (message._tag !== "Append" || append === undefined) {
         return void run(Effect.map(Effect.exit(execute(message)), (exit) => answer(message, exit)))
       }
