@@ -18,6 +18,8 @@ export interface NatsServer {
   readonly kill: Effect.Effect<void>
   /** Starts it again on the same port. */
   readonly start: Effect.Effect<void>
+  /** Succeeds when the server has read its configuration file again. */
+  readonly reload: Effect.Effect<void>
 }
 
 export const natsServer = (...options: ReadonlyArray<string>): Effect.Effect<NatsServer, never, Scope.Scope> =>
@@ -43,22 +45,33 @@ export const natsServer = (...options: ReadonlyArray<string>): Effect.Effect<Nat
       child.kill("SIGKILL")
     })
     yield* Effect.acquireRelease(start, () => kill)
-    return { port, url: `nats://127.0.0.1:${port}`, kill, start }
+    const reload = Effect.async<void>((resume) => {
+      child!.stderr!.on(
+        "data",
+        (chunk) => String(chunk).includes("Reloaded server configuration") && resume(Effect.void)
+      )
+      child!.kill("SIGHUP")
+    })
+    return { port, url: `nats://127.0.0.1:${port}`, kill, start, reload }
   })
 
 /** A server with the text of a configuration file, which refers to `files` as `FOLDER/name`. */
 export const configured = (
   config: string,
   files: { readonly [name: string]: string } = {}
-): Effect.Effect<NatsServer, never, Scope.Scope> =>
+): Effect.Effect<NatsServer & { readonly reconfigure: (config: string) => Effect.Effect<void> }, never, Scope.Scope> =>
   Effect.acquireRelease(
     Effect.sync(() => mkdtempSync(join(tmpdir(), "synod-nats-"))),
     (folder) => Effect.sync(() => rmSync(folder, { recursive: true, force: true }))
   ).pipe(Effect.flatMap((folder) => {
     const file = join(folder, "nats.conf")
-    writeFileSync(file, config.replaceAll("FOLDER", folder))
+    const write = (config: string) => writeFileSync(file, config.replaceAll("FOLDER", folder))
+    write(config)
     for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text)
-    return natsServer("-c", file)
+    return Effect.map(natsServer("-c", file), (server) => ({
+      ...server,
+      reconfigure: (config: string) => Effect.zipRight(Effect.sync(() => write(config)), server.reload)
+    }))
   }))
 
 export const nats = (
