@@ -1,22 +1,23 @@
-/** Transactions over gRPC mean the same as those through the gateway, and a log uses gRPC where it can. */
+/** Requests over gRPC mean the same as those through the gateway, and a log uses gRPC where it can. */
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
-import * as Logger from "effect/Logger"
 import * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
 import * as Net from "node:net"
 import * as EtcdLog from "synod/services/EtcdLog"
 import { type Log, SharedLog } from "synod/services/SharedLog"
-import { parseResult, stringifyTxn } from "../../../src/services/internal/etcd/gateway.js"
+import { overUndici } from "../../../src/services/internal/etcd/gateway.js"
 import { overGrpc } from "../../../src/services/internal/etcd/grpc.js"
-import { decodeResult } from "../../../src/services/internal/etcd/protobuf.js"
-import type { Txn, TxnResult } from "../../../src/services/internal/etcd/requests.js"
+import { type Answers, resultOf, txnMessage } from "../../../src/services/internal/etcd/messages.js"
+import type { Txn } from "../../../src/services/internal/etcd/requests.js"
 import { exists, get, is, put, remove, removeAll, scan } from "../../../src/services/internal/etcd/requests.js"
-import { type Answer, txnPath } from "../../../src/services/internal/etcd/transport.js"
+import { direct, type Transport } from "../../../src/services/internal/etcd/transport.js"
 import { loopback } from "../../network/certificates.js"
+import { logged } from "../../network/logged.js"
 import { type EtcdServer, etcdServer, isInstalled } from "./etcdServer.js"
 import { readAll } from "./laws.js"
 
@@ -25,29 +26,35 @@ const bytes = (text: string): Uint8Array => Buffer.from(text)
 const open = (options: Parameters<typeof EtcdLog.layer>[0], name: string) =>
   Effect.flatMap(Layer.build(EtcdLog.layer(options)), (context) => Context.get(context, SharedLog).open(name))
 
-/** Returns a function that sends a transaction over gRPC, and waits for the connection first. */
-const grpcTo = (url: string, tls?: EtcdLog.Tls) =>
-  Effect.map(
-    overGrpc(tls, (_, __, onDone) => {
-      onDone(Exit.fail("not connected"))
-      return () => {}
-    }),
-    (start) => (body: Txn, token?: string) =>
-      Effect.async<Answer, unknown>((resume) =>
-        void start({ url: url + txnPath, method: "POST", token, body }, 30_000, resume)
-      ).pipe(Effect.tapError(() => Effect.sleep(5)), Effect.retry({ while: (error) => error === "not connected" }))
-  )
+const sending = (endpoint: string) => (transport: Transport) => (txn: Txn, token?: string) =>
+  transport.send({ endpoint, method: "txn", token, messages: (encode) => [txnMessage(txn, encode)] }, 30_000)
 
-/** A proxy that counts the packets for the gateway. It can drop the answers of gRPC, or break their connection. */
+const noGateway = direct((_, __, onDone) => {
+  onDone(Exit.fail("no gateway"))
+  return () => {}
+}, () => Stream.empty)
+
+/** Returns a function that sends a transaction over gRPC. */
+const grpcTo = (url: string, tls?: EtcdLog.Tls) => Effect.map(overGrpc([url], tls, noGateway), sending(url))
+
+/** A proxy that counts the packets for the gateway. It can drop the answers of gRPC, break their connection, or refuse it. */
 const proxyOf = (target: number) =>
   Effect.gen(function*() {
-    const state = { gateway: 0, grpc: 0, answers: "passed" as "broken" | "dropped" | "passed" }
+    const state = {
+      gateway: 0,
+      grpc: 0,
+      answers: "passed" as "broken" | "dropped" | "passed",
+      connections: 0,
+      isRefusing: false
+    }
     const server = Net.createServer((client) => {
       const etcd = Net.connect({ host: "127.0.0.1", port: target })
       let kind: "gateway" | "grpc" | undefined
       client.on("error", () => {}).on("close", () => etcd.destroy()).on("data", (request) => {
         state[kind ??= request.toString("latin1").startsWith("PRI ") ? "grpc" : "gateway"]++
-        etcd.write(request)
+        if (kind === "gateway" || !state.isRefusing) return void etcd.write(request)
+        state.connections++
+        client.end("HTTP/1.1 400 Bad Request\r\n\r\n")
       })
       etcd.on("error", () => {}).on("close", () => client.destroy()).on("data", (answer) => {
         if (kind === "gateway" || state.answers === "passed") client.write(answer)
@@ -95,41 +102,33 @@ describe.skipIf(!isInstalled)(`etcd over gRPC${isInstalled ? "" : " (etcd is not
         { success: [removeAll("k/"), scan("k/", "k/", 1)] }
       ]
       /** Revisions count from that of the first write. */
-      const run = (one: (txn: Txn) => Effect.Effect<TxnResult, unknown>) =>
-        Effect.map(Effect.forEach(script, one), (results) =>
-          results.map(({ found, revision, ...rest }) => ({
-            ...rest,
-            revision: revision - results[0]!.revision,
-            found: found.map(({ pairs, ...rest }) => ({
+      const run = (send: ReturnType<ReturnType<typeof sending>>) =>
+        Effect.map(
+          Effect.forEach(script, (txn) => Effect.map(send(txn), ({ message }) => resultOf(message as Answers["txn"]))),
+          (results) =>
+            results.map(({ found, revision, ...rest }) => ({
               ...rest,
-              pairs: pairs.map((pair) => ({
-                ...pair,
-                createRevision: pair.createRevision - results[0]!.revision,
-                value: Buffer.from(pair.value).toString("latin1")
+              revision: revision - results[0]!.revision,
+              found: found.map(({ pairs, ...rest }) => ({
+                ...rest,
+                pairs: pairs.map((pair) => ({
+                  ...pair,
+                  createRevision: pair.createRevision - results[0]!.revision,
+                  value: Buffer.from(pair.value).toString("latin1")
+                }))
               }))
             }))
-          })))
-      const expected = yield* run((txn) =>
-        Effect.map(shared.ask(txnPath, JSON.parse(stringifyTxn(txn))), (json) => parseResult(JSON.stringify(json)))
-      )
+        )
+      const expected = yield* run(sending(shared.url)(yield* overUndici(undefined)))
       expect(expected[6]!.found.map(({ count, hasMore }) => [count, hasMore])).toEqual([[8, true], [10, false]])
-      expect(yield* run((txn) => Effect.map(send(txn), ({ result }) => result!))).toEqual(expected)
+      expect(yield* run(send)).toEqual(expected)
     }))
-
-  it("fields of a later etcd are skipped, and a message that is cut is refused", () => {
-    const unknown = [0x78, 0xff, 0x01, 0x7a, 2, 9, 9, 0x7d, 1, 2, 3, 4, 0x79, 1, 2, 3, 4, 5, 6, 7, 8]
-    const fields = [...unknown, 0x0a, 4, 0x18, 7, 0x20, 2, 0x10, 1]
-    const framed = (body: ReadonlyArray<number>) => Uint8Array.from([0, 0, 0, 0, body.length, ...body])
-    expect(decodeResult(framed(fields))).toEqual({ revision: 7, term: 2, succeeded: true, found: [] })
-    expect(() => decodeResult(framed(fields).subarray(0, -2))).toThrow("not one gRPC message")
-    expect(() => decodeResult(framed(fields.slice(0, -3)))).toThrow("ends early")
-  })
 
   it.scopedLive("refusals have the status and the text of the gateway, also over TLS", () =>
     Effect.gen(function*() {
       const { url } = yield* etcdServer(["--max-request-bytes=100000"], true)
       const secure = yield* grpcTo(url, { ca: loopback.cert })
-      expect(yield* secure({ success: [put("a", "1")] })).toMatchObject({ result: { succeeded: true } })
+      expect(yield* secure({ success: [put("a", "1")] })).toMatchObject({ message: { succeeded: true } })
       expect(yield* secure({ success: [put("a", Buffer.alloc(200_000))] }))
         .toEqual({ status: 400, text: "etcdserver: request is too large" })
 
@@ -168,37 +167,32 @@ describe.skipIf(!isInstalled)(`etcd over gRPC${isInstalled ? "" : " (etcd is not
       }))
   }
 
-  it.scopedLive("transactions use the gateway until the connection has answered", () =>
+  it.scopedLive("no request uses the gateway of an endpoint that answers gRPC", () =>
     Effect.gen(function*() {
-      let gateway = 0
-      const start = yield* overGrpc(undefined, () => {
-        gateway++
-        return () => {}
-      })
-      const request = { url: shared.url + txnPath, method: "POST", token: undefined, body: { success: [] } } as const
-      for (let i = 0; i < 3; i++) start(request, 30_000, () => {}) // in one turn, so that no answer has arrived
-      expect(gateway).toBe(3)
+      const proxy = yield* proxyOf(shared.port)
+      const options = { endpoints: proxy.url, timeout: "2 minutes" } as const
+      const [log, other] = [yield* open(options, "all"), yield* open(options, "all")]
+      yield* other.append([bytes("1")])
+      const news = yield* Stream.toQueueOfElements(log.news, { capacity: 64 })
+      yield* news.take
+      yield* other.append([bytes("2")])
+      yield* Effect.repeat(news.take, { until: (exit) => Exit.isSuccess(exit) && exit.value === 2 })
+      yield* Effect.scoped(log.campaign("a"))
+      expect(proxy.gateway).toBe(0)
     }))
 
-  it.scopedLive("an endpoint without gRPC is reported once", () =>
+  it.scopedLive("an endpoint without gRPC is used through its gateway, and reported once", () =>
     Effect.gen(function*() {
-      let attempts = 0
-      const server = Net.createServer((socket) => {
-        attempts++
-        socket.destroy()
-      })
-      yield* Effect.acquireRelease(
-        Effect.async<void>((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void))),
-        () => Effect.sync(() => void server.close())
-      )
-      const url = `http://127.0.0.1:${(server.address() as Net.AddressInfo).port}`
+      const proxy = yield* proxyOf(shared.port)
+      proxy.isRefusing = true
       const lines: Array<string> = []
-      const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => lines.push(String(message))))
-      const start = yield* Effect.provide(overGrpc(undefined, () => () => {}), logger)
-      const request = { url: url + txnPath, method: "POST", token: undefined, body: { success: [] } } as const
-      const send = Effect.delay(Effect.sync(() => start(request, 30_000, () => {})), 10)
-      yield* Effect.repeat(send, { until: () => attempts >= 3 })
-      expect(lines).toEqual([expect.stringContaining(`no gRPC at ${url} (`)])
+      const log = yield* Effect.provide(open({ endpoints: proxy.url }, "refused"), logged(lines))
+      yield* log.append([bytes("1")])
+      const before = proxy.connections
+      yield* Effect.repeat(Effect.delay(log.head, 20), { until: () => proxy.connections >= before + 2 })
+      expect(lines).toEqual([expect.stringContaining(`no gRPC at ${proxy.url} (`)])
+      proxy.isRefusing = false
+      yield* proxy.untilGrpc(log)
     }))
 
   it.scopedLive("no gRPC is tried if it is turned off, or if the endpoint has a user", () =>
