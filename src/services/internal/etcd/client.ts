@@ -172,11 +172,13 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
     Effect.gen(function*() {
       const first = made ?? tryOf(call, current)
       const errors: Array<LogRefused | Unanswered> = []
-      for (let tried = first, pause = firstPauseMillis;;) {
+      for (let tried = first, tries = 1, pause = firstPauseMillis;; tries++) {
         const answer = yield* Effect.either(once(call, tried))
         if (Either.isRight(answer)) return { ...answer.right, isRepeated: errors.some(mayBeExecuted) }
         const error = answer.left
         errors.push(error)
+        // only a transaction has an outcome that an earlier try at the same endpoint leaves open
+        if (call.method !== "txn" && errors.length > endpoints.length) errors.shift()
         if (error._tag === "LogRefused" && isOfCluster(error)) {
           return yield* (errors.some(mayBeExecuted) ? conclusionOf(errors) : error)
         }
@@ -185,8 +187,8 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
         isLeaderUnsure.unsafeOpen()
         const isOver = now() - first.begun + pause + attemptMillis > timeoutMillis
         // what was never sent is not worth a wait: the caller knows better whether to try again
-        if (isOver || (!errors.some(isSent) && errors.length >= endpoints.length)) return yield* conclusionOf(errors)
-        if (errors.length % endpoints.length === 0) {
+        if (isOver || (!errors.some(isSent) && tries >= endpoints.length)) return yield* conclusionOf(errors)
+        if (tries % endpoints.length === 0) {
           yield* Effect.sleep(pause)
           pause = Math.min(2 * pause, longestPauseMillis)
         }
