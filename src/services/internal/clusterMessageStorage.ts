@@ -258,5 +258,5 @@ export const make = (
         Effect.asVoid(propose(() => ({ _tag: "Clear", address: addressText(address) }))),
       resetShards: (shards) => Effect.sync(() => deliveries.resetShards(shards))
     })
-    return withRefusals(storage, generator)
+    return withRefusals(storage, generator, now)
   })

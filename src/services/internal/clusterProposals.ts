@@ -78,7 +78,8 @@ const isUnsupported = (error: Unavailable | OutcomeUnknown): boolean =>
 const isUnknown = (error: Unavailable | OutcomeUnknown): boolean =>
   error._tag === "OutcomeUnknown" && error.reason !== "Stopped"
 
-const isTransient = (error: Unavailable | OutcomeUnknown): boolean =>
+/** Whether the same command may succeed later. */
+export const isTransient = (error: Unavailable | OutcomeUnknown): boolean =>
   isUnknown(error) || error.reason === "NoLeader" || error.reason === "Overloaded"
 
 const isTooLarge = (error: Unavailable | OutcomeUnknown): boolean =>

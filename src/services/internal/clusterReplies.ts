@@ -17,12 +17,20 @@ import { ReplyWithContext } from "@effect/cluster/Reply"
 import type { Generator } from "@effect/cluster/Snowflake"
 import type * as Rpc from "@effect/rpc/Rpc"
 import * as Effect from "effect/Effect"
-import { Unavailable } from "../ReplicatedStateMachine.js"
+import * as Durations from "../../time/Durations.js"
+import { OutcomeUnknown, Unavailable } from "../ReplicatedStateMachine.js"
+import { isTransient } from "./clusterProposals.js"
 
 type Storage = MessageStorage["Type"]
 
+/**
+ * How long a reply is repeated while the consensus is unavailable. With the default lease, the runner has given up its
+ * shards by then, and the request is delivered again.
+ */
+const outageMillis = 30_000
+
 /** Returns a storage whose requests are answered with a defect if their reply is refused. */
-export const withRefusals = (storage: Storage, ids: Generator["Type"]): Storage => {
+export const withRefusals = (storage: Storage, ids: Generator["Type"], now: () => number): Storage => {
   /** Messages for streams whose caller has got such a defect. The next read of the storage delivers them. */
   const endings: Array<IncomingEnvelope> = []
 
@@ -31,6 +39,15 @@ export const withRefusals = (storage: Storage, ids: Generator["Type"]): Storage 
     const { envelope, lastSentReply } = message
     const { address, requestId } = envelope
     let isRefused = false
+    let failingSince: number | undefined
+    const save = (reply: ReplyWithContext<R>): Effect.Effect<void, MalformedMessage | PersistenceError> =>
+      storage.saveReply(reply).pipe(
+        Effect.map(() => void (failingSince = undefined)),
+        Effect.catchIf(
+          (error) => isOutage(error) && now() - (failingSince ??= now()) < outageMillis,
+          () => Effect.zipRight(Durations.sleep(200), save(reply))
+        )
+      )
     const discard = ({ reply, rpc }: ReplyWithContext<R>) =>
       Effect.sync(() => {
         isRefused = true
@@ -44,12 +61,12 @@ export const withRefusals = (storage: Storage, ids: Generator["Type"]): Storage 
     const respond = (reply: ReplyWithContext<R>) =>
       Effect.suspend(() => {
         if (isRefused) return discard(reply)
-        return Effect.catchIf(storage.saveReply(reply), isPermanent, ({ cause }) => {
+        return Effect.catchIf(save(reply), isPermanent, ({ cause }) => {
           const why = cause instanceof Error ? cause.message : String(cause)
           const defect = new Error(
             `ClusterStorage cannot store the reply to ${envelope.tag} of ${address.entityType}: ${why}`
           )
-          return storage.saveReply(ReplyWithContext.fromDefect({ id: ids.unsafeNext(), requestId, defect })).pipe(
+          return save(ReplyWithContext.fromDefect({ id: ids.unsafeNext(), requestId, defect })).pipe(
             Effect.zipRight(Effect.logError(defect.message)),
             Effect.zipRight(discard(reply))
           )
@@ -66,6 +83,9 @@ export const withRefusals = (storage: Storage, ids: Generator["Type"]): Storage 
       Effect.map(storage.unprocessedMessagesById<R>(requests), (messages) => messages.map(guarded))
   }
 }
+
+const isOutage = ({ cause }: MalformedMessage | PersistenceError): boolean =>
+  (cause instanceof Unavailable || cause instanceof OutcomeUnknown) && isTransient(cause)
 
 const isPermanent = ({ _tag, cause }: MalformedMessage | PersistenceError): boolean =>
   _tag === "MalformedMessage" ||
