@@ -64,11 +64,13 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
         (unknown) => Effect.mapError(Effect.retry(attempt(command), { times: 2, while: isTransient }), () => unknown)
       )
 
-    yield* Effect.forkScoped(Effect.interruptible(Effect.forever(
-      Effect.ignore(sweep(replica)).pipe(
-        Effect.zipRight(Durations.sleep(1_000))
-      )
-    )))
+    yield* Effect.ignore(sweep(replica)).pipe(
+      Effect.catchAllDefect((defect) => Effect.logWarning("ClusterStorage could not sweep, and tries again", defect)),
+      Effect.zipRight(Durations.sleep(1_000)),
+      Effect.forever,
+      Effect.interruptible,
+      Effect.forkScoped
+    )
     return { maxBytes, store }
   })
 
@@ -116,12 +118,12 @@ const earlierFormOf = (command: Store): Command => {
 /** Waits for one interval, and removes the evicted requests and the parts from before it. No command contains a time. */
 const sweep = (replica: Messages): Effect.Effect<void, Unavailable | OutcomeUnknown> =>
   Effect.gen(function*() {
-    const look = replica.read((state) => state, { level: "stale" })
-    const { recentSpan: { newest: place }, revision } = yield* look
+    const local = { level: "stale" } as const
+    const [place, revision] = yield* replica.read((state) => [state.recentSpan.newest, state.revision] as const, local)
     yield* Durations.sleep(sweepMillis)
     const isDue = ({ parts, recent, recentSpan }: State) =>
       (recent.size > 0 && recentSpan.oldest < place) || Array.from(parts).some(([, { at }]) => at <= revision)
-    for (let state = yield* look; isDue(state); state = yield* replica.read((state) => state)) {
+    for (let goesOn = yield* replica.read(isDue, local); goesOn; goesOn = yield* replica.read(isDue)) {
       yield* replica.propose({ _tag: "Sweep", place, revision })
     }
   })
