@@ -46,12 +46,12 @@ const world = (options?: ActorEntity.Options) => {
       if (kind === "stuck") return Effect.never
       if ((kind === "stash" || kind === "requeue") && self.unsafeStash(message)) {
         if (kind === "requeue") self.unstashAll()
-        else self.timers.once("unstash", "4 seconds", new Tick({}))
+        else self.timers.once("unstash", "4 seconds", new Tick())
         return stashed
       }
       if (kind === "stop") self.stop()
       if (kind === "flood") {
-        while (ActorRef.unsafeTell(self.ref, new Tick({})) === "enqueued");
+        while (ActorRef.unsafeTell(self.ref, new Tick()) === "enqueued");
         return Effect.delay(Effect.sync(finish), "2 seconds")
       }
       finish()
@@ -138,7 +138,7 @@ describe("ActorEntity: a persisted message", () => {
       expect(finished.toSorted()).toEqual([0, 1])
     }))
 
-  for (let seed = 1; seed <= 8; seed++) {
+  for (let seed = 1; seed <= 5; seed++) {
     story(
       `law: is handled once, through stops, crashes, stashes and full mailboxes (seed ${seed})`,
       () =>

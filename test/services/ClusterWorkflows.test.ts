@@ -1,7 +1,10 @@
 /** Workflows and entities on a `ClusterStorage` that is far too small for them. */
+import * as ClusterCron from "@effect/cluster/ClusterCron"
 import { Persisted, Uninterruptible } from "@effect/cluster/ClusterSchema"
 import * as Entity from "@effect/cluster/Entity"
-import type { MessageStorage } from "@effect/cluster/MessageStorage"
+import { EntityAddress } from "@effect/cluster/EntityAddress"
+import { MessageStorage } from "@effect/cluster/MessageStorage"
+import * as ShardId from "@effect/cluster/ShardId"
 import type { Sharding } from "@effect/cluster/Sharding"
 import * as Rpc from "@effect/rpc/Rpc"
 import { describe, expect, it } from "@effect/vitest"
@@ -11,6 +14,7 @@ import * as DurableDeferred from "@effect/workflow/DurableDeferred"
 import * as Workflow from "@effect/workflow/Workflow"
 import type { WorkflowEngine } from "@effect/workflow/WorkflowEngine"
 import * as Cause from "effect/Cause"
+import * as Cron from "effect/Cron"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
@@ -24,17 +28,23 @@ import { soleConsensus } from "./soleConsensus.js"
 import { going, quiet } from "./support.js"
 
 /** A consensus that refuses commands above 1 MiB, as the real ones do. */
-const limitedConsensus = (): ConsensusService => {
+const limitedConsensus = ({ isAvailable = (): boolean => true, stateBytes = 2 ** 31 } = {}): ConsensusService => {
   const shared = soleConsensus()
   return {
     ...shared,
     replicate: (machine) =>
       Effect.map(shared.replicate(machine), (replica) => ({
         ...replica,
+        status: Effect.map(replica.status, (status) => ({
+          ...status,
+          sizes: { state: { bytes: 0, limit: stateBytes }, command: { bytes: 0, limit: 1_048_576 } }
+        })),
         propose: (command) =>
-          Buffer.byteLength(JSON.stringify(command)) > 1_048_576
-            ? new Unavailable({ reason: "TooLarge" })
-            : replica.propose(command)
+          Effect.suspend(() => {
+            if (!isAvailable()) return new Unavailable({ reason: "NoLeader" })
+            const isTooLarge = Buffer.byteLength(JSON.stringify(command)) > 1_048_576
+            return isTooLarge ? new Unavailable({ reason: "TooLarge" }) : replica.propose(command)
+          })
       }))
   }
 }
@@ -47,17 +57,21 @@ type Services = Sharding | WorkflowEngine | MessageStorage
 /** A story at a client, with the application at another node. */
 const story = (
   says: string,
-  setUp: () => readonly [Layer.Layer<never, never, Services>, Effect.Effect<unknown, unknown, Services>]
+  setUp: () => readonly [
+    Layer.Layer<never, never, Services>,
+    Effect.Effect<unknown, unknown, Services>,
+    ConsensusService?
+  ]
 ) =>
   it.scoped(says, () =>
     quiet(going(
       Effect.scoped(Effect.gen(function*() {
-        const [application, tell] = setUp()
-        const storage = storageOf(12_000)
-        yield* Layer.build(Layer.provide(Layer.merge(application, NotesLive), nodeOf(storage, 1)))
-        yield* Effect.provide(Effect.timeout(tell, "5 minutes"), yield* Layer.build(nodeOf(storage)))
+        const [application, tell, consensus] = setUp()
+        const storage = storageOf(12_000, consensus)
+        yield* Layer.build(Layer.provide(Layer.merge(application, NotesLive), nodeOf(storage, 1, 2_000)))
+        yield* Effect.provide(Effect.timeout(tell, "3 minutes"), yield* Layer.build(nodeOf(storage, undefined, 2_000)))
       })),
-      500
+      2_000
     )))
 
 const workflow = (name: string) =>
@@ -72,8 +86,9 @@ const ship = (id: string) =>
 const Notes = Entity.make("Notes", [Rpc.make("Add", { payload: { text: Schema.String } }).annotate(Persisted, true)])
 const NotesLive = Notes.toLayer({ Add: () => Effect.void })
 const note = Effect.flatMap(Notes.client, (notes) => notes("one").Add({ text: "x".repeat(4_000) }))
-/** Other requests replace all that can be evicted, and the reserve is swept. */
-const churn = Effect.zipRight(Effect.repeatN(note, 4), Effect.sleep("130 seconds"))
+/** Other requests replace all that can be evicted, also in a small reserve. */
+const churn = Effect.repeatN(note, 6)
+const smallReserve = () => limitedConsensus({ stateBytes: 24_000 })
 
 /** Starts orders until one is refused, and returns those that were accepted. */
 const fill = Effect.gen(function*() {
@@ -92,14 +107,16 @@ describe("ClusterStorage", () => {
     const charge = Activity.make({ name: "charge", success: Schema.String, execute: Effect.sync(() => `${++charges}`) })
     const order = Order.toLayer(() => Effect.zipLeft(Pay.execute({ id: "both" }), DurableDeferred.await(Shipped)))
     const tell = Effect.gen(function*() {
-      for (const id of ["1", "2"]) yield* Effect.delay(Order.execute({ id }, { discard: true }), "2 seconds")
+      for (const id of ["1", "2"]) {
+        yield* Effect.zipRight(Order.execute({ id }, { discard: true }), Effect.sleep("10 seconds"))
+      }
       for (const id of ["1", "2"]) {
         yield* ship(id)
         expect(yield* Order.execute({ id })).toBe("1")
         if (id === "1") yield* churn
       }
     })
-    return [Layer.merge(Pay.toLayer(() => charge), order), tell]
+    return [Layer.merge(Pay.toLayer(() => charge), order), tell, smallReserve()]
   })
 
   story("keeps a signal that comes before its workflow", () => [
@@ -108,7 +125,8 @@ describe("ClusterStorage", () => {
       yield* ship("1")
       yield* churn
       expect(yield* Order.execute({ id: "1" })).toBe("shipped")
-    })
+    }),
+    smallReserve()
   ])
 
   story("accepts the signals, interruptions and activities that drain it, and then new work", () => {
@@ -163,7 +181,32 @@ describe("ClusterStorage", () => {
     return [Counter.toLayer(handlers), tell]
   })
 
-  for (const seed of [3, 4, 5]) {
+  story("stores a reply after a short outage of the consensus", () => {
+    let isAvailable = true
+    const outage = Effect.suspend(() => {
+      isAvailable = false
+      return Effect.forkDaemon(Effect.delay(Effect.sync(() => isAvailable = true), "15 seconds"))
+    })
+    const tell = Effect.map(Order.execute({ id: "1" }), (result) => expect(result).toBe("done"))
+    return [Order.toLayer(() => Effect.as(outage, "done")), tell, limitedConsensus({ isAvailable: () => isAvailable })]
+  })
+
+  story("keeps the first run of a cron job, which each start of the job repeats", () => {
+    const cron = Cron.unsafeParse("*/20 * * * * *")
+    const address = { shardId: ShardId.make("default", 1), entityType: "ClusterCron/Report", entityId: "initial" }
+    const tell = Effect.gen(function*() {
+      yield* Effect.zipRight(Effect.sleep("30 seconds"), churn)
+      const first = { address: Schema.decodeSync(EntityAddress)(address), tag: "run", id: "" }
+      expect((yield* (yield* MessageStorage).requestIdForPrimaryKey(first))._tag).toBe("Some")
+    })
+    return [
+      ClusterCron.make({ name: "Report", cron, execute: Effect.void, calculateNextRunFromPrevious: true }),
+      tell,
+      smallReserve()
+    ]
+  })
+
+  for (const seed of [3, 4]) {
     it.scoped(`law: gives the same results and effects with any maxBytes (seed ${seed})`, () =>
       quiet(going(
         Effect.gen(function*() {

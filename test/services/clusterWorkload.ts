@@ -143,7 +143,11 @@ const applicationOf = (plan: Plan, record: (effect: string) => void, onWait: (id
 }
 
 /** A node that reaches the others only through the storage. Without a port it is a client. */
-export const nodeOf = <E>(storage: Layer.Layer<MessageStorage, E, ShardingConfig.ShardingConfig>, port?: number) =>
+export const nodeOf = <E>(
+  storage: Layer.Layer<MessageStorage, E, ShardingConfig.ShardingConfig>,
+  port?: number,
+  pollMillis = 100
+) =>
   ClusterWorkflowEngine.layer.pipe(
     Layer.provideMerge(Sharding.layer),
     Layer.provide([Runners.layerNoop, RunnerHealth.layerNoop]),
@@ -152,8 +156,8 @@ export const nodeOf = <E>(storage: Layer.Layer<MessageStorage, E, ShardingConfig
     Layer.provide(ShardingConfig.layer({
       runnerAddress: Option.map(Option.fromNullable(port), (port) => RunnerAddress.make({ host: "localhost", port })),
       shardsPerGroup: 2,
-      entityMessagePollInterval: 100,
-      entityReplyPollInterval: 100,
+      entityMessagePollInterval: pollMillis,
+      entityReplyPollInterval: pollMillis,
       entityTerminationTimeout: 100
     }))
   )
