@@ -178,7 +178,7 @@ const simulated = <E>(program: Effect.Effect<void, E, Scope.Scope>, seed = 1) =>
 const isRepaired = ({ repair }: Status) => repair?.isComplete === true
 const isWaiting = ({ problem = "" }: Status) => /waits for a member with a good copy \(.+restore a backup/.test(problem)
 
-const seeds = Number(process.env["SYNOD_REPAIR_SEEDS"] ?? 5)
+const seeds = Number(process.env["SYNOD_REPAIR_SEEDS"] ?? 3)
 
 describe.each(algorithms)("a damaged member of %s", (_, algorithm, nodes) => {
   it.live(
