@@ -48,6 +48,11 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
 
   const fresh = Effect.gen(function*() {
     const admin = yield* clientOf("own", server.port)
+    // a test that failed may have left locks
+    yield* admin`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event_type = 'Lock'`
+    for (const { gid } of yield* admin`SELECT gid FROM pg_prepared_xacts`) {
+      yield* admin.unsafe(`ROLLBACK PREPARED '${String(gid)}'`)
+    }
     yield* admin.unsafe("DELETE FROM stock; DELETE FROM sale; INSERT INTO stock VALUES (0)")
     const state = Effect.map(
       admin`SELECT (SELECT total FROM stock), (SELECT count(*)::int FROM sale) AS sales,
