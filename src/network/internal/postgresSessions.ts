@@ -100,7 +100,7 @@ export const withClient = <A>(
     })))
   })
 
-const tooManyConnections = "53300"
+export const tooManyConnections = "53300"
 
 /** The server refuses a new connection, but the application may have one that works. */
 export const isRefusedLogin = (error: unknown): boolean =>

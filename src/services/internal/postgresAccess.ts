@@ -12,11 +12,12 @@ import type { Connection } from "@effect/sql/SqlConnection"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
+import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import { driverOf, sharing } from "../../network/internal/postgresDriver.js"
 import { Runner } from "../../network/internal/postgresRunner.js"
 import type { Done, Rows, Session, Sessions } from "../../network/internal/postgresSessions.js"
-import { borrowed, pooled, reserve } from "../../network/internal/postgresSessions.js"
+import { borrowed, pooled, reserve, tooManyConnections } from "../../network/internal/postgresSessions.js"
 import { codeOf, identifier, isSqlState } from "../../network/internal/postgresSql.js"
 import type { TxId } from "../AtomicCommit.js"
 
@@ -85,7 +86,13 @@ export class Access {
         ? this.open
         : Effect.flatMap(enter, () => this.mayWait ? this.open : Effect.void)
     )
-    return this.inTurn(this.examine.pipe(Effect.zipRight(ready), Effect.zipRight(reserve(this.sql))))
+    // our own connections may have taken a place that the server had for the pool
+    const connection = Effect.retry(reserve(this.sql), {
+      while: (error) => codeOf(error) === tooManyConnections,
+      schedule: Schedule.spaced(20),
+      times: 250
+    })
+    return this.inTurn(this.examine.pipe(Effect.zipRight(ready), Effect.zipRight(connection)))
   }
 
   /** No branch overtakes another, or it could wait for a transaction whose second branch waits for its connection. */
