@@ -97,6 +97,19 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
       }))
   )
 
+  it.scopedLive("work waits for a connection if the server allows only as many as the pool has", () =>
+    Effect.gen(function*() {
+      const { admin, state } = yield* fresh
+      yield* admin.unsafe("CREATE ROLE limited LOGIN CONNECTION LIMIT 3 IN ROLE tenant")
+      const participant = yield* participantOf(yield* clientOf("own", server.port, { max: 3, username: "limited" }))
+      yield* Effect.forEach(
+        [1, 2, 3, 4, 5, 6].map(txOf),
+        (tx) => Effect.zipRight(participant.prepare(tx, [add]), Effect.eventually(participant.commit(tx))),
+        { concurrency: "unbounded" }
+      )
+      expect(yield* state).toMatchObject({ total: 6, prepared: 0 })
+    }))
+
   it.scopedLive("a branch is recovered and ended while queries of the application wait for it in the whole pool", () =>
     Effect.gen(function*() {
       const { blocked, state } = yield* fresh
