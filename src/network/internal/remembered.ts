@@ -4,9 +4,9 @@
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
-import { basename, dirname } from "node:path"
+import { mkdir, open, readFile, rename } from "node:fs/promises"
+import { dirname } from "node:path"
 import { isNodeId, type NodeId } from "../../core/NodeId.js"
-import { nodeFileSystem, replaceFile } from "../../storage/internal/FileSystem.js"
 import { type AddressBook, PeerAddress } from "./addressBook.js"
 
 const Entries = Schema.parseJson(
@@ -19,8 +19,7 @@ const Entries = Schema.parseJson(
  * addresses again.
  */
 export const read = (file: string): Effect.Effect<ReturnType<AddressBook["entries"]>> =>
-  Effect.tryPromise(() => nodeFileSystem.readFile(file)).pipe(
-    Effect.map((bytes) => new TextDecoder().decode(bytes)),
+  Effect.tryPromise(() => readFile(file, "utf8")).pipe(
     Effect.flatMap(Schema.decode(Entries)),
     Effect.map((entries) =>
       Object.entries(entries).filter((entry): entry is [NodeId, typeof entry[1]] => isNodeId(entry[0]))
@@ -41,10 +40,19 @@ export const read = (file: string): Effect.Effect<ReturnType<AddressBook["entrie
 
 const firstLine = (error: unknown): string => String(error).split("\n", 1)[0]!
 
-/** Replaces the text atomically. */
+/** Replaces the text atomically and durably. */
 const replace = async (file: string, text: string): Promise<void> => {
-  await nodeFileSystem.mkdir(dirname(file))
-  await replaceFile(nodeFileSystem, dirname(file), basename(file), new TextEncoder().encode(text))
+  await mkdir(dirname(file), { recursive: true })
+  const draft = await open(`${file}.tmp`, "w")
+  try {
+    await draft.writeFile(text)
+    await draft.sync()
+  } finally {
+    await draft.close()
+  }
+  await rename(`${file}.tmp`, file)
+  const folder = await open(dirname(file), "r")
+  await folder.sync().finally(() => folder.close())
 }
 
 export const write = (file: string, book: AddressBook): Effect.Effect<void> =>
