@@ -92,9 +92,7 @@ export function* checkAll(
   if (summary === undefined || isOutdated(summary, head.transaction, () => found.notes.rows)) return false
   for (const kind of kinds) {
     const { checksumKeys, checksums, keys, rows } = found[kind]
-    if (!rows.equals(summary[kind])) {
-      file.refuse(0, `its ${kind} do not match their checksums (found ${rows}; written ${summary[kind]})`)
-    }
+    if (!rows.equals(summary[kind])) file.refuse(0, `its ${kind} do not match their checksums`)
     if (!checksums.equals(rows) || !checksumKeys.equals(keys)) {
       file.refuse(0, `the checksums of its ${kind} are damaged`)
     }

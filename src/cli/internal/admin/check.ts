@@ -44,12 +44,18 @@ export const check = (folder: string, json: boolean): Effect.Effect<void, BadInp
     if (header === undefined) return yield* failed(`${join(files, "HEADER")} is missing or damaged`)
     const owner = { node: header.node, cluster: header.cluster.replace(/\/key-value$/, "") }
     const store = exists(join(files, statesName)) ? "disk" : "memory"
-    let isRunning = false
+    /** The problem of the last attempt, during which the folder has changed. */
+    let earlier: string | undefined
+    /** Damage stays the same while a member writes. */
+    let repeats = 0
     const look = Effect.gen(function*() {
       const before = yield* step(() => fingerprint(files))
-      const found = yield* Effect.either(inspect({ ...owner, store, directory: folder, isRunning }))
-      const isSettled = Either.isRight(found) || before === (yield* step(() => fingerprint(files)))
-      isRunning ||= !isSettled
+      const found = yield* Effect.either(
+        inspect({ ...owner, store, directory: folder, isRunning: earlier !== undefined })
+      )
+      const isSettled = Either.isRight(found) || (found.left === earlier && ++repeats >= 2) ||
+        before === (yield* step(() => fingerprint(files)))
+      if (Either.isLeft(found)) earlier = found.left
       return { found, isSettled }
     })
     const { found, isSettled } = yield* Effect.repeat(look, { until: (one) => one.isSettled, times: attempts - 1 })
