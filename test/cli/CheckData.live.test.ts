@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
-import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs"
+import { closeSync, cpSync, openSync, readdirSync, readFileSync, statSync, writeFileSync, writeSync } from "node:fs"
 import { join } from "node:path"
 import { quiet } from "../services/support.js"
 import { makeCluster, temporaryFolder } from "./cluster.js"
@@ -84,6 +84,23 @@ describe("synod admin check", () => {
         assert.strictEqual(ended.status, 1, problem)
         assert.include(JSON.parse(ended.stdout).problem, problem)
       }
+    })))
+
+  it.scopedLive("finds a damaged row while the member writes others", () =>
+    quiet(Effect.gen(function*() {
+      const { folder, start } = yield* makeCluster("a", { settings: { store: "disk", snapshotEvery: 16 } })
+      const first = yield* start("a")
+      yield* first.store.put("cold", "a cold value".padEnd(10_000)) // it has pages of its own, which no write moves
+      yield* first.stop
+      const member = yield* start("a")
+      const file = join(folder, "a", "journal-key-value", "state", "0", "data.mdb")
+      const [bytes, fd] = [readFileSync(file), openSync(file, "r+")]
+      for (let at = bytes.indexOf("a cold"); at >= 0; at = bytes.indexOf("a cold", at + 1)) writeSync(fd, "A", at)
+      closeSync(fd)
+      yield* Effect.fork(Effect.forever(member.store.put("hot", "again")))
+      const { status, stdout } = yield* check(join(folder, "a"))
+      assert.strictEqual(status, 1)
+      assert.include(JSON.parse(stdout).problem, "do not match their checksums")
     })))
 
   it.scopedLive("reads the pages of a snapshot that no value needs", () =>
