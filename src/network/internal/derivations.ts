@@ -36,8 +36,11 @@ export const original = <C extends Functions>(codec: C): C => {
   return codec
 }
 
-/** The codec of which this one is a copy with the same bytes, as in `{ ...codec, format }`, or else this one. */
+/**
+ * The codec of which this one is a copy with the same bytes, as in `{ ...codec, format }`, or else this one. A bare
+ * `{ encode, decode }` counts as written by hand.
+ */
 export const originalOf = (codec: Functions): object => {
-  const found = originals.get(codec.decode)
+  const found = Object.keys(codec).length > 2 ? originals.get(codec.decode) : undefined
   return found?.encode === codec.encode && found.paged === codec.paged ? found : codec
 }
