@@ -8,7 +8,7 @@ import type { Codec } from "../../network/Codec.js"
 import { CodecError, Reader, Writer } from "../../network/Codec.js"
 import { conform, isTrusted, survey } from "../../network/internal/conformance/conformance.js"
 import { breach, Misfit, nothing, Walk } from "../../network/internal/conformance/Walk.js"
-import { derivations } from "../../network/internal/derivations.js"
+import { derivations, originalOf } from "../../network/internal/derivations.js"
 
 /** A command as the log has it. */
 export interface Proposal<C> {
@@ -24,7 +24,7 @@ const sharedBytes = 32_768
 
 /** Returns the function that takes a command from its caller. It throws if the command does not satisfy its Schema. */
 export const proposals = <C>(codec: Codec<C>): (command: C) => Proposal<C> => {
-  const isDerived = derivations.has(codec)
+  const isDerived = derivations.has(originalOf(codec))
   let writer = new Writer()
   return (given) => {
     if (writer.length > sharedBytes) writer = new Writer(sharedBytes + sharedBytes / 8)

@@ -16,7 +16,7 @@ import { PersistentMap } from "../../../core/PersistentMap.js"
 import type { Codec } from "../../Codec.js"
 import type { Combination } from "../combinations.js"
 import { combinations } from "../combinations.js"
-import { derivations } from "../derivations.js"
+import { derivations, originalOf } from "../derivations.js"
 import type { Values } from "../mapEntries.js"
 import { stored } from "../schemaCodec.js"
 import { persistentMap } from "./collections.js"
@@ -88,7 +88,7 @@ const conformerOf = <A>(codec: Codec<A>): Conform => {
 
 const derive = (codec: Codec<unknown> & { readonly values?: Values<unknown> }): Conform => {
   if (isTrusted(codec)) return unchecked
-  const derivation = derivations.get(codec)
+  const derivation = derivations.get(originalOf(codec))
   if (derivation?.ast !== undefined) {
     stored(derivation.node) // the codec must encode whatever conforms
     return conformerOfSchema(derivation.ast, conformerOf)
