@@ -10,7 +10,7 @@ import * as MetricBoundaries from "effect/MetricBoundaries"
 import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { CodecError } from "../../network/Codec.js"
-import { misfitIn } from "../../network/internal/conformance/conformance.js"
+import { assertUnchecked, misfitIn } from "../../network/internal/conformance/conformance.js"
 import { nothing } from "../../network/internal/conformance/Walk.js"
 import type { Image, SnapshotMade, SnapshotReply, TakeSnapshot } from "../../protocols/replication/Types.js"
 import { StorageClosed } from "../../storage/StorageError.js"
@@ -95,6 +95,7 @@ export const make = <S, C, R>(
     let stall: { readonly bytes: number; readonly until: number } | undefined
     function* encoded(image: Image<Versioned<S>, Results<R>>): Imaging.Making<Made> {
       try {
+        if (disk === undefined) assertUnchecked(machine.state, image.state.state)
         return yield* images.make(codec, image, layout.text, { expected: size.bytes, isAllowed: mayPage })
       } catch (error) {
         throw unstorable(machine, image.state.state, error)

@@ -47,6 +47,11 @@ export class Walk {
     return this.onWarning !== undefined
   }
 
+  /** Whether the value is the state itself, or one of the parts that `Codec.combine` gives it. */
+  get isAtState(): boolean {
+    return this.keys.length === 0 && this.root === "state"
+  }
+
   /** Visits the part at a key, if it has changed. */
   part(key: unknown, conform: Conform, value: unknown, before: unknown): unknown {
     if (Object.is(value, before)) return value

@@ -20,7 +20,7 @@ import { derivations, originalOf } from "../derivations.js"
 import type { Values } from "../mapEntries.js"
 import { stored } from "../schemaCodec.js"
 import { persistentMap } from "./collections.js"
-import { shortRoundTrip } from "./roundTrip.js"
+import { roundTrip, shortRoundTrip } from "./roundTrip.js"
 import { conformerOfSchema } from "./schemas.js"
 import type { Conform, Warn } from "./Walk.js"
 import { Misfit, nothing, Walk } from "./Walk.js"
@@ -53,6 +53,17 @@ export const misfitIn = <A>(codec: Codec<A>, value: A, before: A | typeof nothin
   } catch (error) {
     if (error instanceof Misfit) return error.message
     throw error
+  }
+}
+
+/** Throws `Misfit` if a part of a state that no command checks cannot be read again. It takes time for all of them. */
+export const assertUnchecked = <A>(codec: Codec<A>, state: A): void => {
+  const combination = combinations.get(codec.encode)
+  if (isTrusted(codec)) return
+  if (combination !== undefined) {
+    combination.split(state as never).forEach((part, i) => assertUnchecked(combination.codecs[i]!, part)) // its value
+  } else if (isChecked(codec) && !derivations.has(originalOf(codec)) && !("values" in codec)) {
+    roundTrip(codec as Codec<unknown>)(state, nothing, new Walk("state")) // a value of this codec
   }
 }
 

@@ -40,11 +40,14 @@ class ShortWriter extends Writer {
   }
 }
 
-/** For a codec that was written by hand. Its values remain as they are, and long ones are not checked. */
+/**
+ * For a codec that was written by hand. Its values remain as they are, and long ones are not checked. Neither is an
+ * object that is a whole state: a codec such as one for JSON takes time for all of it before it writes a byte.
+ */
 export const shortRoundTrip = (codec: Codec<unknown>): Conform => {
   const check = roundTrip(codec, new ShortWriter())
   return (value, before, walk) => {
-    check(value, before, walk)
+    if (typeof value !== "object" || !walk.isAtState || walk.isThorough) check(value, before, walk)
     return value
   }
 }
