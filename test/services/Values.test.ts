@@ -195,6 +195,33 @@ describe("values", () => {
       expect(yield* a.stats).toHaveProperty("restarts", 0)
     })))
 
+  it.effect("a codec by hand encodes the state only for snapshots, and one that it cannot read is not kept", () =>
+    story(Effect.gen(function*() {
+      let encodings = 0
+      const { lines, start } = yield* cluster(
+        machine("by hand", {
+          command: Schema.Int,
+          result: Schema.Void,
+          state: {
+            encode: (all: ReadonlyArray<number>, writer) => writer.string(JSON.stringify([++encodings, ...all])),
+            decode: (reader): ReadonlyArray<number> => {
+              const all: Array<number> = JSON.parse(reader.string()).slice(1)
+              return all.includes(13) ? reader.fail("13") : all
+            }
+          },
+          initial: [],
+          apply: (all, one) => [[...all, one], undefined]
+        }),
+        { snapshotEvery: 16 }
+      )
+      const replica = yield* start()
+      encodings = 0
+      for (let i = 0; i < 20; i++) yield* replica.propose(i)
+      expect(encodings).toBeLessThan(10)
+      expect(lines.join("\n")).toContain("no snapshot is taken")
+      expect(yield* (yield* start()).read((all) => all.length)).toBe(20)
+    })))
+
   it.effect("drafts of a series keep a command that fails apart, and pages keep what breaks a filter", () =>
     story(Effect.gen(function*() {
       const Account = Schema.Struct({ cents: Schema.NonNegativeInt, note: Schema.String })
