@@ -2,7 +2,7 @@
  * Sends requests over gRPC to the endpoints that serve it, and to the gateway of the others. The gateway costs etcd much
  * more processor time, and it refuses client certificates if the cluster has users.
  *
- * A request uses only a connection on which etcd has answered. If there is none, it waits for one, and then tries the
+ * A request uses only a connection on which etcd has answered. Without such a connection, it waits for one, and then tries the
  * gateway. So a proxy that knows only HTTP/1.1 needs no setting, and the error of the gateway says whether anything was
  * sent.
  *
