@@ -108,6 +108,7 @@ export const link = <S, C, R>(
     const run = yield* FiberSet.makeRuntime<never, void, never>()
     let pageEntries = firstEntries
     const reading = new Reading()
+    const save = saving(log, entries)
     const encoded = ({ operations }: Extract<Requested<Batch<C>>, { readonly _tag: "Append" }>) =>
       operations.map((operation) => entries.encode(operation))
 
@@ -137,10 +138,7 @@ export const link = <S, C, R>(
               (snapshot): Received<C> => ({ _tag: "Loaded", ticket, snapshot })
             ))
         case "Save":
-          return log.snapshot.save(entries.snapshot(request.index, request.data, log.limits.pieceBytes)).pipe(
-            Effect.zipRight(request.compactTo > 0 ? log.compact(request.compactTo) : Effect.void),
-            Effect.as<Received<C>>({ _tag: "Saved", ticket })
-          )
+          return Effect.as(save(request), { _tag: "Saved", ticket })
       }
     }
 
@@ -190,6 +188,21 @@ export const link = <S, C, R>(
       }
     }
   })
+
+/**
+ * Returns a function that saves a snapshot, and compacts the log up to the one before it. The protocol does not know of
+ * that one if it has stopped waiting for its answer.
+ */
+const saving = <S, C, R>(log: Log, entries: Entries<S, C, R>) => {
+  let saved = 0
+  return ({ compactTo, data, index }: Extract<Requested<unknown>, { readonly _tag: "Save" }>) =>
+    Effect.gen(function*() {
+      const through = Math.max(compactTo, saved < index ? saved : 0)
+      yield* log.snapshot.save(entries.snapshot(index, data, log.limits.pieceBytes))
+      saved = Math.max(saved, index)
+      if (through > 0) yield* log.compact(through)
+    })
+}
 
 const appendedOf = (ticket: Ticket) => ({ positions, previous }: Appended): Received<never> => ({
   _tag: "Appended",
