@@ -109,6 +109,7 @@ export const link = <S, C, R>(
     let pageEntries = firstEntries
     const reading = new Reading()
     const save = saving(log, entries)
+    const load = loading(log, entries)
     const encoded = ({ operations }: Extract<Requested<Batch<C>>, { readonly _tag: "Append" }>) =>
       operations.map((operation) => entries.encode(operation))
 
@@ -132,11 +133,7 @@ export const link = <S, C, R>(
             )
           })
         case "Load":
-          return Effect.flatMap(log.snapshot.load, (found) =>
-            Effect.map(
-              Option.isNone(found) ? Effect.succeed(undefined) : entries.load(found.value),
-              (snapshot): Received<C> => ({ _tag: "Loaded", ticket, snapshot })
-            ))
+          return Effect.map(load, (snapshot): Received<C> => ({ _tag: "Loaded", ticket, snapshot }))
         case "Save":
           return Effect.as(save(request), { _tag: "Saved", ticket })
       }
@@ -188,6 +185,22 @@ export const link = <S, C, R>(
       }
     }
   })
+
+/**
+ * Loads the newest snapshot. The protocol asks again when it has waited long. Such a request shares the load that is
+ * under way, because a new one would take too long again.
+ */
+const loading = <S, C, R>(log: Log, entries: Entries<S, C, R>) => {
+  const load = Effect.flatMap(
+    log.snapshot.load,
+    (found) => Option.isNone(found) ? Effect.succeed(undefined) : entries.load(found.value)
+  )
+  let current: typeof load | undefined
+  return Effect.gen(function*() {
+    current ??= yield* Effect.cached(Effect.ensuring(load, Effect.sync(() => void (current = undefined))))
+    return yield* current
+  })
+}
 
 /**
  * Returns a function that saves a snapshot, and compacts the log up to the one before it. The protocol does not know of
