@@ -217,6 +217,29 @@ describe("an engine that refuses for a while", () => {
       yield* eventually("presence", store.replica.status, ({ members }) => members.length === 2)
     }))))
 
+  it.effect("snapshots that take longer than a node waits for an answer still compact the log, and are loaded", () =>
+    run(quiet(Effect.gen(function*() {
+      const engine = refusing()
+      const slowed = (log: Log): Log =>
+        !log.name.includes("commands") ? log : {
+          ...log,
+          snapshot: {
+            save: (one) => Effect.delay(log.snapshot.save(one), "12 seconds"),
+            load: Effect.tap(log.snapshot.load, (found) => Effect.sleep(Option.isSome(found) ? "12 seconds" : 0))
+          }
+        }
+      const connect = (node: string): SharedLogService => ({
+        engine: "test",
+        open: (name) => Effect.map(engine.connect(node).open(name), slowed)
+      })
+      const { store } = yield* start({ ...engine, connect }, "a")
+      const commands = yield* logOf(engine, "commands")
+      const read = Effect.zipRight(store.put("k", "long".repeat(100)), Effect.either(commands.read(0, 1)))
+      yield* eventually("compaction", read, (page) => page._tag === "Left")
+      const late = yield* start({ ...engine, connect }, "b")
+      yield* eventually("a read", late.store.get("k"), Option.isSome)
+    }))))
+
   it.effect("a start blames the engine, and not another process, if the engine is away during its claim", () =>
     run(quiet(Effect.gen(function*() {
       const engine = refusing()
