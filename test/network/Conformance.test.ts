@@ -109,7 +109,7 @@ describe("conformance", () => {
     const spoiled = PersistentMap.from([["ada l.", { tags: ["a", undefined as never] }]])
     expect(misfitIn(codec, { name: "", accounts: spoiled }, nothing))
       .toBe(`state["ada l."].tags[1]: expected a string, found undefined`)
-    expect(misfitIn(codec, { name: undefined as never, accounts: PersistentMap.empty() }, nothing))
+    expect(misfitIn(codec, { name: undefined as never, accounts: PersistentMap.empty<never>() }, nothing))
       .toMatch(/^state: TypeError/)
   })
 

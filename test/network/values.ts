@@ -9,7 +9,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type { Prng } from "synod/core/Prng"
 
-export type Any = Schema.Schema<unknown, unknown>
+type Any = Schema.Schema<unknown, unknown>
 
 export interface Kind {
   readonly schema: Any
@@ -75,7 +75,10 @@ export const kindOf = (random: Prng, depth: number): Kind => {
     kind(Schema.Tuple(of, other.schema), (_, leaf) => [next(undefined, leaf), other.next(undefined, leaf)]),
     kind(Schema.NullOr(of), (before, leaf) => random.below(5) === 0 ? null : next(before ?? undefined, leaf)),
     kind(Schema.Option(of), (_, leaf) => Option.some(next(undefined, leaf))),
-    kind(Schema.Either({ left: of, right: of }), (_, leaf) => pick(Either.left, Either.right)(next(undefined, leaf))),
+    kind(
+      Schema.Either({ left: of, right: of }),
+      (_, leaf) => pick<(one: unknown) => unknown>(Either.left, Either.right)(next(undefined, leaf))
+    ),
     kind(Schema.ReadonlySet(of), (before, leaf) => new Set(items(cast(before, []), leaf))),
     kind(Schema.HashSet(Schema.String), (before, leaf) => HashSet.add(cast(before, HashSet.empty()), leaf(key()))),
     kind(Box, (before, leaf) => {

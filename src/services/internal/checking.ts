@@ -16,7 +16,7 @@ import { warningOf } from "./Warnings.js"
 /** The first version of the network protocol whose replicas check their batches. */
 export const firstChecking = 5
 
-/** Sequences alternate between unchecked and checked in ranges of this length. No session has so many batches. */
+/** Sequences alternate between unchecked and checked in ranges of this length. At 100,000 batches a second, one lasts 22 years. */
 const range = 2 ** 46
 
 export const isCheckedAt = (sequence: number): boolean => Math.floor(sequence / range) % 2 === 1
