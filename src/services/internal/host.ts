@@ -52,11 +52,6 @@ export class Host<P extends Vocabulary> {
     return state !== undefined && this.algorithm.leadership(state).role === "leader"
   }
 
-  readonly hasLeader = (): boolean => {
-    const state = this.protocolState()
-    return state !== undefined && this.algorithm.leadership(state).leader !== undefined
-  }
-
   readonly crash = (defect: unknown): void => this.repair ? this.repair.crash(defect) : this.crashNode(defect)
 
   readonly crashNode = (defect: unknown): void => Effect.runSync(this.node?.crash(defect) ?? Effect.void)

@@ -40,6 +40,9 @@ import { Offers } from "./offers.js"
 const leastPauseMillis = 100
 const mostPauseMillis = 10_000
 
+/** The time between two attempts to restore the node's own snapshot. */
+const gapMillis = 3_000
+
 /** A node stops if it finds damage more often than this in the period, because each repair keeps a copy. */
 const maxRepairs = 8
 const periodMillis = 600_000
@@ -68,8 +71,9 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
   private isEnded = false
   /** What the members answered in the last search. */
   private refusals = new Map<NodeId, Refusal>()
-  /** Whether the node restores its own snapshot, from the pages of the others. */
-  private isOwn = false
+  /** The last attempt to restore the node's own snapshot from the data of the others, and the time of the next. */
+  private own: Arrived<Snapshot> | undefined
+  private ownAt = -Infinity
   private attempts = 0
   private times: ReadonlyArray<number> = []
   private warned: string | undefined
@@ -257,7 +261,8 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
       const refusal = this.host.links()?.reachable(node) === true ? this.refusals.get(node) : "not connected"
       return refusal === undefined ? [] : [`${node}: ${refusal}`]
     })
-    const isWaiting = this.host.protocolState()?.arrived === undefined || (this.offers !== undefined && this.isOwn)
+    const arrived = this.host.protocolState()?.arrived
+    const isWaiting = arrived === undefined || arrived === this.own
     if (!isWaiting && transfer === undefined) return "the state of this node is damaged, and it receives a good copy"
     const reasons = [...answers, ...transfer === undefined ? [] : [transfer]]
     return `the state of this node is damaged, and it waits for a member with a good copy${
@@ -283,7 +288,9 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
     return Effect.gen(this, function*() {
       const own = before.durable.snapshot
       const others = this.others()
-      if (own === undefined || (before.arrived !== undefined && !this.isOwn && !this.host.isLeader())) return
+      if (own === undefined || (before.arrived !== undefined && before.arrived !== this.own && !this.host.isLeader())) {
+        return
+      }
       const turn = this.attempts % Math.max(1, others.length) // a failed transfer is repeated with another member
       const members = [...others.slice(turn), ...others.slice(0, turn)]
       const answers = yield* Effect.forEach(members, (member) => offers.snapshotOf(member, own.index), {
@@ -299,22 +306,25 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
         this.host.request({ _tag: "TransferLeadership", to: successor }, () => {})
       }
       const usable = offered.find(({ snapshot }) => mayAdopt(state, snapshot))
-      if (state.arrived !== undefined && !this.isOwn) return
-      if (usable !== undefined) return this.restore(usable, false)
-      // the log of a leader, or its snapshot, brings this node up to the offered one
-      const isCatchingUp = offered.length > 0 && this.host.hasLeader()
-      if (state.arrived !== undefined || isCatchingUp) return
+      const { arrived } = state
+      if (arrived !== undefined && arrived !== this.own) return
+      if (usable !== undefined) return this.restore(usable)
+      // A node that restores a snapshot does not catch up. It must, to reach an offered one, or to help the others.
+      if (arrived !== undefined) {
+        this.ownAt = this.port.now() + gapMillis
+        if (offered.length > 0) this.host.request({ _tag: "SnapshotLost", index: arrived.snapshot.index }, () => {})
+      }
+      if (offered.length > 0 || this.port.now() < this.ownAt) return
       // Damaged members have pages too. An earlier release gives its state on disk, which may continue the own snapshot.
       const from = this.port.disk === undefined
         ? members.find((node) => this.refusals.get(node) !== "not connected")
         : members.find((node) => this.refusals.get(node) === "an earlier release")
-      if (from !== undefined) this.restore({ snapshot: own, layout: undefined, from }, true)
+      if (from !== undefined) this.restore(this.own = { snapshot: own, layout: undefined, from })
     })
   }
 
-  private restore(arrived: Arrived<Snapshot>, isOwn: boolean): void {
-    this.isOwn = isOwn
-    if (!isOwn || this.port.disk !== undefined) this.attempts++
+  private restore(arrived: Arrived<Snapshot>): void {
+    if (arrived !== this.own || this.port.disk !== undefined) this.attempts++
     this.host.request(new SnapshotFound(arrived) as never, () => {}) // `adopting` adds this request
   }
 }
