@@ -41,7 +41,6 @@
 import { Persisted } from "@effect/cluster/ClusterSchema"
 import type * as Entity from "@effect/cluster/Entity"
 import { Sharding } from "@effect/cluster/Sharding"
-import type * as Rpc from "@effect/rpc/Rpc"
 import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -53,9 +52,8 @@ import { ActorSystem } from "../actor/ActorSystem.js"
 import * as Mailbox from "../actor/Mailbox.js"
 import * as Supervision from "../actor/Supervision.js"
 import * as EntityActor from "./internal/clusterEntityActor.js"
-
-/** Any request of an entity. */
-type AnyRpc = Entity.Any extends Entity.Entity<string, infer Rpcs> ? Rpcs : never
+import type { AnyRpc } from "./internal/clusterRpc.js"
+import { annotationsOf } from "./internal/clusterRpc.js"
 
 /** The fields of a message. */
 type Fields<M> = {
@@ -166,8 +164,9 @@ export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged
   const mailbox = Mailbox.bounded(mailboxCapacity)
   const messages = messagesOf(entity.protocol.requests.keys(), behavior.messages)
   const persisted = new Set(
-    Array.from(entity.protocol.requests.values() as Iterable<Rpc.Any> as Iterable<Rpc.AnyWithProps>)
-      .filter(({ annotations }) => Context.get(annotations, Persisted)).map(({ _tag }) => _tag)
+    Array.from(entity.protocol.requests.values()).filter((rpc) => Context.get(annotationsOf(rpc), Persisted)).map((
+      { _tag }
+    ) => _tag)
   )
   const build = Effect.gen(function*() {
     const system = yield* ActorSystem

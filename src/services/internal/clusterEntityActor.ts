@@ -11,7 +11,6 @@ import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as FiberId from "effect/FiberId"
 import { constVoid } from "effect/Function"
 import type * as Scope from "effect/Scope"
 import type { AnyRequest, Tagged } from "../../actor/Actor.js"
@@ -53,17 +52,18 @@ export const make = <E>(spawn: Effect.Effect<Ref, E>): Effect.Effect<EntityActor
 
     const pending = new Set<Pending>()
     const isNeeded = Effect.unsafeMakeLatch(false)
-    let nextStart = Deferred.unsafeMake<void>(FiberId.none)
+    let nextStart = yield* Deferred.make<void>()
     let isProgressing = true
 
     const replace = Effect.gen(function*() {
       yield* system.await(actor)
       if (pending.size === 0) yield* isNeeded.await
       else if (!isProgressing) yield* Durations.sleep(pauseMillis)
+      const laterStart = yield* Deferred.make<void>()
       yield* Effect.map(persistently(spawn), (next) => {
         const started = nextStart
         actor = next
-        nextStart = Deferred.unsafeMake(FiberId.none)
+        nextStart = laterStart
         isProgressing = false
         isNeeded.unsafeClose()
         for (const one of pending) offer(cellOf(actor), one)

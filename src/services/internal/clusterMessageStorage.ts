@@ -12,7 +12,6 @@ import type { Encoded, MessageStorage, SaveResult } from "@effect/cluster/Messag
 import { makeEncoded, SaveResultEncoded } from "@effect/cluster/MessageStorage"
 import { ShardId } from "@effect/cluster/ShardId"
 import { Generator, Snowflake } from "@effect/cluster/Snowflake"
-import type { WorkflowInstance } from "@effect/workflow/WorkflowEngine"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -112,8 +111,8 @@ const isSuspended = (reply: Reply): boolean =>
   reply._tag === "WithExit" && reply.exit._tag === "Success" && isSuspension(reply.exit.value)
 
 /** A second tag with the key of `WorkflowInstance`, because this package does not depend on @effect/workflow. */
-const Workflow = Context.GenericTag<WorkflowInstance, WorkflowInstance["Type"]>(
-  "@effect/workflow/WorkflowEngine/WorkflowInstance" satisfies typeof WorkflowInstance.key
+const Workflow = Context.GenericTag<{ readonly workflow: { readonly name: string }; readonly executionId: string }>(
+  "@effect/workflow/WorkflowEngine/WorkflowInstance"
 )
 
 /** Who sends a request, according to the services of the sending fiber. */

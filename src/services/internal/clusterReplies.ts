@@ -15,11 +15,12 @@ import type { MessageStorage } from "@effect/cluster/MessageStorage"
 import type { ReplyEncoded } from "@effect/cluster/Reply"
 import { ReplyWithContext } from "@effect/cluster/Reply"
 import type { Generator } from "@effect/cluster/Snowflake"
-import type * as Rpc from "@effect/rpc/Rpc"
 import * as Effect from "effect/Effect"
 import * as Durations from "../../time/Durations.js"
 import { OutcomeUnknown, Unavailable } from "../ReplicatedStateMachine.js"
 import { isTransient } from "./clusterProposals.js"
+import type { AnyRpc } from "./clusterRpc.js"
+import { annotationsOf } from "./clusterRpc.js"
 
 type Storage = MessageStorage["Type"]
 
@@ -34,7 +35,7 @@ export const withRefusals = (storage: Storage, ids: Generator["Type"], now: () =
   /** Messages for streams whose caller has got such a defect. The next read of the storage delivers them. */
   const endings: Array<IncomingEnvelope> = []
 
-  const guarded = <R extends Rpc.Any>(message: Incoming<R>): Incoming<R> => {
+  const guarded = <R extends AnyRpc>(message: Incoming<R>): Incoming<R> => {
     if (message._tag !== "IncomingRequest") return message
     const { envelope, lastSentReply } = message
     const { address, requestId } = envelope
@@ -54,7 +55,7 @@ export const withRefusals = (storage: Storage, ids: Generator["Type"], now: () =
         if (reply._tag !== "Chunk") return
         const fields = { id: ids.unsafeNext(), address, requestId }
         // the package restarts an uninterruptible stream that is interrupted, so that one runs to its end
-        const runsOn = Uninterruptible.forServer((rpc as R & Rpc.AnyWithProps).annotations) // every Rpc has them
+        const runsOn = Uninterruptible.forServer(annotationsOf(rpc))
         const ending = runsOn ? new AckChunk({ ...fields, replyId: reply.id }) : new Interrupt(fields)
         endings.push(new IncomingEnvelope({ envelope: ending }))
       })
@@ -79,7 +80,7 @@ export const withRefusals = (storage: Storage, ids: Generator["Type"], now: () =
     ...storage,
     unprocessedMessages: (shards) =>
       Effect.map(storage.unprocessedMessages(shards), (messages) => [...endings.splice(0), ...messages.map(guarded)]),
-    unprocessedMessagesById: <R extends Rpc.Any>(requests: Parameters<Storage["unprocessedMessagesById"]>[0]) =>
+    unprocessedMessagesById: <R extends AnyRpc>(requests: Parameters<Storage["unprocessedMessagesById"]>[0]) =>
       Effect.map(storage.unprocessedMessagesById<R>(requests), (messages) => messages.map(guarded))
   }
 }
@@ -104,7 +105,7 @@ export class MissingRequests {
   constructor(private readonly ids: Generator["Type"], private readonly now: () => number) {}
 
   /** The defects for the requests that one poll has not found, if the earlier polls have not found them either. */
-  repliesFor(missing: ReadonlyArray<string>): ReadonlyArray<ReplyEncoded<Rpc.Any>> {
+  repliesFor(missing: ReadonlyArray<string>): ReadonlyArray<ReplyEncoded<AnyRpc>> {
     const now = this.now()
     this.since = new Map(missing.map((id) => [id, this.since.get(id) ?? now]))
     return missing.filter((id) => now - this.since.get(id)! >= patienceMillis).map((requestId) => {
