@@ -108,13 +108,28 @@ export interface Engine<out T> {
  * @since 0.1.0
  * @category models
  */
-export interface Definition<T, C, R, CI, RI> {
+export interface Definition<T, C, R, CI, RI, C0 = never, R0 = never, CI0 = never, RI0 = never> {
   readonly engine: Engine<T>
   readonly command: Shape<C, CI>
   readonly result: Shape<R, RI>
   /** As in `ReplicatedStateMachine.Definition`. Defaults to 1. */
   readonly version?: number | undefined
+  /**
+   * Converts the data of an earlier machine, as in `ReplicatedStateMachine.Migration`. `state` changes them in place, in
+   * one transaction. Until it has run, this node serves no reads.
+   */
+  readonly migration?: {
+    readonly from: EarlierDefinition<NoInfer<T>, C0, R0, CI0, RI0>
+    readonly state: (data: NoInfer<T>) => void
+    readonly command?: ((command: NoInfer<C0>) => NoInfer<C>) | undefined
+    readonly result?: ((result: NoInfer<R0>) => NoInfer<R>) | undefined
+  } | undefined
   readonly apply: (data: NoInfer<T>, command: NoInfer<C>, version: number, revision: number) => NoInfer<R>
+}
+
+/** A definition with any migration of its own. */
+interface EarlierDefinition<T, C, R, CI, RI> extends Omit<Definition<T, C, R, CI, RI>, "migration"> {
+  readonly migration?: object | undefined
 }
 
 /**
@@ -153,15 +168,16 @@ export interface TagClass<Self, Name extends string, T, C, R> extends Context.Ta
  * @since 0.1.0
  * @category constructors
  */
-export const Tag = <Self>() =>
-<const Name extends string, T, C, const R, CI, RI>(
-  name: Name,
-  definition: Definition<T, C, R, CI, RI>
-): TagClass<Self, Name, T, C, R> => {
-  const tag = Context.Tag(name)<Self, Replica<T, C, R>>()
-  const layer = Layer.scoped(tag, Effect.flatMap(Consensus, (consensus) => replicate(consensus, name, definition)))
-  return Object.assign(tag, { layer })
-}
+export const Tag =
+  <Self>() =>
+  <const Name extends string, T, C, const R, CI, RI, C0 = never, R0 = never, CI0 = never, RI0 = never>(
+    name: Name,
+    definition: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
+  ): TagClass<Self, Name, T, C, R> => {
+    const tag = Context.Tag(name)<Self, Replica<T, C, R>>()
+    const layer = Layer.scoped(tag, Effect.flatMap(Consensus, (consensus) => replicate(consensus, name, definition)))
+    return Object.assign(tag, { layer })
+  }
 
 /**
  * Starts the replica of a machine at this node. `name` is the name of its channel on the network. The data that a read
@@ -188,10 +204,10 @@ export const Tag = <Self>() =>
  * @since 0.1.0
  * @category constructors
  */
-export const replicate = <T, C, const R, CI, RI>(
+export const replicate = <T, C, const R, CI, RI, C0 = never, R0 = never, CI0 = never, RI0 = never>(
   consensus: ConsensusService,
   name: string,
-  definition: Definition<T, C, R, CI, RI>
+  definition: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
 ): Effect.Effect<Replica<T, C, R>, StartError, Scope.Scope> =>
   Effect.map(consensus.replicate(diskMachine(name, definition)), (replica): Replica<T, C, R> => ({
     ...replica,

@@ -46,6 +46,8 @@ export interface Description extends Readonly<Record<Part, SchemaChange.Descript
   readonly synod: "machine/1"
   readonly name: string
   readonly version: number
+  /** The machine from which it migrates. */
+  readonly from?: Description
 }
 
 /**
@@ -80,7 +82,7 @@ export interface Difference extends SchemaChange.Difference {
  * - `Stop`: stop all nodes cleanly, and then start them with the new release. A clean stop takes a snapshot, so the new
  *   release reads no old command. A node that was killed may refuse to start. It then names the command, and has to be
  *   started once with the old release.
- * - `Unsafe`: do not deploy. Data may exist that the new release cannot read.
+ * - `Unsafe`: do not deploy. Data may exist that the new release cannot read. Declare a `migration` for them.
  *
  * @since 0.1.0
  * @category models
@@ -114,14 +116,17 @@ export type Verdict =
  * @category constructors
  */
 export const describe = <S, C, R>(definition: Definition<S, C, R>): Description => {
-  const { command, name, result, state, version = 1 } = "machine" in definition ? definition.machine : definition
+  const { command, migration, name, result, state, version = 1 } = "machine" in definition
+    ? definition.machine
+    : definition
   return {
     synod: "machine/1",
     name,
     version,
     command: describePart(name, "command", command),
     result: describePart(name, "result", result),
-    state: describePart(name, "state", state)
+    state: describePart(name, "state", state),
+    ...(migration && { from: describe(migration.from) })
   }
 }
 
@@ -162,16 +167,32 @@ export const check = <S, C, R, S2, C2, R2>(
   after: Definition<S2, C2, R2> | Description | string
 ): Verdict => {
   const [old, next] = [descriptionOf(before), descriptionOf(after)]
-  const changes = parts.map((part) => changeOf(part, old[part], next[part]))
+  const changes = changesOf(old, next)
   const unsafe = [...aboutMachine(old, next), ...changes.flatMap((change) => change.unsafe)]
-  if (unsafe.length > 0) return { _tag: "Unsafe", differences: unsafe }
+  if (unsafe.length > 0) return { _tag: "Unsafe", differences: unsafe.map(withWayOut) }
   const mixed = changes.flatMap((change) => change.mixed)
   if (mixed.length > 0) return { _tag: "Stop", differences: mixed }
   return { _tag: "Rolling", later: changes.flatMap((change) => change.later) }
 }
 
+const withWayOut = (one: Difference): Difference =>
+  one.part === undefined ? one : { ...one, message: `${one.message} A \`migration\` can convert it.` }
+
 /** The differences that matter for written data, while nodes of both releases run, and after the upgrade. */
 interface Change extends Readonly<Record<"unsafe" | "mixed" | "later", ReadonlyArray<Difference>>> {}
+
+/** With a migration, the data of `old` meet the machine that has its version. */
+const changesOf = (old: Description, next: Description): ReadonlyArray<Change> => {
+  let stage = next
+  while (stage.from !== undefined && stage.from.version >= old.version) stage = stage.from
+  if (stage === next) return parts.map((part) => changeOf(part, old[part], next[part]))
+  // calls keep the types of their own release, and none waits for its result after a stop
+  const calls = (["command", "result"] as const).map((part): Change => {
+    const { later, mixed, unsafe } = changeOf(part, old[part], next[part])
+    return { unsafe: [], mixed: [...unsafe, ...mixed], later }
+  })
+  return [...calls, changeOf("state", old.state, stage.state)]
+}
 
 const changeOf = (part: Part, old: SchemaChange.Description, next: SchemaChange.Description): Change => {
   const change = SchemaChange.check(old, next)
@@ -250,4 +271,5 @@ const isDescription = (json: unknown): json is Description =>
   Predicate.hasProperty(json, "synod") && json.synod === "machine/1" &&
   Predicate.hasProperty(json, "name") && typeof json.name === "string" &&
   Predicate.hasProperty(json, "version") && typeof json.version === "number" &&
-  parts.every((part) => Predicate.hasProperty(json, part) && Predicate.isRecord(json[part]))
+  parts.every((part) => Predicate.hasProperty(json, part) && Predicate.isRecord(json[part])) &&
+  (!Predicate.hasProperty(json, "from") || isDescription(json.from))

@@ -52,6 +52,8 @@ export interface MemberStatus {
 export interface VersionChange {
   readonly version: number
   readonly waitsFor: ReadonlyArray<NodeId>
+  /** At a leader: why the migration to this version fails for the present state. */
+  readonly problem?: string | undefined
 }
 
 /**

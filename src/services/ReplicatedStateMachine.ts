@@ -54,7 +54,7 @@ import { machine } from "./StateMachine.js"
 export type { MemberStatus, PeerStatus, Size, Sizes, Stats, Status, VersionChange } from "./ReplicaStatus.js"
 
 /** @since 0.1.0 */
-export { type Definition, type Machine, machine, type Shape } from "./StateMachine.js"
+export { type Definition, type Machine, machine, type Migration, type Shape } from "./StateMachine.js"
 
 /**
  * Guarantees that the command was not executed and never will be, or that the read was not served. The reasons are:
@@ -63,7 +63,7 @@ export { type Definition, type Machine, machine, type Shape } from "./StateMachi
  * - `Overloaded`: a limit on waiting requests was reached until the deadline.
  * - `Stopped`: this node has stopped permanently.
  * - `Unsupported`: a voter has another Schema, which cannot represent the command. It is accepted once that voter is
- *   upgraded or removed.
+ *   upgraded or removed. A call that needs a migration which has not run yet ends in the same way.
  * - `TooLarge`: the command exceeds the maximum size.
  * - `Full`: the state has reached its maximum size, and the command would make it grow. Reads and commands that make it
  *   smaller still work (`Definition.growth`).
@@ -386,13 +386,14 @@ export interface TagClass<Self, Name extends string, S, C, R> extends Context.Ta
  * @since 0.1.0
  * @category constructors
  */
-export const Tag = <Self>() =>
-<const Name extends string, const S, C, const R, SI, CI, RI>(
-  name: Name,
-  definition: Definition<S, C, R, SI, CI, RI>
-): TagClass<Self, Name, S, C, R> => {
-  const tag = Context.Tag(name)<Self, Replica<S, C, R>>()
-  const named = machine(name, definition)
-  const layer = Layer.scoped(tag, Effect.flatMap(Consensus, (consensus) => consensus.replicate(named)))
-  return Object.assign(tag, { machine: named, layer })
-}
+export const Tag =
+  <Self>() =>
+  <const Name extends string, const S, C, const R, SI, CI, RI, S0 = never, C0 = never, R0 = never>(
+    name: Name,
+    definition: Definition<S, C, R, SI, CI, RI, S0, C0, R0>
+  ): TagClass<Self, Name, S, C, R> => {
+    const tag = Context.Tag(name)<Self, Replica<S, C, R>>()
+    const named = machine(name, definition)
+    const layer = Layer.scoped(tag, Effect.flatMap(Consensus, (consensus) => consensus.replicate(named)))
+    return Object.assign(tag, { machine: named, layer })
+  }

@@ -7,6 +7,8 @@ import type * as Schema from "effect/Schema"
 import type { Codec } from "../network/Codec.js"
 import { fromSchema } from "../network/Codec.js"
 import type { Disk } from "./internal/diskHost.js"
+import type { Step, Untyped } from "./internal/upgrade/stages.js"
+import { assertSound } from "./internal/upgrade/stages.js"
 
 /**
  * The type of values, as a Schema or as a codec that was written by hand.
@@ -31,6 +33,43 @@ export interface Later<in S, in C> {
   readonly command: (state: S, command: C) => boolean
   /** Returns why the first release refuses the state, or `undefined` if it can read it. */
   readonly state: (state: S) => string | undefined
+}
+
+/**
+ * Converts the data of an earlier machine, for a change that Schemas cannot express. The replicas are that machine
+ * until every member knows the new `version`. Then each converts its state once, at the same position of the log. The
+ * functions must be pure.
+ *
+ * @example
+ * ```ts
+ * import { Schema } from "effect"
+ * import { ReplicatedStateMachine } from "synod"
+ *
+ * const before = ReplicatedStateMachine.machine("Visits", {
+ *   command: Schema.Int, result: Schema.Void, state: Schema.Int,
+ *   initial: 0,
+ *   apply: (total, by) => [total + by, undefined]
+ * })
+ * class Visits extends ReplicatedStateMachine.Tag<Visits>()("Visits", {
+ *   command: Schema.Int, result: Schema.Void, state: Schema.BigInt,
+ *   initial: 0n,
+ *   version: 2,
+ *   migration: { from: before, state: (total) => BigInt(total) },
+ *   apply: (total, by) => [total + BigInt(by), undefined]
+ * }) {}
+ * ```
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Migration<S, C, R, S0, C0, R0> {
+  /** The machine as it was, with a lower `version`. It may have a migration of its own. */
+  readonly from: Machine<S0, C0, R0> | { readonly machine: Machine<S0, C0, R0> }
+  readonly state: (state: NoInfer<S0>) => S
+  /** Converts earlier commands that are still in the log or on their way. By default their Schemas translate them. */
+  readonly command?: ((command: NoInfer<C0>) => C) | undefined
+  /** Converts the results of the earlier `apply`. By default their Schemas translate them. */
+  readonly result?: ((result: NoInfer<R0>) => R) | undefined
 }
 
 /**
@@ -65,7 +104,7 @@ export interface Later<in S, in C> {
  * @since 0.1.0
  * @category models
  */
-export interface Definition<S, C, R, SI, CI, RI> {
+export interface Definition<S, C, R, SI, CI, RI, S0 = never, C0 = never, R0 = never> {
   readonly command: Shape<C, CI>
   readonly result: Shape<R, RI>
   readonly state: Shape<S, SI>
@@ -79,6 +118,7 @@ export interface Definition<S, C, R, SI, CI, RI> {
   readonly isInitialFixed?: boolean | undefined
   /** The latest version of `apply` that this code supports: a positive integer. Defaults to 1. */
   readonly version?: number | undefined
+  readonly migration?: Migration<NoInfer<S>, NoInfer<C>, NoInfer<R>, S0, C0, R0> | undefined
   /**
    * Returns the next state and the result of the command. `version` is the version in force: 1 in a new cluster, until
    * every voter knows a higher one. `revision` is the number of this command, as in `Replica.watch`.
@@ -131,6 +171,8 @@ export interface Machine<S, C, R> {
   readonly isInitialFixed?: boolean | undefined
   /** Defaults to 1. */
   readonly version?: number | undefined
+  /** @internal */
+  readonly migration?: Step | undefined
   /** `version` defaults to the latest one. */
   readonly apply: (state: S, command: C, version?: number, revision?: number) => readonly [S, R]
   readonly applyAll?:
@@ -158,7 +200,7 @@ export interface Machine<S, C, R> {
 
 /**
  * Creates a machine from its name and definition, and derives its codecs. Throws a `RangeError` if the version is not a
- * positive integer.
+ * positive integer, or if a migration lacks something that it needs.
  *
  * @example
  * ```ts
@@ -179,31 +221,36 @@ export interface Machine<S, C, R> {
  * @since 0.1.0
  * @category constructors
  */
-export const machine = <const S, C, const R, SI, CI, RI>(
+export const machine = <const S, C, const R, SI, CI, RI, S0 = never, C0 = never, R0 = never>(
   name: string,
-  definition: Definition<S, C, R, SI, CI, RI>
+  definition: Definition<S, C, R, SI, CI, RI, S0, C0, R0>
 ): Machine<S, C, R> => {
   const { apply, applyAll, command, growth, initial, isGrowthVague, later, result, state, version: known = 1 } =
     definition
   if (!Number.isSafeInteger(known) || known < 1) {
     throw new RangeError(`machine ${JSON.stringify(name)}: version must be a positive integer, got ${known}`)
   }
-  return {
+  const { migration } = definition
+  const from = migration && ("machine" in migration.from ? migration.from.machine : migration.from)
+  const made: Machine<S, C, R> = {
     name,
     initial,
     isInitialFixed: definition.isInitialFixed,
     version: known,
+    migration: migration && { ...migration, from } as Step, // its functions receive only values of `from`
     apply: (before, one, version = known, revision = 1) => apply(before, one, version, revision),
     applyAll: applyAll &&
       ((before, commands, version = known, revision = 1, series) =>
         applyAll(before, commands, version, revision, series)),
     growth,
     isGrowthVague,
-    later,
+    later: migration === undefined ? later : undefined, // the first release knows no versions
     command: codecOf(command),
     result: codecOf(result),
     state: codecOf(state)
   }
+  assertSound(made as Untyped)
+  return made
 }
 
 const codecOf = <A, I>(shape: Shape<A, I>): Codec<A> => "ast" in shape ? fromSchema(shape) : shape

@@ -23,6 +23,9 @@ import type { PagedImages, ReadUnder } from "./pagedImages.js"
 import { costOf } from "./pagedImages.js"
 import type { StateSize } from "./StateSize.js"
 import { storedState } from "./storedState.js"
+import { migrated } from "./upgrade/migration.js"
+import { imagesOfStages } from "./upgrade/staged.js"
+import { machineAt } from "./upgrade/stages.js"
 
 /**
  * A state, the number of commands that produced it (without those that threw), and the version of the machine that
@@ -130,14 +133,14 @@ const control = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, entry
   entry._tag === "Mark"
     ? { state: before, result: markOf(machine, before, index) }
     : {
-      state: { ...before, version: Math.max(before.version, known(machine, entry.version)) },
+      state: migrated(machine, before, { ...entry, version: known(machine, entry.version) }, index),
       result: new Results<never>(0, 0, [])
     }
 
 /** The first bytes of an image whose version is not the first one. No revision is written as two in two bytes. */
 const versionHead = [130, 0] as const
 
-const headCodec = <S, C, R>(machine: Machine<S, C, R>): Codec<Omit<Versioned<S>, "state">> => ({
+export const headCodec = <S, C, R>(machine: Machine<S, C, R>): Codec<Omit<Versioned<S>, "state">> => ({
   encode: ({ revision, version }, writer) => {
     if (version > 1) {
       for (const byte of versionHead) writer.u8(byte)
@@ -196,6 +199,11 @@ const sessionsCodec = <R>(result: Codec<Results<R>>): Codec<Sessions<Results<R>>
  * can. The `chronicle` follows, if there is one.
  */
 export const imageCodec = <S, C, R>(machine: Machine<S, C, R>, chronicle?: Chronicle) =>
+  machine.migration === undefined
+    ? imageOfStage(machine, chronicle)
+    : imagesOfStages(machine, headCodec(machine), (stage) => imageOfStage(stage, chronicle))
+
+const imageOfStage = <S, C, R>(machine: Machine<S, C, R>, chronicle: Chronicle | undefined) =>
   combine<
     Image<Versioned<S>, Results<R>>,
     readonly [Omit<Versioned<S>, "state">, S, Sessions<Results<R>>, Chronicle | undefined]
@@ -232,7 +240,7 @@ export const batched = <S, C, R>(
     latest = batch
   }
   return {
-    initial: { state: machine.initial, revision: 0, version: 1 },
+    initial: { state: machineAt(machine, 1).initial, revision: 0, version: 1 },
     series: () => series,
     keep: () => {
       series = {}

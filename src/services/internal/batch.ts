@@ -17,6 +17,8 @@ export type Decode<C> = (bytes: Uint8Array, size: number) => ReadonlyArray<C>
 export interface Foreign<C> {
   /** Identifies the Schema in messages and in the journal. */
   readonly mark: string
+  /** The description of the Schema. */
+  readonly description?: string
   readonly decode: Decode<C>
 }
 
@@ -77,6 +79,9 @@ export const commandsOf = <C>(command: Pick<Codec<C>, "decode">): Decode<C> => (
   return commands
 }
 
+/** The other way forward after a refusal that concerns Schemas. */
+export const orMigration = "or declare a `migration` from the machine that has them, with a higher `version`"
+
 /**
  * Reads something that a replica has to execute. If that fails, the replica stops permanently, because its state would
  * differ from that of the others.
@@ -88,7 +93,7 @@ export const executable = <A>(machine: string, what: string, read: () => A): A =
     if (!(error instanceof CodecError)) throw error
     throw new NodeHalted({
       detail: `machine ${machine}: ${what} cannot be read under the Schemas of this node: ${error.reason}; ` +
-        "start this node with the Schemas that wrote it"
+        `start this node with the Schemas that wrote it, ${orMigration}`
     })
   }
 }

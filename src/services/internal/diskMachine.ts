@@ -13,13 +13,43 @@ import { DiskHost } from "./diskHost.js"
 import { assertReadable } from "./readable.js"
 
 /** Each replica needs a machine of its own. */
-export const diskMachine = <T, C, R, CI, RI>(
+export const diskMachine = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
   name: string,
-  { apply, command, engine, result, version }: Definition<T, C, R, CI, RI>
+  definition: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
+): Machine<Held<T>, C, R> => machineOn(new DiskHost<T>(definition.engine), name, definition)
+
+/** Ends a transaction without a change. */
+const undo = Symbol("undo")
+
+const rehearse = <T>(held: Held<T>, change: () => void): void => {
+  try {
+    held.write(() => {
+      change()
+      throw undo
+    })
+  } catch (error) {
+    if (error !== undo) throw error
+  }
+}
+
+/** The machines before and after a migration share their state on disk. */
+const machineOn = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
+  disk: DiskHost<T>,
+  name: string,
+  { apply, command, migration, result, version }: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
 ): Machine<Held<T>, C, R> => {
-  const disk = new DiskHost<T>(engine)
   const scratch = new Writer()
+  const step = migration && {
+    ...migration,
+    from: machineOn(disk, name, migration.from as Definition<T, C0, R0, CI0, RI0>), // its migration had its own types
+    state: (held: Held<T>) => {
+      held.write(migration.state)
+      return held
+    },
+    rehearse
+  }
   const made: Machine<Held<T>, C, R> = machine(name, {
+    migration: step,
     command,
     result,
     version,

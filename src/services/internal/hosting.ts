@@ -27,7 +27,7 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly feed: Feed<C, R>
   readonly keeping: Keeping
   /** `undefined` if the protocol compares the states itself. */
-  readonly oversight: Oversight<S> | undefined
+  readonly oversight: Oversight<S, C, R> | undefined
   readonly repair: Repair<S, C, R, P> | undefined
   readonly onBatch: (state: P["state"]) => void
   readonly onLifeEnd: () => void

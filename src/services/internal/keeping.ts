@@ -31,6 +31,7 @@ import { PagedImages } from "./pagedImages.js"
 import { lacksPages, readPages } from "./report.js"
 import * as Snapshots from "./snapshots.js"
 import { PromptSnapshot } from "./upgrade/PromptSnapshot.js"
+import { stageAt } from "./upgrade/stages.js"
 
 /** The functions of its replica that it uses, apart from the node. */
 export interface Port {
@@ -47,7 +48,9 @@ export interface Keeping extends Pick<Arrivals, "progress" | "received"> {
   /** Called for each batch of commands that was executed. */
   readonly applied: (index: number) => void
   /** Called with the state after each batch of steps. */
-  readonly see: (state: Pick<Replicating<unknown, unknown, unknown>["state"], "applied" | "arrived">) => void
+  readonly see: (
+    state: Pick<Replicating<unknown, unknown, unknown>["state"], "applied" | "arrived" | "machine">
+  ) => void
   /** Whether calls wait for the snapshot of values that this node has converted. */
   readonly isSaving: () => boolean
   /** Called when a lifetime of the node has ended. */
@@ -84,6 +87,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       const unsaved = host.state()?.arrived === undefined ? layout.takeUnsaved() : undefined
       if (unsaved !== undefined && isSelfChecking !== true) prompt.need(unsaved) // signed snapshots have fixed places
     }
+    let stage: { readonly until: number } | undefined
     const answered = (index: number, isKept: boolean) => isKept ? prompt.kept(index) : prompt.abandoned()
     const mayPage = () => readPages(members(), node, links())
     const mayUseTree = (kind: Kind) =>
@@ -131,7 +135,10 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       applied: (index) => {
         imaging.applied = index
       },
-      see: ({ applied, arrived }) => {
+      see: ({ applied, arrived, machine: { version } }) => {
+        // a replay would run the migration of the release that replays
+        if (stage !== undefined && version >= stage.until) prompt.need({ reason: "Converted", index: applied })
+        stage = stageAt(machine, version)
         arrivals.see(arrived?.snapshot.index, applied)
         noteUnsaved()
         prompt.see(applied)

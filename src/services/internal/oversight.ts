@@ -28,6 +28,8 @@ import { controlBatch } from "./control.js"
 import { digestOf } from "./digest.js"
 import { describe } from "./otherSchema.js"
 import { Report, versionIn } from "./report.js"
+import { rehearse, versionEntry } from "./upgrade/migration.js"
+import { stageAt } from "./upgrade/stages.js"
 
 /** The functions of its replica that it uses. */
 export interface Port<S> {
@@ -44,6 +46,10 @@ export interface Port<S> {
 }
 
 const lookMillis = 1_000
+/** Calls may wait for a migration, so the leader looks more often before one. */
+const migratingMillis = 50
+/** A migration that has failed its rehearsal is tried again after this time, or ten times its duration. */
+const rehearsalMillis = 5_000
 
 /**
  * The minimum time between two marks, and a longer one if a member that could report has not. It is also at least this
@@ -79,25 +85,25 @@ class Mark {
   said = ""
 }
 
-export class Oversight<S> {
+export class Oversight<S, C, R> {
   /** Why this node must never start from its data again. */
   verdict: string | undefined
   /** Why the correct state is unknown. */
   divergence: string | undefined
   private readonly marks = new Map<number, Mark>()
   private readonly version: number
-  private readonly kind: string
   /** When this node ordered a mark. */
   private ordered: number
   private isDigesting = false
+  private migrationProblem: string | undefined
+  private rehearsalAt = 0
 
   constructor(
-    private readonly machine: Pick<Machine<S, never, unknown>, "disk" | "state" | "version">,
+    private readonly machine: Machine<S, C, R>,
     private readonly port: Port<S>,
     private readonly captured: Queue.Queue<Captured<S>>
   ) {
     this.version = machine.version ?? 1
-    this.kind = fingerprint(`${format} ${describe(machine.state) ?? `by hand, version ${this.version}`}`)
     this.ordered = port.now()
   }
 
@@ -128,7 +134,11 @@ export class Oversight<S> {
   private digest({ at, index }: Captured<S>): Effect.Effect<void> {
     const { now } = this.port
     this.isDigesting = true
-    const steps = digestOf(this.machine.state, at.state)
+    const stage = stageAt(this.machine, at.version)
+    const { state } = stage?.machine ?? this.machine
+    const byHand = `by hand, version ${stage?.step.from.version ?? this.version}`
+    const ofState = fingerprint(`${format} ${describe(state) ?? byHand}`)
+    const steps = digestOf(state, at.state)
     let millis = 0
     const slice: Effect.Effect<void> = Effect.suspend(() => {
       const begun = now()
@@ -141,7 +151,7 @@ export class Oversight<S> {
         const digest = step.value.number(at.revision).number(at.version).toString()
         this.mark(index).own = { revision: at.revision, at: now() }
         // release 0.2.0 digests no data on disk
-        const kind = this.machine.disk?.hasDigest() === true ? `${this.kind} with data` : this.kind
+        const kind = this.machine.disk?.hasDigest() === true ? `${ofState} with data` : ofState
         this.report(new Report(index, digest, kind, this.version, Math.ceil(millis)))
         return Effect.void
       }
@@ -214,7 +224,10 @@ export class Oversight<S> {
 
   /** Handles what is due. */
   readonly looking: Effect.Effect<never> = Effect.forever(
-    Effect.zipRight(Effect.sleep(lookMillis), Effect.sync(() => this.look()))
+    Effect.suspend(() => {
+      const isMigrating = stageAt(this.machine, this.port.state()?.version ?? 1) !== undefined
+      return Effect.delay(Effect.sync(() => this.look()), isMigrating ? migratingMillis : lookMillis)
+    })
   )
 
   private look(): void {
@@ -223,8 +236,21 @@ export class Oversight<S> {
     const at = state()
     if (at === undefined || !isLeader()) return
     const next = Math.min(...this.port.members().map(({ node }) => this.versionOf(node)))
-    if (next > at.version) order(controlBatch({ _tag: "Version", version: next }))
+    if (next > at.version) this.raise(at, next)
     if (this.isDue(at.revision) && order(controlBatch({ _tag: "Mark" }))) this.ordered = now()
+  }
+
+  /** Puts a version in force. A migration that fails would stop every member, so the leader tries it first. */
+  private raise(at: Versioned<S>, next: number): void {
+    const { alarm, now, order } = this.port
+    const begun = now()
+    if (begun < this.rehearsalAt) return
+    const problem = stageAt(this.machine, at.version) && rehearse(this.machine, at, next)
+    if (problem !== undefined && problem !== this.migrationProblem) alarm(problem)
+    this.migrationProblem = problem
+    const millis = now() - begun
+    if (problem === undefined) order(controlBatch(versionEntry(this.machine, next)))
+    this.rehearsalAt = now() + (problem === undefined ? millis : Math.max(rehearsalMillis, 10 * millis))
   }
 
   /** Whether a mark is due and could show anything new. */
@@ -252,15 +278,16 @@ export class Oversight<S> {
     const { version } = this
     if (version <= inForce) return undefined
     const waitsFor = this.port.members().map(({ node }) => node).filter((node) => this.versionOf(node) < version)
-    return { version, waitsFor }
+    const problem = this.migrationProblem
+    return { version, waitsFor, ...(problem !== undefined && { problem }) }
   }
 }
 
 /** Starts to check a replica. Ends with the Scope. */
-export const oversee = <S>(
-  machine: Pick<Machine<S, never, unknown>, "disk" | "state" | "version">,
+export const oversee = <S, C, R>(
+  machine: Machine<S, C, R>,
   port: Port<S>
-): Effect.Effect<Oversight<S>, never, Scope.Scope> =>
+): Effect.Effect<Oversight<S, C, R>, never, Scope.Scope> =>
   Effect.gen(function*() {
     const oversight = new Oversight(machine, port, yield* Queue.sliding<Captured<S>>(1))
     yield* Effect.forkScoped(oversight.digesting)

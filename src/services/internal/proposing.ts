@@ -16,6 +16,7 @@ import type { Host } from "./host.js"
 import { isAdministered } from "./membershipCodec.js"
 import { laterRefusalsOf, refusalsOf, remembered } from "./refusals.js"
 import type { Alarm } from "./ticking.js"
+import { stageAt, stagesOf } from "./upgrade/stages.js"
 
 /** For so long after the start, a member that has not connected counts as one of an earlier release. */
 const meetingMillis = 10_000
@@ -37,12 +38,15 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
   { alarm, now, onDoubt }: Port
 ): Client<S, C, R> => {
   const recentMembers = remembered(now, host.members)
-  const isCheckNeeded = needsCheck(machine)
+  const machines = [machine, ...stagesOf(machine).map((stage) => stage.machine)]
+  const isCheckNeeded = machines.map(needsCheck).includes(true)
+  /** `growth` knows neither the earlier state, nor does the earlier one know the commands of this node. */
+  const beforeMigration = { ...machine, growth: undefined }
   const checks = (node: NodeId): boolean => {
     const protocol = node === settings.node ? firstChecking : host.links()?.peer?.(node)?.protocol
     return protocol === undefined ? now() - host.begun >= meetingMillis : protocol >= firstChecking
   }
-  capacity.warnings.follow(machine)
+  for (const one of machines) capacity.warnings.follow(one)
   return new Client<S, C, R>(
     {
       request: (request, onReply) =>
@@ -64,7 +68,8 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
         const around = [settings.node, recentMembers(), host.links(), now() - host.begun] as const
         const unreadable = refusalsOf(layout, ...around)
         const known = host.state()?.machine // its state may be 0 or empty
-        const full = known && capacity.refusals(machine, known.state, onDoubt)
+        const sized = known && stageAt(machine, known.version) ? beforeMigration : machine
+        const full = known && capacity.refusals(sized, known.state, onDoubt)
         const later = known && laterRefusalsOf(machine, known.state, ...around)
         return full === undefined && later === undefined
           ? unreadable

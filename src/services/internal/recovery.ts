@@ -7,6 +7,7 @@
 import type { Log } from "../../core/Log.js"
 import { CodecError } from "../../network/Codec.js"
 import type { Batch } from "./batch.js"
+import { orMigration } from "./batch.js"
 
 type Entry = { readonly _tag: string; readonly term: number; readonly command?: Batch<unknown> }
 
@@ -22,7 +23,10 @@ export const advising = <A>(read: () => A): A => {
     return read()
   } catch (error) {
     if (!(error instanceof CodecError)) throw error
-    throw new CodecError({ reason: `${error.reason}; start this node with the Schemas that wrote it`, offset: -1 })
+    throw new CodecError({
+      reason: `${error.reason}; start this node with the Schemas that wrote it, ${orMigration}`,
+      offset: -1
+    })
   }
 }
 
@@ -38,7 +42,7 @@ export const withReadableLog = <D extends Logged>(durable: D): D => {
     const problem = problemOf(log.at(index))
     if (problem === undefined) continue
     const reason = `the command at log index ${index}, which this node has to apply again: ${problem}; start this ` +
-      "node once with the Schemas that wrote it, and stop it cleanly"
+      "node once with the Schemas that wrote it, and stop it cleanly; or declare a `migration` that converts the command"
     throw new CodecError({ reason, offset: -1 })
   }
   let floor = Math.min(log.last, applied)

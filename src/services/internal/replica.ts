@@ -33,7 +33,6 @@ import type { Keeping } from "./keeping.js"
 import { make as makeKeeping } from "./keeping.js"
 import { Logbook } from "./logbook.js"
 import { haltOf } from "./obstacle.js"
-import type { Oversight } from "./oversight.js"
 import { oversee } from "./oversight.js"
 import { clientOf } from "./proposing.js"
 import type { Repair } from "./repair/Repair.js"
@@ -58,7 +57,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const now = yield* Durations.makeStopwatch
     const capacity = yield* makeCapacity(settings)
     const algorithm = algorithmOf(capacity)
-    if (algorithm.isSelfChecking && machine.disk !== undefined) return yield* cannotUseDisk(settings, algorithm)
+    if (algorithm.isSelfChecking) yield* assertProvable(settings, machine, algorithm)
     const host = new Host<P>(algorithm)
     const feed = new Feed<C, R>(settings.watchCapacity).copying(machine)
     const alarm = new Alarm()
@@ -139,7 +138,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     ))
     yield* Effect.forkScoped(ticking(alarm, client))
     const replica = replicaOf(settings, algorithm, { changes, client, feed, node, status })
-    return yield* guarded(replica, machine, settings, { isSaving: keeping.isSaving, now })
+    return yield* guarded(replica, machine, settings, { isSaving: keeping.isSaving, host, status, now })
   })
 
 const obstaclesOf = <S, C, R, P extends Replicating<S, C, R>>(
@@ -154,8 +153,17 @@ const obstaclesOf = <S, C, R, P extends Replicating<S, C, R>>(
     later?.state(whole.machine.state) ?? algorithm.later?.(whole)
   )
 
-const cannotUseDisk = ({ node }: Settings, { name }: { readonly name: string }): RecoveryFailed => {
-  const detail = `${name} proves its states, and cannot keep them on disk; use Raft or Multi-Paxos`
+/** Refuses what an algorithm that proves its states cannot run. */
+const assertProvable = <S, C, R>(
+  { node }: Settings,
+  { disk, migration }: Machine<S, C, R>,
+  { name }: { readonly name: string }
+): Effect.Effect<void, RecoveryFailed> => {
+  if (disk === undefined && migration === undefined) return Effect.void
+  const detail = disk !== undefined
+    ? `${name} proves its states, and cannot keep them on disk; use Raft or Multi-Paxos`
+    : `${name} keeps version 1 of a machine in force, so a migration would never run; begin a new cluster with the ` +
+      "migrated state as `initial`"
   return new RecoveryFailed({ node, detail, isHalted: true })
 }
 
@@ -189,10 +197,10 @@ const leaving = <S, C, R, P extends Replicating<S, C, R>>(
   })
 
 /** Writes the verdict about the state of this node into its data, if there is one. */
-const condemned = <S>(
+const condemned = (
   settings: Settings,
   machine: { readonly name: string },
-  oversight: Oversight<S> | undefined
+  oversight: { readonly verdict: string | undefined } | undefined
 ): Effect.Effect<void, never, Storage> => {
   if (oversight?.verdict === undefined) return Effect.void
   const { node } = settings

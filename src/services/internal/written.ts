@@ -16,7 +16,7 @@ import { shortened } from "../../network/internal/declarations.js"
 import type { Image, StateMachine } from "../../protocols/replication/Types.js"
 import type { Machine } from "../ReplicatedStateMachine.js"
 import type { Versioned } from "./applying.js"
-import { batched, imageCodec } from "./applying.js"
+import { batched, headCodec, imageCodec } from "./applying.js"
 import type { Batch, Foreign, Results } from "./batch.js"
 import { batchCodec, commandsOf, executable, resultsCodec } from "./batch.js"
 import type { Chronicle } from "./chronicle.js"
@@ -42,6 +42,8 @@ import { schemasIn } from "./report.js"
 import type { StateSize } from "./StateSize.js"
 import { InitialState } from "./upgrade/InitialState.js"
 import type { Unsaved } from "./upgrade/PromptSnapshot.js"
+import { applyOfStages, commandReaderOf, versionCodec } from "./upgrade/staged.js"
+import { machineAt, stagesOf } from "./upgrade/stages.js"
 
 /** What the journal of a node needs to know about the Schemas of its values. */
 export interface Layout extends Chronicle {
@@ -71,7 +73,7 @@ export interface Layout extends Chronicle {
   readonly initial: Pick<InitialState<unknown>, "isMissing" | "note" | "problem" | "reset" | "stored">
   /** Returns why the state needs a snapshot, once for each time that it was read. */
   readonly takeUnsaved: () => Unsaved | undefined
-  /** Requests a snapshot if this node fills or removes parts of what was written under a text. */
+  /** Requests a snapshot if this node fills or removes parts of the commands that were written under a text. */
   readonly noteConversion: (text: string) => void
 }
 
@@ -86,7 +88,21 @@ export type Loss = (command: Reader) => string | undefined
 interface Descriptions {
   readonly command: string | null
   readonly result: string | null
+  /** The state before the first migration. */
   readonly state: string | null
+  /** The state after each migration, with the version that it begins. */
+  readonly migrations: ReadonlyArray<readonly [version: number, state: string | null]>
+}
+
+type Name = "command" | "result" | "state"
+
+/** The commands, or the state while a version is in force. */
+type Part = "command" | number
+
+const partOf = ({ command, migrations, state }: Descriptions, part: Part): string | null => {
+  if (part === "command") return command
+  const last = migrations.findLast(([version]) => version <= part)
+  return last === undefined ? state : last[1]
 }
 
 /** How a machine reads values of other Schemas. */
@@ -122,16 +138,21 @@ export class Written<S, C, R> implements Layout {
 
   /** `isSigned` means that signatures and digests cover the bytes, so they must not change. */
   constructor(private readonly machine: Machine<S, C, R>, private readonly isSigned = false) {
-    const { command, result, state } = machine
-    this.own = { command: describe(command), result: describe(result), state: describe(state) }
+    const { initial, state } = machineAt(machine, 1)
+    this.own = {
+      command: describe(machine.command),
+      result: describe(machine.result),
+      state: describe(state),
+      migrations: stagesOf(machine).map(({ next, until }) => [until, describe(next.state)])
+    }
     this.text = textOf(this.own)
-    const first = { state: { state: machine.initial, revision: 0, version: 1 }, sessions: [] }
+    const first = { state: { state: initial, revision: 0, version: 1 }, sessions: [] }
     this.initial = new InitialState({
-      state: machine.initial,
+      state: initial,
       text: this.text,
       encode: () => batched(machine).encode(first),
       read: (data, text) => this.readUnder(text, (codec) => codec.decode(new Reader(data))).state.state,
-      hasLayout: (text) => isSameDescription(this.completed(text, "state"), this.own.state)
+      hasLayout: (text) => isSameDescription(this.completed(text, 1), this.own.state)
     }, machine.isInitialFixed === true)
   }
 
@@ -142,8 +163,7 @@ export class Written<S, C, R> implements Layout {
   }
 
   noteConversion(text: string): void {
-    const { command, state } = parse(text)
-    if (isConverted(state, this.machine.state) || isConverted(command, this.machine.command)) this.converted(0)
+    if (isConverted(parse(text).command, this.machine.command)) this.converted(0)
   }
 
   private converted(index: number): void {
@@ -159,14 +179,34 @@ export class Written<S, C, R> implements Layout {
     // signed images are equal at all replicas: they have one layout, and no chronicle
     const readUnder: ReadUnder<ImageOf<S, R>> = isSigned ? (_, decode) => decode(imageCodec(machine)) : this.readUnder
     const paging = images && { images, readUnder }
+    const own = batched(machine, size, isSigned || images === undefined ? undefined : this, paging)
     return {
-      ...batched(machine, size, isSigned || images === undefined ? undefined : this, paging),
+      ...own,
+      ...(machine.migration && { apply: applyOfStages(machine, own, (stage) => batched(stage, size)) }),
+      decode: (bytes) => {
+        const image = own.decode(bytes)
+        this.assertMigrations(image.state.version)
+        return image
+      },
       ...(!isSigned && { renewed: this.renewed }),
       mayInitialChange: !initial.isFixed,
       get initial() {
         return { state: initial.state, revision: 0, version: 1 }
       }
     }
+  }
+
+  /** Throws if a state of this version still needs a migration that an earlier release had, and this one lacks. */
+  private assertMigrations(inForce: number): void {
+    const { version: highest = 1 } = this.machine
+    const versionsOf = ({ migrations }: Descriptions) => migrations.map(([version]) => version)
+    const lacked = this.history.flatMap(versionsOf).find((version) =>
+      inForce < version && version <= highest && !versionsOf(this.own).includes(version)
+    )
+    if (lacked === undefined) return
+    const reason = `the migration to version ${lacked} has not run on these data, and this release no longer has it; ` +
+      "start this node with a release that has it"
+    throw new CodecError({ reason, offset: -1 })
   }
 
   follows(text: string | undefined, known: ReadonlyArray<string> = text === undefined ? [] : [text]): void {
@@ -192,7 +232,8 @@ export class Written<S, C, R> implements Layout {
 
   /** Whether this machine can read no command that was written under any of these texts. */
   isForeignTo(texts: ReadonlyArray<string>): boolean {
-    return texts.length > 0 && texts.every((text) => isForeign(parse(text).command, this.machine.command))
+    return texts.length > 0 && texts.every((text) => isForeign(parse(text).command, this.machine.command)) &&
+      this.machine.migration?.command === undefined
   }
 
   lossAt(declaration: string): Loss | undefined {
@@ -224,18 +265,18 @@ export class Written<S, C, R> implements Layout {
   }
 
   /** Whether these data had a Schema before they had that of this node. */
-  private isOlder(part: keyof Descriptions, description: string): boolean {
-    const [its, own] = [this.positionOf(part, description), this.positionOf(part, this.own[part])]
+  private isOlder(part: Part, description: string): boolean {
+    const [its, own] = [this.positionOf(part, description), this.positionOf(part, partOf(this.own, part))]
     return its >= 0 && (own < 0 || its < own)
   }
 
-  private isLater(part: keyof Descriptions, description: string): boolean {
-    const own = this.positionOf(part, this.own[part])
+  private isLater(part: Part, description: string): boolean {
+    const own = this.positionOf(part, partOf(this.own, part))
     return own >= 0 && own < this.positionOf(part, description)
   }
 
   /** When these data first had a Schema, or -1. */
-  private positionOf(part: keyof Descriptions, description: string | null): number {
+  private positionOf(part: Part, description: string | null): number {
     return this.history.findIndex((one) => {
       const known = this.completed(textOf(one), part)
       return (known === null) === (description === null) && isSameDescription(known, description)
@@ -246,10 +287,11 @@ export class Written<S, C, R> implements Layout {
    * The description of a part in a text. Version 0.2.0 wrote no details, and no description of a combinator. The next
    * start of these data that had the same Schemas has described them.
    */
-  private completed(text: string, part: keyof Descriptions): string | null {
-    let description = parse(text)[part]
+  private completed(text: string, part: Part): string | null {
+    let description = partOf(parse(text), part)
     const at = this.history.findIndex((one) => textOf(one) === text)
-    for (const { [part]: next } of at < 0 ? [] : this.history.slice(at + 1)) {
+    for (const later of at < 0 ? [] : this.history.slice(at + 1)) {
+      const next = partOf(later, part)
       if (!isSameDescription(description, next)) break
       if (next !== null && next.length > (description?.length ?? 0)) description = next
     }
@@ -281,7 +323,7 @@ export class Written<S, C, R> implements Layout {
     // also if the codec of this node reads them as they are, because others may not
     const foreign = isSameMeaning(description, command)
       ? undefined
-      : { mark, decode: commandsOf(readerOf("command", description, command, false)) }
+      : { mark, description, decode: commandsOf(commandReaderOf(description, this.machine)) }
     if (this.commands.size >= maxKnown) this.commands.clear()
     this.commands.set(mark, foreign)
     return foreign
@@ -343,19 +385,21 @@ export class Written<S, C, R> implements Layout {
    * Reads an image under the Schemas that wrote it. Returns `undefined` if the codec of this node reads it as it is.
    */
   private read(text: string, decode: Decode<ImageOf<S, R>>): ImageOf<S, R> | undefined {
-    const { machine } = this
-    const written = this.completed(text, "state")
+    const version = versionIn(decode, this.machine)
+    this.assertMigrations(version)
+    const machine = machineAt(this.machine, version)
+    const written = this.completed(text, version)
     const { result } = this.reading(text)
     const whole = readerOf("state", written, machine.state, false)
-    if (result === machine.result && whole === machine.state) return undefined
+    if (result === this.machine.result && whole === machine.state) return undefined
     if (isConverted(written, machine.state)) this.converted(0)
     const read = (state: Codec<S>) => {
-      const image = decode(imageCodec({ ...machine, result, state }, this))
+      const image = decode(imageCodec({ ...machine, migration: undefined, result, state }, this))
       // this node is new, and the other one has had no other Schemas, so they are the earlier ones
       if (this.history.length === 0) this.learn([text])
       return image
     }
-    return written === null ? read(whole) : this.state(read, whole, written)
+    return written === null ? read(whole) : this.state(read, whole, written, version)
   }
 
   readonly imageOf = (images: PagedImages, reference: Reference): ImageOf<S, R> =>
@@ -369,22 +413,22 @@ export class Written<S, C, R> implements Layout {
    * Reads a state whole, or without the parts that the Schema of this node has removed. The image itself may show which
    * Schema is later, so it is read first.
    */
-  private state<A>(read: (state: Codec<S>) => A, whole: Codec<S>, written: string): A {
-    const { state } = this.machine
+  private state<A>(read: (state: Codec<S>) => A, whole: Codec<S>, written: string, version: number): A {
+    const { state } = machineAt(this.machine, version)
     const found = Either.try(() => read(whole))
     const unsafe = unsafety(written, state)
     // a node that goes back reads every state that its earlier Schema accepts
-    if (unsafe !== undefined && Either.isRight(found) && this.isOlder("state", written)) {
+    if (unsafe !== undefined && Either.isRight(found) && this.isOlder(version, written)) {
       throw new CodecError({ reason: `state: ${unsafe.replace(/\.$/, "")}`, offset: -1 })
     }
     if (Either.isRight(found)) {
-      const removed = this.isLater("state", written) ? lacking(written, state) : undefined
+      const removed = this.isLater(version, written) ? lacking(written, state) : undefined
       if (removed === undefined) return found.right
       throw new CodecError({ reason: `state: ${removed}`, offset: -1 })
     }
     if (unsafe !== undefined) throw found.left
     const rest = Either.try(() => read(readerOf("state", written, state, true)))
-    if (Either.isRight(rest) && this.isOlder("state", written)) return rest.right
+    if (Either.isRight(rest) && this.isOlder(version, written)) return rest.right
     throw found.left
   }
 
@@ -430,7 +474,7 @@ export class Written<S, C, R> implements Layout {
   }
 
   /** The part whose bytes differ under this text, if any. */
-  private otherPart(text: string): keyof Descriptions | undefined {
+  private otherPart(text: string): Name | undefined {
     const { command, result, state } = this.machine
     const theirs = parse(text)
     if (!isSameLayout(command, theirs.command)) return "command"
@@ -438,6 +482,11 @@ export class Written<S, C, R> implements Layout {
     return isSameLayout(state, theirs.state) ? undefined : "state"
   }
 }
+
+/** Returns the version in an image, if it can matter. */
+const versionIn = <S, C, R>(decode: Decode<ImageOf<S, R>>, machine: Machine<S, C, R>): number =>
+  // `decode` returns what its codec reads
+  (machine.version ?? 1) === 1 ? 1 : (decode as unknown as Decode<number>)(versionCodec(headCodec(machine)))
 
 /** A codec that passes each value through `f` when it is read. */
 export const decodedBy = <A, Of extends Codec<A>>(codec: Of & Codec<A>, f: (value: A) => A): Of => {
@@ -454,7 +503,7 @@ export const decodedBy = <A, Of extends Codec<A>>(codec: Of & Codec<A>, f: (valu
 }
 
 /** Why a node with an algorithm that uses signatures does not start from its data. */
-const signed = (part: keyof Descriptions): string =>
+const signed = (part: Name): string =>
   `the Schema of the ${part} lays out its values in another way than the one that wrote them, and the replicas have ` +
   "signed those bytes. Start this node with the earlier Schemas, or begin a new cluster with the new ones"
 
@@ -463,21 +512,25 @@ export const isSameSchemas = (a: string, b: string): boolean =>
   a === b || Either.getOrElse(
     Either.try(() => {
       const [one, other] = [parse(a), parse(b)]
-      return (["command", "result", "state"] as const).every((part) => isSameDescription(one[part], other[part]))
+      return (["command", "result", "state"] as const).every((part) => isSameDescription(one[part], other[part])) &&
+        [...one.migrations, ...other.migrations].every(([at]) => isSameDescription(partOf(one, at), partOf(other, at)))
     }),
     () => false
   )
 
-/** Returns the same text as `JSON.stringify` for an object with the three descriptions. */
-const textOf = ({ command, result, state }: Descriptions): string =>
-  `{"command":${command},"result":${result},"state":${state}}`
+/** Returns JSON. A release without migrations sees the state that it has itself, and ignores the others. */
+const textOf = ({ command, migrations, result, state }: Descriptions): string => {
+  const later = migrations.map(([version, description]) => `[${version},${description}]`).join()
+  return `{"command":${command},"result":${result},"state":${state}${later && `,"migrations":[${later}]`}}`
+}
 
 const parse = (text: string): Descriptions => {
   try {
     // written by `textOf`; the parts are checked when they are used
-    const found = JSON.parse(text) as Record<keyof Descriptions, unknown>
+    const found = JSON.parse(text) as Record<Name, unknown> & { readonly migrations?: Array<[number, unknown]> }
     const part = (value: unknown) => value === null ? null : JSON.stringify(value)
-    return { command: part(found.command), result: part(found.result), state: part(found.state) }
+    const migrations = (found.migrations ?? []).map(([version, state]) => [version, part(state)] as const)
+    return { command: part(found.command), result: part(found.result), state: part(found.state), migrations }
   } catch (error) {
     throw new CodecError({ reason: `the description of their Schemas cannot be read: ${String(error)}`, offset: -1 })
   }

@@ -1,24 +1,36 @@
 /**
- * Keeps the callers of a replica from seeing a state that a crash could still take back.
+ * The calls of a replica whose program may have changed. They wait while converted values have no snapshot, because a
+ * crash could still take these back. Before a migration, they see only the types of the running code.
  *
  * @internal
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
-import type { ProposeOptions, ReadLevel, Replica } from "../../ReplicatedStateMachine.js"
+import { encodeSync, Reader } from "../../../network/Codec.js"
+import type { ProposeOptions, ReadLevel, Replica, Status } from "../../ReplicatedStateMachine.js"
 import { Unavailable } from "../../ReplicatedStateMachine.js"
 import type { Machine } from "../../StateMachine.js"
 import type { Settings } from "../algorithm.js"
+import type { Versioned } from "../applying.js"
+import { describe, lossOf } from "../otherSchema.js"
 import { HeldCalls } from "./HeldCalls.js"
+import { converted } from "./migration.js"
+import { stageAt, stagesOf } from "./stages.js"
 
 /** The functions of its replica that it uses. */
-export interface Port {
+export interface Port<S> {
   /** Whether converted values wait for their snapshot. */
   readonly isSaving: () => boolean
+  readonly host: { readonly state: () => { readonly machine: Versioned<S> } | undefined }
+  readonly status: () => Status
   readonly now: () => number
 }
+
+/** Calls that the earlier machine could serve wait for a migration that is due, but at most for this time. */
+const dueMillis = 3_000
 
 /** Why calls wait. `undefined` if they do not. */
 interface Obstacles<C> {
@@ -32,19 +44,80 @@ export const guarded = <S, C, R>(
   replica: Replica<S, C, R>,
   machine: Machine<S, C, R>,
   settings: Pick<Settings, "maxPending" | "timeout">,
-  { isSaving, now }: Port
+  port: Port<S>
 ): Effect.Effect<Replica<S, C, R>, never, Scope.Scope> =>
   Effect.gen(function*() {
-    if (machine.isInitialFixed === true) return replica // its Schemas are those of Synod
-    const held = new HeldCalls(yield* Effect.runtime<never>(), now, settings.maxPending)
+    const { migration } = machine
+    if (machine.isInitialFixed === true && migration === undefined) return replica // Synod or a disk has its state
+    const held = new HeldCalls(yield* Effect.runtime<never>(), port.now, settings.maxPending)
     yield* Effect.addFinalizer(() => Effect.sync(() => held.stop()))
     const noLeader = new Unavailable({ reason: "NoLeader" })
-    const saving = () => isSaving() ? noLeader : undefined
-    return holding(replica, held, settings.timeout, {
-      ofCommand: saving,
-      ofRead: (level) => isLocal(level) ? undefined : saving()
+    const migrating = migration && obstaclesOfMigration(machine, port)
+    const saving = () => port.isSaving() ? noLeader : undefined
+    return holding(migration === undefined ? replica : converting(replica, machine, port), held, settings.timeout, {
+      ofCommand: (command) => saving() ?? migrating?.ofCommand(command),
+      ofRead: (level) => (isLocal(level) ? undefined : saving()) ?? migrating?.ofRead(level)
     })
   })
+
+/** A read before the migration gets a converted copy of the state. */
+const converting = <S, C, R>(
+  replica: Replica<S, C, R>,
+  machine: Machine<S, C, R>,
+  { host }: Port<S>
+): Replica<S, C, R> => {
+  const latest = <A>(f: (state: S, revision: number) => A) => (state: S, revision: number): A => {
+    const version = host.state()?.machine.version ?? Infinity
+    if (stageAt(machine, version) === undefined) return f(state, revision)
+    if (machine.disk !== undefined) throw new Error("the node has restarted, and its data are not migrated yet")
+    return f(converted(machine, { state, revision, version }, machine.version ?? 1), revision)
+  }
+  return {
+    ...replica,
+    read: (f, options) => replica.read(latest(f), options),
+    unsafeRead: (f, onDone, level, timeoutMillis) => replica.unsafeRead(latest(f), onDone, level, timeoutMillis)
+  }
+}
+
+const obstaclesOfMigration = <S, C, R>(machine: Machine<S, C, R>, { host, now, status }: Port<S>): Obstacles<C> => {
+  const losses = stagesOf(machine).map(({ command, machine: earlier, until }) => ({
+    until,
+    lossOf: command === undefined
+      ? lossOf(machine.command, describe(earlier.command))
+      : () => "the migration converts commands"
+  }))
+  const noLeader = new Unavailable({ reason: "NoLeader" })
+  let dueSince: number | undefined
+  /** Returns why a call waits. `need` says why the earlier machine cannot serve it. */
+  const obstacleOf = (need: (version: number) => string | undefined, mayWait: boolean): Unavailable | undefined => {
+    const version = host.state()?.machine.version
+    if (version !== undefined && stageAt(machine, version) === undefined) return undefined
+    const { leader, role, versionChange } = status()
+    if (role === "stopped") return undefined // the replica reports it
+    if (version === undefined || versionChange === undefined) return noLeader
+    const { problem, waitsFor: nodes } = versionChange
+    const reason = need(version)
+    if (leader === undefined) return mayWait || reason !== undefined ? noLeader : undefined
+    dueSince = nodes.length === 0 && problem === undefined ? dueSince ?? now() : undefined
+    if (reason === undefined && !(mayWait && dueSince !== undefined && now() - dueSince < dueMillis)) return undefined
+    const cause = nodes.length > 0
+      ? `it waits for ${nodes.join(", ")} to know that version`
+      : problem ?? "see the log of the leader"
+    const detail = `the migration to version ${versionChange.version} has not run: ${cause}${
+      reason ? `; ${reason}` : ""
+    }`
+    return new Unavailable({ reason: "Unsupported", nodes, detail })
+  }
+  const commandNeeds = (command: C) => (version: number) => {
+    const bytes = Either.try(() => encodeSync(machine.command, command))
+    if (Either.isLeft(bytes)) return undefined // the replica reports it
+    return losses.map((one) => version < one.until ? one.lossOf?.(new Reader(bytes.right)) : undefined).find(Boolean)
+  }
+  return {
+    ofCommand: (command) => obstacleOf(commandNeeds(command), true),
+    ofRead: (level) => obstacleOf(() => machine.disk && "the data on disk have their earlier form", !isLocal(level))
+  }
+}
 
 const holding = <S, C, R>(
   replica: Replica<S, C, R>,
