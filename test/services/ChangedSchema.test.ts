@@ -201,7 +201,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a machine over %s whose Schemas
       const error = yield* Effect.flip(start(without, total))
       assert.match(
         error.message,
-        /the command at log index \d+, .*: Withdraw was written, and Bonus \| Deposit does not accept it; start this node once with the Schemas that wrote it, and stop it cleanly$/
+        /the command at log index \d+, .*: Withdraw was written, and Bonus \| Deposit does not accept it; start this node once with the Schemas that wrote it, and stop it cleanly; or declare a `migration`/
       )
       assert.strictEqual(yield* start(first, total), 70)
       assert.strictEqual(yield* start(without, proposing({ _tag: "Deposit", amount: 1 })), 71)

@@ -79,7 +79,7 @@ describe("MachineChange: a release", () => {
       machine(),
       machine({ state: Struct({ total: String }) }),
       "Unsafe",
-      "state: total was number and is string, which does not accept every old value."
+      "state: total was number and is string, which does not accept every old value. A `migration` can convert it."
     ],
     [
       "whose commands get another default at each node",

@@ -87,7 +87,7 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a field that apply used, remove
       yield* nodes.start("c", withoutTips)
       assert.match(
         yield* problemOf("c"),
-        /the command at log index \d+ .*tip: number.* was written, .*; start this node with the Schemas that wrote it$/
+        /the command at log index \d+ .*tip: number.* was written, .*; start this node with the Schemas that wrote it, or declare a `migration`/
       )
       yield* nodes.restart("c", withTips)
       assert.deepStrictEqual(yield* totals, [44, 44, 44])
