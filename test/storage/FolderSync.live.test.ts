@@ -20,8 +20,8 @@ it.scopedLive("the folders of a state on disk are synced when they have their co
     })
     yield* Effect.addFinalizer(() => Effect.sync(() => spy.mockRestore()))
     yield* new DiskHost(DiskMap.engine).open({ folder } as Journal, "a")
-    assert.include(synced.get(`${folder}/state/0`), "data.mdb")
-    assert.include(synced.get(`${folder}/state`), "0")
+    assert.include(synced.get(`${folder}/state/0`) ?? [], "data.mdb")
+    assert.include(synced.get(`${folder}/state`) ?? [], "0")
   }))
 
 it("only the file system of the storage changes the data of a node", () => {
