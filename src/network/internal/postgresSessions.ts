@@ -17,7 +17,6 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
-import * as Fiber from "effect/Fiber"
 import * as Redacted from "effect/Redacted"
 import * as Scope from "effect/Scope"
 import { Socket } from "node:net"
@@ -171,7 +170,7 @@ const ownSession = (client: Pg.PoolClient): Session => {
 export const reserve = (sql: SqlClient): Effect.Effect<Connection, SqlError, Scope.Scope> =>
   Effect.uninterruptibleMask((restore) =>
     // a Scope that is closed already runs the finalizer at once
-    Effect.flatMap(Effect.forkDaemon(sql.reserve), (fiber) => restore(Fiber.join(fiber)))
+    Effect.flatMap(Effect.forkDaemon(sql.reserve), (fiber) => restore(Effect.fromFiber(fiber)))
   )
 
 /** The rows of the last statement in the answer of a `Connection`. */

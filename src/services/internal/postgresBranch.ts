@@ -8,7 +8,6 @@ import type { Connection } from "@effect/sql/SqlConnection"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import type { Rows } from "../../network/internal/postgresSessions.js"
 import { terminateSelf } from "../../network/internal/postgresSessions.js"
 import { codeOf, identifier, quoted, readOnly, reasonOf, standby } from "../../network/internal/postgresSql.js"
@@ -126,8 +125,8 @@ const cancellable = (connection: Connection, access: Access, backend: string): C
     Effect.uninterruptibleMask((restore) =>
       Effect.flatMap(Effect.forkDaemon(statement), (fiber) =>
         Effect.onInterrupt(
-          restore(Fiber.join(fiber)),
-          () => Effect.raceFirst(Effect.interruptible(Fiber.await(fiber)), Effect.interruptible(cancelling))
+          restore(Effect.fromFiber(fiber)),
+          () => Effect.raceFirst(Effect.interruptible(fiber.await), Effect.interruptible(cancelling))
         ))
     )
   return {
