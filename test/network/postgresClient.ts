@@ -1,5 +1,6 @@
 /** A client of a PostgreSQL server of the tests. */
 import * as PgClient from "@effect/sql-pg/PgClient"
+import type { Connection } from "@effect/sql/SqlConnection"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -37,7 +38,7 @@ export const clientOf = (
     : PgClient.layerFromPool({ acquire })
   return Effect.map(Layer.build(layer), (context) => {
     const sql = Context.get(context, PgClient.PgClient)
-    const reserve = Effect.map(sql.reserve, (connection): typeof connection => ({
+    const reserve = Effect.map(sql.reserve, (connection): Connection => ({
       execute: connection.execute.bind(connection),
       executeRaw: connection.executeRaw.bind(connection),
       executeStream: connection.executeStream.bind(connection),
