@@ -23,6 +23,7 @@ import { id, limited, quiet } from "./support.js"
 
 interface Member extends Partial<ReplicaOptions> {
   readonly algorithm?: Algorithm
+  readonly joins?: boolean
   readonly engine?: typeof DiskMap.engine
   readonly network?: Context.Context<Network.Network>
   /** What the member writes before each value. */
