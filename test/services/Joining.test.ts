@@ -74,14 +74,17 @@ const contentOf = (replica: Replica) => replica.read((map) => [...map].toSorted(
 const withoutPages = (links: { isLosing: boolean }) =>
   Layer.map(Network.layerMemory({ serialise: true }), (context) => {
     const network = Context.get(context, Network.Network)
-    return Context.make(Network.Network, {
+    const losing: Network.NetworkService = {
       ...network,
       join: (options) =>
         Effect.map(network.join(options), (endpoint) => ({
           ...endpoint,
-          send: (to, message) => links.isLosing && message instanceof PagesSent ? undefined : endpoint.send(to, message)
+          send: (to, message) => {
+            if (!links.isLosing || !((message as unknown) instanceof PagesSent)) endpoint.send(to, message)
+          }
         }))
-    })
+    }
+    return Context.make(Network.Network, losing)
   })
 
 /** Runs a test on virtual time, and gives it the lines of the log. */

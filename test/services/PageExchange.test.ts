@@ -13,7 +13,7 @@ import { fromPages, toPages } from "synod/network/Paging"
 import type { PageExchange } from "synod/services/internal/pageExchange"
 import { make } from "synod/services/internal/pageExchange"
 import { PageFetch } from "synod/services/internal/PageFetch"
-import type { PagesSent, PagesWanted } from "synod/services/internal/pageMessages"
+import type { PageMessage } from "synod/services/internal/pageMessages"
 import { withPages } from "synod/services/internal/pageMessages"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import type { Pages } from "synod/storage/Pages"
@@ -51,7 +51,7 @@ const meeting = Effect.gen(function*() {
       const node = NodeId.make(name)
       const journal = yield* Scope.extend(disk.storage.open({ node, cluster: "test" }), scope)
       const pages = changed(yield* Scope.extend(journal.pages!, scope))
-      const send = (to: string, message: PagesSent | PagesWanted): void => {
+      const send = (to: string, message: PageMessage): void => {
         const bytes = Codec.encodeSync(messages, message as never)
         sent.push(bytes.length)
         if (!links.travels(name, to)) return
