@@ -320,10 +320,12 @@ export class Written<S, C, R> implements Layout {
     if (description === this.own.command) return undefined
     const mark = isOlder || this.isOlder("command", description) ? older + description : description
     if (this.commands.has(mark)) return this.commands.get(mark)
+    const at = this.positionOf("command", description)
+    const precedes = (other: string | null) => at >= 0 && at < this.positionOf("command", other)
     // also if the codec of this node reads them as they are, because others may not
     const foreign = isSameMeaning(description, command)
       ? undefined
-      : { mark, description, decode: commandsOf(commandReaderOf(description, this.machine)) }
+      : { mark, description, decode: commandsOf(commandReaderOf(description, this.machine, precedes)) }
     if (this.commands.size >= maxKnown) this.commands.clear()
     this.commands.set(mark, foreign)
     return foreign

@@ -60,12 +60,19 @@ export const imagesOfStages = <S, C, R>(
   }
 }
 
-/** Reads commands that were written under another Schema: by a migration if they belong to its earlier machine. */
-export const commandReaderOf = <S, C, R>(written: string, latest: Machine<S, C, R>): Pick<Codec<C>, "decode"> => {
+/**
+ * Reads commands that were written under another Schema: by a migration if they belong to its earlier machine.
+ * `precedes` says whether the data had this Schema before another one. It decides if both machines could read them.
+ */
+export const commandReaderOf = <S, C, R>(
+  written: string,
+  latest: Machine<S, C, R>,
+  precedes: (description: string | null) => boolean
+): Pick<Codec<C>, "decode"> => {
   const stages = stagesOf(latest).filter(({ command }) => command !== undefined)
   const fits = (codec: Codec<C>) => unsafety(written, codec) === undefined
   const stage = stages.findLast(({ machine }) => isSameMeaning(written, machine.command)) ??
-    stages.find(({ machine }) => fits(machine.command))
+    stages.find(({ machine: { command } }) => fits(command) && (precedes(describe(command)) || !fits(latest.command)))
   if (stage === undefined) return readerOf("command", written, latest.command, false)
   const { decode } = readerOf("command", written, stage.machine.command, false)
   return {
