@@ -15,6 +15,7 @@ import { Unavailable } from "../../ReplicatedStateMachine.js"
 import type { Machine } from "../../StateMachine.js"
 import type { Settings } from "../algorithm.js"
 import type { Versioned } from "../applying.js"
+import { copier } from "../copies.js"
 import { describe, lossOf } from "../otherSchema.js"
 import { HeldCalls } from "./HeldCalls.js"
 import { converted } from "./migration.js"
@@ -55,6 +56,7 @@ export const guarded = <S, C, R>(
     const migrating = migration && obstaclesOfMigration(machine, port)
     const saving = () => port.isSaving() ? noLeader : undefined
     return holding(migration === undefined ? replica : converting(replica, machine, port), held, settings.timeout, {
+      copyOf: copier(machine.command),
       ofCommand: (command) => saving() ?? migrating?.ofCommand(command),
       ofRead: (level) => (isLocal(level) ? undefined : saving()) ?? migrating?.ofRead(level)
     })
@@ -123,7 +125,7 @@ const holding = <S, C, R>(
   replica: Replica<S, C, R>,
   held: HeldCalls,
   defaultMillis: number,
-  { ofCommand, ofRead }: Obstacles<C>
+  { copyOf, ofCommand, ofRead }: Obstacles<C> & { readonly copyOf: (command: C) => C }
 ): Replica<S, C, R> => {
   /** Succeeds with the time that is left when the obstacle is gone. */
   const passed = (obstacle: () => Unavailable | undefined, { timeout = defaultMillis }: ProposeOptions = {}) =>
@@ -135,15 +137,13 @@ const holding = <S, C, R>(
     )
   return {
     ...replica,
-    propose: (command, options) =>
-      Effect.suspend(() =>
-        ofCommand(command) === undefined
-          ? replica.propose(command, options)
-          : Effect.flatMap(
-            passed(() => ofCommand(command), options),
-            (timeout) => replica.propose(command, { ...options, timeout })
-          )
-      ),
+    propose: (given, options) =>
+      Effect.suspend(() => {
+        if (ofCommand(given) === undefined) return replica.propose(given, options)
+        const command = copyOf(given) // the caller may change its object meanwhile
+        const waiting = passed(() => ofCommand(command), options)
+        return Effect.flatMap(waiting, (timeout) => replica.propose(command, { ...options, timeout }))
+      }),
     read: (f, options) =>
       Effect.suspend(() =>
         ofRead(options?.level) === undefined
@@ -153,12 +153,15 @@ const holding = <S, C, R>(
             (timeout) => replica.read(f, { ...options, timeout })
           )
       ),
-    unsafePropose: (command, onDone, timeoutMillis = defaultMillis) =>
-      ofCommand(command) === undefined ? replica.unsafePropose(command, onDone, timeoutMillis) : held.submit({
+    unsafePropose: (given, onDone, timeoutMillis = defaultMillis) => {
+      if (ofCommand(given) === undefined) return replica.unsafePropose(given, onDone, timeoutMillis)
+      const command = copyOf(given)
+      held.submit({
         obstacle: () => ofCommand(command),
         run: (left) => replica.unsafePropose(command, onDone, left),
         fail: (error) => onDone(Exit.fail(error))
-      }, timeoutMillis),
+      }, timeoutMillis)
+    },
     unsafeRead: (f, onDone, level, timeoutMillis = defaultMillis) =>
       ofRead(level) === undefined ? replica.unsafeRead(f, onDone, level, timeoutMillis) : held.submit({
         obstacle: () => ofRead(level),
