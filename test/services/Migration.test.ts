@@ -240,6 +240,44 @@ describe("migrations", () => {
       expect(refused).toMatchObject({ reason: "Unsupported", nodes: ["b", "c"] })
     }))))
 
+  it.scoped("convert no command twice if a later release widens the new Schema", () =>
+    quiet(going(Effect.gen(function*() {
+      const Cents = Int.pipe(Schema.brand("Cents"))
+      const release = (command: Schema.Schema.AnyNoContext) =>
+        machine("account", {
+          command,
+          result: Int,
+          state: Int,
+          initial: 0,
+          version: 2,
+          migration: { from: euros, state: (sum) => 100 * sum, command: (by) => 100 * by },
+          apply: (cents, by) => [cents + by, cents + by]
+        })
+      const { crash, start } = yield* foundation("Raft", ["a"])
+      yield* (yield* start("a", euros)).propose(1)
+      yield* crash("a")
+      assert.strictEqual(yield* (yield* start("a", release(Cents))).propose(5), 105)
+      yield* crash("a")
+      assert.strictEqual(yield* (yield* start("a", release(Schema.NullOr(Cents)))).read((cents) => cents), 105)
+    }))))
+
+  it.scoped("keep a waiting command as it was proposed", () =>
+    quiet(going(Effect.gen(function*() {
+      const sum = { command: Schema.Array(Int), result: Int, state: Int, initial: 0 }
+      const apply = (total: number, [by = 0]: ReadonlyArray<number>) => [total + by, total + by] as const
+      const migration = { from: machine("sum", { ...sum, apply }), state: Number }
+      const a = yield* (yield* foundation("Raft", ["a"])).start(
+        "a",
+        machine("sum", { ...sum, apply, version: 2, migration })
+      )
+      const result = yield* Effect.async<number, unknown>((resume) => {
+        const command = [1]
+        a.unsafePropose(command, resume)
+        command[0] = 99
+      })
+      assert.strictEqual(result, 1)
+    }))))
+
   it.scoped("are refused over PBFT, with the way that it has instead", () =>
     Effect.gen(function*() {
       const { start } = yield* foundation("PBFT", ["a"])
