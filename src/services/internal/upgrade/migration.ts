@@ -15,7 +15,7 @@ import type { Versioned } from "../applying.js"
 import { Results, resultsCodec } from "../batch.js"
 import type { Control } from "../control.js"
 import type { Stage } from "./stages.js"
-import { stagesOf, stored } from "./stages.js"
+import { copyOf, stagesOf, stored } from "./stages.js"
 
 type VersionEntry = Extract<Control, { readonly _tag: "Version" }>
 
@@ -39,10 +39,11 @@ export const converted = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<
   if (known !== undefined && known.to === to && Object.is(known.before, before.state)) return known.after as S
   const stages = between(machine, before.version, to)
   const from = stages[0]?.step.from
-  if (from !== undefined && before.revision === 0 && areEqual(from.state, before.state, from.initial)) {
+  if (from === undefined) return before.state
+  if (before.revision === 0 && areEqual(from.state, before.state, from.initial)) {
     return stages.at(-1)!.next.initial as S // a new cluster
   }
-  let state: unknown = before.state
+  let state = copyOf(from.state, before.state).copy // a function that changes its argument does no harm
   for (const { next, step } of stages) {
     state = stored("state", next.state, step.state(state)) // it also shares no page with the earlier state
   }

@@ -83,6 +83,12 @@ const derive = <S, C, R>(latest: Machine<S, C, R>): ReadonlyArray<Stage<S, C, R>
   return stages as ReadonlyArray<Stage<S, C, R>> // see `Stage.machine`
 }
 
+/** Returns a copy of a stored value, and whether a part of it breaks a filter. */
+export const copyOf = <A>(codec: Codec<A>, value: A): { readonly copy: A; readonly hasBreach: boolean } => {
+  const reader = new Reader(encodeSync(codec, value)).stored()
+  return { copy: codec.decode(reader), hasBreach: reader.breaches !== 0 }
+}
+
 /** Returns a value as a restart would read it. Throws if it does not satisfy its Schema. */
 export const stored = <A>(what: "command" | "result" | "state", codec: Codec<A>, value: A): A => {
   const refuseBreach = (reason: string, place: () => string) => {
