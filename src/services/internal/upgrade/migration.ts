@@ -43,9 +43,10 @@ export const converted = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<
   if (before.revision === 0 && areEqual(from.state, before.state, from.initial)) {
     return stages.at(-1)!.next.initial as S // a new cluster
   }
-  let state = copyOf(from.state, before.state).copy // a function that changes its argument does no harm
+  const { copy, hasBreach } = copyOf(from.state, before.state) // a function that changes its argument does no harm
+  let state = copy
   for (const { next, step } of stages) {
-    state = stored("state", next.state, step.state(state)) // it also shares no page with the earlier state
+    state = stored("state", next.state, step.state(state), hasBreach) // it also shares no page with the earlier state
   }
   latest.set(machine, { before: before.state, to, after: state })
   return state as S // the last migration gives the type of that version

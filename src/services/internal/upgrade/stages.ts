@@ -89,13 +89,13 @@ export const copyOf = <A>(codec: Codec<A>, value: A): { readonly copy: A; readon
   return { copy: codec.decode(reader), hasBreach: reader.breaches !== 0 }
 }
 
-/** Returns a value as a restart would read it. Throws if it does not satisfy its Schema. */
-export const stored = <A>(what: "command" | "result" | "state", codec: Codec<A>, value: A): A => {
+/** Returns a value as a restart would read it. Throws if it has another type, or breaks a filter and must not. */
+export const stored = <A>(what: "command" | "result" | "state", codec: Codec<A>, value: A, mayBreach = false): A => {
   const refuseBreach = (reason: string, place: () => string) => {
-    if (reason.endsWith(breach)) throw new TypeError(`${place()}: ${reason}`)
+    if (!mayBreach && reason.endsWith(breach)) throw new TypeError(`${place()}: ${reason}`)
   }
   const conformed = conform(codec, value, nothing, new Walk(what, refuseBreach, true))
-  return codec.decode(new Reader(encodeSync(codec, conformed)))
+  return copyOf(codec, conformed).copy
 }
 
 type Convert = (value: unknown) => unknown
