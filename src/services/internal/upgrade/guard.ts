@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
+import { PageLost } from "../../../core/Pages.js"
 import { encodeSync, Reader } from "../../../network/Codec.js"
 import type { ProposeOptions, ReadLevel, Replica, Status } from "../../ReplicatedStateMachine.js"
 import { Unavailable } from "../../ReplicatedStateMachine.js"
@@ -68,16 +69,27 @@ const converting = <S, C, R>(
   machine: Machine<S, C, R>,
   { host }: Port<S>
 ): Replica<S, C, R> => {
-  const latest = <A>(f: (state: S, revision: number) => A) => (state: S, revision: number): A => {
+  const latest = (state: S, revision: number): Exit.Exit<S, Unavailable> => {
     const version = host.state()?.machine.version ?? Infinity
-    if (stageAt(machine, version) === undefined) return f(state, revision)
-    if (machine.disk !== undefined) throw new Error("the node has restarted, and its data are not migrated yet")
-    return f(converted(machine, { state, revision, version }, machine.version ?? 1), revision)
+    if (stageAt(machine, version) === undefined) return Exit.succeed(state)
+    const refusal = (detail: string) => Exit.fail(new Unavailable({ reason: "Unsupported", detail }))
+    if (machine.disk !== undefined) return refusal("the node has restarted, and its data are not migrated yet")
+    try {
+      return Exit.succeed(converted(machine, { state, revision, version }, machine.version ?? 1))
+    } catch (error) {
+      if (error instanceof PageLost) throw error // the read waits for the repair
+      return refusal(`the migration has not run, and fails for the present state: ${String(error)}`)
+    }
+  }
+  const reading = <A>(f: (state: S, revision: number) => A) => (state: S, revision: number) => {
+    const found = latest(state, revision)
+    return Exit.isSuccess(found) ? Exit.succeed(f(found.value, revision)) : Exit.failCause(found.cause)
   }
   return {
     ...replica,
-    read: (f, options) => replica.read(latest(f), options),
-    unsafeRead: (f, onDone, level, timeoutMillis) => replica.unsafeRead(latest(f), onDone, level, timeoutMillis)
+    read: (f, options) => Effect.flatten(replica.read(reading(f), options)),
+    unsafeRead: (f, onDone, level, timeoutMillis) =>
+      replica.unsafeRead(reading(f), (outcome) => onDone(Exit.flatten(outcome)), level, timeoutMillis)
   }
 }
 
