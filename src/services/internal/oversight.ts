@@ -30,6 +30,7 @@ import { describe } from "./otherSchema.js"
 import { Report, versionIn } from "./report.js"
 import { rehearse, versionEntry } from "./upgrade/migration.js"
 import { stageAt } from "./upgrade/stages.js"
+import { migrationsIn } from "./written.js"
 
 /** The functions of its replica that it uses. */
 export interface Port<S> {
@@ -245,12 +246,27 @@ export class Oversight<S, C, R> {
     const { alarm, now, order } = this.port
     const begun = now()
     if (begun < this.rehearsalAt) return
-    const problem = stageAt(this.machine, at.version) && rehearse(this.machine, at, next)
+    const problem = this.disagreement(at.version, next) ??
+      (stageAt(this.machine, at.version) && rehearse(this.machine, at, next))
     if (problem !== undefined && problem !== this.migrationProblem) alarm(problem)
     this.migrationProblem = problem
     const millis = now() - begun
     if (problem === undefined) order(controlBatch(versionEntry(this.machine, next)))
     this.rehearsalAt = now() + (problem === undefined ? millis : Math.max(rehearsalMillis, 10 * millis))
+  }
+
+  /** A member with other migrations than the leader would stop at the entry. */
+  private disagreement(inForce: number, next: number): string | undefined {
+    const { links, members, node } = this.port
+    const due = (versions: ReadonlyArray<number>) => versions.filter((one) => inForce < one && one <= next).join()
+    const own = due(versionEntry(this.machine, next).migrations ?? [])
+    const others = members().map((member) => member.node).filter((member) => {
+      const declared = migrationsIn(links()?.peer?.(member)?.declaration ?? "")
+      return member !== node && declared !== undefined && due(declared) !== own
+    })
+    if (others.length === 0) return undefined
+    return `version ${inForce} stays in force, because ${node} and ${others.join(", ")} have different migrations ` +
+      `up to version ${next}; start every member with the release that has them`
   }
 
   /** Whether a mark is due and could show anything new. */

@@ -509,6 +509,10 @@ const signed = (part: Name): string =>
   `the Schema of the ${part} lays out its values in another way than the one that wrote them, and the replicas have ` +
   "signed those bytes. Start this node with the earlier Schemas, or begin a new cluster with the new ones"
 
+/** The versions that begin with a migration, in the text of a machine's Schemas. `undefined` if it is cut short. */
+export const migrationsIn = (text: string): ReadonlyArray<number> | undefined =>
+  Either.getOrUndefined(Either.try(() => parse(text).migrations.map(([version]) => version)))
+
 /** Whether two texts describe the same Schemas. One may say more about them than the other. */
 export const isSameSchemas = (a: string, b: string): boolean =>
   a === b || Either.getOrElse(
