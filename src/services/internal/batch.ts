@@ -19,6 +19,8 @@ export interface Foreign<C> {
   readonly mark: string
   /** The description of the Schema. */
   readonly description?: string
+  /** Whether this node gives defaults to its commands. */
+  readonly isConverted?: boolean
   readonly decode: Decode<C>
 }
 

@@ -84,7 +84,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
         repair?.heard(event)
         onEvent?.(event)
       } else if (event.command.size > 0) {
-        keeping.applied(event.index)
+        keeping.applied(event.index, event.command)
         feed.push(event)
       } else oversight?.applied(event.index, event.result)
     },

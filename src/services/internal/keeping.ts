@@ -19,6 +19,7 @@ import type { Algorithm, Replicating } from "./algorithm.js"
 import { imageCodec } from "./applying.js"
 import type { Arrivals } from "./arrivals.js"
 import * as Arriving from "./arrivals.js"
+import type { Batch } from "./batch.js"
 import type { Capacity } from "./Capacity.js"
 import { CheckpointDigests } from "./checkpointDigests.js"
 import type { Client } from "./Client.js"
@@ -46,7 +47,7 @@ export interface Keeping extends Pick<Arrivals, "progress" | "received"> {
   /** Called for each event of the protocol that is not the execution of a command. */
   readonly heard: (event: { readonly _tag: string }) => void
   /** Called for each batch of commands that was executed. */
-  readonly applied: (index: number) => void
+  readonly applied: (index: number, batch: Pick<Batch<unknown>, "foreign">) => void
   /** Called with the state after each batch of steps. */
   readonly see: (
     state: Pick<Replicating<unknown, unknown, unknown>["state"], "applied" | "arrived" | "machine">
@@ -132,7 +133,8 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
         imaging.heard(event)
         arrivals.heard(event)
       },
-      applied: (index) => {
+      applied: (index, { foreign }) => {
+        if (foreign?.isConverted === true) prompt.noteFilled(index)
         imaging.applied = index
       },
       see: ({ applied, arrived, machine: { version } }) => {

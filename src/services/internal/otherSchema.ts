@@ -69,6 +69,15 @@ export const isConverted = <A>(written: string | null, codec: Codec<A>): boolean
   return change._tag === "Safe" && change.filled.length + change.skipped.length > 0
 }
 
+/** Returns how to write a value under a later Schema, if that Schema fills in defaults and loses nothing. */
+export const fillerOf = (written: string, later: string): ((value: Reader) => Uint8Array) | undefined => {
+  const change = SchemaChange.check(written, later)
+  if (change._tag !== "Safe" || change.filled.length === 0 || change.skipped.length > 0) return undefined
+  const [from, to] = [written, later].map((text) => Either.getOrThrow(description.read(text))) // `check` has read them
+  const { run } = relate(from!, to!, { defaults: noDefaults })
+  return (value) => bytesOf((writer) => run(value, writer))
+}
+
 /** Whether no value of the written Schema is one of the codec. False if one of them has no description. */
 export const isForeign = <A>(written: string | null, codec: Codec<A>): boolean => {
   const own = describe(codec)

@@ -23,6 +23,7 @@ import type { Chronicle } from "./chronicle.js"
 import { merged } from "./chronicle.js"
 import {
   describe,
+  fillerOf,
   isConverted,
   isForeign,
   isSameDescription,
@@ -325,7 +326,12 @@ export class Written<S, C, R> implements Layout {
     // also if the codec of this node reads them as they are, because others may not
     const foreign = isSameMeaning(description, command)
       ? undefined
-      : { mark, description, decode: commandsOf(commandReaderOf(description, this.machine, precedes)) }
+      : {
+        mark,
+        description,
+        isConverted: isConverted(description, command),
+        decode: commandsOf(commandReaderOf(description, this.machine, precedes))
+      }
     if (this.commands.size >= maxKnown) this.commands.clear()
     this.commands.set(mark, foreign)
     return foreign
@@ -338,9 +344,29 @@ export class Written<S, C, R> implements Layout {
       usual: () => usual()?.command,
       marked: (mark) => {
         const isOlder = mark.startsWith(older)
-        return this.foreign(isOlder ? mark.slice(older.length) : mark, isOlder && usual()?.command === undefined)
+        const foreign = this.foreign(
+          isOlder ? mark.slice(older.length) : mark,
+          isOlder && usual()?.command === undefined
+        )
+        return isJournal && foreign !== undefined ? this.asLogged(foreign) : foreign
       }
     })
+  }
+
+  /** Commands that an earlier release of this node has received get the defaults of that release again. */
+  private asLogged(foreign: Foreign<C>): Foreign<C> {
+    const { description, isConverted, mark } = foreign
+    if (this.previous === undefined || description === undefined || isConverted !== true) return foreign
+    const key = `${mark} in ${this.previous}`
+    if (this.commands.has(key)) return this.commands.get(key)!
+    const logged = parse(this.previous).command
+    const fill = logged === null ? undefined : fillerOf(description, logged)
+    const { decode } = readerOf("command", logged, this.machine.command, false)
+    const found = fill === undefined || this.machine.migration?.command !== undefined
+      ? foreign
+      : { ...foreign, decode: commandsOf<C>({ decode: (reader) => decode(new Reader(fill(reader))) }) }
+    this.commands.set(key, found)
+    return found
   }
 
   /** The codec of batches in the journal. */
@@ -365,7 +391,7 @@ export class Written<S, C, R> implements Layout {
     const { initial } = this
     const { log, snapshot } = durable
     if (log.last === 0 || snapshot !== undefined) initial.reset()
-    if (snapshot === undefined && !initial.isFixed) this.unsaved = { reason: "Initial", index: 1 }
+    if (snapshot === undefined && !initial.isFixed) this.unsaved = { reason: "Entries", index: 1 }
     const foreign = lastForeign(durable)
     if (foreign !== undefined) this.converted(foreign)
     if (snapshot === undefined) return withReadableLog(durable)

@@ -12,10 +12,16 @@ const holdMillis = 2_000
 /** The time before a snapshot that was not kept is requested again. */
 const retryMillis = 1_000
 
+/** The time without a command of an earlier Schema after which a snapshot keeps the defaults that such commands got. */
+const quietMillis = 1_000
+
 /** Why the data of a node would not give its state under other code. */
 export interface Unsaved {
-  /** `Initial`: there is no snapshot. `Converted`: values were filled, removed or migrated. */
-  readonly reason: "Initial" | "Converted"
+  /**
+   * `Entries`: the replay of entries up to `index` needs the initial state, or defaults. `Converted`: values of the state
+   * were filled, removed or migrated, which calls must not see before the snapshot.
+   */
+  readonly reason: "Entries" | "Converted"
   /** The snapshot must contain the log up to this index. */
   readonly index: number
 }
@@ -44,6 +50,8 @@ interface Due {
 export class PromptSnapshot {
   private due: Due | undefined
   private retryAt = 0
+  /** The last command that got defaults, unless a snapshot contains it. */
+  private filled: { readonly index: number; readonly at: number } | undefined
 
   constructor(private readonly port: Port) {}
 
@@ -55,12 +63,21 @@ export class PromptSnapshot {
 
   need({ index, reason }: Unsaved): void {
     const { due } = this
-    if (reason === "Initial" && due !== undefined) return
+    if (reason === "Entries" && due !== undefined) return
     this.due = { reason, index: Math.max(index, due?.index ?? 1), since: undefined, isRequested: false }
+  }
+
+  /** A command of an earlier Schema got defaults. More may follow, for as long as a member has that Schema. */
+  noteFilled(index: number): void {
+    this.filled = { index, at: this.port.now() }
   }
 
   /** Called after each batch of steps with the index that the node has applied. */
   see(applied: number): void {
+    if (this.filled !== undefined && this.port.now() - this.filled.at >= quietMillis) {
+      this.need({ reason: "Entries", index: this.filled.index })
+      if (this.due?.reason === "Entries") this.filled = undefined
+    }
     const { due, port } = this
     if (due === undefined || due.isRequested || port.now() < this.retryAt) return
     const commitIndex = port.commitIndex()
@@ -78,7 +95,7 @@ export class PromptSnapshot {
       if (reply?._tag !== "SnapshotKept") return this.abandoned()
       due.isRequested = false
       // the latest snapshot has this index already
-      if (due.reason === "Initial") this.kept(applied)
+      if (due.reason === "Entries") this.kept(applied)
       else due.index = applied + 1
     })
     if (verdict !== "accepted") due.isRequested = false
@@ -86,6 +103,7 @@ export class PromptSnapshot {
 
   /** A snapshot that this node has made up to `index` is durable. */
   kept(index: number): void {
+    if (this.filled !== undefined && index >= this.filled.index) this.filled = undefined
     if (this.due?.since !== undefined && index >= this.due.index) this.due = undefined
   }
 
@@ -98,6 +116,6 @@ export class PromptSnapshot {
 
   /** Called when a lifetime of the node has ended. The next one reads the data again. */
   forget(): void {
-    this.due = undefined
+    this.due = this.filled = undefined
   }
 }
