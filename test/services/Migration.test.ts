@@ -278,6 +278,52 @@ describe("migrations", () => {
       assert.strictEqual(result, 1)
     }))))
 
+  it.scoped("may change their argument, and keep a value that broke a filter", () =>
+    quiet(going(
+      Effect.gen(function*() {
+        const common = { command: Int, result: Schema.Void, state: Schema.mutable(Schema.Array(Schema.NonNegative)) }
+        const apply = (all: Array<number>, one: number): [Array<number>, undefined] => [[...all, one], undefined]
+        const from = machine("prices", { ...common, initial: [], apply })
+        const state = (all: Array<number>) => all.fill(100 * all[0]!)
+        const { start } = yield* foundation("Raft", abc)
+        const [a] = yield* Effect.forEach(abc, (node) => start(node, from))
+        yield* a!.propose(-7)
+        const next = machine("prices", { ...common, initial: [], apply, version: 2, migration: { from, state } })
+        const replicas = yield* Effect.forEach(abc, (node) => Effect.tap(start(node, next), (one) => one.read(() => 0)))
+        yield* replicas[0]!.propose(1)
+        for (const one of replicas) assert.deepStrictEqual(yield* one.read((all) => all), [-700, 1])
+      }),
+      50
+    )))
+
+  it.scoped("that fail make reads unavailable", () =>
+    quiet(going(Effect.gen(function*() {
+      const { start } = yield* foundation("Raft", ["a"])
+      yield* (yield* start("a", euros)).propose(7)
+      const refused = yield* Effect.flip((yield* start("a", inCents(() => 0.5))).read((cents) => cents))
+      assert.include(refused.message, "fails for the present state")
+    }))))
+
+  it.scoped("are not skipped by a leader that lacks them", () =>
+    quiet(going(
+      Effect.gen(function*() {
+        const { start } = yield* foundation("Raft", abc)
+        const [, , old] = yield* Effect.forEach(abc, (node) => start(node, euros))
+        yield* old!.propose(7)
+        const c = yield* start("c", { ...inCents(), migration: undefined })
+        yield* start("a", inCents())
+        yield* c.transferLeadership({ to: id("c") })
+        const b = yield* start("b", inCents())
+        yield* Effect.sleep("3 seconds")
+        assert.include((yield* c.status).versionChange?.problem, "have different migrations")
+        yield* start("c", inCents())
+        yield* Effect.sleep("7 seconds")
+        assert.strictEqual((yield* b.status).version, 2)
+        assert.strictEqual(yield* b.read((cents) => cents), 700)
+      }),
+      50
+    )))
+
   it.scoped("are refused over PBFT, with the way that it has instead", () =>
     Effect.gen(function*() {
       const { start } = yield* foundation("PBFT", ["a"])

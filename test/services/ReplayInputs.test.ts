@@ -87,6 +87,34 @@ describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("releases on %s"
       })))
   )
 
+  it.scoped("a command of an earlier release keeps the default that it got", () =>
+    quiet(going(
+      Effect.gen(function*() {
+        const withFactor = (factor?: number) =>
+          machine<number, { by: number; factor?: number }, void, number, unknown, void>("sum", {
+            command: Struct({
+              by: Int,
+              ...(factor !== undefined && { factor: optionalWith(Int, { default: () => factor }) })
+            }) as Schema.Schema.AnyNoContext,
+            result: Schema.Void,
+            state: Int,
+            initial: 0,
+            apply: (sum, { by, factor = 1 }) => [sum + by * factor, undefined]
+          })
+        const { crash, start } = yield* foundation(kind, ["a", "b"])
+        const [, b] = yield* Effect.forEach(["a", "b"], (node) => start(node, withFactor()))
+        yield* b!.propose({ by: 1 })
+        const a = yield* start("a", withFactor(1))
+        yield* a.read(() => 0)
+        yield* b!.propose({ by: 100 })
+        yield* a.read(() => 0)
+        if (kind === "a shared log") yield* Effect.sleep("3 seconds") // it has no journal
+        yield* crash("a")
+        assert.strictEqual(yield* (yield* start("a", withFactor(2))).read((sum) => sum), 101)
+      }),
+      50
+    )))
+
   it.scoped("a removed field does not come back with its name", () =>
     quiet(going(Effect.gen(function*() {
       const { crash, start } = yield* foundation(kind, ["a"])
