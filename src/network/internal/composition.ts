@@ -5,9 +5,10 @@
 import type * as AST from "effect/SchemaAST"
 import type { Codec } from "../Codec.js"
 import { AnnotationId } from "./declaredCodec.js"
-import { type Defaults, defaultsOf, noDefaults } from "./defaults.js"
+import { type Defaults, defaultsOf, noDefaults, partsOf } from "./defaults.js"
 import { compositions, derivations, originalOf } from "./derivations.js"
 import { detailed } from "./detail.js"
+import { isOverlapping } from "./overlaps.js"
 import { type Described, unnamed } from "./shape.js"
 
 /** What the bytes of a codec or of a stored description mean. */
@@ -24,6 +25,22 @@ export const isDescribed = <A>(codec: Codec<A>): boolean => codec.format !== und
 
 const hasParts = <A>(codec: Codec<A>): boolean =>
   derivations.has(originalOf(codec)) || (compositions.get(originalOf(codec))?.parts.some(isDescribed) ?? false)
+
+/**
+ * Whether a codec has a union in which one member may drop a part of a value that another keeps. Release 0.2.0 writes
+ * such a value under the first member that accepts it, so its digests are not comparable.
+ */
+export const hasOverlap = <A>(codec: Codec<A>): boolean => {
+  const root = derivations.get(originalOf(codec))?.ast
+  if (root === undefined) return compositions.get(originalOf(codec))?.parts.some(hasOverlap) ?? false
+  const all = new Set([root])
+  for (const ast of all) {
+    const own = ast.annotations[AnnotationId] as Codec<unknown> | undefined // the annotation exists for this
+    if (own === undefined ? ast._tag === "Union" && isOverlapping(ast) : hasOverlap(own)) return true
+    for (const part of partsOf(ast)) all.add(part)
+  }
+  return false
+}
 
 const sides = new WeakMap<object, Side>()
 

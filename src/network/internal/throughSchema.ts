@@ -10,7 +10,7 @@ import { constructorOf, schemaOf } from "./effectTypes.js"
 import { anything, refused } from "./leafCodec.js"
 import type { Compile, Node } from "./schemaCodec.js"
 import { encodedSide, encodingOf } from "./sides.js"
-import { ordered, unfiltered } from "./variants.js"
+import { ordered, preserving, unfiltered } from "./variants.js"
 
 /** A data type of Effect has no transformation around it if it is in a class or a container. */
 export const compileEffectType = (ast: AST.Declaration, go: Compile): Node | undefined => {
@@ -24,8 +24,8 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
   if (foreign !== undefined) {
     return refused(ast, `a ${foreign} has no encoding; annotate its Schema with Codec.AnnotationId, or transform it`)
   }
-  const encoder = (of: AST.AST): Parse => ParseResult.encodeUnknownEither(Schema.make(of))
-  const decoder = (of: AST.AST): Parse => ParseResult.decodeUnknownEither(Schema.make(ordered(of)))
+  const encoder = (of: AST.AST): Parse => ParseResult.encodeUnknownEither(Schema.make(preserving(of)))
+  const decoder = (of: AST.AST): Parse => ParseResult.decodeUnknownEither(Schema.make(ordered(preserving(of))))
   const [encode, decode] = [encoder(ast), decoder(ast)]
   const [encodeAny, decodeAny] = [withoutFilters(ast, encoder), withoutFilters(ast, decoder)]
   const side = ast._tag === "Transformation" ? encodedSide(ast.from) : ast

@@ -1,6 +1,6 @@
 /**
  * Unions: an index, then the member. The member of a value is found by its tag if every member has one, and otherwise
- * by the first guard that accepts the value.
+ * it is the first that accepts the value and keeps the most of it.
  */
 import * as Option from "effect/Option"
 import * as ParseResult from "effect/ParseResult"
@@ -8,6 +8,7 @@ import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
 import { CodecError } from "../Bytes.js"
+import { lossesOf, mayDrop } from "./overlaps.js"
 import type { Compile, Node } from "./schemaCodec.js"
 import { unfiltered } from "./variants.js"
 
@@ -30,17 +31,30 @@ export const compileUnion = (ast: AST.Union, go: Compile): Node => {
 type IndexOf = (value: unknown) => number
 
 /**
- * Returns the position of a value's member, or -1. A stored value that breaks a filter belongs to the member of its
- * type.
+ * Returns the position of a value's member, or -1. A stored value may break a filter of its member, if no other member
+ * accepts it or keeps as much of it.
  */
 export const memberOf = (ast: AST.Union, mode: Pick<Compile, "isStored">): IndexOf => {
   const tagged = byTag(ast)
   if (tagged !== undefined) return tagged
-  const exact = byGuard(ast.types)
-  let typed: IndexOf | undefined
+  const { types } = ast
+  const exact = types.map(guardOf)
+  let typed: ReadonlyArray<Guard> | undefined
+  const typedGuards = () => typed ??= types.map(unfiltered).map(guardOf)
+  const rivals: Array<ReadonlyArray<number>> = []
+  const rivalsOf = (index: number) =>
+    rivals[index] ??= types.flatMap((other, i) => i !== index && mayDrop(types[index]!, other) ? [i] : [])
   return (value) => {
-    const index = exact(value)
-    return index >= 0 || !mode.isStored ? index : (typed ??= byGuard(ast.types.map(unfiltered)))(value)
+    let first = exact.findIndex((guard) => guard(value))
+    if (first < 0 && mode.isStored) first = typedGuards().findIndex((guard) => guard(value))
+    if (first < 0 || rivalsOf(first).length === 0) return first
+    const all = [first, ...rivalsOf(first)]
+    const losses = lossesOf(all.map((i) => types[i]!), value)
+    let best = 0
+    for (const guards of losses[0] === 0 ? [] : mode.isStored ? [exact, typedGuards()] : [exact]) {
+      for (let at = 1; at < all.length; at++) if (losses[at]! < losses[best]! && guards[all[at]!]!(value)) best = at
+    }
+    return all[best]!
   }
 }
 
@@ -96,11 +110,6 @@ const literalsOf = (ast: AST.AST): Map<PropertyKey, AST.LiteralValue> => {
 /** The `_tag` of a TaggedStruct is a literal with a constructor default. */
 const literalOf = (ast: AST.AST): AST.Literal | undefined =>
   ast._tag === "Literal" ? ast : ast._tag === "Transformation" ? literalOf(ast.to) : undefined
-
-const byGuard = (members: ReadonlyArray<AST.AST>): IndexOf => {
-  const guards = members.map(guardOf)
-  return (value) => guards.findIndex((guard) => guard(value))
-}
 
 const guardOf = (ast: AST.AST): Guard => quickGuardOf(ast) ?? ParseResult.is(Schema.make(ast))
 

@@ -3,19 +3,22 @@
  *
  * @internal
  */
+import type * as Effect from "effect/Effect"
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
 import * as ParseResult from "effect/ParseResult"
+import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
 import { constructorOf } from "./effectTypes.js"
+import { isOverlapping, lossesOf } from "./overlaps.js"
 
 type Rewrite = (ast: AST.AST) => AST.AST
 
-/** Applies `change` to each part of a Schema, the innermost first. */
-const rewriting = (change: Rewrite): Rewrite => {
+/** Applies `change` to each part of a Schema, the innermost first. `original` is the part before any change. */
+const rewriting = (change: (ast: AST.AST, original: AST.AST) => AST.AST): Rewrite => {
   const known = new WeakMap<AST.AST, AST.AST>()
   const go: Rewrite = (ast) => {
-    const variant = known.get(ast) ?? change(withParts(ast, go))
+    const variant = known.get(ast) ?? change(withParts(ast, go), ast)
     known.set(ast, variant)
     return variant
   }
@@ -57,6 +60,37 @@ const withParts = (ast: AST.AST, go: Rewrite): AST.AST => {
 
 /** The Schema without its filters. */
 export const unfiltered: Rewrite = rewriting((ast) => ast._tag === "Refinement" ? ast.from : ast)
+
+type Parse = (value: unknown, options: AST.ParseOptions) => Effect.Effect<unknown, ParseResult.ParseIssue>
+
+/** The Schema whose unions first try the members that keep the most of a value. */
+export const preserving: Rewrite = rewriting((ast, original) => {
+  if (ast._tag !== "Union" || original._tag !== "Union" || !isOverlapping(original)) return ast
+  const parser =
+    (parserOf: (schema: Schema.Schema<unknown>) => Parse, isEncoded: boolean) => (...members: Array<AST.AST>) => {
+      const parsers = new Map<string, Parse>()
+      const among = (places: ReadonlyArray<number>) => {
+        const parse = parsers.get(places.join()) ??
+          parserOf(Schema.make<unknown>(AST.Union.make(places.map((i) => members[i]!), ast.annotations)))
+        parsers.set(places.join(), parse)
+        return parse
+      }
+      return (value: unknown, options: AST.ParseOptions) => {
+        const losses = lossesOf(original.types, value, isEncoded)
+        const from = (least: number): ReturnType<Parse> => {
+          const parsed = among(losses.flatMap((loss, i) => loss === least ? [i] : []))(value, options)
+          const rest = losses.filter((loss) => loss > least)
+          return rest.length === 0 ? parsed : ParseResult.orElse(parsed, () => from(Math.min(...rest)))
+        }
+        return from(Math.min(...losses))
+      }
+    }
+  return new AST.Declaration(
+    ast.types,
+    parser(ParseResult.decodeUnknown, true),
+    parser(ParseResult.encodeUnknown, false)
+  )
+})
 
 /**
  * The Schema that decodes a `HashMap` and a `HashSet` in the order in which they were encoded.

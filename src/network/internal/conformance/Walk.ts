@@ -47,9 +47,13 @@ export class Walk {
     return this.onWarning !== undefined
   }
 
+  get isInState(): boolean {
+    return this.root === "state"
+  }
+
   /** Whether the value is the state itself, or one of the parts that `Codec.combine` gives it. */
   get isAtState(): boolean {
-    return this.keys.length === 0 && this.root === "state"
+    return this.keys.length === 0 && this.isInState
   }
 
   /** Visits the part at a key, if it has changed. */

@@ -23,7 +23,7 @@ import { memberOf } from "../unionCodec.js"
 import * as Collections from "./collections.js"
 import { roundTrip } from "./roundTrip.js"
 import { struct } from "./structs.js"
-import type { Conform } from "./Walk.js"
+import type { Conform, Walk } from "./Walk.js"
 import { breach, nothing } from "./Walk.js"
 
 /** `ofCodec` conforms the declarations that have a codec of their own. */
@@ -82,7 +82,7 @@ const conformerOf = (ast: AST.AST, context: Context): Conform => {
     case "TypeLiteral":
       return typeLiteral(ast, context, false)
     case "Union":
-      return union(ast, context.go)
+      return union(ast, context)
     case "Suspend":
       return nested(lazily(() => context.go(ast.f())))
     case "Declaration":
@@ -184,20 +184,31 @@ const typeLiteral = (ast: AST.TypeLiteral, { go, isParsed }: Context, isClass: b
   )
 }
 
-const union = (ast: AST.Union, go: Part): Conform => {
+const union = (ast: AST.Union, { go, isParsed }: Context): Conform => {
   const members = ast.types.map(go)
-  const guarded = memberOf(ast, { isStored: true })
+  const [stored, valid] = [memberOf(ast, { isStored: true }), memberOf(ast, { isStored: false })]
+  // only a state may break a filter in order to keep a field, and the parser of Effect never does
+  const guarded = (value: unknown, walk: Walk): number => {
+    const index = walk.isInState && !isParsed ? -1 : valid(value)
+    return index < 0 ? stored(value) : index
+  }
   // the guard of a member would visit the whole value, also for `optional` and `NullOr`
   const objects = ast.types.flatMap((member, i) => isPrimitive(member) ? [] : [i])
   const indexOf = objects.length !== 1
     ? guarded
-    : (value: unknown) => typeof value === "object" && value !== null ? objects[0]! : guarded(value)
+    : (value: unknown, walk: Walk) => typeof value === "object" && value !== null ? objects[0]! : guarded(value, walk)
   const conform: Conform = (value, before, walk) => {
-    const index = indexOf(value)
+    const index = indexOf(value, walk)
     if (index < 0) return walk.expect(String(ast), value)
-    const conformed = members[index]!(value, before !== nothing && indexOf(before) === index ? before : nothing, walk)
+    const conformed = members[index]!(
+      value,
+      before !== nothing && indexOf(before, walk) === index ? before : nothing,
+      walk
+    )
     // without its excess fields the value may belong to an earlier member
-    return Object.is(conformed, value) || indexOf(conformed) >= index ? conformed : conform(conformed, before, walk)
+    return Object.is(conformed, value) || indexOf(conformed, walk) >= index
+      ? conformed
+      : conform(conformed, before, walk)
   }
   return conform
 }
