@@ -9,6 +9,7 @@ import * as HashSet from "effect/HashSet"
 import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
+import * as SortedSet from "effect/SortedSet"
 import { constructorOf } from "./effectTypes.js"
 import { isOverlapping, lossesOf } from "./overlaps.js"
 
@@ -93,19 +94,22 @@ export const preserving: Rewrite = rewriting((ast, original) => {
 })
 
 /**
- * The Schema that decodes a `HashMap` and a `HashSet` in the order in which they were encoded.
+ * The Schema that decodes a `HashMap`, a `HashSet` and a `SortedSet` in the order in which they were encoded.
  *
- * Each copy of such a collection swaps the first two keys that have the same hash. Encoding and decoding make three
- * copies together, so this Schema makes a fourth one.
+ * Each copy of such a collection swaps the first two keys that have the same hash, or reverses the elements of the same
+ * rank. Encoding and decoding make three copies together, so this Schema makes a fourth one.
  */
 export const ordered: Rewrite = rewriting((ast) => {
   if (ast._tag !== "Transformation" || ast.to._tag !== "Declaration") return ast
   const { annotations, from, to, transformation } = ast
-  const name = constructorOf(to)
-  if (!AST.isFinalTransformation(transformation) || (name !== "effect/HashMap" && name !== "effect/HashSet")) return ast
+  if (!AST.isFinalTransformation(transformation) || !reordering.includes(constructorOf(to))) return ast
   const decode: typeof transformation.decode = (...given) => ParseResult.map(transformation.decode(...given), copyOf)
   return new AST.Transformation(from, to, new AST.FinalTransformation(decode, transformation.encode), annotations)
 })
 
-const copyOf = (all: unknown): unknown =>
-  HashMap.isHashMap(all) ? HashMap.fromIterable(all) : HashSet.isHashSet(all) ? HashSet.fromIterable(all) : all
+const reordering: ReadonlyArray<string | undefined> = ["effect/HashMap", "effect/HashSet", "effect/SortedSet"]
+
+const copyOf = (all: unknown): unknown => {
+  if (SortedSet.isSortedSet(all)) return SortedSet.union(SortedSet.filter(all, () => false), all)
+  return HashMap.isHashMap(all) ? HashMap.fromIterable(all) : HashSet.isHashSet(all) ? HashSet.fromIterable(all) : all
+}

@@ -132,36 +132,36 @@ const inMemory = (node: Node<unknown>, visit: Visit): void => {
   else if (node.bitmap !== 0) { for (const child of childrenOf(node)) inMemory(child, visit) }
 }
 
-/** A collection of Effect that is read as an array. */
-const sequence = <A>(
-  name: string,
-  is: (value: unknown) => value is A,
-  toArray: (all: A) => ReadonlyArray<unknown>,
-  make: (items: ReadonlyArray<unknown>, like: A) => A
-) =>
-(item: Conform): Conform => {
+export const chunk = (item: Conform): Conform => {
   const items = array(item)
   return (value, before, walk) => {
-    if (!is(value)) return walk.expect(name, value)
-    const all = toArray(value)
-    const conformed = items(all, is(before) ? toArray(before) : nothing, walk)
-    return conformed === all ? value : make(conformed as ReadonlyArray<unknown>, value) // `array` returns an array
+    if (!Chunk.isChunk(value)) return walk.expect("a Chunk", value)
+    const all = Chunk.toReadonlyArray(value)
+    const conformed = items(all, Chunk.isChunk(before) ? Chunk.toReadonlyArray(before) : nothing, walk)
+    return conformed === all ? value : Chunk.unsafeFromArray(conformed as ReadonlyArray<unknown>) // see `array`
   }
 }
 
-export const chunk = sequence<Chunk.Chunk<unknown>>(
-  "a Chunk",
-  Chunk.isChunk,
-  Chunk.toReadonlyArray,
-  (items) => Chunk.unsafeFromArray(items)
-)
+/** `empty` has the order of the Schema. */
+export const sortedSet = (item: Conform, empty: SortedSet.SortedSet<unknown>): Conform => {
+  const items = array(item)
+  const order = orderOf(empty)
+  return (value, before, walk) => {
+    if (!SortedSet.isSortedSet(value)) return walk.expect("a SortedSet", value)
+    const all = Array.from(value)
+    const conformed = items(all, SortedSet.isSortedSet(before) ? Array.from(before) : nothing, walk)
+    if (conformed === all && order !== undefined && orderOf(value) === order) return value
+    // `array` returns an array. An element is inserted before those of the same rank.
+    const sorted = SortedSet.union(empty, (conformed as ReadonlyArray<unknown>).toReversed())
+    return SortedSet.size(sorted) < all.length ? walk.fail(merged) : sorted
+  }
+}
 
-export const sortedSet = sequence<SortedSet.SortedSet<unknown>>(
-  "a SortedSet",
-  SortedSet.isSortedSet,
-  (all) => Array.from(all),
-  (items, like) => SortedSet.union(SortedSet.filter(like, () => false), items)
-)
+/** Effect has no public way to read the order. A set whose order is unknown is sorted again. */
+const orderOf = (all: SortedSet.SortedSet<unknown>): unknown =>
+  Predicate.hasProperty(all, "keyTree") && Predicate.hasProperty(all.keyTree, "_ord") ? all.keyTree._ord : undefined
+
+const merged = "two keys are equal after they are stored"
 
 export const list = (item: Conform): Conform => {
   const items = array(item)
@@ -178,10 +178,21 @@ export const list = (item: Conform): Conform => {
   }
 }
 
-/** A key remains the same object, because another one could have another hash. */
+/** Returns the key itself if nothing tells it from the stored one. */
 const hashKey = (key: Conform): Conform => (value, before, walk) => {
-  if (!Equal.equals(key(value, before, walk), value)) walk.warn("the key is not equal to itself after it is stored")
-  return value
+  const conformed = key(value, before, walk)
+  if (Equal.equals(conformed, value)) return isAlike(conformed, value) ? value : conformed
+  walk.warn("the key is not equal to itself after it is stored")
+  return conformed
+}
+
+/** Whether two values have the same classes and the same fields in the same order, which `Equal` may ignore. */
+const isAlike = (a: unknown, b: unknown): boolean => {
+  if (Object.is(a, b)) return true
+  if (!Predicate.isObject(a) || !Predicate.isObject(b)) return false
+  const [own, others] = [Object.entries(a), Object.entries(b)]
+  return Object.getPrototypeOf(a) === Object.getPrototypeOf(b) && own.length === others.length &&
+    own.every(([name, one], i) => name === others[i]![0] && isAlike(one, others[i]![1]))
 }
 
 export const hashMap = (key: Conform, member: Conform): Conform => {
@@ -192,11 +203,13 @@ export const hashMap = (key: Conform, member: Conform): Conform => {
     let all = value
     for (const [at, one] of changesOf(value, earlier)) {
       const known = HashMap.get(earlier, at)
-      if (Option.isNone(known)) walk.part(at, name, at, nothing)
+      // `set` also replaces a key by an equal one
+      const stored = Option.isNone(known) || typeof at === "object" ? walk.part(at, name, at, nothing) : at
       const conformed = walk.part(at, member, one, Option.isNone(known) ? nothing : known.value)
-      if (!Object.is(conformed, one)) all = HashMap.set(all, at, conformed)
+      if (!Object.is(stored, at)) all = HashMap.set(HashMap.remove(all, at), stored, conformed)
+      else if (!Object.is(conformed, one)) all = HashMap.set(all, at, conformed)
     }
-    return all
+    return HashMap.size(all) < HashMap.size(value) ? walk.fail(merged) : all
   }
 }
 
@@ -206,10 +219,12 @@ export const hashSet = (item: Conform): Conform => {
     if (!HashSet.isHashSet(value)) return walk.expect("a HashSet", value)
     const earlier = HashSet.isHashSet(before) ? before : HashSet.empty<unknown>()
     const [own, other] = [keysOf(value), keysOf(earlier)]
+    let all = value
     for (const one of own === undefined || other === undefined ? value : changesOf(own, other).map(([key]) => key)) {
-      if (!HashSet.has(earlier, one)) walk.part(one, name, one, nothing)
+      const stored = typeof one === "object" || !HashSet.has(earlier, one) ? walk.part(one, name, one, nothing) : one
+      if (!Object.is(stored, one)) all = HashSet.add(HashSet.remove(all, one), stored)
     }
-    return value
+    return HashSet.size(all) < HashSet.size(value) ? walk.fail(merged) : all
   }
 }
 

@@ -11,6 +11,7 @@ import * as Option from "effect/Option"
 import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
+import * as SortedSet from "effect/SortedSet"
 import { maxDepth } from "../../Bytes.js"
 import type { Codec } from "../../Codec.js"
 import { AnnotationId, isKnown } from "../declaredCodec.js"
@@ -306,7 +307,7 @@ const structOf = (ast: AST.Transformation): AST.TypeLiteral | undefined =>
 const transformation = (ast: AST.Transformation, context: Context): Conform => {
   const { go, isParsed, parsed } = context
   const { from, to } = ast
-  const known = to._tag === "Declaration" ? collection(from, to, parsed) : undefined
+  const known = to._tag === "Declaration" ? collection(ast, to, parsed) : undefined
   if (known !== undefined) return known
   if (to._tag === "Declaration" && constructorOf(to) === "Data" && isTypeOf(from, to.typeParameters[0])) {
     return data(parsed(from))
@@ -331,7 +332,8 @@ const data = (content: Conform): Conform => (value, before, walk) => {
 }
 
 /** The collections of Effect that their Schemas encode as arrays. */
-const collection = (from: AST.AST, to: AST.Declaration, parsed: Part): Conform | undefined => {
+const collection = (ast: AST.Transformation, to: AST.Declaration, parsed: Part): Conform | undefined => {
+  const { from } = ast
   const item = from._tag === "TupleType" && from.elements.length === 0 && from.rest.length === 1
     ? from.rest[0]!.type
     : undefined
@@ -347,8 +349,10 @@ const collection = (from: AST.AST, to: AST.Declaration, parsed: Part): Conform |
       return has(item) ? Collections.chunk(parsed(item)) : undefined
     case "effect/List":
       return has(item) ? Collections.list(parsed(item)) : undefined
-    case "effect/SortedSet":
-      return has(item) ? Collections.sortedSet(parsed(item)) : undefined
+    case "effect/SortedSet": {
+      const empty = Either.getOrUndefined(ParseResult.decodeUnknownEither(Schema.make(ast))([]))
+      return has(item) && SortedSet.isSortedSet(empty) ? Collections.sortedSet(parsed(item), empty) : undefined
+    }
     default:
       return undefined
   }
