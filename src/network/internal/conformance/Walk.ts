@@ -29,8 +29,8 @@ const shownKeys = 6
 export class Walk {
   /** The nesting, as a `Writer` counts it. */
   depth = 0
-  /** Set while excess fields are expected. */
-  isSilent = false
+  /** An object whose excess fields are expected, because other codecs write them. */
+  shared: unknown = nothing
   private readonly keys: Array<unknown> = []
 
   constructor(

@@ -10,6 +10,7 @@
  *
  * @internal
  */
+import * as Predicate from "effect/Predicate"
 import type { Node } from "../../../core/internal/trie.js"
 import type { PageReader } from "../../../core/Pages.js"
 import { PersistentMap } from "../../../core/PersistentMap.js"
@@ -111,6 +112,11 @@ const derive = (codec: Codec<unknown> & { readonly values?: Values<unknown> }): 
   return isLarge ? unchecked : shortRoundTrip(codec)
 }
 
+/** Whether a plain object has some fields of a value, and has changed none of them. */
+const isSelection = (part: unknown, value: unknown): boolean =>
+  Predicate.isRecord(part) && Predicate.isRecord(value) && Object.getPrototypeOf(part) === Object.prototype &&
+  Object.keys(part).every((key) => Object.is(part[key], value[key]))
+
 const combined = ({ codecs, join, split }: Combination): Conform => {
   const parts = codecs.map(conformerOf)
   const partsOf = (value: unknown): ReadonlyArray<unknown> | undefined => {
@@ -128,10 +134,11 @@ const combined = ({ codecs, join, split }: Combination): Conform => {
       const one = given[i]
       const known = earlier === undefined ? nothing : earlier[i]
       // `split` may give the whole value to a codec that writes some of its fields
-      walk.isSilent = one === value
+      const { shared } = walk
+      if (one === value) walk.shared = value
       const conformed = Object.is(one, known) ? one : part(one, known, walk)
-      walk.isSilent = false
-      isSame &&= one === value || Object.is(conformed, one)
+      walk.shared = shared
+      isSame &&= Object.is(conformed, one) || (one === value && isSelection(conformed, value))
       return conformed
     })
     return isSame ? value : join(...all as never) // one for each codec, in their order

@@ -53,7 +53,9 @@ export const struct = (fields: ReadonlyArray<Field>, entries: Entries | undefine
     for (const key of keys) {
       if (names.has(key)) continue
       if (entries !== undefined) take(key)
-      else if (!isClass && !walk.isSilent) walk.warn(`the Schema has no field ${JSON.stringify(key)}, so it is dropped`)
+      else if (!isClass && value !== walk.shared) {
+        walk.warn(`the Schema has no field ${JSON.stringify(key)}, so it is dropped`)
+      }
     }
     return copy
   }
