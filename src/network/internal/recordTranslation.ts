@@ -37,6 +37,15 @@ export const mayHaveField = ({ entries }: Struct<Described>): boolean =>
  */
 export type ReadEntries = (reader: Reader, writer: Writer, fields: Array<Uint8Array | undefined>) => number
 
+const [anEntry, aRenamedField] = ["an entry of a record", "a field that was renamed to this key"]
+
+/** The names, on either side of the Schema, that fields have got and that were free for entries before. */
+const newNamesOf = (from: Struct<Described>, fields: ReadonlyArray<Field<Described>>): ReadonlyArray<string> =>
+  fields.flatMap(({ name, alias = name }) => [
+    ...(from.fields.some((field) => field.name === name) ? [] : [name]),
+    ...(from.fields.some((field) => (field.alias ?? field.name) === alias) ? [] : [alias])
+  ])
+
 /** `added` are the positions of the reader's fields that no written field fills. */
 export const entriesOf = (
   out: Relation,
@@ -52,7 +61,10 @@ export const entriesOf = (
     const value = go(before.value, of)
     return [name, { at, run: out.use(name, value) }] as const
   }))
-  if (moves.size > 0) out.isDirect = false
+  const taken = mayHaveField(from) ? newNamesOf(from, to.fields.filter((_, at) => !added.includes(at))) : []
+  for (const name of taken) out.note("removed", anEntry, aRenamedField, name)
+  const hasNames = moves.size + taken.length > 0
+  if (hasNames) out.isDirect = false
   const other = "an entry with another key"
   if (after === undefined) out.note("removed", other, say({ shape: to }))
   const key = after === undefined ? refusing(other, say({ shape: to })) : out.use("[key]", go(before.key, after.key))
@@ -61,7 +73,9 @@ export const entriesOf = (
     let written = 0
     for (let count = reader.count(); count > 0; count--) {
       const start = reader.offset
-      const move = moves.size === 0 ? undefined : moves.get(reader.string())
+      const name = hasNames ? reader.string() : undefined
+      if (name !== undefined && taken.includes(name)) throw new Refusal(anEntry, aRenamedField, name)
+      const move = name === undefined ? undefined : moves.get(name)
       if (move !== undefined) {
         fields[move.at] = bytesOf((scratch) => move.run(reader, scratch))
         continue
