@@ -1,0 +1,26 @@
+/** A field and an entry of a record are keys of the same object. */
+import { expect, it } from "@effect/vitest"
+import * as Either from "effect/Either"
+import * as Schema from "effect/Schema"
+import * as Codec from "synod/network/Codec"
+import * as SchemaChange from "synod/network/SchemaChange"
+
+const { Int, Struct } = Schema
+
+const entries = Schema.Record({ key: Schema.String, value: Int })
+const Before = Struct({ a: Int }, entries)
+const After = Struct({ b: Schema.propertySignature(Int).pipe(Schema.fromKey("a")) }, entries)
+
+it("a field cannot get a name that an entry may have", () => {
+  expect(SchemaChange.check(Before, After)).toMatchObject({ _tag: "Unsafe", differences: [{ path: "b" }] })
+  expect(SchemaChange.check(Schema.Chunk(Before), Schema.Chunk(After))._tag).toBe("Unsafe")
+  expect(SchemaChange.check(After, After)._tag).toBe("Safe")
+})
+
+it("only a value with such an entry is refused", () => {
+  const decode = Either.getOrThrow(SchemaChange.decoder(SchemaChange.describe(Before), After))
+  const read = (value: typeof Before.Type) =>
+    decode(new Codec.Reader(Codec.encodeSync(Codec.fromSchema(Before), value)))
+  expect(read({ a: 1, c: 2 })).toEqual({ b: 1, c: 2 })
+  expect(() => read({ a: 1, b: 2 })).toThrow("b: an entry of a record was written")
+})

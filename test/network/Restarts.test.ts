@@ -1,0 +1,83 @@
+/** After a command a state is what a restart would read, or the command fails. */
+import { describe, expect, it } from "@effect/vitest"
+import * as Data from "effect/Data"
+import * as HashMap from "effect/HashMap"
+import * as HashSet from "effect/HashSet"
+import * as Order from "effect/Order"
+import * as Schema from "effect/Schema"
+import * as SortedSet from "effect/SortedSet"
+import { PersistentMap } from "synod/core/PersistentMap"
+import * as Prng from "synod/core/Prng"
+import * as Codec from "synod/network/Codec"
+import { conform, misfitIn } from "../../src/network/internal/conformance/conformance.js"
+import { nothing, Walk } from "../../src/network/internal/conformance/Walk.js"
+
+const { Int, Struct } = Schema
+
+const kept = <A>(codec: Codec.Codec<A>, value: A, before: A | typeof nothing = nothing): A =>
+  conform(codec, value, before, new Walk("state"))
+
+const reloaded = <A>(codec: Codec.Codec<A>, value: A): A => Codec.decodeSync(codec, Codec.encodeSync(codec, value))
+
+const Key = Schema.Data(Struct({ a: Int, b: Int }))
+const maps = Codec.fromSchema(Schema.HashMap({ key: Key, value: Int }))
+const sets = Codec.fromSchema(Schema.HashSet(Key))
+
+describe("a state after a command", () => {
+  it("law: the keys of a HashMap and a HashSet are those that a restart reads", () => {
+    const law = <A extends Iterable<unknown>>(codec: Codec.Codec<A>, empty: A, add: (all: A, key: never) => A) => {
+      const random = Prng.make(1)
+      let [state, failures] = [empty, 0]
+      for (let step = 0; step < 200; step++) {
+        const [a, b] = [random.below(6), random.below(6)]
+        const next = add(state, Data.struct([{ a, b }, { b, a }, { a, b, z: step }][random.below(3)]!) as never)
+        if (misfitIn(codec, next, state) !== undefined) failures++
+        else {
+          state = kept(codec, next, state)
+          expect([...state].length).toBe([...next].length)
+          expect(JSON.stringify([...state])).toBe(JSON.stringify([...reloaded(codec, state)]))
+        }
+      }
+      expect(failures).toBeGreaterThan(0)
+      expect([...state].length).toBeGreaterThan(20)
+    }
+    let count = 0
+    law(maps, HashMap.empty(), (all, key) => HashMap.set(all, key, count++))
+    law(sets, HashSet.empty(), (all, key) => HashSet.add(all, key))
+  })
+
+  it("two keys that become one fail the command", () => {
+    const all = HashMap.make([Data.struct({ a: 1, b: 1, z: 1 }), 1], [Data.struct({ a: 1, b: 1, z: 2 }), 2])
+    expect(misfitIn(maps, all, nothing)).toBe("state: two keys are equal after they are stored")
+  })
+
+  it("a SortedSet gets the order of its Schema", () => {
+    const codec = Codec.fromSchema(Schema.SortedSet(Int, Order.number))
+    const one = kept(codec, SortedSet.make(Order.reverse(Order.number))(1))
+    expect([...SortedSet.add(one, 2)]).toEqual([1, 2])
+    expect(kept(codec, one)).toBe(one)
+    const byParity = Codec.fromSchema(Schema.SortedSet(Int, Order.mapInput(Order.number, (n: number) => n % 2)))
+    const ties = kept(byParity, SortedSet.make(Order.number)(1, 2, 3, 4, 5))
+    expect([[...ties], [...reloaded(byParity, ties)]]).toEqual([[2, 4, 1, 3, 5], [2, 4, 1, 3, 5]])
+  })
+
+  it("a part of a combination conforms also if it is the whole value", () => {
+    const Item = Struct({ a: Int })
+    const item = { a: 1, password: 2 }
+    const map = Codec.combine(
+      [Codec.fromSchema(Int), Codec.persistentMap(Codec.fromSchema(Item))],
+      (all: PersistentMap<typeof Item.Type>) => [all.size, all],
+      (_, all) => all
+    )
+    expect(kept(map, PersistentMap.from([["k", item]])).get("k")).toEqual({ a: 1 })
+    const record = Codec.combine(
+      [Codec.fromSchema(Struct({ item: Item })), Codec.fromSchema(Int)],
+      (all: { item: typeof Item.Type; n: number }) => [all, all.n],
+      ({ item }, n) => ({ item, n })
+    )
+    const warnings: Array<string> = []
+    const walk = new Walk("state", (reason) => warnings.push(reason))
+    expect(conform(record, { item, n: 1 }, nothing, walk)).toEqual({ item: { a: 1 }, n: 1 })
+    expect(warnings).toEqual([`the Schema has no field "password", so it is dropped`])
+  })
+})
