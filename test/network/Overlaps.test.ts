@@ -32,7 +32,7 @@ const memberOf = (random: ReturnType<typeof Prng.make>) => {
   const names = ["a", "b", "c", "d"].filter((_, i) => random.below(2) === 0 || i === random.below(4))
   const fields = ["e", ...names].map((name, i) => [name, i === 0 || random.below(2) === 0 ? optional(Int) : Int])
   return {
-    schema: Struct(Object.fromEntries(fields)) as Any,
+    schema: Schema.make<unknown>(Struct(Object.fromEntries(fields)).ast),
     value: Object.fromEntries(names.map((name) => [name, 1]))
   }
 }

@@ -53,11 +53,11 @@ describe("a state after a command", () => {
 
   it("a SortedSet gets the order of its Schema", () => {
     const codec = Codec.fromSchema(Schema.SortedSet(Int, Order.number))
-    const one = kept(codec, SortedSet.make(Order.reverse(Order.number))(1))
+    const one = kept(codec, SortedSet.fromIterable(Array.of(1), Order.reverse(Order.number)))
     expect([...SortedSet.add(one, 2)]).toEqual([1, 2])
     expect(kept(codec, one)).toBe(one)
     const byParity = Codec.fromSchema(Schema.SortedSet(Int, Order.mapInput(Order.number, (n: number) => n % 2)))
-    const ties = kept(byParity, SortedSet.make(Order.number)(1, 2, 3, 4, 5))
+    const ties = kept(byParity, SortedSet.fromIterable(Array.of(1, 2, 3, 4, 5), Order.number))
     expect([[...ties], [...reloaded(byParity, ties)]]).toEqual([[2, 4, 1, 3, 5], [2, 4, 1, 3, 5]])
   })
 
@@ -70,9 +70,9 @@ describe("a state after a command", () => {
       (_, all) => all
     )
     expect(kept(map, PersistentMap.from([["k", item]])).get("k")).toEqual({ a: 1 })
-    const record = Codec.combine(
+    const record = Codec.combine<{ item: typeof Item.Type; n: number }, [{ readonly item: typeof Item.Type }, number]>(
       [Codec.fromSchema(Struct({ item: Item })), Codec.fromSchema(Int)],
-      (all: { item: typeof Item.Type; n: number }) => [all, all.n],
+      (all) => [all, all.n],
       ({ item }, n) => ({ item, n })
     )
     const warnings: Array<string> = []
