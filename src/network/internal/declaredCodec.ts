@@ -35,7 +35,7 @@ export const compile = (ast: AST.Declaration, go: Compile): Node | undefined => 
       encode: (value, w) => own.encode(value, w),
       decode: (r) => own.decode(r),
       isEmpty: false,
-      shape: { kind: "codec", format: own.format ?? nameOf(ast), digest: own.digest }
+      shape: { kind: "codec", format: own.format ?? nameOf(ast), codec: own }
     }
   }
   const annotation = ast.annotations[AST.TypeConstructorAnnotationId]

@@ -12,6 +12,7 @@ import { CodecError, type Reader, type Writer } from "../Bytes.js"
 import * as declared from "./declaredCodec.js"
 import * as dynamic from "./dynamicCodec.js"
 import { anything, checked, compileEnums, constant, defect, leaf, refused, symbol } from "./leafCodec.js"
+import { OmittingWriter } from "./OmittingWriter.js"
 import { padded } from "./padded.js"
 import { type Field, recordOf } from "./recordCodec.js"
 import { branded, type Described, nameOf, ruleOf } from "./shape.js"
@@ -296,7 +297,7 @@ const encodeOptional = (
   for (let i = 0; i < mask; i++) writer.u8(0)
   for (let i = 0; i < optional.length; i++) {
     const [name, node] = optional[i]!
-    if (record[name] === undefined && !(name in record)) continue
+    if (record[name] === undefined && (!(name in record) || writer instanceof OmittingWriter)) continue
     writer.bytes[at + (i >> 3)]! |= 1 << (i & 7)
     node.encode(record[name], writer)
   }

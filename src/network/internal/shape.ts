@@ -5,8 +5,8 @@
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as AST from "effect/SchemaAST"
-import type { Digest } from "../../core/Canonical.js"
 import type { Reader, Writer } from "../Bytes.js"
+import type { Codec } from "../Codec.js"
 
 export interface Described {
   readonly shape: Shape<Described>
@@ -87,7 +87,7 @@ export interface HandWritten<N> {
   /** The shape of the codec, if it is known besides the format. It is a detail. */
   readonly of?: N
   /** Never stored. */
-  readonly digest?: ((value: unknown, into: Digest) => Iterable<void>) | undefined
+  readonly codec?: Codec<unknown>
 }
 
 export const leaves = ["string", "number", "boolean", "bigint", "bytes", "date", "unknown", "never"] as const

@@ -5,14 +5,20 @@
  * The codec of a Schema knows the parts of a value. A codec that was written by hand may have its own `digest`, which
  * may cache the digests of unchanged parts.
  *
+ * A lenient digest takes an optional field that is `undefined` for an absent one. It reads the whole state, because the
+ * digests that a `PersistentMap` caches, and stores in its pages, are exact.
+ *
  * @internal
  */
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
 import { Digest } from "../../core/Canonical.js"
+import type { PersistentMap } from "../../core/PersistentMap.js"
 import type { Codec } from "../../network/Codec.js"
 import { Writer } from "../../network/Codec.js"
-import { derivations } from "../../network/internal/derivations.js"
+import { combinations } from "../../network/internal/combinations.js"
+import { compositions, derivations, originalOf } from "../../network/internal/derivations.js"
+import { OmittingWriter } from "../../network/internal/OmittingWriter.js"
 import type { Described, Struct } from "../../network/internal/shape.js"
 
 /** The approximate number of bytes between two pauses. A single value without parts may be longer. */
@@ -25,16 +31,71 @@ export function* digestOf<A>(codec: Codec<A>, value: A): Generator<void, Digest>
   if (codec.digest !== undefined) yield* codec.digest(value, digest)
   else if (node === undefined) yield* encoded(codec, value, digest)
   else {
-    const parts = new Parts(digest)
+    const parts = new Parts(digest, false)
     yield* walk(node, value, parts)
     parts.flush()
   }
   return digest
 }
 
+/** Equal for states that differ only in whether optional fields are absent or `undefined`. */
+export function* lenientDigestOf<A>(codec: Codec<A>, value: A): Generator<void, Digest> {
+  const parts = new Parts(new Digest(), true)
+  yield* lenient(codec as Codec<unknown>, value, parts) // it receives only the values of this codec
+  parts.flush()
+  return parts.digest
+}
+
+function* lenient(codec: Codec<unknown>, value: unknown, parts: Parts): Generator<void> {
+  const node = derivations.get(originalOf(codec))?.node
+  const composition = compositions.get(originalOf(codec))
+  const combination = combinations.get(codec.encode)
+  if (node !== undefined) yield* walk(node, value, parts)
+  else if (combination !== undefined) {
+    const all = combination.split(value as never) // a value of this codec, here and below
+    for (const [i, part] of combination.codecs.entries()) yield* lenient(part, all[i], parts)
+  } else if (composition?.kind === "persistentMap") {
+    const map = value as PersistentMap<unknown>
+    parts.writer.varint(map.size)
+    for (const [key, one] of map) {
+      parts.writer.string(key)
+      yield* lenient(composition.parts[0]!, one, parts)
+    }
+  } else if (composition !== undefined) yield* lenient(composition.parts[0]!, value, parts) // `Codec.cached`
+  else {
+    parts.flush()
+    yield* codec.digest?.(value, parts.digest) ?? encoded(codec, value, parts.digest, new OmittingWriter())
+  }
+}
+
+/** Whether states with different digests may have equal lenient ones. */
+export const hasOptionalFields = <A>(codec: Codec<A>): boolean => {
+  const node = derivations.get(originalOf(codec))?.node
+  if (node === undefined) return compositions.get(originalOf(codec))?.parts.some(hasOptionalFields) === true
+  const nodes = new Set([node])
+  for (const { shape } of nodes) {
+    if (shape.kind === "struct" && shape.fields.some(({ optional }) => optional)) return true
+    if (shape.kind === "codec" && shape.codec !== undefined && hasOptionalFields(shape.codec)) return true
+    for (const child of childrenOf(shape)) nodes.add(child)
+  }
+  return false
+}
+
+const childrenOf = (shape: Described["shape"]): ReadonlyArray<Described> => {
+  switch (shape.kind) {
+    case "struct":
+      return [...shape.fields.map(({ of }) => of), ...shape.entries === undefined ? [] : [shape.entries.value]]
+    case "tuple":
+      return [...shape.elements.map(({ of }) => of), ...shape.rest]
+    case "union":
+      return shape.members
+    default:
+      return "of" in shape ? [shape.of ?? []].flat() : []
+  }
+}
+
 /** Runs in steps if the codec has them. */
-function* encoded<A>(codec: Codec<A>, value: A, digest: Digest): Generator<void> {
-  const writer = new Writer()
+function* encoded<A>(codec: Codec<A>, value: A, digest: Digest, writer = new Writer()): Generator<void> {
   if (codec.steps === undefined) codec.encode(value, writer)
   else yield* codec.steps(value, writer)
   for (let at = 0; at < writer.length; at += partBytes) {
@@ -45,8 +106,10 @@ function* encoded<A>(codec: Codec<A>, value: A, digest: Digest): Generator<void>
 
 /** Collects bytes, so that small values need no separate call. */
 class Parts {
-  readonly writer = new Writer(2 * partBytes)
-  constructor(readonly digest: Digest) {}
+  readonly writer: Writer
+  constructor(readonly digest: Digest, readonly isLenient: boolean) {
+    this.writer = new (isLenient ? OmittingWriter : Writer)(2 * partBytes)
+  }
 
   get isFull(): boolean {
     return this.writer.length >= partBytes
@@ -59,7 +122,7 @@ class Parts {
 }
 
 function* walk(node: Described, value: unknown, parts: Parts): Generator<void> {
-  const inner = partsOf(node, value)
+  const inner = partsOf(node, value, parts.isLenient)
   if (inner !== undefined) {
     for (const { of, value } of inner) {
       if (isLong(of)) yield* walk(of, value, parts)
@@ -68,9 +131,11 @@ function* walk(node: Described, value: unknown, parts: Parts): Generator<void> {
         if (parts.isFull) yield parts.flush()
       }
     }
-  } else if (node.shape.kind === "codec" && node.shape.digest !== undefined) {
+  } else if (node.shape.kind === "codec" && parts.isLenient && node.shape.codec !== undefined) {
+    yield* lenient(node.shape.codec, value, parts)
+  } else if (node.shape.kind === "codec" && node.shape.codec?.digest !== undefined) {
     parts.flush()
-    yield* node.shape.digest(value, parts.digest)
+    yield* node.shape.codec.digest(value, parts.digest)
   } else if (HashMap.isHashMap(value) || HashSet.isHashSet(value)) {
     // equal maps may have another order, for example after a snapshot if two keys have the same hash
     parts.flush()
@@ -92,7 +157,7 @@ interface Part {
 }
 
 /** The parts of a value that may be large. */
-const partsOf = (node: Described, value: unknown): Iterable<Part> | undefined => {
+const partsOf = (node: Described, value: unknown, isLenient: boolean): Iterable<Part> | undefined => {
   const { shape } = node
   if (!isLong(node)) return undefined
   switch (shape.kind) {
@@ -105,7 +170,7 @@ const partsOf = (node: Described, value: unknown): Iterable<Part> | undefined =>
       return at < 0 ? undefined : [number(at), { of: shape.members[at]!, value }]
     }
     case "struct":
-      return fieldsOf(shape, value as Readonly<Record<string, unknown>>) // guaranteed by the Schema, here and below
+      return fieldsOf(shape, value as Readonly<Record<string, unknown>>, isLenient) // by the Schema, here and below
     case "tuple": {
       const list = value as ReadonlyArray<unknown>
       const [item] = shape.rest
@@ -122,11 +187,13 @@ const partsOf = (node: Described, value: unknown): Iterable<Part> | undefined =>
 
 function* fieldsOf(
   { entries, fields }: Struct<Described>,
-  record: Readonly<Record<string, unknown>>
+  record: Readonly<Record<string, unknown>>,
+  isLenient: boolean
 ): Iterable<Part> {
   for (const { name, of, optional } of fields) {
-    if (optional) yield number(name in record ? 1 : 0)
-    if (!optional || name in record) yield { of, value: record[name] }
+    const isPresent = !optional || (isLenient ? record[name] !== undefined : name in record)
+    if (optional) yield number(isPresent ? 1 : 0)
+    if (isPresent) yield { of, value: record[name] }
   }
   if (entries === undefined) return
   const names = new Set(fields.map(({ name }) => name))
