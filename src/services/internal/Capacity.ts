@@ -12,7 +12,7 @@ import { Unavailable } from "../ReplicatedStateMachine.js"
 import type { Machine } from "../StateMachine.js"
 import type { Limit, Limits, Wished } from "./limits.js"
 import { limitsOf } from "./limits.js"
-import { growthOf, StateSize } from "./StateSize.js"
+import { growthOf, mayExpand, StateSize } from "./StateSize.js"
 import { Warnings } from "./Warnings.js"
 
 /** The fraction of a limit at which the log contains a warning. */
@@ -32,22 +32,26 @@ export class Capacity {
 
   /**
    * Returns the check that refuses commands which would make the state too large. `undefined` while any command fits.
-   * `onDoubt` is called if an image might show that the state is smaller.
+   * `reserved` is the growth by commands that are not answered yet. `onDoubt` is called if an image might show
+   * that the state is smaller.
    */
   refusals<S, C, R>(
     machine: Machine<S, C, R>,
     state: S,
     onDoubt: () => void
-  ): ((command: C, bytes: number) => Unavailable | undefined) | undefined {
+  ): ((command: C, bytes: number, reserved: number) => Unavailable | undefined) | undefined {
     const { limits, size } = this
-    if (!size.isFullFor(limits.command.bytes)) return undefined
-    return (command, bytes) => {
-      if (!size.isFullFor(growthOf(machine, state, command, bytes))) return undefined
+    const isCounted = mayExpand(machine)
+    if (!isCounted && !size.isFullFor(limits.command.bytes)) return undefined
+    return (command, bytes, reserved) => {
+      const growth = growthOf(machine, state, command, bytes)
+      if (growth <= 0 || !size.isFullFor(reserved + growth)) return undefined
       if (size.isGuessed) onDoubt()
       const { bytes: limit, option } = limits.state
+      const more = isCounted ? `; this command and those in progress add ${reserved + growth}` : ""
       return new Unavailable({
         reason: "Full",
-        detail: `the state has ${size.bytes} bytes, and the limit is ${limit} (${option})`
+        detail: `the state has ${size.bytes} bytes, and the limit is ${limit} (${option})${more}`
       })
     }
   }

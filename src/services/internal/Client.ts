@@ -129,18 +129,21 @@ export class Client<S, C, R> {
     const chosen: Array<Proposal<C>> = []
     const operations: Array<Operation<R>> = []
     const refusalOf = this.port.refusals?.()
+    const inFlight = this.flights.reduce((sum, { reserved }) => sum + reserved, 0)
+    let reserved = 0
     let bytes = 0
     let taken = 0
     for (; taken < waiting.length && chosen.length < maxBatchCommands && chosen[0]?.isAlone !== true; taken++) {
       const proposal = waiting.commands[taken]!
       const operation = waiting.operations[taken]!
       const { length } = proposal.bytes
-      const refusal = this.refusalOf(proposal, refusalOf)
+      const refusal = this.refusalOf(proposal, refusalOf, inFlight + reserved)
       if (refusal !== undefined) this.refuse(proposal, operation, refusal)
       else if (!isLong && length > maxBatchBytes / 8) this.long.push(proposal, operation)
       else if (chosen.length > 0 && (bytes + length > maxBatchBytes || proposal.isAlone)) break
       else {
         bytes += length
+        reserved += this.port.reservationOf?.(proposal.command, length) ?? 0
         chosen.push(proposal)
         operations.push(operation)
       }
@@ -149,6 +152,7 @@ export class Client<S, C, R> {
     if (chosen.length === 0) return undefined
     this.sequence = sequenceAfter(this.sequence, this.port.isChecked?.() === true)
     const flight = new Flight(session, this.sequence, this.batchOf(chosen), operations, this.port.now(), isLong, chosen)
+    flight.reserved = reserved
     this.flights = [...this.flights, flight]
     this.counters.entries++
     return flight
@@ -178,11 +182,15 @@ export class Client<S, C, R> {
   }
 
   /** Returns why a command cannot be sent. */
-  private refusalOf({ bytes, command }: Proposal<C>, refusalOf: Refusals<C>): Unavailable | undefined {
+  private refusalOf(
+    { bytes, command }: Proposal<C>,
+    refusalOf: Refusals<C>,
+    reserved: number
+  ): Unavailable | undefined {
     const { largestCommand } = this.options
     const refusal = bytes.length > largestCommand.bytes
       ? tooLarge(bytes.length, largestCommand)
-      : refusalOf?.(new Reader(bytes), command)
+      : refusalOf?.(new Reader(bytes), command, reserved)
     if (refusal === undefined) {
       this.counters.largestCommandBytes = Math.max(this.counters.largestCommandBytes, bytes.length)
     }

@@ -22,6 +22,8 @@ export class Flight<C, R> {
   /** The time of the next attempt. */
   due = 0
   isDone = false
+  /** The bytes that its commands may add to the state. */
+  reserved = 0
   /** No operation ends before this time. */
   deadline: number
   constructor(

@@ -3,8 +3,9 @@
  * commands.
  *
  * The growth by a command is the result of `Definition.growth`, or the size of the command, which is too much if the
- * command replaces or removes something. Until the state reaches half of its limit, the size of the commands is used
- * for every machine, because it costs nothing. Then the state is measured once, and `growth` is used from there on.
+ * command replaces or removes something. Until the state reaches half of its limit, the larger of the two is used.
+ * Then the state is measured once, and `growth` is used from there on. In Synod's own machines a command adds about its
+ * size at most, so their `growth` is not called before that.
  * After any command the size may be too large. It is measured again when a command is refused, because no snapshot
  * follows a refusal.
  *
@@ -17,11 +18,16 @@ import type { Limit } from "./limits.js"
 export const growthOf = <S, C, R>({ growth }: Machine<S, C, R>, state: S, command: C, bytes: number): number => {
   if (growth === undefined) return bytes
   try {
-    return growth(state, command)
+    const added = growth(state, command)
+    return Number.isFinite(added) ? added : bytes
   } catch {
     return bytes // `apply` may throw too, which is a result
   }
 }
+
+/** Whether a command may add much more than its size, and `growth` says how much. */
+export const mayExpand = <S, C, R>({ growth, isGrowthVague, isInitialFixed }: Machine<S, C, R>): boolean =>
+  growth !== undefined && isGrowthVague !== true && isInitialFixed !== true
 
 export class StateSize {
   bytes = 0
@@ -56,8 +62,10 @@ export class StateSize {
     this.isExact ||= machine.growth !== undefined && machine.isGrowthVague !== true &&
       this.bytes + length > this.limit.bytes / 2
     let growth = 0
-    if (this.isExact) { for (const command of commands) growth += growthOf(machine, state, command, length) }
-    else this.guessed += growth = length
+    if (this.isExact || mayExpand(machine)) {
+      for (const command of commands) growth += growthOf(machine, state, command, Math.ceil(length / commands.length))
+    }
+    if (!this.isExact) this.guessed += growth = Math.max(growth, length)
     // `growth` is an estimate too: a command may remove more than it names, and two of a batch may add the same key
     this.doubts++
     this.grown += growth

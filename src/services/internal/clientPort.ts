@@ -31,13 +31,15 @@ export interface Port<S, C, R> {
   readonly busy: () => void
   /** The check that refuses a command which some voter cannot read or which does not fit into the state. */
   readonly refusals?: () => Refusals<C>
+  /** The bytes of the state that a command reserves until it is answered. */
+  readonly reservationOf?: ((command: C, bytes: number) => number) | undefined
   /** Whether the replicas must check the next batch (`checking.ts`). */
   readonly isChecked?: () => boolean
   /** Returns a copy of a result for its caller. */
   readonly copyOf?: (result: R) => R
 }
 
-export type Refusals<C> = ((bytes: Reader, command: C) => Unavailable | undefined) | undefined
+export type Refusals<C> = ((bytes: Reader, command: C, reserved: number) => Unavailable | undefined) | undefined
 
 /** @internal */
 export interface ClientOptions {

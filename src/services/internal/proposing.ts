@@ -15,6 +15,7 @@ import { copier } from "./copies.js"
 import type { Host } from "./host.js"
 import { isAdministered } from "./membershipCodec.js"
 import { laterRefusalsOf, refusalsOf, remembered } from "./refusals.js"
+import { growthOf, mayExpand } from "./StateSize.js"
 import type { Alarm } from "./ticking.js"
 import { stageAt, stagesOf } from "./upgrade/stages.js"
 
@@ -64,6 +65,11 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
         return members.length > 0 && members.every(({ node }) => checks(node))
       },
       copyOf: copier(machine.result),
+      reservationOf: !mayExpand(machine) ? undefined : (command, bytes) => {
+        const known = host.state()?.machine
+        const isKnown = known !== undefined && stageAt(machine, known.version) === undefined
+        return isKnown ? Math.max(0, growthOf(machine, known.state, command, bytes)) : 0
+      },
       refusals: () => {
         const around = [settings.node, recentMembers(), host.links(), now() - host.begun] as const
         const unreadable = refusalsOf(layout, ...around)
@@ -73,7 +79,8 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
         const later = known && laterRefusalsOf(machine, known.state, ...around)
         return full === undefined && later === undefined
           ? unreadable
-          : (bytes, command) => full?.(command, bytes.remaining) ?? later?.(command) ?? unreadable?.(bytes)
+          : (bytes, command, reserved) =>
+            full?.(command, bytes.remaining, reserved) ?? later?.(command) ?? unreadable?.(bytes)
       }
     },
     machine.command,
