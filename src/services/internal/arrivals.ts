@@ -90,7 +90,7 @@ export const make = <S, C, R>(
     disk?.connect(links, limits.resultBytes)
     const failure = new TransferFailure(warn, now)
     const restoring = yield* Restoring.make<Versioned<S>, Results<R>>({
-      restore: restorerOf(machine, layout, images, exchange, digests),
+      restore: restorerOf(machine, layout, images, exchange, digests, warn),
       // Without a reply the node has crashed, and its journal may name the state. So the state is not released.
       ask: (answer, onReply) => request(answer, (reply) => reply && onReply(reply._tag === "SnapshotKept")),
       kept: (restored) => {
@@ -136,7 +136,8 @@ const restorerOf = <S, C, R>(
   layout: Layout,
   images: PagedImages,
   exchange: Exchange.PageExchange,
-  digests: CheckpointDigests<Versioned<S>, Results<R>> | undefined
+  digests: CheckpointDigests<Versioned<S>, Results<R>> | undefined,
+  warn: (text: string) => void
 ) => {
   const codec = imageCodec(machine, digests === undefined ? layout : undefined)
   const pagedImageOf = (reference: Reference): Image<Versioned<S>, Results<R>> =>
@@ -154,6 +155,7 @@ const restorerOf = <S, C, R>(
       const image = yield* codec.decodeSteps(new Reader(own))
       if (disk === undefined) return { data: own, image, size: own.length, release: () => {} }
       const { release, state } = yield* disk.receive(image.state.state, from, index)
+      if (disk.isUnverified(state)) warn(unverifiedCopy(from))
       const received = { ...image, state: { ...image.state, state } }
       const renamed = batched(machine, undefined, layout).encode(received)
       return { data: renamed, image: received, size: renamed.length, release }
@@ -185,6 +187,10 @@ const restorerOf = <S, C, R>(
     }
   }
 }
+
+const unverifiedCopy = (from: NodeId): string =>
+  `its copy of the state of ${from} is unverified, because release 0.2.0 has kept these rows without checksums; ` +
+  "it outvotes no member until a comparison of upgraded members has confirmed it"
 
 /** Whether a message is a part of a snapshot of Raft or Multi-Paxos. */
 const isChunk = (message: unknown): message is { readonly size: number } =>

@@ -10,6 +10,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
@@ -92,6 +93,10 @@ export interface Disk<S> {
   readonly marked: (state: S, index: number) => S | undefined
   /** Whether the digest of a state covers its data. */
   readonly hasDigest: () => boolean
+  /** Whether a state descends from a copy of rows without checksums, and no comparison has confirmed it since. */
+  readonly isUnverified: (state: S) => boolean
+  /** A comparison has confirmed this state. */
+  readonly confirm: (state: S) => void
   /** Makes everything durable that was executed so far. A snapshot names the state only afterwards. */
   readonly flush: Effect.Effect<void, StorageFailed>
   /** The snapshot up to `index` is durable. Deletes what only earlier ones need. */
@@ -260,7 +265,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       yield* this.files(() => nodeFileSystem.mkdir(path))
       const scope = yield* Scope.fork(this.scope, ExecutionStrategy.sequential)
       const ledger = yield* Scope.extend(this.engine.open(path), scope).pipe(
-        Effect.flatMap((state) => undamaged(() => this.ledgerOf(state, path))),
+        Effect.flatMap((state) => undamaged(() => this.ledgerOf(state, path, folder > 0))),
         Effect.onError(() => Scope.close(scope, Exit.void))
       )
       this.opened.set(folder, { ledger, scope })
@@ -272,8 +277,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
   }
 
   /** Throws if the state does not belong to the journal. */
-  private ledgerOf(state: OpenState<T>, file: string): DiskLedger<T> {
-    const ledger = new DiskLedger(state, this.stamp)
+  private ledgerOf(state: OpenState<T>, file: string, isCopy: boolean): DiskLedger<T> {
+    const ledger = new DiskLedger(state, this.stamp, isCopy)
     checkStamp(file, ledger.written, this.stamp?.())
     return ledger
   }
@@ -325,6 +330,18 @@ export class DiskHost<T> implements Disk<Held<T>> {
     return this.opened.get(this.current)?.ledger.state.digest !== undefined
   }
 
+  isUnverified({ folder }: Held<T>): boolean {
+    const ledger = this.opened.get(folder)?.ledger
+    // a state that was closed since its mark is unknown
+    return ledger === undefined || (ledger.state.digest !== undefined && ledger.doubt === "unverified copy")
+  }
+
+  confirm(held: Held<T>): void {
+    const ledger = this.opened.get(held.folder)?.ledger
+    // a state that cannot be written keeps its doubt, and its next command reports the failure
+    if (ledger?.state.digest !== undefined && this.damageOf(held) === undefined) Either.try(() => ledger.confirm())
+  }
+
   readonly flush: Effect.Effect<void, StorageFailed> = Effect.suspend(() =>
     this.opened.get(this.current)?.ledger.flush ?? Effect.void
   )
@@ -354,7 +371,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
         const ledger = yield* this.openFolder(folder)
         const lost = (reason: string) => Effect.fail(new PageLost(`of the state of ${from}`, reason))
         const expected = yield* this.exchange.fetch(from, bytes, ledger.state.add)
-        yield* ledger.received
+        yield* ledger.received(expected !== undefined)
         const digest = ledger.state.digest?.()
         if (expected !== undefined && digest !== undefined && digest !== expected) {
           yield* lost(`the copy has other data (${digest}) than the original (${expected})`)

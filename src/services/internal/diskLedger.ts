@@ -20,6 +20,14 @@ import { readStamp, writeStamp } from "./diskStamp.js"
 /** The last entry with the stamp of the journal, and the entry after which the results begin. */
 export const positionName = "position"
 const floorName = "floor"
+const doubtName = "doubt"
+
+/**
+ * What may be wrong with a state, until a comparison of the members has confirmed it. Release 0.2.0 keeps no checksums,
+ * so its rows may have been damaged before they got them. A copy of such rows may also share this damage with others.
+ */
+const doubts = ["none", "unchecked rows", "unverified copy"] as const
+export type Doubt = typeof doubts[number]
 
 export class DiskLedger<out T> {
   /** The log index of the last entry that the state has. */
@@ -30,11 +38,40 @@ export class DiskLedger<out T> {
   durable: number
   /** The index of the latest snapshot. */
   private snapshot: number
+  doubt: Doubt
+  /** Whether the notes have the doubt. Otherwise it follows from the missing stamp. */
+  private isDoubtNoted = true
 
-  /** `stamp` returns the present stamp of the journal. */
-  constructor(readonly state: OpenState<T>, private readonly stamp?: () => Stamp) {
+  /** `stamp` returns the present stamp of the journal. `isCopy` says that the state came from another member. */
+  constructor(readonly state: OpenState<T>, private readonly stamp?: () => Stamp, isCopy = false) {
     this.position = this.durable = this.read(positionName)
     this.floor = this.snapshot = this.read(floorName)
+    this.doubt = doubts[this.read(doubtName)] ?? "unverified copy"
+    if (this.doubt !== "unverified copy" && this.isUnstamped()) {
+      this.doubt = isCopy ? "unverified copy" : "unchecked rows"
+      this.isDoubtNoted = false
+    }
+  }
+
+  /** Whether release 0.2.0 has executed the last entry. */
+  private isUnstamped(): boolean {
+    return this.position > 0 && this.stamp !== undefined && this.written === undefined
+  }
+
+  /** Writes the position with the stamp, and the doubt. */
+  private note(doubt: Doubt): void {
+    this.state.write(() => {
+      this.set(positionName, this.position, this.stamp?.())
+      if (doubt === "none") this.state.setNote(doubtName, undefined)
+      else this.set(doubtName, doubts.indexOf(doubt))
+    })
+    this.doubt = doubt
+    this.isDoubtNoted = true
+  }
+
+  /** A comparison has confirmed the data. */
+  confirm(): void {
+    if (this.doubt !== "none") this.note("none")
   }
 
   private read(name: string): number {
@@ -61,6 +98,7 @@ export class DiskLedger<out T> {
   /** Executes an entry of `size` commands in one transaction, unless the state has it. */
   execute<R>(index: number, size: number, codec: Codec<Results<R>>, run: () => Results<R>): Results<R> {
     if (index <= this.position) return this.result(index, size, codec)
+    if (!this.isDoubtNoted) this.note(this.doubt)
     const results = this.state.write(() => {
       const results = run()
       const writer = new Writer()
@@ -100,13 +138,15 @@ export class DiskLedger<out T> {
     })
   })
 
-  /** A state was received into this one. */
-  readonly received: Effect.Effect<void, StorageFailed> = Effect.suspend(() => {
-    this.position = this.read(positionName)
-    this.floor = this.snapshot = this.read(floorName)
-    this.state.write(() => this.set(positionName, this.position, this.stamp?.()))
-    return this.flush
-  })
+  /** A state was received into this one. `isChecked` says that the sender has checked its rows. */
+  received(isChecked: boolean): Effect.Effect<void, StorageFailed> {
+    return Effect.suspend(() => {
+      this.position = this.read(positionName)
+      this.floor = this.snapshot = this.read(floorName)
+      this.note(isChecked && this.read(doubtName) === 0 && !this.isUnstamped() ? "none" : "unverified copy")
+      return this.flush
+    })
+  }
 
   /**
    * A snapshot up to `index` is durable. Removes the results that the one before it contains. The others may still be

@@ -23,7 +23,7 @@ import type { Machine } from "../ReplicatedStateMachine.js"
 import type { Versioned } from "./applying.js"
 import { Marked } from "./applying.js"
 import type { Batch, Results } from "./batch.js"
-import { judge, tell } from "./comparison.js"
+import { isConfirmed, judge, tell, unverified } from "./comparison.js"
 import { controlBatch } from "./control.js"
 import { digestOf } from "./digest.js"
 import { describe } from "./otherSchema.js"
@@ -84,6 +84,8 @@ class Mark {
   /** The number of commands in the state, and the time of this node's report. */
   own: { readonly revision: number; readonly at: number } | undefined
   said = ""
+  /** Tells a state on disk that the reports have confirmed it. */
+  confirm: (() => void) | undefined
 }
 
 export class Oversight<S, C, R> {
@@ -152,7 +154,11 @@ export class Oversight<S, C, R> {
         const digest = step.value.number(at.revision).number(at.version).toString()
         this.mark(index).own = { revision: at.revision, at: now() }
         // release 0.2.0 digests no data on disk
-        const kind = this.machine.disk?.hasDigest() === true ? `${ofState} with data` : ofState
+        const { disk } = this.machine
+        const kind = disk?.hasDigest() === true
+          ? `${ofState} with data${disk.isUnverified(at.state) ? unverified : ""}`
+          : ofState
+        this.mark(index).confirm = disk?.confirm.bind(disk, at.state)
         this.report(new Report(index, digest, kind, this.version, Math.ceil(millis)))
         return Effect.void
       }
@@ -199,10 +205,12 @@ export class Oversight<S, C, R> {
   /** Waits briefly for further reports, so that the message contains all of them. */
   private compare(index: number): void {
     const { alarm, halt, node, now } = this.port
-    const { own, reports, said } = this.mark(index)
+    const { confirm, own, reports, said } = this.mark(index)
     if (own === undefined || this.verdict !== undefined) return
     const voters = this.voters()
     if (now() - own.at < lookMillis && !voters.every((voter) => reports.has(voter))) return
+    const report = reports.get(node)
+    if (report !== undefined && isConfirmed(report, voters, reports)) confirm?.()
     const judgement = judge(voters, reports)
     const all = tell(index, voters, reports)
     if (judgement._tag === "Equal") {

@@ -43,6 +43,9 @@ const mostPauseMillis = 10_000
 /** The time between two attempts to restore the node's own snapshot. */
 const gapMillis = 3_000
 
+/** How long a repair waits for a member with checksums, before it takes the state on disk of an earlier release. */
+const preferenceMillis = 10_000
+
 /** A node stops if it finds damage more often than this in the period, because each repair keeps a copy. */
 const maxRepairs = 8
 const periodMillis = 600_000
@@ -75,6 +78,8 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
   private own: Arrived<Snapshot> | undefined
   private ownAt = -Infinity
   private attempts = 0
+  /** When the present lifetime began without a state. */
+  private lostAt = 0
   private times: ReadonlyArray<number> = []
   private warned: string | undefined
   private readonly work = Effect.unsafeMakeLatch()
@@ -97,6 +102,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
       check: (state) => port.disk?.damageOf(state),
       onLost: (damage) => {
         this.lost = damage
+        this.lostAt = port.now()
       },
       onDamage: (damage) => this.met(damage),
       ending: () => this.ending && this.ended(),
@@ -318,9 +324,16 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
       // Damaged members have pages too. An earlier release gives its state on disk, which may continue the own snapshot.
       const from = this.port.disk === undefined
         ? members.find((node) => this.refusals.get(node) !== "not connected")
-        : members.find((node) => this.refusals.get(node) === "an earlier release")
+        : this.earlierRelease(members)
       if (from !== undefined) this.restore(this.own = { snapshot: own, layout: undefined, from })
     })
+  }
+
+  /** Returns a member without checksums, unless one with checksums may soon offer its state. */
+  private earlierRelease(members: ReadonlyArray<NodeId>): NodeId | undefined {
+    const mayOffer = [...this.refusals.values()].some((why) => why !== "an earlier release" && why !== "damaged too")
+    if (mayOffer && this.port.now() - this.lostAt < preferenceMillis) return undefined
+    return members.find((node) => this.refusals.get(node) === "an earlier release")
   }
 
   private restore(arrived: Arrived<Snapshot>): void {
