@@ -258,5 +258,7 @@ const health = (replica: KeyValueService["replica"], gate: RequestGate): Effect.
     if (role === "restarting" || role === "stopped") return yield* new Api.Unhealthy({ status: role, node, problem })
     if (repair?.isComplete === false) return yield* new Api.Unhealthy({ status: "restarting", node, problem })
     if (leader === undefined) return yield* new Api.Unhealthy({ status: "no leader", node, problem })
+    // it is still receiving the state; released clients know no other status for that
+    if (problem !== undefined) return yield* new Api.Unhealthy({ status: "restarting", node, problem })
     return new Api.Healthy({ status: "serving", node, leader })
   })

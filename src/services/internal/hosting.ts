@@ -18,6 +18,7 @@ import type { Keeping } from "./keeping.js"
 import { withOrigin } from "./origin.js"
 import type { Oversight } from "./oversight.js"
 import { withPages } from "./pageMessages.js"
+import type { Readiness } from "./Readiness.js"
 import { withRepairs } from "./repair/messages.js"
 import type { Repair } from "./repair/Repair.js"
 import { Report, withReports } from "./report.js"
@@ -28,6 +29,7 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly keeping: Keeping
   /** `undefined` if the protocol compares the states itself. */
   readonly oversight: Oversight<S, C, R> | undefined
+  readonly readiness: Pick<Readiness, "heard">
   readonly repair: Repair<S, C, R, P> | undefined
   readonly onBatch: (state: P["state"]) => void
   readonly onLifeEnd: () => void
@@ -37,7 +39,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   settings: Settings,
   machine: Machine<S, C, R>,
   algorithm: Algorithm<P>,
-  { feed, keeping, onBatch, onLifeEnd, oversight, repair }: Parts<S, C, R, P>
+  { feed, keeping, onBatch, onLifeEnd, oversight, readiness, repair }: Parts<S, C, R, P>
 ): NodeOptions<Remembering<P>> => {
   const { images, onEvent } = algorithm
   const hosted = withOrigin(algorithm, settings)
@@ -61,6 +63,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
       },
       aside: (from, message) => {
         if (!(message instanceof Report)) {
+          readiness.heard(message)
           return repair?.received(from, message) === true || keeping.received(from, message)
         }
         oversight.received(from, message)

@@ -35,6 +35,7 @@ import { Logbook } from "./logbook.js"
 import { haltOf } from "./obstacle.js"
 import { oversee } from "./oversight.js"
 import { clientOf } from "./proposing.js"
+import { Readiness } from "./Readiness.js"
 import type { Repair } from "./repair/Repair.js"
 import { make as makeRepair, refusingJournal } from "./repair/Repair.js"
 import { replicaOf } from "./serving.js"
@@ -66,14 +67,22 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       now,
       onDoubt: () => keeping.measure()
     })
-    const standing = new Standing(settings, algorithm, host, (whole) => ({
-      rollbackObstacles: obstaclesOf(machine, algorithm, whole),
-      version: whole.machine.version,
-      catchUp: keeping.progress(),
-      versionChange: oversight?.versionChange(whole.machine.version),
-      divergence: oversight?.divergence,
-      sizes: { ...capacity.sizes(client.counters.largestCommandBytes), ...machine.disk?.sizes() }
-    }), () => ({ repair: repair?.status, problem: repair?.problem(keeping.progress()?.problem) }))
+    const readiness = new Readiness(algorithm.isAdministrable === true)
+    const standing = new Standing(
+      settings,
+      algorithm,
+      host,
+      (whole) => ({
+        rollbackObstacles: obstaclesOf(machine, algorithm, whole),
+        version: whole.machine.version,
+        catchUp: keeping.progress(),
+        versionChange: oversight?.versionChange(whole.machine.version),
+        divergence: oversight?.divergence,
+        sizes: { ...capacity.sizes(client.counters.largestCommandBytes), ...machine.disk?.sizes() }
+      }),
+      () => ({ repair: repair?.status, problem: repair?.problem(keeping.progress()?.problem) }),
+      readiness
+    )
     const { status } = standing
     const runtime = yield* Effect.runtime<never>()
     const named = { node: settings.node, machine: machine.name }
@@ -98,11 +107,13 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
         feed,
         keeping,
         oversight,
+        readiness,
         repair,
         onBatch: (state) => {
           repair?.see()
           if (repair?.isDamaged() !== true) client.reads.advanced(state.applied)
           keeping.see(state)
+          readiness.see(state.applied, state.arrived?.snapshot.index, algorithm.waiting?.(state))
           machine.disk?.see(state.machine.state)
           const leadership = standing.relied(algorithm.leadership(state))
           changes.see(leadership)

@@ -8,6 +8,7 @@ import type { Status } from "../ReplicatedStateMachine.js"
 import type { Algorithm, Settings } from "./algorithm.js"
 import type { Host } from "./host.js"
 import { obstacleOf, whileConnected } from "./obstacle.js"
+import type { Readiness } from "./Readiness.js"
 import { introduced } from "./upgrading.js"
 
 /** The parts of a status that only a running node has. */
@@ -26,7 +27,8 @@ export class Standing<P extends Vocabulary & { readonly state: { readonly applie
     private readonly algorithm: Algorithm<P>,
     private readonly host: Host<P>,
     private readonly details: (state: P["state"]) => Details,
-    private readonly repair: () => Pick<Status, "problem" | "repair">
+    private readonly repair: () => Pick<Status, "problem" | "repair">,
+    private readonly readiness: Pick<Readiness, "problem">
   ) {}
 
   /** The leadership that a client may rely on. */
@@ -41,12 +43,14 @@ export class Standing<P extends Vocabulary & { readonly state: { readonly applie
     const known = this.relied(this.known(state))
     const waiting = state === undefined ? undefined : algorithm.waiting?.(state)
     const { problem, repair } = this.repair()
+    const detailed = state === undefined ? undefined : details(state)
     return {
       ...known,
       ...(repair !== undefined && { repair }),
       members: introduced(known.members, settings.node, algorithm.layout, links),
-      problem: halt ?? (this.isStopped ? undefined : problem) ?? obstacleOf(known, waiting, links, algorithm.quorum),
-      ...(state !== undefined && details(state))
+      problem: halt ?? (this.isStopped ? undefined : problem) ?? obstacleOf(known, waiting, links, algorithm.quorum) ??
+        this.readiness.problem(known, detailed?.catchUp),
+      ...detailed
     }
   }
 
