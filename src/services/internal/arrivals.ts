@@ -32,6 +32,7 @@ import { knowsPages } from "./report.js"
 import type { Restored } from "./restoring.js"
 import * as Restoring from "./restoring.js"
 import type { StateSize } from "./StateSize.js"
+import { assertSameStore, OtherStore } from "./storeKind.js"
 import { TransferFailure } from "./TransferFailure.js"
 import type { Layout } from "./written.js"
 
@@ -103,14 +104,15 @@ export const make = <S, C, R>(
           })))
       },
       isLoss: (error) =>
-        error instanceof PageLost || (digests !== undefined && !isOfStorage(error)),
+        error instanceof PageLost || error instanceof OtherStore || (digests !== undefined && !isOfStorage(error)),
       lost: ({ data, from }, error) =>
         failure.failed(from, sizeOrLength(data), error instanceof Error ? error.message : String(error)),
       fail: crash,
       now
     })
     return {
-      heard: (event) => restoring.heard(event),
+      heard: (event) =>
+        restoring.heard(event),
       see: (index, applied) => {
         restoring.see(index)
         failure.see(applied)
@@ -148,6 +150,7 @@ const restorerOf = <S, C, R>(
   function* restore(
     { data, from, index, layout: text }: SnapshotArrived
   ): Making<Restored<Versioned<S>, Results<R>>> {
+    assertSameStore(machine, data)
     const reference = readReference(data)
     if (reference === undefined) {
       const own = renewed(layout, data, text, index)

@@ -17,7 +17,7 @@ import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import type { NodeId } from "../../core/NodeId.js"
 import { PageLost } from "../../core/Pages.js"
-import type { Codec } from "../../network/Codec.js"
+import type { Codec, Reader } from "../../network/Codec.js"
 import { statesName } from "../../storage/internal/FileStorage.js"
 import { codeOf, nodeFileSystem, removeAll, setAside, syncDirectory } from "../../storage/internal/FileSystem.js"
 import type { Journal } from "../../storage/Storage.js"
@@ -63,6 +63,9 @@ export class Held<out T> {
 
 /** No value in memory starts with these bytes, because an integer never has eight continuing bytes. */
 const head = new Uint8Array(8).fill(255)
+
+/** Whether a reference to a state on disk comes next. */
+export const isHeldNext = ({ bytes, offset }: Reader): boolean => head.every((byte, i) => bytes[offset + i] === byte)
 
 /** What the parts of a replica use of its states on disk. */
 export interface Disk<S> {
@@ -168,8 +171,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       writer.varint(ledger?.state.bytes() ?? bytes)
     },
     decode: (reader) => {
-      const { bytes, offset } = reader
-      if (!head.every((byte, i) => bytes[offset + i] === byte)) {
+      if (!isHeldNext(reader)) {
         return reader.fail("it holds a state in memory, and this node keeps its state on disk")
       }
       reader.raw(head.length)

@@ -25,6 +25,7 @@ import { PagedImages } from "./pagedImages.js"
 import { isBehind } from "./recovery.js"
 import { adopting } from "./repair/adoption.js"
 import { Guard } from "./repair/Guard.js"
+import { assertSameStore } from "./storeKind.js"
 import { decodedBy, Written } from "./written.js"
 
 /** The settings of Multi-Paxos, with all defaults filled. */
@@ -72,7 +73,10 @@ export const multiPaxos = <S, C, R>(
       isNote: (record) => record._tag === "Disk"
     },
     layout: written,
-    recovered: written.recovered,
+    recovered: (durable) => {
+      assertSameStore(machine, durable.snapshot?.data)
+      return written.recovered(durable)
+    },
     config,
     founded: (nodes, data) => {
       const ballot = Ballots.after(Ballots.none, 0)

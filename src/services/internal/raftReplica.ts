@@ -24,6 +24,7 @@ import { durableCodec, entryCodec, messageCodec, recordCodec } from "./raftCodec
 import { isBehind } from "./recovery.js"
 import { adopting } from "./repair/adoption.js"
 import { Guard } from "./repair/Guard.js"
+import { assertSameStore } from "./storeKind.js"
 import { decodedBy, Written } from "./written.js"
 
 /** The settings of Raft, with all defaults filled. */
@@ -75,7 +76,10 @@ export const raft = <S, C, R>(
       sizeOf: durableSize(config)
     },
     layout: written,
-    recovered: written.recovered,
+    recovered: (durable) => {
+      assertSameStore(machine, durable.snapshot?.data)
+      return written.recovered(durable)
+    },
     config,
     founded: (nodes, data) => ({
       term: 1,
