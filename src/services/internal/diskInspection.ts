@@ -5,6 +5,7 @@
  */
 import type { Buffer } from "node:buffer"
 import { Reader } from "../../network/Codec.js"
+import { nodeFileSystem } from "../../storage/internal/FileSystem.js"
 import { StateDamaged } from "./diskDamage.js"
 import type { Held } from "./diskHost.js"
 import { positionName } from "./diskLedger.js"
@@ -33,6 +34,9 @@ export const inspectState = async (
   isRunning: boolean
 ): Promise<InspectedState> => {
   const path = fileIn(`${root}/${folder}`)
+  if (least > 0 && !nodeFileSystem.exists(path)) {
+    throw new StateDamaged({ file: path, offset: 0, detail: "the state that the latest snapshot names is missing" })
+  }
   const read = () => withLmdbFile(path, latestIn)
   const { stamp, ...state } = await (isRunning ? whilePinned(path, read) : read()) ??
     { keys: 0, index: 0, hasChecksums: true, stamp: undefined }

@@ -37,18 +37,19 @@ import { clusterOf } from "./hosting.js"
 import { errorOf } from "./lmdbErrors.js"
 import { withOrigin } from "./origin.js"
 import { readReference } from "./pagedImages.js"
+import { needsDisk } from "./storeKind.js"
 
 /** The data to read. */
 export interface Owner {
   readonly directory: string
   readonly cluster: string
   readonly node: string
-  readonly store: "memory" | "disk"
   /** Whether the member is known to change the data meanwhile. */
   readonly isRunning?: boolean
 }
 
 export interface Inspected {
+  readonly store: "memory" | "disk"
   readonly algorithm: string
   readonly members: ReadonlyArray<string>
   /** The number of log entries after the latest snapshot. */
@@ -71,7 +72,7 @@ const inspectOn = (
   owner: Owner
 ): Effect.Effect<Inspected, OpenError | RecoveryFailed | PageLost> =>
   Effect.scoped(Effect.gen(function*() {
-    const { cluster, directory, store } = owner
+    const { cluster, directory } = owner
     const machine = KeyValue.machine
     const storage = makeFile({ directory }, files)
     const node = NodeId.make(owner.node)
@@ -82,11 +83,17 @@ const inspectOn = (
         (error) => error instanceof RecoveryFailed && error.writtenBy === "multi-paxos",
         () => contentOf(node, journal, multiPaxosAtRest(machine, settings))
       )
-    if (store === "disk") {
+    const inMemory = yield* Effect.catchIf(
+      read(machine),
+      (error) => error instanceof RecoveryFailed && error.detail === needsDisk,
+      () => Effect.succeed(undefined)
+    )
+    // the snapshot decides; without one, both kinds of store can start from the log
+    if (inMemory === undefined || (!inMemory.hasSnapshot && nodeFileSystem.exists(`${journal.folder}/${statesName}`))) {
       const { about, first } = yield* read(diskMachine(machine.name, definitionOnDisk))
-      return { ...about, state: yield* stateOf(journal, first().state.state, owner.isRunning === true) }
+      return { store: "disk", ...about, state: yield* stateOf(journal, first().state.state, owner.isRunning === true) }
     }
-    const { about, readPages, replay } = yield* read(machine)
+    const { about, readPages, replay } = inMemory
     const content = yield* Effect.try({
       try: () => {
         readPages()
@@ -99,7 +106,7 @@ const inspectOn = (
         throw error
       }
     })
-    return { ...about, content }
+    return { store: "memory", ...about, content }
   }))
 
 const stateOf = (
@@ -145,6 +152,7 @@ const contentOf = <S, C, R, P extends Logging<C>>(
     const present = configurations?.(inner).at(-1)?.configuration.voters ?? origin?.nodes ?? []
     return {
       about: { algorithm: name, members: present, entries: log.last - start },
+      hasSnapshot: snapshot !== undefined,
       /** Returns the image with which the log begins. */
       first: () => imageOf(config.machine, snapshot?.data),
       /** Reads each page of the snapshot. A page is checked when it is read. */

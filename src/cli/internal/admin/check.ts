@@ -22,7 +22,7 @@ import { journal, refuseUnfinished } from "./folder.js"
 /** How often a folder is read again that has changed meanwhile. */
 const attempts = 8
 
-const { exists, readdir } = nodeFileSystem
+const { readdir } = nodeFileSystem
 
 export const check = (folder: string, json: boolean): Effect.Effect<void, BadInput | CheckFailed> =>
   Effect.gen(function*() {
@@ -43,7 +43,6 @@ export const check = (folder: string, json: boolean): Effect.Effect<void, BadInp
     const header = bytes && getFolderHeader(bytes)
     if (header === undefined) return yield* failed(`${join(files, "HEADER")} is missing or damaged`)
     const owner = { node: header.node, cluster: header.cluster.replace(/\/key-value$/, "") }
-    const store = exists(join(files, statesName)) ? "disk" : "memory"
     /** The problem of the last attempt, during which the folder has changed. */
     let earlier: string | undefined
     /** Damage stays the same while a member writes. */
@@ -51,7 +50,7 @@ export const check = (folder: string, json: boolean): Effect.Effect<void, BadInp
     const look = Effect.gen(function*() {
       const before = yield* step(() => fingerprint(files))
       const found = yield* Effect.either(
-        inspect({ ...owner, store, directory: folder, isRunning: earlier !== undefined })
+        inspect({ ...owner, directory: folder, isRunning: earlier !== undefined })
       )
       const isSettled = Either.isRight(found) || (found.left === earlier && ++repeats >= 2) ||
         before === (yield* step(() => fingerprint(files)))
@@ -61,7 +60,7 @@ export const check = (folder: string, json: boolean): Effect.Effect<void, BadInp
     const { found, isSettled } = yield* Effect.repeat(look, { until: (one) => one.isSettled, times: attempts - 1 })
     if (!isSettled) yield* refuse("a running member keeps changing it; stop the member, or check a copy")
     if (Either.isLeft(found)) return yield* failed(found.left, owner)
-    if (json) printJson({ folder, ...owner, isWhole: true, store, ...found.right })
+    if (json) printJson({ folder, ...owner, isWhole: true, ...found.right })
     else for (const line of describe(found.right, owner)) printLine(line)
   })
 
