@@ -153,6 +153,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
     const held = this.held ?? this.initial
     return this.damageOf(held) === undefined ? this.opened.get(held.folder)?.ledger.state : undefined
   })
+  /** What the present lifetime has created for a state that is still empty. A start that is refused leaves nothing. */
+  private unused: string | undefined
   private root = ""
   private node = ""
   private stamp: (() => Stamp) | undefined
@@ -195,10 +197,12 @@ export class DiskHost<T> implements Disk<Held<T>> {
       this.root = `${folder}/${statesName}`
       this.node = node
       this.stamp = yield* this.files(() => stampOf(folder, journal))
+      const created = nodeFileSystem.exists(this.root) ? `${this.root}/0` : this.root
       this.found = yield* this.files(async () => {
         await nodeFileSystem.mkdir(this.root)
         return (await nodeFileSystem.readdir(this.root)).filter((name) => /^\d+$/.test(name)).map(Number)
       })
+      this.unused = this.found.length === 0 ? created : undefined
       yield* Effect.acquireRelease(
         Effect.map(Effect.scope, (scope) => {
           this.scope = scope
@@ -207,7 +211,9 @@ export class DiskHost<T> implements Disk<Held<T>> {
           Effect.suspend(() => {
             this.scope = undefined
             this.opened.clear()
-            return this.deleting.withPermits(1)(Effect.void)
+            const { unused } = this
+            const removal = unused === undefined ? Effect.void : Effect.ignore(this.files(() => removeAll(unused)))
+            return this.deleting.withPermits(1)(removal)
           })
       )
       yield* Effect.forkScoped(Effect.interruptible(this.exchange.expiring))
@@ -243,6 +249,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
     return Effect.gen(this, function*() {
       const state = this.opened.get(folder)
       this.exchange.forget()
+      this.unused = undefined
       this.opened.delete(folder)
       this.dropped = Math.max(this.dropped, folder)
       this.lacksFirst ||= folder === 0
@@ -316,6 +323,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
   execute<R>(held: Held<T>, index: number, size: number, codec: Codec<Results<R>>, run: () => Results<R>): Results<R> {
     this.see(held)
     const { ledger } = held
+    this.unused = undefined
     try {
       return ledger.execute(index, size, codec, run)
     } catch (error) {
@@ -344,9 +352,10 @@ export class DiskHost<T> implements Disk<Held<T>> {
     if (ledger?.state.digest !== undefined && this.damageOf(held) === undefined) Either.try(() => ledger.confirm())
   }
 
-  readonly flush: Effect.Effect<void, StorageFailed> = Effect.suspend(() =>
-    this.opened.get(this.current)?.ledger.flush ?? Effect.void
-  )
+  readonly flush: Effect.Effect<void, StorageFailed> = Effect.suspend(() => {
+    this.unused = undefined
+    return this.opened.get(this.current)?.ledger.flush ?? Effect.void
+  })
 
   /** Deletes the states that were replaced, and those that were not received completely before the last start. */
   private readonly clean: Effect.Effect<void, StorageFailed> = Effect.suspend(() => {
@@ -364,6 +373,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
 
   *receive({ bytes, least }: Held<T>, from: NodeId, index: number): Making<Received<Held<T>>> {
     const folder = Math.max(this.current, this.dropped, ...this.opened.keys(), ...this.damaged.keys()) + 1
+    this.unused = undefined
     const release = () => {
       if (folder !== this.current) Effect.runFork(Effect.ignore(this.drop(folder)))
     }
