@@ -82,9 +82,12 @@ export class FilePages implements PageStore {
     if (numbers.length === 0) return
     this.nextNumber = numbers.at(-1)! + 1
     for (const number of numbers) {
-      // If the sync of a name failed, no later sync writes it. A new name is written by the next one.
-      const path = `${directory}/${packName(this.nextNumber++)}`
-      await files.rename(`${directory}/${packName(number)}`, path)
+      // If the sync of a name failed, no later sync writes it. A name that was given anew is written by the next one.
+      // A crash in between leaves the other name, which is that of a pack too.
+      const path = `${directory}/${packName(number)}`
+      const other = `${directory}/${packName(this.nextNumber++)}`
+      await files.rename(path, other)
+      await files.rename(other, path)
       const opened = await openPack(files, path).catch((error: unknown) => {
         if (!toleratesDamage || !(error instanceof StorageCorrupt)) throw error
         this.refused.push(error)
