@@ -132,6 +132,9 @@ export const make = <S, C, R>(
     }
   })
 
+/** The time before the snapshot of another kind of store is refused. */
+const refusalMillis = 500
+
 /** Returns the steps that fetch and read the image of a snapshot. */
 const restorerOf = <S, C, R>(
   machine: Machine<S, C, R>,
@@ -150,7 +153,12 @@ const restorerOf = <S, C, R>(
   function* restore(
     { data, from, index, layout: text }: SnapshotArrived
   ): Making<Restored<Versioned<S>, Results<R>>> {
-    assertSameStore(machine, data)
+    try {
+      assertSameStore(machine, data)
+    } catch (error) {
+      yield Effect.sleep(refusalMillis) // the sender begins again at once
+      throw error
+    }
     const reference = readReference(data)
     if (reference === undefined) {
       const own = renewed(layout, data, text, index)
