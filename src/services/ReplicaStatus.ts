@@ -142,8 +142,8 @@ export interface Status {
    */
   readonly rollbackObstacles?: ReadonlyArray<string> | undefined
   /**
-   * Set if members have different states and no majority has the same one, so that the correct state is unknown. Absent
-   * after a comparison without a difference.
+   * Set if members have different states and no majority has the same one, so that the correct state is unknown. An
+   * unverified copy of a state on disk counts for no majority. Absent after a comparison without a difference.
    */
   readonly divergence?: string | undefined
   /** Set while the node receives a large state from another one. */
