@@ -4,10 +4,13 @@ import * as Clock from "effect/Clock"
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
+import * as Scope from "effect/Scope"
 import * as fs from "node:fs"
 import * as path from "node:path"
+import { Reader, Writer } from "synod/network/Codec"
 import * as Network from "synod/network/Network"
 import * as DiskMap from "synod/services/DiskMap"
 import * as DiskState from "synod/services/DiskState"
@@ -175,3 +178,79 @@ it.scopedLive("a member whose data differ from those of the majority stops, whil
     ))
     assert.strictEqual(yield* b!.read((map) => map.size), count)
   })).pipe(Effect.withClock(faster(10))))
+
+describe("a copy of rows that had no checksums", () => {
+  /** Like release 0.2.0, it has no digest and writes no stamp after the position. */
+  const earlier: typeof DiskMap.engine = {
+    open: (folder) =>
+      Effect.map(DiskMap.engine.open(folder), (state) => ({
+        ...state,
+        digest: undefined,
+        setNote: (name, value) => {
+          const writer = new Writer()
+          if (name === "position") writer.varint(new Reader(value!).varint())
+          state.setNote(name, name === "position" ? writer.finish() : value)
+        }
+      }))
+  }
+
+  /** Member a becomes a copy of b, and then all members are upgraded. `marker` damages a row of b. */
+  const upgrade = (marker: string, copier: Member) =>
+    Effect.gen(function*() {
+      const [directory, network] = [yield* temporary, yield* Layer.build(Network.layerMemory())]
+      const times = { electionTimeout: 4_000, heartbeatInterval: 500, timeout: "10 minutes" } as const
+      const scopes = new Map<string, Scope.CloseableScope>()
+      const stop = (node: string) => Effect.suspend(() => Scope.close(scopes.get(node)!, Exit.void))
+      const run = (node: string, member: Member) =>
+        Effect.gen(function*() {
+          if (scopes.has(node)) yield* stop(node)
+          const scope = yield* Effect.acquireRelease(Scope.make(), (scope) => Scope.close(scope, Exit.void))
+          scopes.set(node, scope)
+          const options = { ...times, nodes: ["a", "b", "c"], network, snapshotEvery: 2, node, ...member }
+          return yield* Scope.extend(start(`${directory}/${node}`, options), scope)
+        })
+      yield* run("a", { engine: earlier })
+      yield* run("c", { engine: earlier })
+      const old = yield* run("b", { engine: earlier, marker })
+      yield* old.propose(["first", 0])
+      yield* Effect.eventually(old.transferLeadership({ to: id("b") }))
+      yield* stop("a")
+      for (let i = 0; i < 12; i++) yield* old.propose([`k${i}`, 0])
+      fs.rmSync(`${directory}/a`, { recursive: true })
+      const copy = yield* run("a", copier)
+      yield* until(
+        Effect.map(old.status, ({ members }) => members.some(({ role }) => role === "learner")).pipe(
+          Effect.zipWith(copy.status, (isLearner, { applied }) => !isLearner && applied > 12)
+        )
+      )
+      yield* copy.propose(["last", 0])
+      for (const node of scopes.keys()) yield* stop(node)
+      return { a: yield* run("a", {}), b: yield* run("b", {}), c: yield* run("c", {}), run }
+    })
+
+  it.scopedLive.each([["an upgraded member", {}], ["a member of 0.2.0", { engine: earlier }]] as const)(
+    "does not outvote the correct member, if %s has made it",
+    ([, copier]) =>
+      quiet(Effect.gen(function*() {
+        const { a, c } = yield* upgrade("damaged ", copier)
+        assert.strictEqual(yield* a.read((map) => map.get("first")), "damaged text of first")
+        yield* until(Effect.map(c.status, ({ divergence, role }) => divergence !== undefined || role === "stopped"))
+        const { divergence = "", role } = yield* c.status
+        assert.match(divergence, /no majority agrees.* a \w+ \(version 1, an unverified copy\)/)
+        assert.notStrictEqual(role, "stopped")
+      })).pipe(Effect.withClock(faster(10)))
+  )
+
+  it.scopedLive("votes after a comparison has confirmed it", () =>
+    quiet(Effect.gen(function*() {
+      const { a, run } = yield* upgrade("", {})
+      yield* a.propose(["equal", 0])
+      yield* Effect.sleep("25 seconds")
+      const c = yield* run("c", { marker: "other " })
+      yield* until(Effect.zipRight(
+        a.propose(["different", 0]),
+        Effect.map(c.status, ({ problem }) => problem?.startsWith("its state differs") === true)
+      ))
+      assert.isUndefined((yield* a.status).divergence)
+    })).pipe(Effect.withClock(faster(10))))
+})

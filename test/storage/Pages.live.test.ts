@@ -189,7 +189,7 @@ describe(`pages in files (SYNOD_ROUNDS=${rounds})`, () => {
       const file = damage((size) => size - 1)
       const error = yield* Effect.flip(use(fileStorage(directory), () => Effect.void))
       expect(error).toMatchObject({ _tag: "StorageCorrupt", detail: "the index of the pages is damaged" })
-      expect(fs.existsSync(file)).toBe(false) // it was renamed
+      expect(fs.existsSync(file)).toBe(true)
       expect(packsIn(directory).length).toBe(1)
     }))
 
