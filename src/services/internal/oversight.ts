@@ -16,6 +16,7 @@ import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import { fingerprint } from "../../core/Canonical.js"
 import type { NodeId } from "../../core/NodeId.js"
+import { hasOverlap } from "../../network/internal/composition.js"
 import type { Endpoint } from "../../network/Network.js"
 import { NodeHalted } from "../../node/NodeError.js"
 import type { Status, VersionChange } from "../ReplicaStatus.js"
@@ -140,7 +141,7 @@ export class Oversight<S, C, R> {
     const stage = stageAt(this.machine, at.version)
     const { state } = stage?.machine ?? this.machine
     const byHand = `by hand, version ${stage?.step.from.version ?? this.version}`
-    const ofState = fingerprint(`${format} ${describe(state) ?? byHand}`)
+    const ofState = fingerprint(`${format} ${describe(state) ?? byHand}${hasOverlap(state) ? " overlap" : ""}`)
     const steps = digestOf(state, at.state)
     let millis = 0
     const slice: Effect.Effect<void> = Effect.suspend(() => {
