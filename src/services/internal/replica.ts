@@ -16,6 +16,7 @@
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { ActorSystem } from "../../actor/ActorSystem.js"
+import type { Reason } from "../../actor/DeathWatch.js"
 import type { NodeId } from "../../core/NodeId.js"
 import { Network } from "../../network/Network.js"
 import { RecoveryFailed } from "../../node/NodeError.js"
@@ -140,17 +141,29 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       changes.publish()
     })
     yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeping), stop))
-    yield* Effect.forkScoped(Effect.uninterruptibleMask((restore) =>
-      Effect.gen(function*() {
-        standing.halt = haltOf((yield* restore(node.await)).reason)
-        yield* condemned(settings, machine, oversight) // a stop waits until the data say it
-        yield* stop
-      })
-    ))
+    // a stop waits until the data have the verdict
+    yield* afterEnd(
+      node.await,
+      standing,
+      Effect.suspend(() => Effect.zipRight(condemned(settings, machine, oversight), stop))
+    )
     yield* Effect.forkScoped(ticking(alarm, client))
     const replica = replicaOf(settings, algorithm, { changes, client, feed, node, status })
     return yield* guarded(replica, machine, settings, { isSaving: keeping.isSaving, host, status, now })
   })
+
+/** When the node has ended, notes why, and runs `finish` without interruption. */
+const afterEnd = <R>(
+  end: Effect.Effect<{ readonly reason: Reason }>,
+  standing: { halt: string | undefined },
+  finish: Effect.Effect<void, never, R>
+) =>
+  Effect.forkScoped(Effect.uninterruptibleMask((restore) =>
+    Effect.flatMap(restore(end), ({ reason }) => {
+      standing.halt = haltOf(reason)
+      return finish
+    })
+  ))
 
 const obstaclesOf = <S, C, R, P extends Replicating<S, C, R>>(
   { later }: Machine<S, C, R>,
