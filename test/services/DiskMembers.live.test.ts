@@ -211,8 +211,8 @@ describe("a copy of rows that had no checksums", () => {
         })
       yield* run("a", { engine: earlier })
       yield* run("c", { engine: earlier })
-      const old = yield* run("b", { engine: earlier, marker })
-      yield* old.propose(["first", 0])
+      yield* (yield* run("b", { engine: earlier, marker })).propose(["first", 0])
+      const old = yield* run("b", { engine: earlier })
       yield* Effect.eventually(old.transferLeadership({ to: id("b") }))
       yield* stop("a")
       for (let i = 0; i < 12; i++) yield* old.propose([`k${i}`, 0])
@@ -234,10 +234,14 @@ describe("a copy of rows that had no checksums", () => {
       quiet(Effect.gen(function*() {
         const { a, c } = yield* upgrade("damaged ", copier)
         assert.strictEqual(yield* a.read((map) => map.get("first")), "damaged text of first")
-        yield* until(Effect.map(c.status, ({ divergence, role }) => divergence !== undefined || role === "stopped"))
+        yield* until(Effect.zipRight(
+          a.propose(["later", 0]),
+          Effect.map(c.status, ({ divergence, role }) =>
+            divergence?.includes("not reported") === false || role === "stopped")
+        ))
         const { divergence = "", role } = yield* c.status
-        assert.match(divergence, /no majority agrees.* a \w+ \(version 1, an unverified copy\)/)
         assert.notStrictEqual(role, "stopped")
+        assert.match(divergence, /no majority agrees.* a \w+ \(version 1, an unverified copy\)/)
       })).pipe(Effect.withClock(faster(10)))
   )
 

@@ -1,6 +1,7 @@
 /** A member that lacks the state of its cluster says so. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
 import { cluster, names, until } from "./sums.js"
 import { going, quiet } from "./support.js"
 
@@ -16,11 +17,10 @@ describe.each(names)("over %s", (name) => {
           yield* loseDisk("c")
           yield* replica("a").read(() => {})
           yield* start("c", {})
-          const problems = new Set<string | undefined>()
-          for (let i = 1; !problems.has(undefined); i++) {
-            problems.add((yield* replica("c").status).problem)
-            yield* i % 50 === 0 ? Effect.sleep(10) : Effect.yieldNow()
-          }
+          const led = Stream.filter(replica("c").statusChanges, ({ leader }) => leader !== undefined)
+          const { applied, problem } = yield* Effect.flatten(Stream.runHead(led))
+          assert.isTrue(applied > 30 || problem?.includes("still receiving the state"), `ready at index ${applied}`)
+          yield* until(Effect.map(replica("c").status, ({ problem }) => problem === undefined))
           assert.strictEqual(yield* replica("c").read(({ total }) => total, { level: "stale" }), 30)
         }),
         10
