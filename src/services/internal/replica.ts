@@ -142,11 +142,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     })
     yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeping), stop))
     // a stop waits until the data have the verdict
-    yield* afterEnd(
-      node.await,
-      standing,
-      Effect.suspend(() => Effect.zipRight(condemned(settings, machine, oversight), stop))
-    )
+    yield* afterEnd(node.await, standing, () => Effect.zipRight(condemned(settings, machine, oversight), stop))
     yield* Effect.forkScoped(ticking(alarm, client))
     const replica = replicaOf(settings, algorithm, { changes, client, feed, node, status })
     return yield* guarded(replica, machine, settings, { isSaving: keeping.isSaving, host, status, now })
@@ -156,12 +152,12 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
 const afterEnd = <R>(
   end: Effect.Effect<{ readonly reason: Reason }>,
   standing: { halt: string | undefined },
-  finish: Effect.Effect<void, never, R>
+  finish: () => Effect.Effect<void, never, R>
 ) =>
   Effect.forkScoped(Effect.uninterruptibleMask((restore) =>
     Effect.flatMap(restore(end), ({ reason }) => {
       standing.halt = haltOf(reason)
-      return finish
+      return finish()
     })
   ))
 
