@@ -7,6 +7,8 @@
  * ```
  * Commands cost nothing extra. Digests are made in slices between other work. Marks are so rare that digests take at
  * most a hundredth of the time.
+ * After an upgrade that added an optional field, it may be absent at one replica and `undefined` at another. So if the
+ * states have optional fields, a difference only makes the nodes use lenient digests from the next mark on.
  * Non-goals: to decide between two halves of the voters. They report that the correct state is unknown.
  *
  * @internal
@@ -24,9 +26,10 @@ import type { Machine } from "../ReplicatedStateMachine.js"
 import type { Versioned } from "./applying.js"
 import { Marked } from "./applying.js"
 import type { Batch, Results } from "./batch.js"
+import type { Reports } from "./comparison.js"
 import { isConfirmed, judge, tell, unverified } from "./comparison.js"
 import { controlBatch } from "./control.js"
-import { digestOf } from "./digest.js"
+import { digestOf, hasOptionalFields, lenientDigestOf } from "./digest.js"
 import { describe } from "./otherSchema.js"
 import { Report, versionIn } from "./report.js"
 import { rehearse, versionEntry } from "./upgrade/migration.js"
@@ -74,6 +77,12 @@ const maxMarks = 8
 /** Digests that were computed differently have another kind. */
 const format = 3
 
+/** Begins the kind of a lenient digest, and the first version of the network protocol that has such digests. */
+const lenient = "lenient "
+const firstLenient = 5
+
+const isLenient = (report: Report | undefined): boolean => report?.kind.startsWith(lenient) === true
+
 interface Captured<S> {
   readonly index: number
   readonly at: Versioned<S>
@@ -99,6 +108,8 @@ export class Oversight<S, C, R> {
   /** When this node ordered a mark. */
   private ordered: number
   private isDigesting = false
+  /** Whether exact digests have differed, at this node or at another one. */
+  private hasDiffered = false
   private migrationProblem: string | undefined
   private rehearsalAt = 0
 
@@ -141,8 +152,10 @@ export class Oversight<S, C, R> {
     const stage = stageAt(this.machine, at.version)
     const { state } = stage?.machine ?? this.machine
     const byHand = `by hand, version ${stage?.step.from.version ?? this.version}`
-    const ofState = fingerprint(`${format} ${describe(state) ?? byHand}${hasOverlap(state) ? " overlap" : ""}`)
-    const steps = digestOf(state, at.state)
+    const isExact = !this.hasDiffered || !this.allowsLeniency(at.version)
+    const layout = fingerprint(`${format} ${describe(state) ?? byHand}${hasOverlap(state) ? " overlap" : ""}`)
+    const ofState = isExact ? layout : lenient + layout
+    const steps = (isExact ? digestOf : lenientDigestOf)(state, at.state)
     let millis = 0
     const slice: Effect.Effect<void> = Effect.suspend(() => {
       const begun = now()
@@ -167,6 +180,20 @@ export class Oversight<S, C, R> {
     return slice
   }
 
+  private allowsLeniency(version = this.port.state()?.version ?? 1): boolean {
+    const { disk, state } = stageAt(this.machine, version)?.machine ?? this.machine
+    return disk === undefined && hasOptionalFields(state)
+  }
+
+  /** Whether lenient digests have to confirm a difference. Release 0.2.0 has none, so its reports are final. */
+  private needsLeniency(reports: Reports): boolean {
+    const { links, node } = this.port
+    const own = reports.get(node)
+    const isOld = (from: NodeId) => from !== node && (links()?.peer?.(from)?.protocol ?? firstLenient) < firstLenient
+    return !isLenient(own) && this.allowsLeniency() &&
+      ![...reports].some(([from, { kind }]) => kind === own?.kind && isOld(from))
+  }
+
   private report(report: Report): void {
     const { members, node } = this.port
     this.isDigesting = false
@@ -186,6 +213,7 @@ export class Oversight<S, C, R> {
     const own = reports.get(this.port.node)
     const isNew = reports.get(from)?.digest !== report.digest
     reports.set(from, report)
+    this.hasDiffered ||= isLenient(report)
     if (isNew && own !== undefined && own.digest !== report.digest && from !== this.port.node) this.send(from, own)
     this.compare(report.index)
   }
@@ -216,6 +244,10 @@ export class Oversight<S, C, R> {
     const all = tell(index, voters, reports)
     if (judgement._tag === "Equal") {
       if (voters.every((voter) => reports.has(voter))) this.divergence = undefined
+      return
+    }
+    if (this.needsLeniency(reports)) {
+      this.hasDiffered = true
       return
     }
     if (judgement._tag === "Outvoted" && judgement.nodes.includes(node)) {
@@ -287,6 +319,9 @@ export class Oversight<S, C, R> {
     const last = this.marks.get(Math.max(...this.marks.keys()))
     const isMissed = others.some((other) => last?.reports.has(other) === false && links()?.reachable(other) === true)
     const slowest = Math.max(0, ...Array.from(last?.reports.values() ?? [], ({ millis }) => millis))
+    const own = last?.reports.get(node)
+    const isUnconfirmed = this.hasDiffered && own !== undefined && !isLenient(own) && this.allowsLeniency()
+    if (isUnconfirmed) return now() - this.ordered >= lookMillis
     if (now() - this.ordered < Math.max(isMissed ? patienceMillis : markMillis, rarity * slowest)) return false
     return isMissed || last?.own?.revision !== revision
   }
