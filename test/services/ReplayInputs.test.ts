@@ -95,7 +95,7 @@ describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("releases on %s"
             command: Struct({
               by: Int,
               ...(factor !== undefined && { factor: optionalWith(Int, { default: () => factor }) })
-            }) as Schema.Schema.AnyNoContext,
+            }) as unknown as Schema.Schema.AnyNoContext,
             result: Schema.Void,
             state: Int,
             initial: 0,
