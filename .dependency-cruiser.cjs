@@ -9,15 +9,18 @@ const judged = [...ground, "lab/consistency"]
 const modelled = [...judged, "protocols", "lab/model"]
 const searched = [...modelled, "lab/simulation", "lab/checker"]
 const grounded = [...ground, "time"]
-const shell = [...grounded, "actor", "network", "storage", "protocols"]
+const wired = ["codec", "postgres", "network"]
+const shell = [...grounded, "actor", ...wired, "storage", "protocols"]
 const served = [...shell, "node", "services"]
 const rooms = {
   // the runtime: what a running application loads
   core: [],
   protocols: ground,
   time: [],
-  actor: [...grounded, "network", "protocols"],
-  network: grounded,
+  actor: [...grounded, ...wired, "protocols"],
+  codec: [...grounded, ...wired],
+  postgres: grounded,
+  network: [...grounded, ...wired],
   storage: grounded,
   node: shell,
   services: served,
@@ -32,7 +35,10 @@ const rooms = {
   // access over HTTP: the contract between a server and its clients, and clients that run no replica
   contract: ground,
   client: [...grounded, "contract"],
-  cli: [...served, ...searched, "lab/testing", "lab/explorer", "catalogue", "contract", "client"]
+  // the programs: the HTTP server of a node, the command line, and what people give to both
+  input: [...grounded, ...wired],
+  server: [...served, "contract", "input"],
+  cli: [...served, ...searched, "lab/testing", "lab/explorer", "catalogue", "contract", "client", "input", "server"]
 }
 
 const pure = "^src/(core|protocols|lab/(model|simulation|checker|consistency)|catalogue)/"

@@ -10,7 +10,9 @@ import { fileURLToPath } from "node:url"
 const root = fileURLToPath(new URL("..", import.meta.url))
 
 const arrows = {
-  cli: ["services", "catalogue", "lab/testing", "lab/explorer", "client"],
+  cli: ["services", "catalogue", "lab/testing", "lab/explorer", "client", "server"],
+  server: ["services", "contract", "input"],
+  input: ["network"],
   client: ["contract", "time"],
   contract: ["core"],
   "lab/explorer": ["services", "catalogue"],
@@ -23,7 +25,9 @@ const arrows = {
   services: ["node", "protocols"],
   node: ["actor", "network", "storage"],
   actor: ["network", "protocols"],
-  network: ["core", "time"],
+  network: ["codec", "postgres"],
+  codec: ["network"],
+  postgres: ["core", "time"],
   storage: ["core", "time"],
   protocols: ["core"],
   time: [],
@@ -41,7 +45,11 @@ const pureRooms = [
 ]
 /** Returns the name of a room for use in the name of a file or rule. */
 const flat = (room) => room.replace("/", "-")
-const reachable = (room) => new Set(arrows[room].flatMap((next) => [next, ...reachable(next)]))
+const reachable = (room) => {
+  const found = new Set(arrows[room])
+  for (const next of found) for (const other of arrows[next]) found.add(other)
+  return found
+}
 
 const files = new Map()
 const expected = []

@@ -77,7 +77,7 @@ const exclusively = (body) => {
 }
 
 /** `scripts/kill-rounds.mjs` runs this module with its own copy of Effect. */
-const workload = join("internal", "workload.js")
+const workload = join("internal", "demo", "workload.js")
 
 /** The script of the page `/docs`. It has 2 MB, so the bundles share one copy, and read it on request. */
 const swagger = "internal/httpApiSwagger.js"
@@ -115,7 +115,7 @@ const bundle = () => {
   }
   // two packages load other files from their own folders
   const external = ["esbuild", "lmdb", `./${swagger}`]
-  const threads = ["checkWorker", "graphThread", "seedWorker", "sortThread"].map((name) =>
+  const threads = ["check/checkWorker", "graph/graphThread", "simulate/seedWorker", "sort/sortThread"].map((name) =>
     cli("internal", `${name}.js`)
   )
   const { metafile } = buildSync({
@@ -136,8 +136,10 @@ const bundle = () => {
   // compiled.ts runs these files, each of which has only one command
   for (const command of ["Check", "Node"]) {
     const others = readdirSync(cli()).filter((name) => !new RegExp(`^(${command}|Errors|Output)\\.js$`).test(name))
-    const unused = ["./scenarioOptions.js", "./subjectOptions.js"]
-    if (command === "Node") unused.push("./modelOptions.js", "./branches.js", "./wizard.js", "@nats-io/transport-node")
+    const unused = ["./models/scenarioOptions.js", "./models/subjectOptions.js"]
+    if (command === "Node") {
+      unused.push("./models/modelOptions.js", "./check/branches.js", "./arguments/wizard.js", "@nats-io/transport-node")
+    }
     buildSync({
       ...common,
       entryPoints: [cli("internal", "commandLine.js")],
@@ -151,7 +153,7 @@ const bundle = () => {
     })
   }
   writeFileSync(join(bin, "LICENCES.txt"), licences(Object.keys(metafile.inputs)))
-  mkdirSync(join(bin, "internal"))
+  mkdirSync(join(bin, "internal", "demo"), { recursive: true })
   renameSync(cli(workload), join(bin, workload))
   copyFileSync(path("node_modules", "@effect", "platform", "dist", "esm", swagger), join(bin, swagger))
   for (const folder of [cli(), path("dist", "cli")]) rmSync(folder, { recursive: true })

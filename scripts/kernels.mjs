@@ -9,13 +9,13 @@ import wabt from "wabt"
 const kernels = [
   { folder: "protocols/sort", texts: ["radix.wat"], module: "radixModule", file: "RadixModule.ts" },
   {
-    folder: "lab/checker/internal",
+    folder: "lab/checker/internal/kernel",
     texts: ["search.wat", "actions.wat", "systems.wat"],
     module: "searchModule",
     file: "SearchModule.ts"
   },
-  { folder: "lab/checker/internal", texts: ["visited.wat"], module: "visitedModule", file: "VisitedModule.ts" },
-  { folder: "lab/checker/internal", texts: ["shared.wat"], module: "sharedModule", file: "SharedModule.ts" }
+  { folder: "lab/checker/internal/tables", texts: ["visited.wat"], module: "visitedModule", file: "VisitedModule.ts" },
+  { folder: "lab/checker/internal/parallel", texts: ["shared.wat"], module: "sharedModule", file: "SharedModule.ts" }
 ]
 
 const { parseWat } = await wabt()

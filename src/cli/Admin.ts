@@ -15,11 +15,11 @@ import * as Cluster from "./internal/admin/cluster.js"
 import type { Endpoint, Given } from "./internal/admin/connection.js"
 import { connect, connectionOptions } from "./internal/admin/connection.js"
 import { restore } from "./internal/admin/restore.js"
-import * as Command from "./internal/command.js"
-import type { Chooser } from "./internal/help.js"
-import * as Options from "./internal/inputs.js"
-import { suggestion } from "./internal/nearest.js"
-import { choice } from "./internal/options.js"
+import * as Command from "./internal/arguments/command.js"
+import type { Chooser } from "./internal/arguments/help.js"
+import * as Options from "./internal/arguments/inputs.js"
+import { suggestion } from "./internal/arguments/nearest.js"
+import { choice } from "./internal/arguments/options.js"
 
 type Result = Effect.Effect<void, BadInput | CheckFailed>
 type Argument = Options.Input<string | undefined>

@@ -7,10 +7,10 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { existsSync } from "node:fs"
 import { BadInput, CheckFailed } from "./Errors.js"
-import * as Command from "./internal/command.js"
-import * as Options from "./internal/inputs.js"
-import { integer } from "./internal/options.js"
-import { writeText } from "./internal/outputs.js"
+import * as Command from "./internal/arguments/command.js"
+import * as Options from "./internal/arguments/inputs.js"
+import { integer } from "./internal/arguments/options.js"
+import { writeText } from "./internal/output/outputs.js"
 
 const positive = { min: 1, max: 1_000_000_000 }
 

@@ -16,20 +16,20 @@ import { build, mutantOf, valuesOf } from "../lab/model/Entry.js"
 import * as Durations from "../time/Durations.js"
 import { nextTurn } from "../time/EventLoop.js"
 import { BadInput, CheckFailed } from "./Errors.js"
-import type { Unreached } from "./internal/branches.js"
-import { countsOf, people, traceText } from "./internal/checkReport.js"
-import type { Watch } from "./internal/checkSearch.js"
-import { explore, refusing } from "./internal/checkSearch.js"
-import type { Subject } from "./internal/checkSubject.js"
-import { checking, settingsOf } from "./internal/checkSubject.js"
-import type { Work } from "./internal/checkThreads.js"
-import * as CheckWalks from "./internal/checkWalks.js"
-import * as Command from "./internal/command.js"
-import * as Options from "./internal/inputs.js"
-import type { Models } from "./internal/modelOptions.js"
-import { entryOf, model, parameters } from "./internal/modelOptions.js"
-import { bytes, choice, integer } from "./internal/options.js"
-import { checkOutput, writeText } from "./internal/outputs.js"
+import * as Command from "./internal/arguments/command.js"
+import * as Options from "./internal/arguments/inputs.js"
+import { bytes, choice, integer } from "./internal/arguments/options.js"
+import type { Unreached } from "./internal/check/branches.js"
+import { countsOf, people, traceText } from "./internal/check/checkReport.js"
+import type { Watch } from "./internal/check/checkSearch.js"
+import { explore, refusing } from "./internal/check/checkSearch.js"
+import type { Subject } from "./internal/check/checkSubject.js"
+import { checking, settingsOf } from "./internal/check/checkSubject.js"
+import type { Work } from "./internal/check/checkThreads.js"
+import * as CheckWalks from "./internal/check/checkWalks.js"
+import type { Models } from "./internal/models/modelOptions.js"
+import { entryOf, model, parameters } from "./internal/models/modelOptions.js"
+import { checkOutput, writeText } from "./internal/output/outputs.js"
 import { version } from "./internal/version.js"
 import { printJson, printLine, printNote } from "./Output.js"
 
@@ -129,7 +129,7 @@ const shared = (
   watch: Watch
 ): Effect.Effect<Report<unknown>, BadInput | CheckFailed> =>
   Effect.gen(function*() {
-    const { threads, together } = yield* Effect.promise(() => import("./internal/checkThreads.js"))
+    const { threads, together } = yield* Effect.promise(() => import("./internal/check/checkThreads.js"))
     const running = yield* refusing(() => subject.share(threads(work, workers), { ...sharing, turn: nextTurn }))
     return yield* together(running, watch.budgetMillis, watch.isQuiet)
   })
@@ -139,7 +139,7 @@ const ownBudgetMillis = 60_000
 /** Returns the code that never ran: of the user's module, or of the claims of a model of the catalogue. */
 const unreachedOf = ({ own }: Models, { predicates }: Subject): Effect.Effect<ReadonlyArray<Unreached>> =>
   Effect.promise(async () => {
-    const { inClaims, inModule } = await import("./internal/branches.js")
+    const { inClaims, inModule } = await import("./internal/check/branches.js")
     return own === undefined ? inClaims(predicates) : inModule(own.code)
   })
 

@@ -13,13 +13,8 @@ import * as Data from "effect/Data"
  */
 export class CheckFailed extends Data.TaggedError("CheckFailed")<{ readonly message: string }> {}
 
-/**
- * Invalid input or usage: exit status 2, with one line that names the option, or the file and line.
- *
- * @since 0.1.0
- * @category errors
- */
-export class BadInput extends Data.TaggedError("BadInput")<{ readonly message: string }> {}
+/** Invalid input or usage: exit status 2. */
+export { BadInput } from "../input/BadInput.js"
 
 /**
  * Nothing failed, but something could not be judged: exit status 3. The report is on standard output.

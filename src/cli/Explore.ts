@@ -10,11 +10,11 @@ import { ofActions, ofSystem } from "../lab/explorer/Explorer.js"
 import type { Entry, Reader, Request } from "../lab/model/Entry.js"
 import * as Entries from "../lab/model/Entry.js"
 import { BadInput } from "./Errors.js"
-import * as Command from "./internal/command.js"
-import * as Options from "./internal/inputs.js"
-import type { Models } from "./internal/modelOptions.js"
-import { entryOf, model, parameters } from "./internal/modelOptions.js"
-import { integer } from "./internal/options.js"
+import * as Command from "./internal/arguments/command.js"
+import * as Options from "./internal/arguments/inputs.js"
+import { integer } from "./internal/arguments/options.js"
+import type { Models } from "./internal/models/modelOptions.js"
+import { entryOf, model, parameters } from "./internal/models/modelOptions.js"
 
 const options = {
   model,
@@ -42,7 +42,7 @@ export const exploreOf = (models: Models) =>
       Effect.gen(function*() {
         const entry = yield* entryOf(models, model)
         const explorer = yield* build(entry, parameters, Option.getOrUndefined(mutant))
-        const { serve } = yield* Effect.promise(() => import("./internal/explorerServer.js"))
+        const { serve } = yield* Effect.promise(() => import("./internal/explore/explorerServer.js"))
         yield* serve(explorer, port)
       }).pipe(Effect.scoped)
   )

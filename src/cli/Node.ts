@@ -6,10 +6,10 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import process from "node:process"
-import * as Command from "./internal/command.js"
-import { readText } from "./internal/files.js"
-import * as Options from "./internal/inputs.js"
-import { algorithms, complete, parseFile, stores } from "./internal/nodeConfig.js"
+import { readText } from "../input/files.js"
+import { algorithms, complete, parseFile, stores } from "../server/nodeConfig.js"
+import * as Command from "./internal/arguments/command.js"
+import * as Options from "./internal/arguments/inputs.js"
 
 const text = (name: string, what: string) => Options.text(name).pipe(Options.withDescription(what), Options.optional)
 
@@ -78,7 +78,7 @@ export const node = Command.make(
         process.env
       )
       // loaded after the input was checked, because the HTTP server is half of the command's code
-      const { serve } = yield* Effect.promise(() => import("./internal/serve.js"))
+      const { serve } = yield* Effect.promise(() => import("./internal/node/serve.js"))
       yield* Effect.scoped(serve(config))
     })
 )

@@ -16,9 +16,9 @@ import { toText } from "../lab/explorer/Text.js"
 import type { Trace } from "../lab/explorer/Trace.js"
 import * as Durations from "../time/Durations.js"
 import { BadInput, CheckFailed } from "./Errors.js"
-import * as Command from "./internal/command.js"
-import * as Options from "./internal/inputs.js"
-import { writeText } from "./internal/outputs.js"
+import * as Command from "./internal/arguments/command.js"
+import * as Options from "./internal/arguments/inputs.js"
+import { writeText } from "./internal/output/outputs.js"
 import { printJson, printLine, status } from "./Output.js"
 
 const options = {

@@ -21,9 +21,9 @@ import type * as Scope from "effect/Scope"
 import type { NodeId } from "../core/NodeId.js"
 import { makeStopwatch } from "../time/Durations.js"
 import type { Codec, Elements } from "./Codec.js"
-import { codecOf, type Packet } from "./internal/bulkCodec.js"
-import { Incoming, Outgoing } from "./internal/bulkLink.js"
-import { around } from "./internal/declarations.js"
+import { codecOf, type Packet } from "./internal/bulk/bulkCodec.js"
+import { Incoming, Outgoing } from "./internal/bulk/bulkLink.js"
+import { around } from "./internal/channels/declarations.js"
 import { Network, type NetworkJoinError } from "./Network.js"
 
 /**

@@ -10,7 +10,7 @@
  */
 import * as Data from "effect/Data"
 import { Buffer } from "node:buffer"
-import { bufferOf, copyOf } from "./internal/slab.js"
+import { bufferOf, copyOf } from "../codec/slab.js"
 
 /**
  * A value that cannot be encoded, or bytes that are not an encoding. `offset` is the position in the frame, or -1 when

@@ -6,19 +6,19 @@
  * @since 0.1.0
  */
 import type * as Schema from "effect/Schema"
+import { combinations } from "../codec/combinations.js"
+import { composed, derivations, original } from "../codec/derivations.js"
+import { condensedBy } from "../codec/pages/condensed.js"
+import { mapCodec } from "../codec/pages/mapCodec.js"
+import { compile } from "../codec/schema/schemaCodec.js"
 import type { Digest } from "../core/Canonical.js"
 import type { PageName, PageReader, PageWriter } from "../core/Pages.js"
 import type { PersistentMap } from "../core/PersistentMap.js"
 import { CodecError, Reader, Writer } from "./Bytes.js"
-import { combinations } from "./internal/combinations.js"
-import { condensedBy } from "./internal/condensed.js"
-import { composed, derivations, original } from "./internal/derivations.js"
-import { mapCodec } from "./internal/mapCodec.js"
-import { compile } from "./internal/schemaCodec.js"
 import { pagedBy } from "./Paging.js"
 
 /** @since 0.1.0 */
-export { AnnotationId } from "./internal/declaredCodec.js"
+export { AnnotationId } from "../codec/schema/declaredCodec.js"
 
 /** @since 0.1.0 */
 export { CodecError, Reader, Writer } from "./Bytes.js"

@@ -20,8 +20,8 @@ import * as Choice from "../core/Choice.js"
 import type { NodeId } from "../core/NodeId.js"
 import * as Codec from "./Codec.js"
 import * as Grudge from "./Grudge.js"
-import * as DelayQueue from "./internal/delayQueue.js"
-import * as Links from "./internal/links.js"
+import * as DelayQueue from "./internal/faults/delayQueue.js"
+import * as Links from "./internal/faults/links.js"
 import { type JoinOptions, Network, type NetworkService } from "./Network.js"
 
 /**

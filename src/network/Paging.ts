@@ -4,10 +4,10 @@
  *
  * @since 0.1.0
  */
+import { readName, readPage, writeName } from "../codec/pages/pageContent.js"
 import type { PageName, PageReader, PageWriter } from "../core/Pages.js"
 import { Reader, Writer } from "./Bytes.js"
 import type { Codec, Paged } from "./Codec.js"
-import { readName, readPage, writeName } from "./internal/pageContent.js"
 
 /** The length of the pages of a value that is written whole. */
 const pieceBytes = 65_536

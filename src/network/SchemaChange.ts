@@ -19,15 +19,24 @@
 import * as Data from "effect/Data"
 import * as Either from "effect/Either"
 import type * as Schema from "effect/Schema"
+import * as composition from "../codec/description/composition.js"
+import * as description from "../codec/description/description.js"
+import { withoutFilters } from "../codec/description/detail.js"
+import { differenceOf, isUnsafe, refusalOf } from "../codec/translation/differences.js"
+import {
+  bytesOf,
+  type Finding,
+  findingsOf,
+  has,
+  pathOf,
+  Refusal,
+  type Relation,
+  some
+} from "../codec/translation/relation.js"
+import { relate } from "../codec/translation/translation.js"
 import { CodecError, Reader, Writer } from "./Bytes.js"
 import type { Codec } from "./Codec.js"
 import { fromSchema } from "./Codec.js"
-import * as composition from "./internal/composition.js"
-import * as description from "./internal/description.js"
-import { withoutFilters } from "./internal/detail.js"
-import { differenceOf, isUnsafe, refusalOf } from "./internal/differences.js"
-import { bytesOf, type Finding, findingsOf, has, pathOf, Refusal, type Relation, some } from "./internal/relation.js"
-import { relate } from "./internal/translation.js"
 
 /**
  * Describes what the bytes of a codec mean. It is plain JSON, so store it with `JSON.stringify`. Two descriptions with

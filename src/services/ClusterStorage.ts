@@ -37,8 +37,8 @@ import type * as Config from "effect/Config"
 import type { ConfigError } from "effect/ConfigError"
 import * as Layer from "effect/Layer"
 import { configured } from "../network/internal/configured.js"
-import * as Messages from "./internal/clusterMessageStorage.js"
-import * as Runners from "./internal/clusterRunnerStorage.js"
+import * as Messages from "./internal/cluster/clusterMessageStorage.js"
+import * as Runners from "./internal/cluster/clusterRunnerStorage.js"
 import type { Consensus, StartError } from "./ReplicatedStateMachine.js"
 
 /**

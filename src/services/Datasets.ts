@@ -7,7 +7,7 @@
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as fsp from "node:fs/promises"
-import { replaceFile } from "./internal/replaceFile.js"
+import { replaceFile } from "./internal/sort/replaceFile.js"
 
 /**
  * A dataset could not be read or written. `code` is the system's error code, such as ENOENT or ENOSPC.

@@ -39,11 +39,11 @@ import type { Graph } from "../protocols/graph/Graph.js"
 import type { Library, Parameters } from "../protocols/graph/Tasks.js"
 import type { Event } from "../protocols/graph/Words.js"
 import type { Storage } from "../storage/Storage.js"
-import type { NodesSilent, UnknownProgram, UnknownVertex } from "./internal/graphNode.js"
-import { make } from "./internal/graphNode.js"
+import type { NodesSilent, UnknownProgram, UnknownVertex } from "./internal/graph/graphNode.js"
+import { make } from "./internal/graph/graphNode.js"
 import type { StartError } from "./ReplicatedStateMachine.js"
 /** @since 0.1.0 */
-export { NodesSilent, UnknownProgram, UnknownVertex } from "./internal/graphNode.js"
+export { NodesSilent, UnknownProgram, UnknownVertex } from "./internal/graph/graphNode.js"
 
 /**
  * The errors of a job.

@@ -49,9 +49,9 @@ import { ascending } from "../protocols/sort/Splitters.js"
 import type { Algorithm, Words } from "../protocols/sort/Words.js"
 import * as Storage from "../storage/Storage.js"
 import type { DatasetError, Datasets } from "./Datasets.js"
-import { codecs, Details } from "./internal/sortCodec.js"
-import * as Duties from "./internal/sortDuties.js"
-import { streamed } from "./internal/sortStream.js"
+import { codecs, Details } from "./internal/sort/sortCodec.js"
+import * as Duties from "./internal/sort/sortDuties.js"
+import { streamed } from "./internal/sort/sortStream.js"
 import type { StartError } from "./ReplicatedStateMachine.js"
 
 /**

@@ -38,8 +38,8 @@ import type { Event, Opinion } from "../protocols/failure-detector/Detector.js"
 import * as Heartbeat from "../protocols/failure-detector/Heartbeat.js"
 import * as Patience from "../protocols/failure-detector/Patience.js"
 import * as Swim from "../protocols/failure-detector/Swim.js"
-import { heartbeatCodecs, swimCodecs } from "./internal/detectorCodec.js"
-import { decide, detect } from "./internal/detectorNode.js"
+import { heartbeatCodecs, swimCodecs } from "./internal/detector/detectorCodec.js"
+import { decide, detect } from "./internal/detector/detectorNode.js"
 import type { StartError } from "./ReplicatedStateMachine.js"
 
 /**

@@ -6,8 +6,8 @@
 import * as Duration from "effect/Duration"
 import type { Backoff } from "../actor/Supervision.js"
 import * as NodeId from "../core/NodeId.js"
-import type { Settings } from "./internal/algorithm.js"
-import { defaults } from "./internal/limits.js"
+import type { Settings } from "./internal/replica/algorithm.js"
+import { defaults } from "./internal/replica/limits.js"
 
 /**
  * All options except `node` and `seed` should be the same at all nodes.

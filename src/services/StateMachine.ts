@@ -6,9 +6,9 @@
 import type * as Schema from "effect/Schema"
 import type { Codec } from "../network/Codec.js"
 import { fromSchema } from "../network/Codec.js"
-import type { Disk } from "./internal/diskHost.js"
-import type { Step, Untyped } from "./internal/upgrade/stages.js"
-import { assertSound } from "./internal/upgrade/stages.js"
+import type { Disk } from "./internal/replica/disk/diskHost.js"
+import type { Step, Untyped } from "./internal/replica/upgrade/stages.js"
+import { assertSound } from "./internal/replica/upgrade/stages.js"
 
 /**
  * The type of values, as a Schema or as a codec that was written by hand.

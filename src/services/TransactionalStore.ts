@@ -37,8 +37,8 @@ import { protocol } from "../protocols/two-phase-commit/StoreNode.js"
 import type { Storage } from "../storage/Storage.js"
 import type { Participant, TxId } from "./AtomicCommit.js"
 import { Transient, VoteNo } from "./AtomicCommit.js"
-import { asking, replicate } from "./internal/replicatedStore.js"
-import { operationsCodec, recordCodec, storeCodec } from "./internal/storeCodec.js"
+import { asking, replicate } from "./internal/commit/replicatedStore.js"
+import { operationsCodec, recordCodec, storeCodec } from "./internal/commit/storeCodec.js"
 import type { Consensus, StartError } from "./ReplicatedStateMachine.js"
 
 export type {

@@ -3,9 +3,9 @@ import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as FastCheck from "effect/FastCheck"
-import * as Command from "synod/cli/internal/command"
-import * as Inputs from "synod/cli/internal/inputs"
-import { choice, integer } from "synod/cli/internal/options"
+import * as Command from "synod/cli/internal/arguments/command"
+import * as Inputs from "synod/cli/internal/arguments/inputs"
+import { choice, integer } from "synod/cli/internal/arguments/options"
 
 /** Returns what a command receives for these words, or the line that refuses them. */
 const read = (...words: ReadonlyArray<string>) => {

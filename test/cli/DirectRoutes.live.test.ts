@@ -2,9 +2,9 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Http from "node:http"
 import { Socket } from "node:net"
-import { Answer } from "synod/cli/internal/connections"
-import * as Direct from "synod/cli/internal/directRoutes"
-import { RequestGate } from "synod/cli/internal/requestGate"
+import { Answer } from "synod/server/http/connections"
+import { RequestGate } from "synod/server/http/requestGate"
+import * as Direct from "synod/server/routes/directRoutes"
 import { fakeStore } from "./fakeStore.js"
 
 describe("requests of several connections in one turn of the event loop", () => {

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Http from "node:http"
 import { networkOf } from "synod/catalogue/published/RegisterClients"
 import { singleDecreePaxos } from "synod/catalogue/published/SingleDecreePaxos"
-import { make } from "synod/cli/internal/explorerServer"
+import { make } from "synod/cli/internal/explore/explorerServer"
 import { ofSystem } from "synod/lab/explorer/Explorer"
 
 interface Answer {

@@ -1,6 +1,6 @@
 /** How much the heap of `synod node` may grow between two major collections. */
 import { expect, it } from "vitest"
-import { Growth } from "../../src/cli/internal/heap.js"
+import { Growth } from "../../src/cli/internal/node/heap.js"
 
 const percentsAt = (times: ReadonlyArray<number>, liveBytes: number) => {
   const growth = new Growth()

@@ -8,9 +8,9 @@ import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { freePort } from "../../benchmarks/harness/Ports.js"
-import { make, type Member } from "../../src/cli/internal/member.js"
-import { complete } from "../../src/cli/internal/nodeConfig.js"
 import * as NodeId from "../../src/core/NodeId.js"
+import { make, type Member } from "../../src/server/member.js"
+import { complete } from "../../src/server/nodeConfig.js"
 
 /** Repeats the question until the answer is yes, or until the time limit of the test. */
 const eventually = <E>(holds: Effect.Effect<boolean, E>) =>

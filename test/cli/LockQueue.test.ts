@@ -1,10 +1,10 @@
 /** The queue of a lock over HTTP, which consists of keys with leases. */
 import { assert, describe, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { LockQueue } from "synod/cli/internal/lockQueue"
 import { PersistentMap } from "synod/core/PersistentMap"
 import { CountingStore } from "synod/protocols/key-value/Entries"
-import { sole } from "synod/services/internal/soleReplica"
+import { LockQueue } from "synod/server/routes/lockQueue"
+import { sole } from "synod/services/internal/replica/soleReplica"
 import * as KeyValue from "synod/services/KeyValue"
 
 /** The queues of a store in this process. */

@@ -2,10 +2,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
-import { formatAddress, isLoopback, parseAddress } from "synod/cli/internal/address"
-import type { Given } from "synod/cli/internal/nodeConfig"
-import { complete, parseFile } from "synod/cli/internal/nodeConfig"
 import * as NodeId from "synod/core/NodeId"
+import { formatAddress, isLoopback, parseAddress } from "synod/input/address"
+import type { Given } from "synod/server/nodeConfig"
+import { complete, parseFile } from "synod/server/nodeConfig"
 
 const given: Given = {
   id: "a",

@@ -7,7 +7,7 @@ import { createServer } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
-import { checkOutput, writeFile, writeText } from "../../src/cli/internal/outputs.js"
+import { checkOutput, writeFile, writeText } from "../../src/cli/internal/output/outputs.js"
 
 const scratch = Effect.acquireRelease(
   Effect.promise(() => fsp.mkdtemp(join(tmpdir(), "outputs-"))),

@@ -1,7 +1,7 @@
 import * as Either from "effect/Either"
 import { describe, expect, it } from "vitest"
-import { transactionOf } from "../../src/cli/internal/refusals.js"
 import * as Prng from "../../src/core/Prng.js"
+import { transactionOf } from "../../src/server/http/refusals.js"
 
 const limit = 8
 

@@ -3,12 +3,12 @@ import { assert, describe, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
 import * as Metric from "effect/Metric"
 import * as MetricBoundaries from "effect/MetricBoundaries"
-import type { Seen } from "synod/cli/internal/demoStory"
-import { complaint } from "synod/cli/internal/demoStory"
-import { ofEffect, render, single } from "synod/cli/internal/prometheus"
-import { percentile } from "synod/cli/internal/workload"
+import type { Seen } from "synod/cli/internal/demo/demoStory"
+import { complaint } from "synod/cli/internal/demo/demoStory"
+import { percentile } from "synod/cli/internal/demo/workload"
 import { oneLine } from "synod/cli/Output"
 import { makeRecorder } from "synod/lab/consistency/History"
+import { ofEffect, render, single } from "synod/server/monitoring/prometheus"
 
 describe("a failure of the demo", () => {
   const seen = (change: Partial<Seen>, lost: Seen["workload"]["lost"] = []): Seen => ({

@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Http from "node:http"
 import * as Net from "node:net"
-import * as Server from "synod/cli/internal/server"
+import * as Server from "synod/server/http/server"
 import { fakeNetwork, fakeStore } from "./fakeStore.js"
 
 export const maxValueBytes = 1000

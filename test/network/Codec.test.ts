@@ -3,9 +3,9 @@ import * as Arbitrary from "effect/Arbitrary"
 import * as Equal from "effect/Equal"
 import * as FastCheck from "effect/FastCheck"
 import * as Schema from "effect/Schema"
+import type { Field } from "../../src/codec/schema/recordCodec.js"
+import * as RecordCodec from "../../src/codec/schema/recordCodec.js"
 import * as Codec from "../../src/network/Codec.js"
-import type { Field } from "../../src/network/internal/recordCodec.js"
-import * as RecordCodec from "../../src/network/internal/recordCodec.js"
 
 class Put extends Schema.TaggedClass<Put>()("Put", { key: Schema.String, value: Schema.Number }) {}
 class Get extends Schema.TaggedClass<Get>()("Get", { key: Schema.String }) {}

@@ -7,8 +7,8 @@ import * as Schema from "effect/Schema"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Prng from "synod/core/Prng"
 import * as Codec from "synod/network/Codec"
-import { conform, misfitIn } from "../../src/network/internal/conformance/conformance.js"
-import { Misfit, nothing, Walk } from "../../src/network/internal/conformance/Walk.js"
+import { conform, misfitIn } from "../../src/codec/conformance/conformance.js"
+import { Misfit, nothing, Walk } from "../../src/codec/conformance/Walk.js"
 import { keys, kindOf, observed } from "./values.js"
 
 const reloaded = <A>(codec: Codec.Codec<A>, value: A): A =>

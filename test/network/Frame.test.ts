@@ -1,7 +1,7 @@
 /** The frames of the TCP network, which may arrive in pieces or damaged. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Prng from "../../src/core/Prng.js"
-import { frame, FrameError, FrameParser, headerBytes } from "../../src/network/internal/frame.js"
+import { frame, FrameError, FrameParser, headerBytes } from "../../src/network/internal/tcp/frame.js"
 
 const parse = (chunks: ReadonlyArray<Uint8Array>, max = 1_000): Array<string> => {
   const parser = new FrameParser(max)

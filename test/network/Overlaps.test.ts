@@ -8,9 +8,9 @@ import * as Schema from "effect/Schema"
 import * as Prng from "synod/core/Prng"
 import * as Codec from "synod/network/Codec"
 import * as SchemaChange from "synod/network/SchemaChange"
-import { hasOverlap } from "../../src/network/internal/composition.js"
-import { conform } from "../../src/network/internal/conformance/conformance.js"
-import { nothing, Walk } from "../../src/network/internal/conformance/Walk.js"
+import { conform } from "../../src/codec/conformance/conformance.js"
+import { nothing, Walk } from "../../src/codec/conformance/Walk.js"
+import { hasOverlap } from "../../src/codec/description/composition.js"
 
 const { Int, Negative, Positive, Struct, TaggedStruct, Union, optional } = Schema
 

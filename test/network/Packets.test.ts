@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { createRequire } from "node:module"
 import * as NatsNetwork from "synod/network/NatsNetwork"
-import { type PacketLink, Packets } from "../../src/network/internal/packets.js"
+import { type PacketLink, Packets } from "../../src/network/internal/brokers/packets.js"
 import { turn } from "../virtualTime.js"
 
 /** Two sides whose packets wait in `posted` for `deliver`. */

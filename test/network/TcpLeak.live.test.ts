@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
-import { frame, headerBytes } from "../../src/network/internal/frame.js"
+import { frame, headerBytes } from "../../src/network/internal/tcp/frame.js"
 import { a, freePort, serviceOf, tcp, turn } from "./support.js"
 import { hello, impostor, impostorListener, listener, messages, naming, raw } from "./tcpSupport.js"
 

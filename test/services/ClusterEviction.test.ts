@@ -2,10 +2,10 @@
 import { describe, expect, it } from "@effect/vitest"
 import { createHash } from "node:crypto"
 import { decodeSync, encodeSync } from "synod/network/Codec"
-import { messagesMachine } from "synod/services/internal/clusterCodecs"
-import type { Command, State } from "synod/services/internal/clusterMessages"
-import { totalBytes } from "synod/services/internal/clusterTables"
-import { storedParentOf } from "synod/services/internal/clusterWorkflows"
+import { messagesMachine } from "synod/services/internal/cluster/clusterCodecs"
+import type { Command, State } from "synod/services/internal/cluster/clusterMessages"
+import { totalBytes } from "synod/services/internal/cluster/clusterTables"
+import { storedParentOf } from "synod/services/internal/cluster/clusterWorkflows"
 import { generate, maxBytes } from "./clusterCommands.js"
 
 const machine = messagesMachine("messages")

@@ -7,7 +7,7 @@ import * as HashMap from "effect/HashMap"
 import * as Schema from "effect/Schema"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Codec from "synod/network/Codec"
-import { digestOf } from "synod/services/internal/digest"
+import { digestOf } from "synod/services/internal/replica/divergence/digest"
 
 const drained = <A>(codec: Codec.Codec<A>, value: A): { readonly digest: string; readonly pauses: number } => {
   const steps = digestOf(codec, value)

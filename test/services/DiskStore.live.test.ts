@@ -5,9 +5,9 @@ import { statSync } from "node:fs"
 import type { Terms } from "synod/protocols/key-value/Entries"
 import type { LeaseRequest } from "synod/protocols/key-value/Leases"
 import * as DiskMap from "synod/services/DiskMap"
-import { DiskListing } from "synod/services/internal/diskListing"
-import { DiskStore } from "synod/services/internal/diskStore"
-import { snapshotOf } from "synod/services/internal/keySnapshot"
+import { DiskListing } from "synod/services/internal/key-value/diskListing"
+import { DiskStore } from "synod/services/internal/key-value/diskStore"
+import { snapshotOf } from "synod/services/internal/key-value/keySnapshot"
 import { temporary } from "../storage/support.js"
 
 const keyOf = (i: number): string => `k${String(i).padStart(5, "0")}`

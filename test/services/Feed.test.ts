@@ -3,8 +3,8 @@ import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
-import { Batch, Results, Thrown } from "../../src/services/internal/batch.js"
-import { Feed } from "../../src/services/internal/Feed.js"
+import { Batch, Results, Thrown } from "../../src/services/internal/replica/batch.js"
+import { Feed } from "../../src/services/internal/replica/client/Feed.js"
 
 const batch = (revision: number, ...commands: ReadonlyArray<string>) => {
   const results = commands.map((command) => command === "throws" ? new Thrown("bad") : command.toUpperCase())

@@ -2,9 +2,9 @@
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { Compacted, machine, Unavailable } from "synod/services/ReplicatedStateMachine"
-import { local } from "../../src/services/internal/lockClient.js"
-import { definition } from "../../src/services/internal/lockMachine.js"
-import { sole } from "../../src/services/internal/soleReplica.js"
+import { local } from "../../src/services/internal/lock/lockClient.js"
+import { definition } from "../../src/services/internal/lock/lockMachine.js"
+import { sole } from "../../src/services/internal/replica/soleReplica.js"
 import { going } from "../virtualTime.js"
 
 it.effect("a node that has fallen behind follows the log again, also if its first reads of the state are refused", () =>

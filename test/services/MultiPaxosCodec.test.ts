@@ -8,7 +8,12 @@ import { requestId } from "synod/core/Protocol"
 import type { Codec } from "synod/network/Codec"
 import { CodecError, decodeSync, encodeSync, Reader } from "synod/network/Codec"
 import type * as Types from "synod/protocols/multi-paxos/Types"
-import { durableCodec, entryCodec, messageCodec, recordCodec } from "../../src/services/internal/multiPaxosCodec.js"
+import {
+  durableCodec,
+  entryCodec,
+  messageCodec,
+  recordCodec
+} from "../../src/services/internal/replica/algorithms/multiPaxosCodec.js"
 
 const f = FastCheck
 const index = f.oneof(f.nat({ max: 300 }), f.nat({ max: 2 ** 40 }))

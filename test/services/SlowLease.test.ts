@@ -7,7 +7,7 @@ import type * as Scope from "effect/Scope"
 import * as TestClock from "effect/TestClock"
 import { hold } from "../../src/client/internal/lease.js"
 import type { Members } from "../../src/client/internal/members.js"
-import { campaign } from "../../src/services/internal/lease.js"
+import { campaign } from "../../src/services/internal/shared-log/lease.js"
 
 /** Whether a lease of three seconds is lost within ten. */
 const isLost = (lease: Effect.Effect<{ readonly lost: Effect.Effect<void> }, unknown, Scope.Scope>) =>

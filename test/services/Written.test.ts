@@ -6,9 +6,9 @@ import * as Choice from "synod/core/Choice"
 import * as Codec from "synod/network/Codec"
 import type { Message, Record } from "synod/protocols/raft/Types"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
-import type { Results } from "../../src/services/internal/batch.js"
-import { Batch, commandsOf } from "../../src/services/internal/batch.js"
-import { raft } from "../../src/services/internal/raftReplica.js"
+import { raft } from "../../src/services/internal/replica/algorithms/raftReplica.js"
+import type { Results } from "../../src/services/internal/replica/batch.js"
+import { Batch, commandsOf } from "../../src/services/internal/replica/batch.js"
 import { type Edit, edit } from "../network/schemaEdits.js"
 
 const settings = {

@@ -6,7 +6,7 @@ import { Reader } from "synod/network/Codec"
 import type { Machine } from "synod/services/ReplicatedStateMachine"
 import type { Recovered } from "synod/storage/Storage"
 import * as Fragments from "../../src/node/internal/Fragments.js"
-import { raft } from "../../src/services/internal/raftReplica.js"
+import { raft } from "../../src/services/internal/replica/algorithms/raftReplica.js"
 
 /** Its Raft, without the memory of an origin. */
 export const earlierRaft = <S, C, R>(machine: Machine<S, C, R>) =>

@@ -3,7 +3,7 @@ import { assert, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
 import * as DiskMap from "synod/services/DiskMap"
-import { DiskHost } from "synod/services/internal/diskHost"
+import { DiskHost } from "synod/services/internal/replica/disk/diskHost"
 import { nodeFileSystem } from "synod/storage/internal/FileSystem"
 import type { Journal } from "synod/storage/Storage"
 import { temporary } from "./support.js"
@@ -26,11 +26,13 @@ it.scopedLive("the folders of a state on disk are synced when they have their co
 
 it("only the file system of the storage changes the data of a node", () => {
   /** These write the results of a sort or of a command, and not the data of a node. */
-  const others = ["Datasets.ts", "internal/replaceFile.ts", "internal/scratch.ts"].map((name) => `services/${name}`)
+  const others = ["Datasets.ts", "internal/sort/replaceFile.ts", "internal/sort/scratchFile.ts"].map((name) =>
+    `services/${name}`
+  )
   const own = ["FileSystem.ts", "Lock.ts", "ReadWhole.ts"].map((name) => `storage/internal/${name}`)
   const users = fs.readdirSync("src", { recursive: true }).map(String).filter((name) =>
     /^(network|node|services|storage)\/.*\.ts$/.test(name) &&
     /^import .*"node:fs/m.test(fs.readFileSync(`src/${name}`, "utf8"))
   )
-  assert.sameMembers(users, [...others, ...own, "network/internal/remembered.ts"]) // the network does not know the storage
+  assert.sameMembers(users, [...others, ...own, "network/internal/tcp/remembered.ts"]) // the network does not know the storage
 })

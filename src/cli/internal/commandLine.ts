@@ -11,15 +11,15 @@ import * as Logger from "effect/Logger"
 import * as LogLevel from "effect/LogLevel"
 import * as Option from "effect/Option"
 import process from "node:process"
+import { reasonOf } from "../../input/reasons.js"
 import { BadInput, CheckFailed, Undecided } from "../Errors.js"
 import { loggerLayer, oneLine, printLine } from "../Output.js"
-import type { Command } from "./command.js"
-import { sorted } from "./command.js"
-import { ended, PipeClosed, watchProcess } from "./ending.js"
-import type { Chooser } from "./help.js"
-import type { Models } from "./modelOptions.js"
-import { suggestion } from "./nearest.js"
-import { reasonOf } from "./reasons.js"
+import type { Command } from "./arguments/command.js"
+import { sorted } from "./arguments/command.js"
+import type { Chooser } from "./arguments/help.js"
+import { suggestion } from "./arguments/nearest.js"
+import type { Models } from "./models/modelOptions.js"
+import { ended, PipeClosed, watchProcess } from "./process/ending.js"
 import { version } from "./version.js"
 
 /** A command, and what its help says of the first argument. */
@@ -32,7 +32,7 @@ interface Loaded {
 
 /** Returns a command for the models of the catalogue, or for that of a file which its words name. */
 const withModels = async (words: ReadonlyArray<string>, make: (models: Models) => Command): Promise<Loaded> => {
-  const { catalogue, chooser, modelsFor } = await import("./modelOptions.js")
+  const { catalogue, chooser, modelsFor } = await import("./models/modelOptions.js")
   const loaded = (models: Models): Loaded => ({ command: make(models), chooser: chooser(models) })
   const models = await orThrow(modelsFor(words))
   const whole = async () => loaded({ entries: await orThrow(catalogue), own: undefined })
@@ -54,7 +54,7 @@ const commands = {
   simulate: async (words: ReadonlyArray<string>): Promise<Loaded> => {
     const [{ simulateOf }, { chooser, scenariosFor }] = await Promise.all([
       import("../Simulate.js"),
-      import("./scenarioOptions.js")
+      import("./models/scenarioOptions.js")
     ])
     const scenarios = await orThrow(scenariosFor(words))
     return { command: simulateOf(scenarios), chooser: chooser(scenarios) }
@@ -63,14 +63,14 @@ const commands = {
   shrink: () => import("../Shrink.js").then(({ shrink }): Loaded => ({ command: shrink })),
   check: async (words: ReadonlyArray<string>): Promise<Loaded> => {
     // V8 counts only what is loaded afterwards
-    if (asks(words, "--coverage")) (await import("./branches.js")).begin()
+    if (asks(words, "--coverage")) (await import("./check/branches.js")).begin()
     return withModels(words, (await import("../Check.js")).checkOf)
   },
   explore: async (words: ReadonlyArray<string>) => withModels(words, (await import("../Explore.js")).exploreOf),
   verify: async (words: ReadonlyArray<string>): Promise<Loaded> => {
     const [{ verifyOf }, { chooser, subjectsFor }] = await Promise.all([
       import("../Verify.js"),
-      import("./subjectOptions.js")
+      import("./models/subjectOptions.js")
     ])
     const subjects = await orThrow(subjectsFor(words))
     return { command: verifyOf(subjects), chooser: chooser(subjects) }
@@ -131,7 +131,7 @@ const runNamed = (
   Effect.gen(function*() {
     if (asks(words, "--help", "-h")) {
       const chosen = words.find((word) => chooser?.about(word) !== undefined)
-      const { ofCommand } = yield* Effect.promise(() => import("./help.js"))
+      const { ofCommand } = yield* Effect.promise(() => import("./arguments/help.js"))
       return printLine(ofCommand(command, chooser, chosen))
     }
     const given = sorted(name, command.described, words)
@@ -158,7 +158,7 @@ const program = ([, , ...words]: ReadonlyArray<string>): Effect.Effect<void, unk
     const first = words[at]
     if (first === undefined && asks(words, "--version")) return printLine(version)
     if (asks(words, "--completions", "--wizard")) {
-      const { run } = yield* Effect.promise(() => import("./wizard.js"))
+      const { run } = yield* Effect.promise(() => import("./arguments/wizard.js"))
       const chosen = first !== undefined && isName(first) ? [first] : names
       const all = yield* Effect.forEach(chosen, (name) => load(name, words.toSpliced(at, 1)))
       return yield* run(all.map(({ command }) => command), words, (words) => program(["", "", ...words]))
@@ -168,7 +168,7 @@ const program = ([, , ...words]: ReadonlyArray<string>): Effect.Effect<void, unk
       return yield* runNamed(first, others, yield* load(first, others))
     }
     if (first === undefined || asks(words, "--help", "-h")) {
-      const { overview } = yield* Effect.promise(() => import("./help.js"))
+      const { overview } = yield* Effect.promise(() => import("./arguments/help.js"))
       return printLine(overview(names.map((name) => [name, summaries[name]])))
     }
     const message = `no command ${JSON.stringify(first)}${suggestion(first, names)}`

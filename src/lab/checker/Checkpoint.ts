@@ -9,12 +9,12 @@
  * @since 0.1.0
  */
 import type { Exploration } from "./Checker.js"
-import { insideOf } from "./internal/exploration.js"
-import { fromPlain, toPlain } from "./internal/plainValue.js"
 import { Refusal } from "./internal/Refusal.js"
-import type { Saved } from "./internal/Saved.js"
-import * as Fields from "./internal/Saved.js"
-import { SymmetricSpace } from "./internal/SymmetricSpace.js"
+import { insideOf } from "./internal/search/exploration.js"
+import type { Saved } from "./internal/search/Saved.js"
+import * as Fields from "./internal/search/Saved.js"
+import { fromPlain, toPlain } from "./internal/space/plainValue.js"
+import { SymmetricSpace } from "./internal/symmetry/SymmetricSpace.js"
 
 /**
  * The state of a search.

@@ -13,13 +13,13 @@
  */
 import * as Choice from "../../core/Choice.js"
 import type { Exploration, Limits } from "./Checker.js"
-import { complete, insideOf } from "./internal/exploration.js"
-import type { Pick as Named } from "./internal/Offers.js"
 import { Refusal } from "./internal/Refusal.js"
-import type { Failure, Report, Step, Verdict } from "./internal/Report.js"
-import { bound, Priorities, Swarm, Uniform } from "./internal/Strategy.js"
-import type { Violation } from "./internal/Walker.js"
-import { Walker } from "./internal/Walker.js"
+import { complete, insideOf } from "./internal/search/exploration.js"
+import type { Failure, Report, Step, Verdict } from "./internal/search/Report.js"
+import type { Pick as Named } from "./internal/walks/Offers.js"
+import { bound, Priorities, Swarm, Uniform } from "./internal/walks/Strategy.js"
+import type { Violation } from "./internal/walks/Walker.js"
+import { Walker } from "./internal/walks/Walker.js"
 
 /**
  * The steps of a walk by name. Each step has the event without the outcome of its choices, and its index among the

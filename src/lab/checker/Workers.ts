@@ -29,16 +29,16 @@
  * @since 0.1.0
  */
 import type { Exploration, Limits } from "./Checker.js"
-import { Coordinator } from "./internal/Coordinator.js"
-import { complete, insideOf } from "./internal/exploration.js"
-import type { Order } from "./internal/Orders.js"
-import type { Port } from "./internal/Peer.js"
-import { Remote } from "./internal/Peer.js"
-import type { Report } from "./internal/Report.js"
-import { Worker } from "./internal/Worker.js"
+import { Coordinator } from "./internal/parallel/Coordinator.js"
+import type { Order } from "./internal/parallel/Orders.js"
+import type { Port } from "./internal/parallel/Peer.js"
+import { Remote } from "./internal/parallel/Peer.js"
+import { Worker } from "./internal/parallel/Worker.js"
+import { complete, insideOf } from "./internal/search/exploration.js"
+import type { Report } from "./internal/search/Report.js"
 
-export type { Port } from "./internal/Peer.js"
-export { WorkerDied } from "./internal/Peer.js"
+export type { Port } from "./internal/parallel/Peer.js"
+export { WorkerDied } from "./internal/parallel/Peer.js"
 
 /**
  * A running check.

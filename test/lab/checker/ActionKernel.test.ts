@@ -4,8 +4,8 @@ import { twoPhaseCommit } from "synod/catalogue/published/TwoPhaseCommit"
 import * as Choice from "synod/core/Choice"
 import type { Options } from "synod/lab/checker/Checker"
 import { check, start } from "synod/lab/checker/Checker"
-import { insideOf } from "synod/lab/checker/internal/exploration"
-import { runsOf } from "synod/lab/checker/internal/Runs"
+import { runsOf } from "synod/lab/checker/internal/kernel/Runs"
+import { insideOf } from "synod/lab/checker/internal/search/exploration"
 import * as ActionModel from "synod/lab/model/ActionModel"
 
 type Counters = { readonly [name: string]: number }

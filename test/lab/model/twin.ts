@@ -5,9 +5,9 @@
 import { expect } from "@effect/vitest"
 import { encode } from "synod/core/Canonical"
 import type { Vocabulary } from "synod/core/Protocol"
-import { Entry } from "synod/lab/checker/internal/Frontier"
-import type { Sink, Space } from "synod/lab/checker/internal/Space"
-import { SystemSpace } from "synod/lab/checker/internal/SystemSpace"
+import { Entry } from "synod/lab/checker/internal/search/Frontier"
+import type { Sink, Space } from "synod/lab/checker/internal/space/Space"
+import { SystemSpace } from "synod/lab/checker/internal/space/SystemSpace"
 import type { System, SystemModel } from "synod/lab/model/SystemModel"
 import * as Transitions from "synod/lab/model/Transitions"
 

@@ -10,12 +10,20 @@ import { Buffer } from "node:buffer"
 import * as Net from "node:net"
 import * as EtcdLog from "synod/services/EtcdLog"
 import { type Log, SharedLog } from "synod/services/SharedLog"
-import { overUndici } from "../../../src/services/internal/etcd/gateway.js"
-import { overGrpc } from "../../../src/services/internal/etcd/grpc.js"
-import { type Answers, resultOf, txnMessage } from "../../../src/services/internal/etcd/messages.js"
-import type { Txn } from "../../../src/services/internal/etcd/requests.js"
-import { exists, get, is, put, remove, removeAll, scan } from "../../../src/services/internal/etcd/requests.js"
-import { direct, type Transport } from "../../../src/services/internal/etcd/transport.js"
+import { overUndici } from "../../../src/services/internal/shared-log/etcd/gateway.js"
+import { overGrpc } from "../../../src/services/internal/shared-log/etcd/grpc.js"
+import { type Answers, resultOf, txnMessage } from "../../../src/services/internal/shared-log/etcd/messages.js"
+import type { Txn } from "../../../src/services/internal/shared-log/etcd/requests.js"
+import {
+  exists,
+  get,
+  is,
+  put,
+  remove,
+  removeAll,
+  scan
+} from "../../../src/services/internal/shared-log/etcd/requests.js"
+import { direct, type Transport } from "../../../src/services/internal/shared-log/etcd/transport.js"
 import { loopback } from "../../network/certificates.js"
 import { logged } from "../../network/logged.js"
 import { type EtcdServer, etcdServer, isInstalled } from "./etcdServer.js"

@@ -7,7 +7,7 @@ import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import { fingerprint } from "../../../core/Canonical.js"
 import * as Codec from "../../../network/Codec.js"
-import { around, declarationOf, shortened, translatorOf } from "../../../network/internal/declarations.js"
+import { around, declarationOf, shortened, translatorOf } from "../../../network/internal/channels/declarations.js"
 import type { Definition, Tagged } from "../../Actor.js"
 
 /** The codecs of one message class and its answers. */

@@ -8,7 +8,7 @@ import * as Either from "effect/Either"
 import type * as Api from "../../../contract/api.js"
 import { CheckFailed } from "../../Errors.js"
 import { printJson, printLine } from "../../Output.js"
-import { table } from "../table.js"
+import { table } from "../output/table.js"
 import type { Endpoint } from "./connection.js"
 import { askAny, reasonOf } from "./connection.js"
 

@@ -14,9 +14,9 @@ import type * as ParseResult from "effect/ParseResult"
 import type * as Scope from "effect/Scope"
 import process from "node:process"
 import * as Api from "../../../contract/api.js"
+import { readText } from "../../../input/files.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
-import { readText } from "../files.js"
-import * as Options from "../inputs.js"
+import * as Options from "../arguments/inputs.js"
 
 const file = (name: string, what: string) => Options.text(name).pipe(Options.withDescription(what), Options.optional)
 

@@ -6,11 +6,11 @@
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { createHash } from "node:crypto"
-import type { Sink } from "../../../services/internal/keyFounding.js"
+import { nameOf, readPieces } from "../../../input/files.js"
+import type { Head } from "../../../server/backupFormat.js"
+import { foreign, readHead, readLine } from "../../../server/backupFormat.js"
+import type { Sink } from "../../../services/internal/key-value/keyFounding.js"
 import { BadInput } from "../../Errors.js"
-import type { Head } from "../backupFormat.js"
-import { foreign, readHead, readLine } from "../backupFormat.js"
-import { nameOf, readPieces } from "../files.js"
 
 const lineBreak = 0x0a
 

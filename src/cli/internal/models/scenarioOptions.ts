@@ -1,0 +1,106 @@
+/**
+ * How the command line selects a scenario: by its name in the catalogue, or by a file of the user that exports a
+ * `Scenario` or a model of nodes.
+ *
+ * @since 0.1.0
+ */
+import * as Effect from "effect/Effect"
+import type { Entry, Opened } from "../../../catalogue/scenarios/Catalog.js"
+import type { Vocabulary } from "../../../core/Protocol.js"
+import * as Models from "../../../lab/model/Entry.js"
+import type { SystemModel } from "../../../lab/model/SystemModel.js"
+import { ofSystem } from "../../../lab/simulation/ModelScenario.js"
+import type { Scenario } from "../../../lab/simulation/Scenario.js"
+import { BadInput } from "../../Errors.js"
+import type { Chooser, Item } from "../arguments/help.js"
+import type { Offer } from "./ownModels.js"
+import { chosen } from "./ownModels.js"
+import { moduleIn, nameAndPart, read, run } from "./ownModule.js"
+
+/** The scenarios that a command can run. */
+export interface Scenarios {
+  readonly entries: { readonly [name: string]: Entry }
+  /** The module that has the only entry, for other threads. Undefined for the catalogue. */
+  readonly own: { readonly word: string; readonly code: string } | undefined
+}
+
+const catalogue: Effect.Effect<Scenarios> = Effect.promise(() =>
+  import("../../../catalogue/scenarios/Catalog.js").then(({ entries }) => ({ entries, own: undefined }))
+)
+
+/** Returns the scenarios for the words of a command: that of a file, if a word names one, or those of the catalogue. */
+export const scenariosFor = (words: ReadonlyArray<string>): Effect.Effect<Scenarios, BadInput> => {
+  const word = moduleIn(words)
+  return word === undefined
+    ? catalogue
+    : Effect.flatMap(
+      read(word),
+      (module) => Effect.map(chosen(module, kinds), (offer) => only(word, module.code, offer))
+    )
+}
+
+/** Returns the scenarios for another thread, from the code of the module if there is one. */
+export const scenariosAgain = (word: string, code: string | undefined): Effect.Effect<Scenarios, BadInput> =>
+  code === undefined ? catalogue : Effect.gen(function*() {
+    const exports = yield* Effect.promise(() => run(code))
+    return only(word, code, yield* chosen({ ...nameAndPart(word), code, exports }, kinds))
+  })
+
+const kinds = ["Scenario", "Model"] as const
+
+const only = (
+  word: string,
+  code: string,
+  offer: Extract<Offer, { readonly _tag: (typeof kinds)[number] }>
+): Scenarios => ({
+  entries: { [word]: offer._tag === "Scenario" ? ofScenario(offer.scenario) : ofModel(offer.entry) },
+  own: { word, code }
+})
+
+const opened = <P extends Vocabulary>(scenario: Scenario<P>): Opened => ({
+  name: scenario.name,
+  liars: scenario.liars?.most ?? 0,
+  use: (run) => run(scenario)
+})
+
+const ofScenario = (scenario: Scenario<Vocabulary>): Entry => ({
+  summary: "a scenario of your own",
+  nodes: scenario.nodes.length,
+  bugs: [],
+  open: () => opened(scenario)
+})
+
+const reader: Models.Reader<Opened | string> = {
+  actions: (model) => `${model.name} has no nodes to simulate; synod check FILE --walks 1000 takes random walks`,
+  system: <P extends Vocabulary, H>(model: SystemModel<P, H>) => {
+    const scenario = ofSystem(model)
+    return { ...opened(scenario), unjudged: scenario.unjudged }
+  }
+}
+
+const ofModel = (entry: Models.Entry): Entry => ({
+  summary: entry.summary,
+  nodes: 1,
+  bugs: Object.keys(entry.mutants),
+  open: ({ bug }) => {
+    const mutant = bug === undefined ? undefined : String(bug)
+    return Models.build(entry, { mutant }, reader)
+  }
+})
+
+/** Returns the scenarios for the help of a command. */
+export const chooser = ({ entries }: Scenarios): Chooser => ({
+  choices: ["Protocols", [
+    ...Object.entries(entries).map(([name, { summary }]): Item => [name, summary]),
+    ["./FILE.ts", "a scenario or a model of your own"]
+  ]],
+  own: [],
+  about: (choice) => {
+    const entry = Object.hasOwn(entries, choice) ? entries[choice] : undefined
+    if (entry === undefined) return undefined
+    return {
+      summary: `${choice}: ${entry.summary}`,
+      lists: [["Planted bugs (--bug NAME)", entry.bugs.map((name) => [name, ""])]]
+    }
+  }
+})

@@ -1,0 +1,123 @@
+/**
+ * Runs a member with its HTTP server, from its start to the signal that stops it.
+ *
+ * @since 0.1.0
+ */
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Queue from "effect/Queue"
+import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { cannotListen, formatAddress } from "../../../input/address.js"
+import type { NetworkListenError, TlsOptions } from "../../../network/Network.js"
+import * as Server from "../../../server/http/server.js"
+import * as Member from "../../../server/member.js"
+import type { NodeConfig } from "../../../server/nodeConfig.js"
+import * as Secrets from "../../../server/security/secrets.js"
+import type { StartError } from "../../../services/ReplicatedStateMachine.js"
+import { BadInput, CheckFailed } from "../../Errors.js"
+import { printNote } from "../../Output.js"
+import { refuseUnfinished } from "../admin/folder.js"
+import { type StopSignal, stopSignal } from "../process/signals.js"
+import * as Heap from "./heap.js"
+
+/** Runs a member until a signal or a failed disk stops it. */
+export const serve = (config: NodeConfig): Effect.Effect<void, BadInput | CheckFailed, Scope.Scope> =>
+  Effect.gen(function*() {
+    // before the start, which may take long: the first process of a container has no other answer to a signal
+    const asked = yield* Deferred.make<StopSignal>()
+    yield* Effect.forkScoped(Effect.intoDeferred(stopSignal, asked))
+    const hasStarted = yield* Deferred.make<void>()
+    const givenUp = Effect.flatMap(
+      Deferred.await(asked),
+      (signal) =>
+        Effect.flatMap(Deferred.isDone(hasStarted), (isRunning) => {
+          if (isRunning) return Effect.never
+          printNote(`synod: ${signal}: ${config.id} stops before its start is complete`)
+          return Effect.void
+        })
+    )
+    yield* Effect.raceFirst(run(config, asked, hasStarted), givenUp)
+  })
+
+const run = (
+  config: NodeConfig,
+  asked: Deferred.Deferred<StopSignal>,
+  hasStarted: Deferred.Deferred<void>
+): Effect.Effect<void, BadInput | CheckFailed, Scope.Scope> =>
+  Effect.gen(function*() {
+    yield* refuseUnfinished(config.data)
+    yield* Heap.tune
+    const secrets = yield* Secrets.read(config)
+    const renewed = yield* Queue.unbounded<TlsOptions>()
+    const member = yield* Effect.mapError(
+      Member.make({ ...config, certificates: secrets.ofMembers, newCertificates: Stream.fromQueue(renewed) }),
+      (error) => refusal(config, error)
+    )
+    const server = yield* Server.make({
+      listen: config.http,
+      cluster: config.cluster,
+      algorithm: config.algorithm,
+      store: member.store,
+      network: member.network,
+      maxValueBytes: config.maxValueBytes,
+      maxInFlight: config.maxInFlight,
+      tokens: secrets.tokens,
+      certificates: secrets.certificates
+    })
+    yield* Secrets.follow(config, secrets, {
+      onCertificates: server.renew,
+      onMemberCertificates: (next) => Queue.unsafeOffer(renewed, next)
+    })
+    if (!config.openHttp) {
+      yield* Effect.logWarning(
+        `${config.id}: anybody who reaches ${
+          formatAddress(server.address)
+        } can read and write: set tokensFile, or "openHttp": true`
+      )
+    }
+    yield* Deferred.succeed(hasStarted, undefined)
+    const peers = Object.keys(config.peers).length
+    printNote(
+      `synod: ${config.id}, one of ${peers}, listens on ${formatAddress(config.listen)}; ` +
+        `HTTP on ${secrets.certificates === undefined ? "http" : "https"}://${
+          formatAddress(server.address)
+        }; data in ${config.data}`
+    )
+    const signal = yield* Effect.raceFirst(Deferred.await(asked), stopped(member))
+    printNote(`synod: ${signal}: ${config.id} answers the requests in flight, and stops`)
+    yield* server.drain
+    const { replica } = member.store
+    const { role } = yield* replica.status
+    if (role === "leader") yield* Effect.ignore(replica.transferLeadership({ timeout: "1 second" }))
+  })
+
+/** A node whose disk failed stops serving. */
+const stopped = ({ failure, store }: Member.Member): Effect.Effect<never, BadInput | CheckFailed> =>
+  store.replica.statusChanges.pipe(
+    Stream.filter(({ role }) => role === "stopped"),
+    Stream.take(1),
+    Stream.runDrain,
+    Effect.flatMap(() =>
+      Effect.fail(
+        failure.error === undefined
+          ? new CheckFailed({ message: "the node has stopped, and its log says why" })
+          : new BadInput({ message: `--data: ${failure.error.message}` })
+      )
+    )
+  )
+
+/** Returns why a member did not start, with the option that must change. */
+const refusal = (config: NodeConfig, error: StartError | NetworkListenError): BadInput => {
+  switch (error._tag) {
+    case "NetworkListenError":
+      return new BadInput({ message: cannotListen("listen", config.listen, error.code) })
+    case "StorageCorrupt":
+    case "StorageForeign":
+    case "StorageLocked":
+    case "StorageFailed":
+      return new BadInput({ message: `--data: ${error.message}` })
+    default:
+      return new BadInput({ message: error.message })
+  }
+}

@@ -1,0 +1,146 @@
+/**
+ * Conforms a value to its codec: gives it the form that it has after encoding and decoding, or finds the part that has
+ * no encoding. The cost follows what has changed since an earlier version of the value.
+ *
+ * | value | outcome |
+ * |---|---|
+ * | another type, or nested too deeply | `Misfit`, with the path |
+ * | breaks a filter | remains, with a warning |
+ * | excess fields, a subclass, another order of fields | becomes what decoding gives |
+ *
+ * @internal
+ */
+import * as Predicate from "effect/Predicate"
+import type { Node } from "../../core/internal/trie.js"
+import type { PageReader } from "../../core/Pages.js"
+import { PersistentMap } from "../../core/PersistentMap.js"
+import type { Codec } from "../../network/Codec.js"
+import type { Combination } from "../combinations.js"
+import { combinations } from "../combinations.js"
+import { derivations, originalOf } from "../derivations.js"
+import type { Values } from "../pages/mapEntries.js"
+import { stored } from "../schema/schemaCodec.js"
+import { persistentMap } from "./collections.js"
+import { roundTrip, shortRoundTrip } from "./roundTrip.js"
+import { conformerOfSchema } from "./schemas.js"
+import type { Conform, Warn } from "./Walk.js"
+import { Misfit, nothing, Walk } from "./Walk.js"
+
+const conformers = new WeakMap<object, Conform>()
+
+const unchecked: Conform = (value) => value
+
+const trustedCodecs = new WeakSet<object>()
+
+/** Declares that the values of a codec need no check, because only this package creates them. */
+export const trusted = <A extends object>(codec: A): A => {
+  trustedCodecs.add(codec)
+  return codec
+}
+
+export const isTrusted = (codec: object): boolean => trustedCodecs.has(codec)
+
+export const isChecked = <A>(codec: Codec<A>): boolean => conformerOf(codec) !== unchecked
+
+/** Throws `Misfit`. `before` is an earlier version that conforms, or `nothing`. */
+export const conform = <A>(codec: Codec<A>, value: A, before: A | typeof nothing, walk: Walk): A =>
+  Object.is(value, before) ? value : conformerOf(codec)(value, before, walk) as A // a value of the same codec
+
+/** Returns why a value has no encoding, with the path, or `undefined` if it has one as far as it can be checked. */
+export const misfitIn = <A>(codec: Codec<A>, value: A, before: A | typeof nothing): string | undefined => {
+  try {
+    conform(codec, value, before, new Walk("state", undefined, before === nothing))
+    return undefined
+  } catch (error) {
+    if (error instanceof Misfit) return error.message
+    throw error
+  }
+}
+
+/** Throws `Misfit` if a part of a state that no command checks cannot be read again. It takes time for all of them. */
+export const assertUnchecked = <A>(codec: Codec<A>, state: A): void => {
+  const combination = combinations.get(codec.encode)
+  if (isTrusted(codec)) return
+  if (combination !== undefined) {
+    combination.split(state as never).forEach((part, i) => assertUnchecked(combination.codecs[i]!, part)) // its value
+  } else if (isChecked(codec) && !derivations.has(originalOf(codec)) && !("values" in codec)) {
+    roundTrip(codec as Codec<unknown>)(state, nothing, new Walk("state")) // a value of this codec
+  }
+}
+
+/** Reports the parts of a value that break a filter. */
+export const survey = <A>(codec: Codec<A>, value: A, warn: Warn, root = "state"): void =>
+  surveyBy(conformerOf(codec), value, warn, root)
+
+/** Where the values of a store's pages are reported. They are read long after the state that they belong to. */
+export const pageWarnings = new WeakMap<PageReader, Warn>()
+
+/** Reports the values in a part of a map that break a filter. */
+export const surveyPage = <V>(node: Node<V>, { codec }: Values<V>, pages: PageReader): void => {
+  const warn = pageWarnings.get(pages)
+  if (warn !== undefined) surveyBy(persistentMap(conformerOf(codec)), PersistentMap.withRoot(node, 1), warn, "state")
+}
+
+const surveyBy = (conformer: Conform, value: unknown, warn: Warn, root: string): void => {
+  try {
+    conformer(value, nothing, new Walk(root, warn, true))
+  } catch (error) {
+    if (!(error instanceof Misfit)) throw error
+    warn(error.message, () => root)
+  }
+}
+
+const conformerOf = <A>(codec: Codec<A>): Conform => {
+  const known = conformers.get(codec)
+  if (known !== undefined) return known
+  const made = derive(codec as Codec<unknown>) // it receives only the values of this codec
+  conformers.set(codec, made)
+  return made
+}
+
+const derive = (codec: Codec<unknown> & { readonly values?: Values<unknown> }): Conform => {
+  if (isTrusted(codec)) return unchecked
+  const derivation = derivations.get(originalOf(codec))
+  if (derivation?.ast !== undefined) {
+    stored(derivation.node) // the codec must encode whatever conforms
+    return conformerOfSchema(derivation.ast, conformerOf)
+  }
+  if (codec.values?.codec !== undefined) return persistentMap(conformerOf(codec.values.codec))
+  const combination = combinations.get(codec.encode)
+  if (combination !== undefined) return combined(combination)
+  const isLarge = codec.steps !== undefined || codec.paged !== undefined || codec.digest !== undefined
+  return isLarge ? unchecked : shortRoundTrip(codec)
+}
+
+/** Whether a plain object has some fields of a value, and has changed none of them. */
+const isSelection = (part: unknown, value: unknown): boolean =>
+  Predicate.isRecord(part) && Predicate.isRecord(value) && Object.getPrototypeOf(part) === Object.prototype &&
+  Object.keys(part).every((key) => Object.is(part[key], value[key]))
+
+const combined = ({ codecs, join, split }: Combination): Conform => {
+  const parts = codecs.map(conformerOf)
+  const partsOf = (value: unknown): ReadonlyArray<unknown> | undefined => {
+    try {
+      return split(value as never) // a value of another type throws, or has parts that do not conform
+    } catch {
+      return undefined
+    }
+  }
+  return (value, before, walk) => {
+    const given = partsOf(value) ?? walk.expect("a value that `split` accepts", value)
+    const earlier = before === nothing ? undefined : partsOf(before)
+    let isSame = true
+    const all = parts.map((part, i) => {
+      const one = given[i]
+      const known = earlier === undefined ? nothing : earlier[i]
+      // `split` may give the whole value to a codec that writes some of its fields
+      const { shared } = walk
+      if (one === value) walk.shared = value
+      const conformed = Object.is(one, known) ? one : part(one, known, walk)
+      walk.shared = shared
+      isSame &&= Object.is(conformed, one) || (one === value && isSelection(conformed, value))
+      return conformed
+    })
+    return isSame ? value : join(...all as never) // one for each codec, in their order
+  }
+}

@@ -1,0 +1,359 @@
+/**
+ * Conforms the values of a Schema. It follows the cases of `schemaCodec.ts`, and a test compares it with encoding and
+ * decoding.
+ *
+ * @internal
+ */
+import * as Data from "effect/Data"
+import * as Either from "effect/Either"
+import * as Equal from "effect/Equal"
+import * as Option from "effect/Option"
+import * as ParseResult from "effect/ParseResult"
+import * as Schema from "effect/Schema"
+import * as AST from "effect/SchemaAST"
+import * as SortedSet from "effect/SortedSet"
+import { maxDepth } from "../../network/Bytes.js"
+import type { Codec } from "../../network/Codec.js"
+import { AnnotationId, isKnown } from "../schema/declaredCodec.js"
+import { constructorOf, schemaOf } from "../schema/effectTypes.js"
+import { anything } from "../schema/leafCodec.js"
+import { classOf, compiler, isDefect, isOdd } from "../schema/schemaCodec.js"
+import { containerOf, propertiesOf } from "../schema/sides.js"
+import { throughSchema } from "../schema/throughSchema.js"
+import { memberOf } from "../schema/unionCodec.js"
+import * as Collections from "./collections.js"
+import { roundTrip } from "./roundTrip.js"
+import { struct } from "./structs.js"
+import type { Conform, Walk } from "./Walk.js"
+import { breach, nothing } from "./Walk.js"
+
+/** `ofCodec` conforms the declarations that have a codec of their own. */
+export const conformerOfSchema = (root: AST.AST, ofCodec: (codec: Codec<unknown>) => Conform): Conform => {
+  const within = (isParsed: boolean): Part => {
+    const known = new Map<AST.AST, Conform>()
+    return (ast) => {
+      const conform = known.get(ast) ?? conformerOf(ast, { go: isParsed ? parsed : direct, parsed, isParsed, ofCodec })
+      known.set(ast, conform)
+      return conform
+    }
+  }
+  const [direct, parsed] = [within(false), within(true)]
+  return direct(root)
+}
+
+type Part = (ast: AST.AST) => Conform
+
+interface Context {
+  readonly go: Part
+  /** For the elements of Effect's collections, which the parser of Effect encodes and decodes. */
+  readonly parsed: Part
+  readonly isParsed: boolean
+  readonly ofCodec: (codec: Codec<unknown>) => Conform
+}
+
+const conformerOf = (ast: AST.AST, context: Context): Conform => {
+  switch (ast._tag) {
+    case "StringKeyword":
+    case "TemplateLiteral":
+      return (value, _, walk) => typeof value === "string" ? value : walk.expect("a string", value)
+    case "NumberKeyword":
+      return (value, _, walk) => typeof value === "number" ? value : walk.expect("a number", value)
+    case "BooleanKeyword":
+      return (value, _, walk) => typeof value === "boolean" ? value : walk.expect("a boolean", value)
+    case "BigIntKeyword":
+      return (value, _, walk) => typeof value === "bigint" ? value : walk.expect("a bigint", value)
+    case "VoidKeyword":
+      return () => undefined
+    case "UndefinedKeyword":
+      return oneOf(ast, [undefined])
+    case "Literal":
+      return oneOf(ast, [ast.literal])
+    case "UniqueSymbol":
+      return oneOf(ast, [ast.symbol])
+    case "Enums":
+      return oneOf(ast, ast.enums.map((member) => member[1]))
+    case "UnknownKeyword":
+    case "AnyKeyword":
+    case "ObjectKeyword":
+      return unknown
+    case "Refinement":
+      return refined(ast, context.go(ast.from))
+    case "TupleType":
+      return tuple(ast, context.go)
+    case "TypeLiteral":
+      return typeLiteral(ast, context, false)
+    case "Union":
+      return union(ast, context)
+    case "Suspend":
+      return nested(lazily(() => context.go(ast.f())))
+    case "Declaration":
+      return declaration(ast, context)
+    case "Transformation":
+      return transformation(ast, context)
+    default:
+      return whole(ast)
+  }
+}
+
+const lazily = (make: () => Conform): Conform => {
+  let conform: Conform | undefined
+  return (value, before, walk) => (conform ??= make())(value, before, walk)
+}
+
+/** For values whose parts are unknown here. */
+const whole = (ast: AST.AST): Conform => lazily(() => roundTrip(compiler(true)(ast)))
+
+const oneOf = (ast: AST.AST, values: ReadonlyArray<unknown>): Conform => (value, _, walk) => {
+  const at = values.indexOf(value)
+  return at < 0 ? walk.expect(String(ast), value) : values[at]
+}
+
+const nested = (inner: Conform): Conform => (value, before, walk) => {
+  if (++walk.depth > maxDepth) walk.fail(`nesting beyond ${maxDepth} levels`)
+  const conformed = inner(value, before, walk)
+  walk.depth--
+  return conformed
+}
+
+const unknown: Conform = (value, before, walk) => {
+  if (typeof value === "function" || typeof value === "symbol") return walk.expect("plain data", value)
+  if (typeof value !== "object" || value === null) return value
+  if (Array.isArray(value)) return unknownArray(value, Array.isArray(before) ? before : nothing, walk)
+  return isPlain(value) ? unknownRecord(value, isPlain(before) ? before : nothing, walk) : other(value, before, walk)
+}
+
+const isPlain = (value: unknown): boolean =>
+  typeof value === "object" && value !== null && Object.getPrototypeOf(value) === Object.prototype
+
+const unknownArray = nested(Collections.array(unknown))
+const unknownRecord = nested(struct([], { isKey: () => true, conform: unknown }))
+const other = roundTrip(anything)
+
+/** A value that breaks a filter has an encoding, so it only gets a warning. */
+const refined = (ast: AST.Refinement, from: Conform): Conform => {
+  const reason = `not a ${String(ast)}${breach}`
+  const passes = (value: unknown): boolean => {
+    try {
+      return Option.isNone(ast.filter(value, AST.defaultParseOption, ast))
+    } catch {
+      return false
+    }
+  }
+  return (value, before, walk) => {
+    const conformed = from(value, before, walk)
+    if (walk.isHeard && (walk.isThorough || typeof conformed !== "object") && !passes(conformed)) walk.warn(reason)
+    return conformed
+  }
+}
+
+const tuple = (ast: AST.TupleType, go: Part): Conform => {
+  const elements = ast.elements.map(({ type }) => go(type))
+  const [repeated, ...trailing] = ast.rest.map(({ type }) => go(type))
+  if (repeated !== undefined && elements.length + trailing.length === 0) return Collections.array(repeated)
+  const least = ast.elements.filter(({ isOptional }) => !isOptional).length + trailing.length
+  // a non-empty array: its first element is like the others
+  const isUniform = [...elements, ...trailing].every((one) => one === repeated)
+  const items = repeated !== undefined && isUniform ? Collections.array(repeated) : undefined
+  return (value, before, walk) => {
+    if (!Array.isArray(value)) return walk.expect("an array", value)
+    const { length } = value
+    if (length < least || (repeated === undefined && length > elements.length)) {
+      walk.fail(`the Schema has no tuple of ${length} elements`)
+    }
+    if (items !== undefined) return items(value, before, walk)
+    const earlier = Array.isArray(before) && (trailing.length === 0 || before.length === length) ? before : []
+    const all = Array.from(value, (one: unknown, i) => {
+      const conform = elements[i] ?? trailing[i - length + trailing.length] ?? repeated! // see the length
+      return walk.part(i, conform, one, i < earlier.length ? earlier[i] : nothing)
+    })
+    return all.every((one, i) => Object.is(one, value[i]) && i in value) ? value : all
+  }
+}
+
+const typeLiteral = (ast: AST.TypeLiteral, { go, isParsed }: Context, isClass: boolean): Conform => {
+  const [signature] = ast.indexSignatures
+  if (isOdd(ast) || signature?.parameter._tag === "SymbolKeyword") return whole(ast)
+  const fields = ast.propertySignatures.map(({ isOptional, name, type }) => ({
+    name: String(name),
+    isOptional,
+    conform: go(type)
+  }))
+  return struct(
+    isParsed ? fields : fields.toSorted((a, b) => Number(a.isOptional) - Number(b.isOptional)),
+    signature && { isKey: ParseResult.is(Schema.make(signature.parameter)), conform: go(signature.type) },
+    isClass
+  )
+}
+
+const union = (ast: AST.Union, { go, isParsed }: Context): Conform => {
+  const members = ast.types.map(go)
+  const [stored, valid] = [memberOf(ast, { isStored: true }), memberOf(ast, { isStored: false })]
+  // only a state may break a filter in order to keep a field, and the parser of Effect never does
+  const guarded = (value: unknown, walk: Walk): number => {
+    const index = walk.isInState && !isParsed ? -1 : valid(value)
+    return index < 0 ? stored(value) : index
+  }
+  // the guard of a member would visit the whole value, also for `optional` and `NullOr`
+  const objects = ast.types.flatMap((member, i) => isPrimitive(member) ? [] : [i])
+  const indexOf = objects.length !== 1
+    ? guarded
+    : (value: unknown, walk: Walk) => typeof value === "object" && value !== null ? objects[0]! : guarded(value, walk)
+  const conform: Conform = (value, before, walk) => {
+    const index = indexOf(value, walk)
+    if (index < 0) return walk.expect(String(ast), value)
+    const conformed = members[index]!(
+      value,
+      before !== nothing && indexOf(before, walk) === index ? before : nothing,
+      walk
+    )
+    // without its excess fields the value may belong to an earlier member
+    return Object.is(conformed, value) || indexOf(conformed, walk) >= index
+      ? conformed
+      : conform(conformed, before, walk)
+  }
+  return conform
+}
+
+const isPrimitive = (ast: AST.AST): boolean => {
+  if (ast._tag === "Refinement") return isPrimitive(ast.from)
+  if (ast._tag === "Transformation") return isPrimitive(ast.to)
+  return primitives.includes(ast._tag)
+}
+
+const primitives: ReadonlyArray<AST.AST["_tag"]> = [
+  "UndefinedKeyword",
+  "Literal",
+  "Enums",
+  "StringKeyword",
+  "TemplateLiteral",
+  "NumberKeyword",
+  "BooleanKeyword",
+  "BigIntKeyword"
+]
+
+const declaration = (ast: AST.Declaration, context: Context): Conform => {
+  const own = ast.annotations[AnnotationId] as Codec<unknown> | undefined // the annotation exists for this
+  if (own !== undefined) return context.ofCodec(own)
+  const [first, second] = isKnown(ast) ? ast.typeParameters.map(context.go) : []
+  switch (isKnown(ast) ? constructorOf(ast) : undefined) {
+    case "effect/Option":
+      return option(first!) // each type constructor has its parameters, here and below
+    case "effect/Either":
+      return either(first!, second!)
+    case "ReadonlyMap":
+      return Collections.map(first!, second!)
+    case "ReadonlySet":
+      return Collections.set(first!)
+    case "Uint8Array":
+      return bytes
+    case "Date":
+      return date
+  }
+  const surrogate = Option.getOrUndefined(AST.getSurrogateAnnotation(ast))
+  if (surrogate !== undefined) {
+    const make = ast.encodeUnknown(...ast.typeParameters)
+    return instance(ast, surrogate, context, (fields) => make(fields, AST.defaultParseOption, ast))
+  }
+  const schema = schemaOf(ast)
+  return schema === undefined ? whole(ast) : context.go(schema)
+}
+
+const option = (inner: Conform): Conform => (value, before, walk) => {
+  if (!Option.isOption(value)) return walk.expect("an Option", value)
+  if (Option.isNone(value)) return value
+  const earlier = Option.isOption(before) && Option.isSome(before) ? before.value : nothing
+  const conformed = walk.part("value", inner, value.value, earlier)
+  return Object.is(conformed, value.value) ? value : Option.some(conformed)
+}
+
+const either = (right: Conform, left: Conform): Conform => (value, before, walk) => {
+  if (!Either.isEither(value)) return walk.expect("an Either", value)
+  const one = Either.merge(value)
+  const earlier = Either.isEither(before) && before._tag === value._tag ? Either.merge(before) : nothing
+  const isRight = Either.isRight(value)
+  const conformed = walk.part(isRight ? "right" : "left", isRight ? right : left, one, earlier)
+  return Object.is(conformed, one) ? value : isRight ? Either.right(conformed) : Either.left(conformed)
+}
+
+const bytes: Conform = (value, _, walk) => {
+  if (!(value instanceof Uint8Array)) return walk.expect("a Uint8Array", value)
+  return Object.getPrototypeOf(value) === Uint8Array.prototype ? value : new Uint8Array(value)
+}
+
+const date: Conform = (value, _, walk) => {
+  if (!(value instanceof Date)) return walk.expect("a Date", value)
+  return Object.getPrototypeOf(value) === Date.prototype ? value : new Date(value.getTime())
+}
+
+/** An instance of a class is created again from its fields, as decoding does. */
+const instance = (ast: AST.AST, of: AST.AST, context: Context, make: (fields: unknown) => unknown): Conform => {
+  const fields = lazily(() => {
+    const plain = of._tag === "Transformation" && !context.isParsed ? structOf(of) : of
+    return plain?._tag === "TypeLiteral" ? typeLiteral(plain, context, true) : context.go(of)
+  })
+  return (value, before, walk) => {
+    const made = make(fields(value, before, walk))
+    if (!Either.isEither(made) || Either.isLeft(made)) return walk.expect(String(ast), value)
+    if (!isPlain(value) && Object.getPrototypeOf(made.right) !== Object.getPrototypeOf(value)) {
+      walk.warn(`an instance of another class is stored as ${String(ast)}`)
+    }
+    return made.right
+  }
+}
+
+const structOf = (ast: AST.Transformation): AST.TypeLiteral | undefined =>
+  ast.to._tag === "TypeLiteral" ? new AST.TypeLiteral(propertiesOf(ast), ast.to.indexSignatures) : undefined
+
+const transformation = (ast: AST.Transformation, context: Context): Conform => {
+  const { go, isParsed, parsed } = context
+  const { from, to } = ast
+  const known = to._tag === "Declaration" ? collection(ast, to, parsed) : undefined
+  if (known !== undefined) return known
+  if (to._tag === "Declaration" && constructorOf(to) === "Data" && isTypeOf(from, to.typeParameters[0])) {
+    return data(parsed(from))
+  }
+  const found = to._tag === "Declaration" ? classOf(ast, to) : undefined
+  if (found !== undefined && (!isParsed || from._tag === "TypeLiteral")) {
+    return instance(to, isParsed ? from : found.fields, context, found.make)
+  }
+  if (isParsed) return lazily(() => roundTrip(throughSchema(ast, compiler(true))))
+  if (to._tag !== "Declaration") return isDefect(ast) ? whole(ast) : go(structOf(ast) ?? to)
+  const container = containerOf(ast)
+  return container._tag === "Declaration" && isKnown(container) ? go(container) : whole(ast)
+}
+
+/** A transformation of the user may make other elements of those that it decodes. */
+const isTypeOf = (part: AST.AST, type: AST.AST | undefined): boolean => String(AST.typeAST(part)) === String(type)
+
+const data = (content: Conform): Conform => (value, before, walk) => {
+  if (!Equal.isEqual(value)) return walk.expect("a value of Data", value)
+  const plain = content(value, before, walk)
+  return Array.isArray(plain) ? Data.array(plain) : Data.struct(plain as object) // the content is a struct or an array
+}
+
+/** The collections of Effect that their Schemas encode as arrays. */
+const collection = (ast: AST.Transformation, to: AST.Declaration, parsed: Part): Conform | undefined => {
+  const { from } = ast
+  const item = from._tag === "TupleType" && from.elements.length === 0 && from.rest.length === 1
+    ? from.rest[0]!.type
+    : undefined
+  const [key, member] = item?._tag === "TupleType" ? item.elements.map(({ type }) => type) : []
+  const has = (...parts: ReadonlyArray<AST.AST>) => parts.every((part, i) => isTypeOf(part, to.typeParameters[i]))
+  if (item === undefined || to.annotations[AnnotationId] !== undefined) return undefined
+  switch (constructorOf(to)) {
+    case "effect/HashMap":
+      return key && member && has(key, member) ? Collections.hashMap(parsed(key), parsed(member)) : undefined
+    case "effect/HashSet":
+      return has(item) ? Collections.hashSet(parsed(item)) : undefined
+    case "effect/Chunk":
+      return has(item) ? Collections.chunk(parsed(item)) : undefined
+    case "effect/List":
+      return has(item) ? Collections.list(parsed(item)) : undefined
+    case "effect/SortedSet": {
+      const empty = Either.getOrUndefined(ParseResult.decodeUnknownEither(Schema.make(ast))([]))
+      return has(item) && SortedSet.isSortedSet(empty) ? Collections.sortedSet(parsed(item), empty) : undefined
+    }
+    default:
+      return undefined
+  }
+}

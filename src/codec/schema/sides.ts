@@ -1,0 +1,196 @@
+/**
+ * The two sides of a Schema with transformations. Effect derives new nodes without end if a Schema contains itself, and
+ * drops the transformations on the Type side. Here a part always returns the same side, and the Type side of a struct
+ * or container keeps the Schemas of its parts.
+ */
+import * as Option from "effect/Option"
+import * as AST from "effect/SchemaAST"
+import { EncodingId, nameOf } from "../description/shape.js"
+import { isEffectType } from "./effectTypes.js"
+
+const encodedSides = new WeakMap<AST.AST, AST.AST>()
+
+/** The result of the Schema's own encoding. */
+export const encodedSide = (ast: AST.AST): AST.AST => {
+  const known = encodedSides.get(ast)
+  if (known !== undefined) return known
+  const side = deriveEncodedSide(ast)
+  encodedSides.set(ast, side)
+  return side
+}
+
+const deriveEncodedSide = (ast: AST.AST): AST.AST => {
+  switch (ast._tag) {
+    case "Declaration": {
+      if (Option.isSome(AST.getSurrogateAnnotation(ast))) return ast
+      const parameters = ast.typeParameters.map(encodedSide)
+      return parameters.every((parameter, i) => parameter === ast.typeParameters[i])
+        ? ast
+        : new AST.Declaration(parameters, ast.decodeUnknown, ast.encodeUnknown, ast.annotations)
+    }
+    case "TupleType":
+      return new AST.TupleType(
+        ast.elements.map(({ isOptional, type }) => new AST.OptionalType(encodedSide(type), isOptional)),
+        ast.rest.map(({ type }) => new AST.Type(encodedSide(type))),
+        ast.isReadonly
+      )
+    case "TypeLiteral":
+      return new AST.TypeLiteral(
+        ast.propertySignatures.map((p) =>
+          new AST.PropertySignature(p.name, encodedSide(p.type), p.isOptional, p.isReadonly)
+        ),
+        ast.indexSignatures.map((i) => new AST.IndexSignature(i.parameter, encodedSide(i.type), i.isReadonly))
+      )
+    case "Union":
+      return AST.Union.make(ast.types.map(encodedSide))
+    case "Suspend":
+      return new AST.Suspend(() => encodedSide(ast.f()))
+    case "Refinement":
+      return encodedSide(ast.from)
+    case "Transformation": {
+      const from = encodedSide(ast.from)
+      return isStruct(ast.to) ? from : AST.annotations(from, { [EncodingId]: encodingOf(ast) })
+    }
+    default:
+      return ast
+  }
+}
+
+/** Fields are identified by their names, even if the whole struct is transformed. */
+export const isStruct = (ast: AST.AST): boolean =>
+  ast._tag === "TypeLiteral" || (ast._tag === "Declaration" && Option.isSome(AST.getSurrogateAnnotation(ast)))
+
+export const encodingOf = (ast: AST.Transformation): string => {
+  const identifier = Option.getOrUndefined(AST.getIdentifierAnnotation(ast))
+  return identifier === undefined ? nameOf(ast.to) : `${identifier} of ${nameOf(ast.to)}`
+}
+
+const properties = new WeakMap<object, ReadonlyArray<AST.PropertySignature>>()
+
+/**
+ * The fields of a struct with defaults or renamed keys. Each has its original Schema if its bare type is not
+ * sufficient.
+ */
+export const propertiesOf = (
+  { from, to, transformation }: AST.Transformation
+): ReadonlyArray<AST.PropertySignature> => {
+  if (to._tag !== "TypeLiteral") return []
+  const known = properties.get(to.propertySignatures)
+  if (known !== undefined) return known
+  const moved = transformation._tag === "TypeLiteralTransformation"
+    ? transformation.propertySignatureTransformations
+    : []
+  const written = from._tag === "TypeLiteral" ? from.propertySignatures : []
+  const found = to.propertySignatures.map((property) => {
+    const name = moved.find((one) => one.to === property.name)?.from ?? property.name
+    const source = written.find((one) => one.name === name)
+    const type = source === undefined ? property.type : restored(property.type, source.type)
+    return type === property.type
+      ? property
+      : new AST.PropertySignature(property.name, type, property.isOptional, property.isReadonly)
+  })
+  const all = found.every((property, i) => property === to.propertySignatures[i]) ? to.propertySignatures : found
+  properties.set(to.propertySignatures, all)
+  return all
+}
+
+/** The same for `Option`, `Either`, `ReadonlyMap` and `ReadonlySet`, whose parts are in the encoding. */
+export const containerOf = ({ from, to }: AST.Transformation): AST.AST =>
+  to._tag === "Declaration" ? withParameters(to, partsOf(from, 3)) : to
+
+/** The Schema in `from` that produces these values, or the bare type if it is sufficient. */
+const restored = (type: AST.AST, from: AST.AST): AST.AST => {
+  if (!isLacking(type)) return type
+  const parts = partsOf(from, 1)
+  const whole = parts.find((part) => isTypeOf(type, part))
+  return whole ?? (type._tag === "Declaration" ? withParameters(type, parts) : type)
+}
+
+const withParameters = (type: AST.Declaration, parts: ReadonlyArray<AST.AST>): AST.Declaration => {
+  const parameters = type.typeParameters.map((parameter) =>
+    isLacking(parameter) ? parts.find((part) => isTypeOf(parameter, part)) ?? parameter : parameter
+  )
+  return parameters.every((parameter, i) => parameter === type.typeParameters[i])
+    ? type
+    : new AST.Declaration(parameters, type.decodeUnknown, type.encodeUnknown, type.annotations)
+}
+
+export const isTypeOf = (type: AST.AST, part: AST.AST): boolean => isLike(type, AST.typeAST(part), 3)
+
+type Typed = Pick<AST.Type, "type">
+
+/**
+ * Whether two bare types have the same values. `unfoldings` limits how often a part that contains itself is followed.
+ */
+const isLike = (a: AST.AST, b: AST.AST, unfoldings: number): boolean => {
+  if (a === b) return true
+  const areLike = (as: ReadonlyArray<Typed>, bs: ReadonlyArray<Typed>): boolean =>
+    as.length === bs.length && as.every(({ type }, i) => isLike(type, bs[i]!.type, unfoldings))
+  switch (a._tag) {
+    case "Suspend":
+      return b._tag === "Suspend" && (unfoldings === 0 || isLike(a.f(), b.f(), unfoldings - 1))
+    case "Declaration":
+      return b._tag === "Declaration" && a.decodeUnknown === b.decodeUnknown &&
+        a.typeParameters.every((parameter, i) => isLike(parameter, b.typeParameters[i]!, unfoldings))
+    case "Refinement":
+      return b._tag === "Refinement" && a.filter === b.filter && isLike(a.from, b.from, unfoldings)
+    case "Union":
+      return b._tag === "Union" && a.types.length === b.types.length &&
+        a.types.every((type, i) => isLike(type, b.types[i]!, unfoldings))
+    case "TupleType":
+      return b._tag === "TupleType" && areLike(a.elements, b.elements) && areLike(a.rest, b.rest)
+    case "TypeLiteral":
+      return b._tag === "TypeLiteral" && areLike(a.propertySignatures, b.propertySignatures) &&
+        a.propertySignatures.every(({ name }, i) => name === b.propertySignatures[i]!.name) &&
+        areLike(a.indexSignatures, b.indexSignatures)
+    case "Literal":
+      return b._tag === "Literal" && a.literal === b.literal
+    default:
+      return a._tag === b._tag
+  }
+}
+
+/** A Schema and its parts, the outermost first. */
+export const partsOf = (ast: AST.AST, depth: number): ReadonlyArray<AST.AST> => {
+  if (depth === 0) return [ast]
+  const inner = ast._tag === "Union"
+    ? [
+      AST.Union.make(ast.types.filter((type) => type._tag !== "UndefinedKeyword")),
+      AST.Union.make(ast.types.filter((type) => type._tag !== "UndefinedKeyword" && !isNull(type))),
+      ...ast.types
+    ]
+    : ast._tag === "TypeLiteral"
+    ? ast.propertySignatures.map(({ type }) => type)
+    : ast._tag === "TupleType"
+    ? [...ast.elements, ...ast.rest].map(({ type }) => type)
+    : []
+  return [ast, ...inner.flatMap((part) => partsOf(part, depth - 1))]
+}
+
+const isNull = (ast: AST.AST): boolean => ast._tag === "Literal" && ast.literal === null
+
+/**
+ * Whether a bare type contains something that only its original Schema can write: a part that contains itself, or a
+ * data type of Effect.
+ */
+export const isLacking = (ast: AST.AST): boolean => {
+  switch (ast._tag) {
+    case "Suspend":
+      return true
+    case "Declaration":
+      return isEffectType(ast) || Option.match(AST.getSurrogateAnnotation(ast), {
+        onNone: () => ast.typeParameters.some(isLacking),
+        onSome: isLacking
+      })
+    case "Refinement":
+      return isLacking(ast.from)
+    case "Union":
+      return ast.types.some(isLacking)
+    case "TupleType":
+      return [...ast.elements, ...ast.rest].some(({ type }) => isLacking(type))
+    case "TypeLiteral":
+      return [...ast.propertySignatures, ...ast.indexSignatures].some(({ type }) => isLacking(type))
+    default:
+      return false
+  }
+}

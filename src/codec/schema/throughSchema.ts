@@ -1,0 +1,79 @@
+/** Values that are written as their Schema encodes them. */
+import * as Either from "effect/Either"
+import * as ParseResult from "effect/ParseResult"
+import * as Predicate from "effect/Predicate"
+import * as Schema from "effect/Schema"
+import * as AST from "effect/SchemaAST"
+import { CodecError } from "../../network/Bytes.js"
+import * as declared from "./declaredCodec.js"
+import { constructorOf, schemaOf } from "./effectTypes.js"
+import { anything, refused } from "./leafCodec.js"
+import type { Compile, Node } from "./schemaCodec.js"
+import { encodedSide, encodingOf } from "./sides.js"
+import { ordered, preserving, unfiltered } from "./variants.js"
+
+/** A data type of Effect has no transformation around it if it is in a class or a container. */
+export const compileEffectType = (ast: AST.Declaration, go: Compile): Node | undefined => {
+  const schema = schemaOf(ast)
+  return schema && go(schema)
+}
+
+/** The slow and general way: the Schema's own encoding, written as plain data. */
+export const throughSchema = (ast: AST.AST, go: Compile): Node => {
+  const foreign = ast._tag === "Declaration" ? foreignClassOf(ast) : undefined
+  if (foreign !== undefined) {
+    return refused(ast, `a ${foreign} has no encoding; annotate its Schema with Codec.AnnotationId, or transform it`)
+  }
+  const encoder = (of: AST.AST): Parse => ParseResult.encodeUnknownEither(Schema.make(preserving(of)))
+  const decoder = (of: AST.AST): Parse => ParseResult.decodeUnknownEither(Schema.make(ordered(preserving(of))))
+  const [encode, decode] = [encoder(ast), decoder(ast)]
+  const [encodeAny, decodeAny] = [withoutFilters(ast, encoder), withoutFilters(ast, decoder)]
+  const side = ast._tag === "Transformation" ? encodedSide(ast.from) : ast
+  const isStructural = side !== ast && (side._tag !== "Declaration" || isDescribed(side))
+  const inner = isStructural ? go(side) : anything
+  return {
+    encode: (value, writer) => {
+      const encoded = Either.orElse(encode(value), (issue) => go.isStored ? encodeAny(value) : Either.left(issue))
+      if (Either.isLeft(encoded)) throw new CodecError({ reason: `not a ${String(ast)}`, offset: -1 })
+      inner.encode(encoded.right, writer)
+    },
+    decode: (reader) => {
+      const encoded = inner.decode(reader)
+      const decoded = decode(encoded)
+      if (Either.isRight(decoded)) return decoded.right
+      reader.breach(`not a ${String(ast)}`)
+      return Either.getOrElse(decodeAny(encoded), () => reader.fail(`not a ${String(ast)}`))
+    },
+    isEmpty: inner.isEmpty,
+    shape: {
+      kind: "encoded",
+      by: isStructural && ast._tag === "Transformation" ? encodingOf(ast) : String(ast),
+      of: inner
+    }
+  }
+}
+
+type Parse = (value: unknown) => Either.Either<unknown, unknown>
+
+/** The parser for a value that breaks a filter. A transformation may throw for such a value. */
+const withoutFilters = (ast: AST.AST, parserOf: (ast: AST.AST) => Parse): Parse => {
+  let parse: Parse | undefined
+  return (value) => Either.flatMap(Either.try(() => (parse ??= parserOf(unfiltered(ast)))(value)), (parsed) => parsed)
+}
+
+/** A declaration with a codec. The result of its encoding need not be plain data. */
+const isDescribed = (ast: AST.Declaration): boolean => declared.isKnown(ast) || schemaOf(ast) !== undefined
+
+/** The classes whose instances are plain data. */
+const plain: ReadonlyArray<unknown> = [Object, Array, Error, Uint8Array]
+
+/**
+ * Returns the name of a type whose values certainly have no encoding here: instances of any other class, and sorted
+ * sets, which need their order.
+ */
+const foreignClassOf = (ast: AST.Declaration): string | undefined => {
+  if (constructorOf(ast) === "effect/SortedSet") return "SortedSet without its Schema"
+  const annotation = ast.annotations[Schema.InstanceOfSchemaId]
+  if (!Predicate.hasProperty(annotation, "constructor") || plain.includes(annotation.constructor)) return undefined
+  return typeof annotation.constructor === "function" ? annotation.constructor.name : undefined
+}

@@ -1,0 +1,51 @@
+/**
+ * The sentences that tell people how two Schemas differ.
+ *
+ * @internal
+ */
+import type { Difference } from "../../network/SchemaChange.js"
+import { type Finding, pathOf, type Refusal } from "./relation.js"
+
+/** Says why a single value was refused. */
+export const refusalOf = (refusal: Refusal): string => {
+  const { after, before } = refusal
+  const path = pathOf(refusal)
+  const at = path === "" ? "" : `${path}: `
+  if (after === "nothing") return `${at}${before} was written, and the reader has no such part`
+  return `${at}${before === "optional" ? "a value without it" : before} was written, and ${after} does not accept it`
+}
+
+/** Whether old values would be refused. */
+export const isUnsafe = ({ change }: Finding): boolean =>
+  change === "refused" || change === "removed" || change === "narrowed"
+
+/** Describes a finding in one sentence. */
+export const differenceOf = ({ after, before, change, path }: Finding): Difference => ({
+  path,
+  before,
+  after,
+  message: sentences[change](path === "" ? "The value" : path, before, after)
+})
+
+const notEvery = (path: string, before: string, after: string): string =>
+  `${path} was ${before} and is ${after}, which does not accept every old value.`
+
+const sentences: Record<Finding["change"], (path: string, before: string, after: string) => string> = {
+  filled: (path) => `${path} is new: old values get its default.`,
+  absent: (path) => `${path} is new and optional: old values do not have it.`,
+  skipped: (path) => `${path} was removed: it is skipped in old values.`,
+  widened: (path, before, after) => `${path} was ${before} and accepts ${after}.`,
+  narrowed: notEvery,
+  removed: (path, before, after) =>
+    before === "optional"
+      ? `${path} was optional and is required: old values without it are refused. Give it a default.`
+      : `${path} could be ${before}, which ${after} does not accept: old values that have it are refused.`,
+  refused: (path, before, after) =>
+    before === "no fixed default"
+      ? `${path} is new, and its default is another one each time: old values would be read as different ones. Give it a fixed default.`
+      : before === "one field"
+      ? `${path} cannot be matched: its name and its encoded name now belong to different fields.`
+      : before === "nothing"
+      ? `${path} is new and required: old values do not have it. Make it optional, or give it a default.`
+      : notEvery(path, before, after)
+}

@@ -1,0 +1,72 @@
+/** Refinements: a value that the written type allowed is refused if it violates a rule of the reader. */
+import { CodecError, Reader } from "../../network/Bytes.js"
+import type { Described, Rule } from "../description/shape.js"
+import { bare, isImplied, isOtherMeaning, say } from "../description/typeNames.js"
+import { bytesOf, Refusal, refusing, type Relation, type Run } from "./relation.js"
+import type { Relate } from "./translation.js"
+
+export const relateRefined = (out: Relation, w: Described, r: Described, go: Relate): void => {
+  const from = bare(w)
+  const to = bare(r)
+  const inner = go(from.base, to.base)
+  out.run = out.wrap(inner)
+  if (inner.isForeign) return
+  const isNarrower = to.rules.some((rule) => !isImplied(rule, from.rules)) &&
+    !(from.base.shape.kind === "constant" && isWithin(onlyValue(inner.run), r, from.rules))
+  if (isOtherMeaning(from.rules, to.rules)) {
+    out.note("refused", say(w), say(r))
+    out.run = refusing(say(w), say(r))
+  } else if (isNarrower) {
+    out.note("narrowed", say(w), say(r))
+    out.run = (reader, writer) => {
+      const bytes = bytesOf((scratch) => inner.run(reader, scratch))
+      if (!isWithin(bytes, r, from.rules)) throw new Refusal(say(w), say(r))
+      writer.raw(bytes)
+    }
+  } else if (from.rules.some((rule) => !isImplied(rule, to.rules))) out.note("widened", say(w), say(r))
+}
+
+const onlyValue = (run: Run): Uint8Array => bytesOf((writer) => run(new Reader(new Uint8Array()), writer))
+
+/** Whether the reader's codec accepts these bytes. */
+const isAccepted = (bytes: Uint8Array, { decode }: Described): boolean => {
+  try {
+    decode?.(new Reader(bytes))
+    return decode !== undefined
+  } catch (error) {
+    if (error instanceof CodecError) return false
+    throw error
+  }
+}
+
+/**
+ * Whether a value satisfies the rules of its reader. A description contains the limits, but not the effect of a named
+ * filter.
+ */
+const isWithin = (bytes: Uint8Array, r: Described, known: ReadonlyArray<Rule>): boolean => {
+  if (r.decode !== undefined) return isAccepted(bytes, r)
+  const { base, rules } = bare(r)
+  const size = sizeOf(base, new Reader(bytes))
+  const limits = size === undefined ? known : [...known, { limits: size }]
+  return rules.every((rule) => isImplied(rule, limits))
+}
+
+/** The size of a value, in the terms of the numeric limits. */
+const sizeOf = ({ shape }: Described, reader: Reader): Readonly<Record<string, number>> | undefined => {
+  switch (shape.kind) {
+    case "number": {
+      const value = reader.number()
+      return { minimum: value, maximum: value, ...(Number.isSafeInteger(value) && { integer: 1 }) }
+    }
+    case "string": {
+      const { length } = reader.string()
+      return { minLength: length, maxLength: length }
+    }
+    case "tuple": {
+      const count = reader.count()
+      return { minItems: count, maxItems: count }
+    }
+    default:
+      return undefined
+  }
+}

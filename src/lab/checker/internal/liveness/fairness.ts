@@ -1,0 +1,151 @@
+/**
+ * Finds where a fair run can stay forever: strongly connected components that contain a node of each accepting set and
+ * satisfy the fairness of all classes.
+ *
+ * Weak fairness holds if a step of the class is inside the component, or if some state there has no possible step of
+ * the class. Strong fairness holds if a step of the class is inside, or if no state has a possible one. Otherwise the
+ * states with a possible step are removed, and the rest is searched again (Streett). A step that changes nothing is not
+ * a step, and does not count as possible.
+ */
+import type { FairClasses } from "../space/Space.js"
+import { Components } from "./components.js"
+import type { View } from "./View.js"
+
+/** Counts per fair class. Cleared after each component. */
+class Tally {
+  /** Number of states in the component with a possible step of the class. */
+  readonly possible: Array<number> = []
+  readonly taken: Array<boolean> = []
+  private readonly lastState: Array<number> = []
+  readonly touched: Array<number> = []
+
+  meet(fairClass: number, node: number, isTaken: boolean): void {
+    if (this.possible[fairClass] === undefined || this.possible[fairClass] === 0) {
+      this.possible[fairClass] = 0
+      this.taken[fairClass] = false
+      this.lastState[fairClass] = -1
+      this.touched.push(fairClass)
+    }
+    if (this.lastState[fairClass] !== node) {
+      this.lastState[fairClass] = node
+      this.possible[fairClass]!++
+    }
+    if (isTaken) this.taken[fairClass] = true
+  }
+
+  clear(): void {
+    for (const fairClass of this.touched) this.possible[fairClass] = 0
+    this.touched.length = 0
+  }
+}
+
+/**
+ * A component in which a fair run can stay forever. To do so, the run must repeatedly visit a node of each accepting
+ * set. For each class, it must repeatedly take one of its steps or visit a state without a possible one.
+ */
+export interface FairComponent {
+  readonly nodes: Int32Array
+  /** Classes with a possible step somewhere in the component. */
+  readonly classes: ReadonlyArray<number>
+}
+
+const none: ReadonlyArray<number> = []
+
+export class Fairness {
+  constructor(private readonly view: View, private readonly classes: FairClasses) {}
+
+  isStrong(fairClass: number): boolean {
+    return this.classes.isStrong(fairClass)
+  }
+
+  /** Whether a step of the class is possible in the state of a node. */
+  isPossible(node: number, fairClass: number): boolean {
+    const { system } = this.view
+    const state = this.view.stateOf(node)
+    for (let edge = system.start(state), end = system.end(state); edge < end; edge++) {
+      if (this.classes.classesOf(system.label(edge)).includes(fairClass)) return true
+    }
+    return false
+  }
+
+  /** Returns the classes of the step that an edge takes. */
+  taken(edge: number): ReadonlyArray<number> {
+    const { edgeOf, system } = this.view
+    const own = edgeOf(edge)
+    return own < 0 ? none : this.classes.classesOf(system.label(own))
+  }
+
+  /**
+   * Returns all fair components of the given nodes that contain a node of each accepting set. `region` must be 1 for
+   * these nodes, and is changed.
+   */
+  components(
+    nodes: Int32Array,
+    region: Int32Array,
+    accepting: ReadonlyArray<(node: number) => boolean>
+  ): ReadonlyArray<FairComponent> {
+    const found: Array<FairComponent> = []
+    const components = new Components(this.view)
+    const tally = new Tally()
+    const work: Array<{ readonly nodes: Int32Array; readonly number: number }> = [{ nodes, number: 1 }]
+    let numbers = 1
+    for (let part = work.pop(); part !== undefined; part = work.pop()) {
+      components.each(part.nodes, region, part.number, (component) => {
+        if (!this.goesOn(component)) return
+        if (!accepting.every((accepts) => component.some(accepts))) return
+        // a separate number marks the nodes inside
+        const inside = ++numbers
+        for (const node of component) region[node] = inside
+        this.count(component, region, inside, tally)
+        const { possible, taken, touched } = tally
+        const owed = touched.filter((fairClass) => !taken[fairClass]!)
+        const isStarved = owed.some((fairClass) =>
+          !this.classes.isStrong(fairClass) && possible[fairClass] === component.length
+        )
+        const strong = owed.filter((fairClass) => this.classes.isStrong(fairClass))
+        const classes = [...touched]
+        tally.clear()
+        if (isStarved) return
+        if (strong.length === 0) {
+          found.push({ nodes: component, classes })
+          return
+        }
+        const rest = component.filter((node) => !strong.some((fairClass) => this.isPossible(node, fairClass)))
+        if (rest.length === 0) return
+        const number = ++numbers
+        for (const node of rest) region[node] = number
+        work.push({ nodes: rest, number })
+      })
+    }
+    return found
+  }
+
+  /**
+   * Whether a run can stay in the component. A single node needs an edge to itself, unless the view allows runs to
+   * stay.
+   */
+  private goesOn(component: Int32Array): boolean {
+    if (component.length > 1 || this.view.stutters) return true
+    const { view } = this
+    const node = component[0]!
+    for (let edge = view.start(node), end = view.end(node); edge < end; edge++) {
+      if (view.target(edge) === node) return true
+    }
+    return false
+  }
+
+  private count(component: Int32Array, region: Int32Array, inside: number, tally: Tally): void {
+    const { view } = this
+    const { stateOf, system } = view
+    for (const node of component) {
+      const state = stateOf(node)
+      for (let edge = system.start(state), end = system.end(state); edge < end; edge++) {
+        for (const fairClass of this.classes.classesOf(system.label(edge))) tally.meet(fairClass, node, false)
+      }
+      for (let edge = view.start(node), end = view.end(node); edge < end; edge++) {
+        if (region[view.target(edge)] !== inside) continue
+        for (const fairClass of this.taken(edge)) tally.meet(fairClass, node, true)
+      }
+    }
+  }
+}

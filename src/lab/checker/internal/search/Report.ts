@@ -1,0 +1,116 @@
+/**
+ * The report of a check: its verdicts, traces, counts and coverage.
+ *
+ * @since 0.1.0
+ */
+import type { Property } from "../../../model/Property.js"
+import type { Coverage } from "./coverage.js"
+import type { End as SearchEnd } from "./SearchOptions.js"
+
+/**
+ * Why a check ended.
+ *
+ * - `exhausted`: every reachable state was visited.
+ * - `decided`: every property was decided, and the check was not exhaustive.
+ * - `states`, `depth`, `memory`: a limit was reached.
+ * - `interrupted`: the caller stopped it.
+ * - `failed`: a function of the model threw.
+ * - `walks`: all requested random walks are done.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type End = SearchEnd | "walks"
+
+/**
+ * One step of a trace: the event and the state after it. The initial state has no event.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Step<S> {
+  readonly event: string | undefined
+  readonly state: S
+}
+
+/**
+ * The verdict on a property. `unknown` means that the check ended before the property was decided.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Verdict<S> {
+  readonly name: string
+  readonly kind: Property<S>["kind"]
+  readonly verdict: "holds" | "violated" | "unknown"
+  /** A run that violates the property, or a witness of `sometimes`. With breadth-first search it is a shortest one. */
+  readonly trace: ReadonlyArray<Step<S>> | undefined
+  /**
+   * For an infinite run: the index in the trace at which its cycle begins. If this is the last index, the run stays in
+   * its last state. Otherwise the last state equals the state at this index.
+   */
+  readonly loop: number | undefined
+  /** The error message, if the property counts as violated because it threw. */
+  readonly reason: string | undefined
+}
+
+/**
+ * A function of the model threw: an action, a handler, a history hook or a boundary. The model is then wrong, whatever
+ * the verdicts on its properties are.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Failure<S> {
+  readonly place: string
+  readonly reason: string
+  readonly cause: unknown
+  /** The path to the state in which it threw. Empty if it threw before the first state. */
+  readonly trace: ReadonlyArray<Step<S>>
+}
+
+/**
+ * The result of a check.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Report<S> {
+  readonly model: string
+  readonly distinctStates: number
+  /**
+   * With symmetry: the number of states that the visited ones represent, which is the sum of their orbits' sizes.
+   * Otherwise absent.
+   */
+  readonly coveredStates?: number | undefined
+  /** The number of initial states and edges, including edges to known states. */
+  readonly generatedStates: number
+  /**
+   * The number of levels, where the initial states are the first. For depth-first search: the number of states on the
+   * longest path.
+   */
+  readonly depth: number
+  /** The number of levels whose states were all checked and expanded. Always 0 for depth-first search. */
+  readonly finishedDepth: number
+  /** The number of states that were found but not yet checked or expanded. */
+  readonly frontier: number
+  /** True if every reachable state inside the model's boundary was visited. */
+  readonly complete: boolean
+  /**
+   * True if the model's boundary cut off runs. Properties of whole runs (`eventually`, `leadsTo`, formulas) then apply
+   * only to runs inside it. Absent for random walks.
+   */
+  readonly reachedBoundary?: boolean | undefined
+  readonly end: End
+  readonly properties: ReadonlyArray<Verdict<S>>
+  readonly failure: Failure<S> | undefined
+  /** What the search covered of the model. Present only if it was requested. */
+  readonly coverage?: Coverage | undefined
+  /**
+   * Memory per state in bytes: the visited states, the paths to them, the waiting states, and the edges and answers
+   * needed for liveness.
+   */
+  readonly bytesPerState: number
+  /** The probability that two states were mistaken for one. 0 in exact mode. */
+  readonly collisionProbability: number
+}

@@ -1,0 +1,191 @@
+/** A search and its properties. It can be run from limit to limit, and reports its results each time. */
+import type { Property } from "../../../model/Property.js"
+import { isLiveness } from "../../../model/Property.js"
+import type { Exploration, Limits, Progress, Settings } from "../../Checker.js"
+import { Runs } from "../liveness/liveness.js"
+import { Refusal } from "../Refusal.js"
+import { Claims } from "../space/Claims.js"
+import { Purity } from "../space/Purity.js"
+import type { Readable, Space } from "../space/Space.js"
+import { Thrown } from "../space/Thrown.js"
+import { stepsByKind } from "./coverage.js"
+import type { Visit } from "./Replay.js"
+import { along, pathTo } from "./Replay.js"
+import type { End, Failure, Report, Step, Verdict } from "./Report.js"
+import { Search } from "./Search.js"
+
+/** The counts of a report, for one search or for the sum of several workers. */
+export interface Counts {
+  readonly distinct: number
+  readonly generated: number
+  readonly depth: number
+  readonly finished: number
+  readonly waiting: number
+  readonly bytes: number
+  /** With symmetry: the number of states that the expanded ones represent. */
+  readonly covered: number | undefined
+  /** Undefined for random walks. */
+  readonly isCut: boolean | undefined
+}
+
+export class Explored<S, R> implements Exploration<S> {
+  readonly claims: Claims<S, R>
+  readonly search: Search
+
+  /** `states` describes the parts of the states that `space` visits. */
+  constructor(
+    readonly space: Space,
+    readonly states: Readable<S, R>,
+    readonly model: string,
+    readonly properties: ReadonlyArray<Property<S, R>>,
+    readonly settings: Settings
+  ) {
+    const { coverage = false, exact: isExact = false, exhaustive = true, lean = false, order = "breadth" } = settings
+    this.claims = this.freshClaims(exhaustive)
+    if (coverage || this.claims.asksLiveness || this.claims.step !== undefined) space.beginLabels?.()
+    if (lean && (this.claims.asksLiveness || isExact)) {
+      const reason = isExact ? "keeps whole states" : "needs every step for claims about whole runs"
+      throw new Refusal("unsupported", "lean", `${model} ${reason}, and a lean search keeps only fingerprints`)
+    }
+    this.search = new Search(space, this.claims, {
+      order: lean ? "depth" : order,
+      isLean: lean,
+      isExact,
+      hasGraph: this.claims.asksLiveness,
+      countsSteps: coverage
+    })
+  }
+
+  /** Returns properties without any findings. */
+  freshClaims(isExhaustive: boolean): Claims<S, R> {
+    const { model, properties, settings: { purity }, space, states } = this
+    const labelName = (label: number): string => space.labelName?.(label) ?? ""
+    return new Claims(model, properties, states, labelName, isExhaustive, new Purity(purity))
+  }
+
+  run(limits: Limits = {}): Report<S> {
+    if (this.settings.lean === true && limits.maxDepth !== undefined) {
+      throw new Refusal("unsupported", "maxDepth", "a lean search has no limit of depth")
+    }
+    return this.conclude(this.search.run(complete(limits, () => this.claims.bytes)))
+  }
+
+  /** Builds the report of a search that ended with `end`. */
+  conclude(end: End): Report<S> {
+    this.states.assertUnchanged()
+    const runs = this.claims.asksLiveness ? new Runs(this.search, this.space) : undefined
+    const report = this.report(
+      end,
+      this.counts(),
+      this.properties.map((property, at) => this.verdictOf(property, at, end, runs)),
+      this.failureOf()
+    )
+    const { steps } = this.search
+    return steps === undefined
+      ? report
+      : { ...report, coverage: { steps: stepsByKind(this.space, steps), idle: this.claims.idle() } }
+  }
+
+  progress(): Progress {
+    const { bytes, depth, distinct, generated, waiting } = this.counts()
+    return { distinctStates: distinct, generatedStates: generated, depth, frontier: waiting, bytes }
+  }
+
+  counts(): Counts {
+    const { bytes, depth, distinct, finished, generated, isCut, waiting } = this.search
+    const { space } = this
+    const covered = "covered" in space && typeof space.covered === "number" ? space.covered : undefined
+    return { distinct, generated, depth, finished, waiting, bytes: bytes + this.claims.bytes, covered, isCut }
+  }
+
+  report(
+    end: End,
+    { bytes, covered, depth, distinct, finished, generated, isCut, waiting }: Counts,
+    properties: ReadonlyArray<Verdict<S>>,
+    failure: Failure<S> | undefined
+  ): Report<S> {
+    return {
+      model: this.model,
+      distinctStates: distinct,
+      ...(covered === undefined ? {} : { coveredStates: covered }),
+      generatedStates: generated,
+      depth,
+      finishedDepth: finished,
+      frontier: waiting,
+      complete: end === "exhausted",
+      ...(isCut === undefined ? {} : { reachedBoundary: isCut }),
+      end,
+      properties,
+      failure,
+      bytesPerState: distinct === 0 ? 0 : bytes / distinct,
+      collisionProbability: this.isExact ? 0 : distinct ** 2 / 2 ** 65
+    }
+  }
+
+  /** The verdict on a property without a finding. */
+  undecided({ kind, name }: Property<S, R>, end: End): Verdict<S> {
+    const verdict = end !== "exhausted" ? "unknown" : kind === "sometimes" ? "violated" : "holds"
+    return { name, kind, verdict, trace: undefined, loop: undefined, reason: undefined }
+  }
+
+  /** The verdict on a property that was decided in a state, or that threw there. */
+  decided({ kind, name }: Property<S, R>, trace: ReadonlyArray<Step<S>>, reason: string | undefined): Verdict<S> {
+    const verdict = kind === "sometimes" && reason === undefined ? "holds" : "violated"
+    return { name, kind, verdict, trace, loop: undefined, reason }
+  }
+
+  traceOf(visits: ReadonlyArray<Visit>): ReadonlyArray<Step<S>> {
+    return visits.map(({ event, state }) => ({ event, state: this.states.decode(state.vector, state.length) }))
+  }
+
+  private get isExact(): boolean {
+    return this.settings.exact ?? false
+  }
+
+  private pathOf(number: number, event?: number | undefined): ReadonlyArray<Step<S>> {
+    return number < 0 ? [] : this.traceOf(pathTo(this.space, this.search, this.isExact, number, event))
+  }
+
+  verdictOf(property: Property<S, R>, at: number, end: End, runs?: Runs | undefined): Verdict<S> {
+    const { claims, search, space } = this
+    const found = claims.findings[at]
+    if (found !== undefined) {
+      return this.decided(property, this.pathOf(found.number, found.event), found.thrown?.message)
+    }
+    const run = runs !== undefined && isLiveness(property) ? runs.against(property, claims.atoms[at]!) : undefined
+    if (run === undefined) return this.undecided(property, end)
+    const trace = this.traceOf(along(space, search, this.isExact, run.start, run.edges))
+    return { ...this.undecided(property, end), verdict: "violated", trace, loop: run.loop }
+  }
+
+  failureOf(): Failure<S> | undefined {
+    if (this.search.failure === undefined) return undefined
+    const { error, number } = this.search.failure
+    const { cause, place } = error instanceof Thrown ? error : { cause: error, place: this.model }
+    return { place, reason: String(cause), cause, trace: this.pathOf(number) }
+  }
+}
+
+/** Returns the internal object of an exploration. Only `Checker.start` and `Checker.startSystem` create them. */
+export const insideOf = <S>(exploration: Exploration<S>): Explored<S, unknown> => {
+  if (exploration instanceof Explored) return exploration
+  throw new Refusal("invalid", "exploration", "an exploration must be created by Checker.start or Checker.startSystem")
+}
+
+/**
+ * Fills in missing limits with infinity. `besides` returns the memory that counts towards `maxBytes` but is not known
+ * to the search.
+ */
+export const complete = (limits: Limits, besides: () => number) => {
+  const { isInterrupted = () => false, maxBytes, maxDepth, maxStates } = limits
+  for (const [name, limit] of Object.entries({ maxBytes, maxDepth, maxStates })) {
+    if (limit === undefined || limit > 0) continue
+    throw new Refusal("limit", name, `${name} must be positive, but is ${limit}`)
+  }
+  return {
+    maxStates: maxStates ?? Number.POSITIVE_INFINITY,
+    maxDepth: maxDepth ?? Number.POSITIVE_INFINITY,
+    maxBytes: maxBytes === undefined ? Number.POSITIVE_INFINITY : maxBytes - besides(),
+    isInterrupted
+  }
+}

@@ -1,0 +1,370 @@
+/**
+ * The state space of a system of nodes. A handler runs once for each pair of local state and event, and a global state
+ * is a few integers. The semantics is that of `lab/model/Transitions`, and tests compare the two.
+ */
+import { isSupported } from "../../../../core/internal/webAssembly.js"
+import type { Vocabulary } from "../../../../core/Protocol.js"
+import type { Event } from "../../../model/Event.js"
+import { describe } from "../../../model/Event.js"
+import { ofSystems } from "../../../model/Fairness.js"
+import * as Steps from "../../../model/internal/Steps.js"
+import type { System, SystemModel } from "../../../model/SystemModel.js"
+import { noFaults } from "../../../model/SystemModel.js"
+import { Kernel, largestPart } from "../kernel/Kernel.js"
+import { systemPrograms } from "../kernel/SystemPrograms.js"
+import type { Entry } from "../search/Frontier.js"
+import { Clock } from "./Clock.js"
+import { expectedKinds } from "./Kinds.js"
+import { Labels } from "./Labels.js"
+import type { Move } from "./Moves.js"
+import { ignored, Moves, none } from "./Moves.js"
+import { Purity } from "./Purity.js"
+import { Rounds } from "./Rounds.js"
+import type { Batch, Course, Readable, Reader, Sink, Space, Store } from "./Space.js"
+import { storesOf } from "./Stores.js"
+import type { Conditions } from "./Successor.js"
+import { Successor } from "./Successor.js"
+import { SystemParts } from "./SystemParts.js"
+import { SystemStates } from "./SystemStates.js"
+import { guarded } from "./Thrown.js"
+
+export class SystemSpace<P extends Vocabulary, H>
+  implements Space, Readable<System<P, H>, "history" | "nodes" | "system">
+{
+  private readonly moves: Moves<P, H>
+  private readonly nodes: Moves<P, H>["nodes"]
+  private readonly next: Successor<P, H>
+  private readonly clock: Clock<P, H>
+  private readonly rounds: Rounds<P, H>
+  private readonly labels: Labels<P>
+  private readonly states: SystemStates<P, H>
+  private readonly isOrdered: boolean
+  private readonly isSet: boolean
+  /** Whether partitions or GST are possible. */
+  private readonly hasWorld: boolean
+
+  constructor(private readonly model: SystemModel<P, H>, private readonly purity = new Purity()) {
+    this.isOrdered = model.network.kind === "ordered"
+    this.isSet = model.network.kind === "set"
+    this.hasWorld = model.faults.partitions > 0 || model.time.kind === "partiallySynchronous"
+    this.moves = new Moves(model, purity)
+    this.nodes = this.moves.nodes
+    this.next = new Successor(
+      this.moves,
+      (vector, length) => guarded(() => `boundary of ${model.name}`, () => model.boundary!(this.decode(vector, length)))
+    )
+    this.clock = new Clock(this.moves, this.next)
+    this.rounds = new Rounds(this.moves, this.next)
+    this.states = new SystemStates(model, this.moves, this.next)
+    this.labels = new Labels(model.fairness ?? ofSystems, this.isOrdered)
+  }
+
+  // ---- initial states
+
+  begin(sink: Sink): void {
+    const { model, moves, next } = this
+    next.sink = sink
+    next.edges = 0
+    const unborn = this.nodes.map((node) => node.locals.intern(Steps.unborn(node.stepping)))
+    const clients = model.clients.map((client, i) =>
+      moves.clients[i]!.locals.intern({ state: client.initial, asked: 0, open: undefined })
+    )
+    const conditions = next.conditions.intern({ used: noFaults, cut: none, isStable: false })
+    const history = moves.stories.histories.intern(model.history.initial)
+    const empty = this.isOrdered ? next.channels.queues.intern([]) : none
+    const network = Array.from({ length: this.isOrdered ? unborn.length ** 2 : 0 }, () => empty)
+    // the nodes start in order, and each combination of their choices is an initial state
+    const extend = (slot: number, state: Entry): void => {
+      if (slot === this.nodes.length) {
+        next.from(state, none)
+        next.offer(-1)
+        return
+      }
+      for (const move of moves.restartOf(this.nodes[slot]!, state.vector[slot]!)) {
+        next.from(state, none)
+        next.move(slot, move)
+        extend(slot + 1, next.capture())
+      }
+    }
+    extend(0, next.entry([...unborn, history, conditions, none, ...clients, ...network]))
+  }
+
+  // ---- successors
+
+  expand(state: Entry, sink: Sink): void {
+    const { next } = this
+    next.sink = sink
+    next.edges = 0
+    if (this.model.time.kind === "synchronous") {
+      this.expandClients(state)
+      this.rounds.expand(state)
+      return
+    }
+    const conditions = next.conditions.values[state.vector[next.conditionsAt]!]!
+    if (this.isOrdered) this.expandChannels(state, conditions)
+    else this.expandMessages(state, conditions)
+    this.expandClients(state)
+    this.expandNodes(state, conditions)
+    if (this.hasWorld) this.expandWorld(state, conditions)
+  }
+
+  batch(course: Course): Batch | undefined {
+    const { model: { boundary, time }, moves, next, purity } = this
+    if (purity.isOn || !isSupported || time.kind !== "asynchronous" || boundary !== undefined) return undefined
+    if (this.stores().some(({ values }) => values.length > largestPart)) return undefined
+    return new Kernel(course, systemPrograms(moves, next))
+  }
+
+  private expandMessages(state: Entry, conditions: Conditions): void {
+    const { moves, next } = this
+    const { length, vector } = state
+    const mayDrop = next.mayDrop(conditions)
+    const mayRepeat = next.mayRepeat(conditions)
+    for (let at = next.head; at < length; at++) {
+      const envelope = vector[at]!
+      if (at > next.head && vector[at - 1] === envelope) continue // equal messages are one event
+      const slot = moves.receivers[envelope]!
+      if (slot !== none && !next.isBlocked(conditions.cut, envelope)) {
+        const made = moves.deliveryOf(this.nodes[slot]!, vector[slot]!, envelope)
+        for (let m = 0; m < made.length; m++) this.deliver(state, slot, envelope, at, made[m]!)
+      }
+      if (moves.isOwn[envelope]!) continue
+      if (mayDrop) {
+        next.from(state, at)
+        this.endDrop(envelope)
+      }
+      if (mayRepeat) {
+        next.from(state, none)
+        next.insert(envelope)
+        next.spend("duplicates")
+        next.end(next.isWatched && { _tag: "Duplicate", envelope: moves.envelopes.values[envelope]! })
+      }
+    }
+  }
+
+  private deliver(state: Entry, slot: number, envelope: number, at: number, move: Move): void {
+    const { moves, next } = this
+    next.from(state, this.isSet && !moves.isOwn[envelope]! ? none : at)
+    if (this.model.network.remembersLast) next.set(next.lastAt, envelope)
+    this.endDelivery(slot, envelope, move)
+  }
+
+  private endDelivery(slot: number, envelope: number, move: Move): void {
+    this.next.move(slot, move)
+    this.next.end(
+      this.next.isWatched && {
+        _tag: "Deliver",
+        envelope: this.moves.envelopes.values[envelope]!,
+        outcome: move.outcome
+      }
+    )
+  }
+
+  /** Drops are counted only if they have a budget. Otherwise the count would make equal states differ. */
+  private endDrop(envelope: number): void {
+    if (this.model.faults.drops > 0) this.next.spend("drops")
+    this.next.end(this.next.isWatched && { _tag: "Drop", envelope: this.moves.envelopes.values[envelope]! })
+  }
+
+  private expandChannels(state: Entry, conditions: Conditions): void {
+    const { moves, next } = this
+    const { vector } = state
+    for (let at = next.head; at < state.length; at++) {
+      const { envelope, rest } = next.channels.shift(vector[at]!)
+      if (envelope === none) continue
+      const slot = moves.receivers[envelope]!
+      const node = this.nodes[slot]!
+      const isUp = node.locals.values[vector[slot]!]!.up
+      const isOpen = isUp && !next.isBlocked(conditions.cut, envelope)
+      const made = isOpen ? moves.deliveryOf(node, vector[slot]!, envelope) : ignored
+      for (const move of made) {
+        next.from(state, none)
+        next.set(at, rest)
+        if (this.model.network.remembersLast) next.set(next.lastAt, envelope)
+        this.endDelivery(slot, envelope, move)
+      }
+      // an ordered channel removes a message that the node ignores
+      if (isOpen && made === ignored) {
+        next.from(state, none)
+        next.set(at, rest)
+        next.end(next.isWatched && { _tag: "Ignore", envelope: moves.envelopes.values[envelope]! })
+      }
+      if (moves.isOwn[envelope]!) continue
+      if (next.mayDrop(conditions)) {
+        next.from(state, none)
+        next.set(at, rest)
+        this.endDrop(envelope)
+      }
+      if (next.mayRepeat(conditions)) {
+        next.from(state, none)
+        next.set(at, next.channels.repeat(vector[at]!))
+        next.spend("duplicates")
+        next.end(next.isWatched && { _tag: "Duplicate", envelope: moves.envelopes.values[envelope]! })
+      }
+    }
+  }
+
+  private expandClients(state: Entry): void {
+    const { moves, next } = this
+    const { vector } = state
+    for (let client = 0; client < moves.clients.length; client++) {
+      for (const asking of moves.asksOf(client, vector[next.clientsAt + client]!)) {
+        const { ask: { node, request }, slot } = asking
+        const memo = this.nodes[slot]!
+        if (!memo.locals.values[vector[slot]!]!.up) continue
+        for (const move of moves.requestOf(memo, vector[slot]!, client, asking)) {
+          next.from(state, none)
+          next.set(next.clientsAt + client, asking.client)
+          next.move(slot, move)
+          next.end(next.isWatched && { _tag: "Request", client, node, request, outcome: move.outcome })
+        }
+      }
+    }
+  }
+
+  private expandNodes(state: Entry, conditions: Conditions): void {
+    const { moves, nodes } = this
+    const mayCrash = conditions.used.crashes < this.model.faults.crashes
+    for (let slot = 0; slot < nodes.length; slot++) {
+      // most nodes are idle in most states; this check alone made `paxos` with 5 clients 13 % faster
+      if (mayCrash || !moves.isIdle(nodes[slot]!, state.vector[slot]!)) this.expandNode(state, slot, conditions)
+    }
+  }
+
+  private expandNode(state: Entry, slot: number, { isStable, used }: Conditions): void {
+    const { moves, next } = this
+    const { faults } = this.model
+    const node = this.nodes[slot]!
+    const local = state.vector[slot]!
+    if (!node.locals.values[local]!.up) {
+      if (used.restarts >= faults.restarts) return
+      for (const move of moves.restartOf(node, local)) {
+        next.from(state, none)
+        next.spend("restarts")
+        next.move(slot, move)
+        next.end(next.isWatched && { _tag: "Restart", node: node.id, outcome: move.outcome })
+      }
+      return
+    }
+    const timers = moves.timersOf(node, local)
+    for (let t = 0; t < timers.length; t++) {
+      const { budget, isRipe, moves: made, timer } = timers[t]!
+      if (isStable && !isRipe) continue
+      const before = state.vector[next.conditionsAt]!
+      const after = budget === none ? before : next.afterTimer(before, budget)
+      if (after === none) continue
+      for (const move of made) {
+        next.from(state, none)
+        next.set(next.conditionsAt, after)
+        next.move(slot, move)
+        next.end(next.isWatched && { _tag: "Fire", node: node.id, timer, outcome: move.outcome })
+      }
+    }
+    if (this.model.durability === "delayed") {
+      for (const { frames, moves: made } of moves.flushesOf(node, local)) {
+        for (const move of made) {
+          next.from(state, none)
+          next.move(slot, move)
+          next.end(next.isWatched && { _tag: "Durable", node: node.id, frames, outcome: move.outcome })
+        }
+      }
+    }
+    if (used.crashes >= faults.crashes) return
+    for (const [left, down] of moves.crashOf(node, local).entries()) {
+      next.from(state, none)
+      next.spend("crashes")
+      next.crash(slot, down)
+      next.end(next.isWatched && { _tag: "Crash", node: node.id, left })
+    }
+  }
+
+  private expandWorld(state: Entry, { cut, isStable, used }: Conditions): void {
+    const { next } = this
+    const { faults, partitions, time } = this.model
+    if (cut !== none && used.heals < faults.heals) {
+      next.from(state, none)
+      next.change({ cut: none })
+      next.spend("heals")
+      next.end(next.isWatched && { _tag: "Heal" })
+    }
+    if (cut === none && !isStable && used.partitions < faults.partitions) {
+      for (let number = 0; number < partitions.cuts.length; number++) {
+        next.from(state, none)
+        next.change({ cut: number })
+        next.spend("partitions")
+        if (partitions.blocked === "drop") next.keep((envelope) => !next.isBlocked(number, envelope))
+        next.end(next.isWatched && { _tag: "Partition", cut: number })
+      }
+    }
+    if (time.kind !== "partiallySynchronous") return
+    if (isStable) this.clock.tick(state)
+    else if (cut === none) this.clock.stabilise(state)
+  }
+
+  // ---- reading states
+
+  /** Returns the parts of states, for symmetry reduction. */
+  parts(): SystemParts<P, H> {
+    return new SystemParts(this.model, this.moves, this.next)
+  }
+
+  decode(vector: Int32Array, length: number): System<P, H> {
+    return this.states.decode(vector, length)
+  }
+
+  reader(reads: "history" | "nodes" | "system", of: string): Reader<System<P, H>> | undefined {
+    return this.states.reader(reads, of)
+  }
+
+  assertUnchanged(): void {
+    this.moves.assertUnchanged()
+  }
+
+  beginLabels(): void {
+    this.next.labels = this.labels
+  }
+
+  labelName(label: number): string {
+    return this.labels.nameOf(label)
+  }
+
+  kindOf(label: number): string {
+    return this.labels.kindOf(label)
+  }
+
+  stores(): ReadonlyArray<Store> {
+    return storesOf(this.moves, this.next, this.labels)
+  }
+
+  kinds(): Iterable<string> {
+    return expectedKinds(this.moves)
+  }
+
+  actorOf(label: number): string {
+    return this.labels.actorOf(label)
+  }
+
+  classesOf(label: number): ReadonlyArray<number> {
+    return this.labels.classesOf(label)
+  }
+
+  isStrong(fairClass: number): boolean {
+    return this.labels.isStrong(fairClass)
+  }
+
+  /** Returns the event of an edge, as `lab/model/Transitions` defines it. */
+  eventOf(state: Entry, index: number): Event<P> | undefined {
+    let found: Event<P> | undefined
+    this.next.watch = (at, event) => {
+      if (at === index) found = event
+    }
+    this.expand(state, { vector: new Int32Array(0), edge: () => false, commit: () => {} })
+    this.next.watch = undefined
+    return found
+  }
+
+  eventName(state: Entry, event: number): string {
+    const found = this.eventOf(state, event)
+    return found === undefined ? "" : describe(found)
+  }
+}

@@ -1,0 +1,54 @@
+/** The network of a node whose connections are links through a server. */
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import type { NodeId } from "../../../core/NodeId.js"
+import type { Address, BrokerOptions, NetworkService } from "../../Network.js"
+import { BrokerError } from "../../NetworkError.js"
+import { admit } from "../tcp/sockets.js"
+import { emptySecret, hasSecret, type Identified, makeLinked } from "../tcp/tcp.js"
+import type { Wire } from "../tcp/wire.js"
+import type { Packets } from "./packets.js"
+
+/** The address of every node. The name of a node is its address. */
+const anywhere: Address = { host: "server", port: 1 }
+
+/** Fails if the options of a node are invalid. `server` appears in the error. */
+export const checkOptions = (options: BrokerOptions, server: string): Effect.Effect<void, BrokerError> =>
+  hasSecret(options)
+    ? Effect.void
+    : Effect.fail(new BrokerError({ server, reason: "options", detail: emptySecret }))
+
+/** `addressOf` returns the address at which a node accepts links. */
+export const makeBrokered = (
+  options: BrokerOptions & Identified,
+  packets: Packets,
+  addressOf: (node: NodeId) => string
+): Effect.Effect<NetworkService, never, Scope.Scope> => {
+  const wire: Wire<never> = {
+    listen: (host, onLink) =>
+      Effect.sync(() => {
+        host.port = anywhere.port
+        packets.onLink = (link) => {
+          if (packets.links.size > host.limits.maxConnections) {
+            host.ledger.refuse("unknown", "too-many-connections")
+            return void link.destroy()
+          }
+          admit(host, link)
+          onLink(link)
+        }
+        return (done) => {
+          packets.onLink = undefined
+          done()
+        }
+      }),
+    connect: (_host, peer, _address, onOpen) => packets.connect(addressOf(peer), onOpen)
+  }
+  const { newPeers, peers, ...others } = options
+  return makeLinked({
+    ...others,
+    listen: anywhere,
+    peers: Object.fromEntries(peers.map((peer) => [peer, anywhere])),
+    newPeers: newPeers && Stream.map(newPeers, (peer) => [peer, anywhere] as const)
+  }, wire)
+}

@@ -1,0 +1,165 @@
+/** Links through the notifications of a PostgreSQL server. */
+import type { PgClient } from "@effect/sql-pg/PgClient"
+import type { SqlError } from "@effect/sql/SqlError"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Schedule from "effect/Schedule"
+import type * as Scope from "effect/Scope"
+import { Buffer } from "node:buffer"
+import { createHash } from "node:crypto"
+import { driverOf, sharing } from "../../../postgres/postgresDriver.js"
+import { listenerOf } from "../../../postgres/postgresListen.js"
+import { Runner } from "../../../postgres/postgresRunner.js"
+import { sessionsOf } from "../../../postgres/postgresSessions.js"
+import * as Durations from "../../../time/Durations.js"
+import type { BrokerOptions, NetworkService } from "../../Network.js"
+import { BrokerError } from "../../NetworkError.js"
+import type { Identified } from "../tcp/tcp.js"
+import { checkOptions, makeBrokered } from "./brokers.js"
+import { Packets } from "./packets.js"
+
+/** A notification has at most 7,999 bytes, and a packet is written in base64. */
+const packetBytes = Math.floor(7_999 / 4) * 3
+
+/** The node sends notifications to itself. If none arrives for some time, it subscribes again. */
+const testMillis = 500
+const lostMillis = 3_000
+const startMillis = 10_000
+const retryMillis = 250
+const test = "test"
+
+/** Maximum number of notifications in one statement. */
+const mostPackets = 256
+
+/**
+ * The notifications arrive in the order of the arrays. They are not needed after a crash, so the statement does not
+ * wait for the disk.
+ */
+const notify = `WITH setting AS MATERIALIZED (SELECT set_config('synchronous_commit', 'off', true))
+SELECT pg_notify(channel, payload) FROM setting, unnest($1::text[], $2::text[]) AS packet (channel, payload)`
+
+/** What the server or its client reported, without what surrounds it. */
+const problemOf = (
+  { cause, message }: SqlError
+): { readonly reason: BrokerError["reason"]; readonly detail: string } => {
+  const code = cause instanceof Error && "code" in cause ? String(cause.code) : ""
+  return {
+    reason: code.startsWith("28") ? "credentials" : code === "42501" ? "forbidden" : "unreachable",
+    detail: cause instanceof Error && cause.message !== "" ? cause.message : code === "" ? message : code
+  }
+}
+
+const addressOf = (cluster: string, node: string): string =>
+  `synod_node_${createHash("sha256").update(JSON.stringify([cluster, node])).digest("hex").slice(0, 40)}`
+
+/** Waits for a server that cannot be reached, as the rest of the start does. */
+const connect = (client: PgClient, server: string) =>
+  Effect.gen(function*() {
+    let detail = "no answer in time"
+    const found = yield* driverOf(client).pipe(
+      Effect.mapError((error) => new BrokerError({ server, ...problemOf(error) })),
+      Effect.tapError((error) => Effect.sync(() => detail = error.detail)),
+      Effect.retry({ while: ({ reason }) => reason === "unreachable", schedule: Schedule.spaced(retryMillis) }),
+      Effect.disconnect,
+      Effect.timeoutFail({
+        duration: startMillis,
+        onTimeout: () => new BrokerError({ server, reason: "unreachable", detail })
+      })
+    )
+    if (Either.isLeft(found)) yield* Effect.logWarning(`network: ${sharing(found.left)}`)
+    const driver = Either.getOrUndefined(found)
+    return { listen: listenerOf(client, driver), run: new Runner(yield* sessionsOf(client, driver), lostMillis).run }
+  })
+
+export const makePostgres = (
+  options: BrokerOptions & Identified,
+  client: PgClient
+): Effect.Effect<NetworkService, BrokerError, Scope.Scope> =>
+  Effect.gen(function*() {
+    const { host = "localhost", port = 5432 } = client.config
+    const server = `${host}:${port}`
+    yield* checkOptions(options, server)
+    const { listen, run } = yield* connect(client, server)
+    const now = yield* Durations.makeStopwatch
+    const started = yield* Deferred.make<void, BrokerError>()
+    const due = Effect.unsafeMakeLatch()
+    let waiting: Array<readonly [channel: string, payload: string]> = []
+    const address = addressOf(options.cluster, options.node)
+    let heard = -Infinity
+    let isConnected = false
+    /** Why the server cannot be used. Undefined after a notification. */
+    let problem: string | undefined
+    const failed = (error: SqlError): Effect.Effect<void> => {
+      const { detail, reason } = problemOf(error)
+      const isNew = detail !== problem
+      problem = detail
+      // only a person can change this, so the start does not wait
+      if (reason !== "unreachable") Deferred.unsafeDone(started, new BrokerError({ server, reason, detail }))
+      return isNew ? Effect.logWarning(`network: cannot use PostgreSQL at ${server}: ${detail}`) : Effect.void
+    }
+
+    const packets = new Packets({
+      address: () => address,
+      maxBytes: () => isConnected ? packetBytes : 0,
+      post: (to, packet) => {
+        waiting.push([to, Buffer.from(packet.buffer, packet.byteOffset, packet.length).toString("base64")])
+        due.unsafeOpen()
+      }
+    })
+
+    const hear = (payload: string): void => {
+      heard = now()
+      if (payload !== test) return packets.receive(Buffer.from(payload, "base64"))
+      isConnected = true
+      problem = undefined
+      Deferred.unsafeDone(started, Effect.void)
+    }
+    const tell = (all: typeof waiting) =>
+      run(notify, all.map(([channel]) => channel), all.map(([, payload]) => payload))
+
+    const sending = Effect.gen(function*() {
+      yield* due.await
+      yield* due.close
+      while (waiting.length > 0) {
+        yield* Effect.tapError(tell(waiting.splice(0, mostPackets)), () => Effect.sync(() => packets.reset()))
+      }
+    }).pipe(Effect.ignore)
+
+    const hearing = Effect.catchAll(listen(address, hear), failed)
+    /** Ends when a test cannot be sent, or when none has arrived for some time. */
+    const testing = Effect.gen(function*() {
+      for (heard = now(); now() - heard < lostMillis;) {
+        yield* tell([[address, test]])
+        yield* Durations.sleep(testMillis)
+      }
+    }).pipe(Effect.catchAll(failed))
+    const listening = Effect.gen(function*() {
+      yield* Effect.raceFirst(hearing, testing)
+      if (isConnected) yield* Effect.logWarning(`network: lost the connection to PostgreSQL at ${server}; reconnecting`)
+      isConnected = false
+      packets.reset()
+      waiting = []
+      yield* Durations.sleep(retryMillis)
+    })
+    yield* Effect.forkScoped(Effect.forever(listening))
+    yield* Effect.forkScoped(Effect.forever(sending))
+    yield* Effect.timeoutFail(Deferred.await(started), {
+      duration: startMillis,
+      onTimeout: () =>
+        new BrokerError({
+          server,
+          reason: "unreachable",
+          detail: problem ?? "no notifications arrive; a proxy that pools transactions does not forward them"
+        })
+    })
+    // the last packets tell the peers that this node leaves
+    yield* Effect.addFinalizer(() =>
+      Effect.suspend(() => tell(waiting.splice(0))).pipe(
+        Effect.interruptible,
+        Effect.timeoutOption("1 second"),
+        Effect.ignore
+      )
+    )
+    return yield* makeBrokered(options, packets, (node) => addressOf(options.cluster, node))
+  })

@@ -1,0 +1,131 @@
+/** The links of a faulty network: their current behaviour, and the random streams that decide it. */
+import type { Choice } from "../../../core/Choice.js"
+import { happens } from "../../../core/Choice.js"
+import type { NodeId } from "../../../core/NodeId.js"
+import type { Delay, FaultStats, LinkFaults } from "../../FaultInjection.js"
+import * as Grudge from "../../Grudge.js"
+
+/** Quantiles of the exponential distribution in thousandths of its mean, at (i + 1/2) / 16. */
+const exponential = [32, 98, 170, 247, 330, 421, 521, 633, 758, 901, 1_068, 1_269, 1_520, 1_856, 2_367, 3_466]
+
+export class State {
+  readonly isolated = new Set<NodeId>()
+  readonly stats: { -readonly [K in keyof FaultStats]: number } = {
+    passed: 0,
+    lost: 0,
+    cut: 0,
+    duplicated: 0,
+    reordered: 0,
+    corrupted: 0,
+    delayed: 0,
+    overflowed: 0
+  }
+  private readonly links = new Map<string, Link>()
+
+  constructor(private choice: Choice, public faults: LinkFaults, public grudge: Grudge.Grudge) {}
+
+  isCut(from: NodeId, to: NodeId): boolean {
+    return from !== to && (this.isolated.has(from) || this.isolated.has(to) || Grudge.cuts(this.grudge, to, from))
+  }
+
+  link(from: NodeId, to: NodeId): Link {
+    const key = `${from}\n${to}`
+    let link = this.links.get(key)
+    if (link === undefined) {
+      link = new Link((choice) => choice.fork("net").fork(from).fork(to), this.choice)
+      this.links.set(key, link)
+    }
+    return link
+  }
+
+  /** From the next message on, everything is drawn from this stream. */
+  draw(choice: Choice): void {
+    this.choice = choice
+    for (const link of this.links.values()) link.draw(choice)
+  }
+}
+
+export class Link {
+  faults: LinkFaults | undefined
+  /** The latest time at which an ordered message of this link is due. */
+  private lastDue = 0
+  private loss!: Choice
+  private duplication!: Choice
+  private reordering!: Choice
+  private damage!: Choice
+  private delay!: Choice
+
+  constructor(private readonly own: (choice: Choice) => Choice, choice: Choice) {
+    this.draw(choice)
+  }
+
+  draw(choice: Choice): void {
+    const own = this.own(choice)
+    this.loss = own.fork("loss")
+    this.duplication = own.fork("duplication")
+    this.reordering = own.fork("reordering")
+    this.damage = own.fork("corruption")
+    this.delay = own.fork("delay")
+  }
+
+  isLost(state: State): boolean {
+    const lost = happens(this.loss, (this.faults ?? state.faults).loss, "lose")
+    if (lost) state.stats.lost++
+    return lost
+  }
+
+  copies(state: State): number {
+    if (!happens(this.duplication, (this.faults ?? state.faults).duplication, "duplicate")) return 1
+    state.stats.duplicated++
+    return 2
+  }
+
+  corruption(state: State): "checked" | "unchecked" | undefined {
+    const { corruption } = this.faults ?? state.faults
+    return happens(this.damage, corruption?.probability, "corrupt") ? corruption?.mode : undefined
+  }
+
+  /** Flips one to three bits. */
+  flip(bytes: Uint8Array): Uint8Array {
+    for (let n = this.damage.below(3, "bits"); n >= 0 && bytes.length > 0; n--) {
+      const bit = this.damage.below(bytes.length * 8, "bit")
+      bytes[bit >> 3]! ^= 1 << (bit & 7)
+    }
+    return bytes
+  }
+
+  /** The arrival time of a message that is sent at `now`. Messages arrive in order unless one is reordered. */
+  dueAt(state: State, now: number): number {
+    const { delay, reordering } = this.faults ?? state.faults
+    const due = now + (delay === undefined ? 0 : draw(this.delay, delay))
+    if (happens(this.reordering, reordering?.probability, "reorder")) {
+      state.stats.reordered++
+      return due + 1 + this.reordering.below(reordering?.within ?? 50, "hold")
+    }
+    this.lastDue = Math.max(due, this.lastDue)
+    return this.lastDue
+  }
+}
+
+/** Whether these faults depend on chance. */
+export const isDrawn = ({ corruption, delay, duplication, loss, reordering }: LinkFaults): boolean =>
+  [corruption?.probability, duplication, loss, reordering?.probability].some((probability) => (probability ?? 0) > 0) ||
+  (delay !== undefined && delay._tag !== "Constant")
+
+const between = (choice: Choice, min: number, max: number): number =>
+  max <= min ? min : min + choice.below(Math.floor(max - min) + 1, "millis")
+
+const draw = (choice: Choice, delay: Delay): number => {
+  switch (delay._tag) {
+    case "Constant":
+      return delay.millis
+    case "Uniform":
+      return between(choice, delay.min, delay.max)
+    case "Exponential":
+      return delay.min + Math.round((delay.mean - delay.min) * exponential[choice.below(16, "quantile")]! / 1_000)
+    case "LongTail":
+      return happens(choice, delay.probability, "tail")
+        ? between(choice, delay.typical, delay.tail)
+        : between(choice, delay.min, delay.typical)
+  }
+}

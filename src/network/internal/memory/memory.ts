@@ -1,0 +1,108 @@
+/** The network of one process: the members of each channel, with one queue each. */
+import * as Effect from "effect/Effect"
+import { isNodeId, type NodeId } from "../../../core/NodeId.js"
+import * as Codec from "../../Codec.js"
+import type { Endpoint, JoinOptions, MemoryOptions, NetworkService } from "../../Network.js"
+import { NetworkJoinError } from "../../NetworkError.js"
+import { declarationOf } from "../channels/declarations.js"
+import { Deliveries, type Inbox, makeInbox } from "../channels/inbox.js"
+import * as Ledger from "../channels/ledger.js"
+import { Incompatible, Line } from "../channels/line.js"
+import { Speeches } from "../channels/speeches.js"
+import { ownVersion } from "../tcp/handshake.js"
+
+interface Member {
+  readonly inbox: Inbox
+  readonly channel: string
+  /** All members of the channel. */
+  readonly members: Map<NodeId, Member>
+  readonly declaration: string | undefined
+  /** How the other members read the messages of this one. */
+  readonly lines: WeakMap<Member, Line>
+}
+
+export const makeMemory = (options: MemoryOptions): Effect.Effect<NetworkService> =>
+  Effect.map(Ledger.make, (ledger) => {
+    const channels = new Map<string, Map<NodeId, Member>>()
+    const deliveries = new Deliveries(ledger, options.capacity ?? 65_536, options.schedule)
+    const speeches = new Speeches()
+
+    const lineOf = (from: Member, to: Member): Line => {
+      const known = from.lines.get(to)
+      if (known !== undefined) return known
+      const line = new Line(from.channel, from.declaration)
+      const refusal = line.open(to.inbox)
+      if (refusal !== undefined) ledger.differ(from.inbox.options.node, line.channel, refusal)
+      from.lines.set(to, line)
+      return line
+    }
+
+    const copyOf = (message: unknown, { options: { codec } }: Inbox, line: Line, to: Inbox): unknown => {
+      const bytes = Codec.encodeSync(codec, message)
+      ledger.bytesSent += bytes.length
+      const copy = line.read(to, bytes)
+      ledger.bytesReceived += bytes.length
+      return copy
+    }
+
+    const send = (self: Member, to: NodeId, message: unknown): void => {
+      const { inbox: { isOpen, options: { node } }, members } = self
+      const member = members.get(to)
+      if (member === undefined || !isOpen) return ledger.drop("unreachable")
+      const line = lineOf(self, member)
+      let arriving = message
+      if (options.serialise === true || line.isForeign) {
+        try {
+          arriving = copyOf(message, self.inbox, line, member.inbox)
+        } catch (error) {
+          if (!(error instanceof Incompatible)) return ledger.refuse(node, "unencodable", String(error))
+          return ledger.incompatible(node, line.channel, error.message)
+        }
+      }
+      ledger.sent++
+      deliveries.offer(member.inbox, node, arriving)
+    }
+
+    const join = <M>(joining: JoinOptions<M>) =>
+      Effect.acquireRelease(
+        Effect.suspend(() => {
+          const { channel = "main", codec, node } = joining
+          const members = channels.get(channel) ?? new Map<NodeId, Member>()
+          if (members.has(node)) {
+            return Effect.fail(new NetworkJoinError({ node, channel, reason: "taken" }))
+          }
+          if (!isNodeId(channel)) {
+            return Effect.fail(new NetworkJoinError({ node, channel, reason: "bad-channel" }))
+          }
+          // the hub contains endpoints of every type, and each has a codec that fits its receiver
+          const inbox = makeInbox(joining as unknown as JoinOptions<unknown>)
+          const member = { inbox, channel, members, declaration: declarationOf(codec), lines: new WeakMap() }
+          channels.set(channel, members)
+          members.set(node, member)
+          speeches.meet(node, ownVersion)
+          speeches.hear(node, channel, member.declaration)
+          return Effect.succeed(member)
+        }),
+        ({ channel, inbox, members }) =>
+          Effect.sync(() => {
+            inbox.isOpen = false
+            members.delete(joining.node)
+            if (members.size === 0) channels.delete(channel)
+          })
+      ).pipe(Effect.map((member): Endpoint<M> => {
+        const { channel, inbox, members } = member
+        return {
+          node: joining.node,
+          channel,
+          send: (to, message) => send(member, to, message),
+          reachable: (to) => inbox.isOpen && members.has(to),
+          peer: (node) => speeches.of(node, channel),
+          pause: () => {
+            inbox.isPaused = true
+          },
+          resume: () => deliveries.resume(inbox)
+        }
+      }))
+
+    return { join, stats: Effect.sync(() => ledger.snapshot()) }
+  })

@@ -1,0 +1,130 @@
+/**
+ * One socket, from its first byte to its last: the handshake with a time limit, then the frames of a session. An error
+ * in the bytes is counted and logged once. It ends only this connection.
+ */
+import { CodecError } from "../../Bytes.js"
+import type { DropReason, TcpLimits } from "../../Network.js"
+import type { Ledger } from "../channels/ledger.js"
+import { beat, frame, FrameError, FrameParser, isBeat } from "./frame.js"
+import { type Established, maxHandshakeBytes, type Step } from "./handshake.js"
+import type { Link } from "./wire.js"
+import { beats } from "./words.js"
+
+/** Handles a frame of an authenticated connection. Returning false ends the connection. */
+export type OnFrame = (data: Uint8Array, start: number, end: number) => boolean
+
+export interface Conversation {
+  readonly limits: TcpLimits
+  readonly ledger: Ledger
+  /** The known name of the other side: the peer that was dialled, or "unknown". */
+  readonly peer: string
+  readonly step: (bytes: Uint8Array) => Step
+  readonly onEstablished: (other: Established) => OnFrame
+  readonly onClose: (wasEstablished: boolean) => void
+  /** Whether any endpoint has paused. */
+  readonly isPaused: () => boolean
+  readonly isClosing: () => boolean
+  /** The time in milliseconds for which the other side may send nothing after the handshake. */
+  readonly patienceMillis: (peer: string) => number
+}
+
+export const converse = (socket: Link, conversation: Conversation): void => {
+  const { ledger, limits } = conversation
+  const parser = new FrameParser(Math.min(maxHandshakeBytes, limits.maxFrameBytes))
+  let peer = conversation.peer
+  let session: OnFrame | undefined
+  let hasSpoken = false
+  let isRefused = false
+  let readThisTurn = 0
+
+  const refuse = (reason: DropReason, detail?: string): false => {
+    isRefused = true
+    ledger.refuse(peer, reason, detail)
+    return false
+  }
+
+  const timer = setTimeout(() => {
+    refuse("handshake-timeout")
+    socket.destroy()
+  }, limits.handshakeTimeoutMillis)
+
+  const pulseMillis = limits.silenceTimeoutMillis / beats
+  /**
+   * The number of own heartbeats without received data. A process that was suspended therefore does not count the time
+   * in which it could not read.
+   */
+  let silence = 0
+  let pulse: NodeJS.Timeout | undefined
+  const onPulse = (): void => {
+    if (!socket.isPaused() && ++silence > Math.round(conversation.patienceMillis(peer) / pulseMillis)) {
+      refuse("silent")
+      socket.destroy()
+    } else if (!socket.writableNeedDrain) socket.write(beat)
+  }
+
+  const onStep = (step: Step): boolean => {
+    if (step._tag === "Refused") {
+      peer = step.peer
+      refuse(step.reason)
+      if (step.reply !== undefined) socket.end(frame(step.reply), () => socket.destroy())
+      return false
+    }
+    if (step.reply !== undefined) socket.write(frame(step.reply))
+    if (step._tag === "Done") {
+      clearTimeout(timer)
+      peer = step.peer
+      parser.maxFrameBytes = limits.maxFrameBytes
+      ledger.connections++
+      pulse = setInterval(onPulse, pulseMillis)
+      session = conversation.onEstablished(step)
+    }
+    return true
+  }
+
+  const onFrame: OnFrame = (data, start, end) => {
+    if (session === undefined) return onStep(conversation.step(data.subarray(start, end)))
+    return isBeat(data, start, end) || session(data, start, end)
+  }
+
+  const nextTurn = (): void => {
+    readThisTurn = 0
+    if (!socket.destroyed && socket.isPaused() && !conversation.isPaused()) socket.resume()
+  }
+
+  const stop = (): void => {
+    if (!socket.writableEnded) socket.destroy()
+  }
+
+  let isLive = true
+  socket.on("data", (chunk: Uint8Array) => {
+    if (!isLive) return
+    hasSpoken = true
+    silence = 0
+    if (readThisTurn === 0) setImmediate(nextTurn)
+    readThisTurn += chunk.length
+    if (session !== undefined) ledger.bytesReceived += chunk.length
+    try {
+      parser.push(chunk, (data, start, end) => {
+        isLive = onFrame(data, start, end)
+        return isLive
+      })
+    } catch (error) {
+      isLive = false
+      if (error instanceof FrameError) refuse(error.reason, error.message)
+      else refuse("malformed", error instanceof CodecError ? error.message : String(error))
+    }
+    if (!isLive) stop()
+    else if (readThisTurn > limits.maxReadBytesPerTurn || (session !== undefined && conversation.isPaused())) {
+      socket.pause()
+    }
+  })
+  socket.on("error", () => {}) // "close" follows with all that is needed
+  socket.on("close", () => {
+    clearTimeout(timer)
+    clearInterval(pulse)
+    isLive = false
+    if (session !== undefined) ledger.connections--
+    else if (hasSpoken && !isRefused && !conversation.isClosing()) refuse("handshake-aborted")
+    conversation.onClose(session !== undefined)
+  })
+}

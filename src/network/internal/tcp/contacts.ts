@@ -1,0 +1,78 @@
+/**
+ * The nodes that this node is connected to, and the information about addresses and heartbeats that they exchange. See
+ * `words` for the protocol.
+ */
+import { isNodeId, type NodeId } from "../../../core/NodeId.js"
+import type { Address } from "../../Network.js"
+import type { Host } from "./tcp.js"
+import type { Link } from "./wire.js"
+import { beats, forPeer, fromPeer, type Word, wordChannel, wordCodec } from "./words.js"
+
+/** The time limit for a peer that never sent its heartbeat interval. */
+const unknownPatienceMillis = 15_000
+
+export class Contacts {
+  /** For connected peers, the milliseconds between two heartbeats. */
+  private readonly rhythms = new Map<NodeId, number>()
+  private readonly addresses = new Map<NodeId, Address>()
+
+  constructor(private readonly host: Omit<Host, "contacts">) {}
+
+  /** How long a connection may be silent, in milliseconds. */
+  patienceMillis(peer: string): number {
+    const { limits, options } = this.host
+    const rhythm = this.rhythms.get(peer as NodeId) // an unknown peer has no interval
+    if (rhythm !== undefined) return Math.max(limits.silenceTimeoutMillis, beats * rhythm)
+    return options.limits?.silenceTimeoutMillis ?? unknownPatienceMillis
+  }
+
+  /** A peer has dialled this node. `port` is where it listens, or 0 if it does not listen. */
+  met(peer: NodeId, { remoteAddress }: Link, port: number): void {
+    this.rhythms.delete(peer)
+    if (remoteAddress === undefined || port === 0) return
+    const address = { host: remoteAddress, port }
+    if (this.host.options.meetsStrangers === true && this.host.book.see(peer, address)) this.host.toDial(peer)
+    this.introduce(peer, address)
+  }
+
+  /** This node has dialled a peer. */
+  reached(peer: NodeId): void {
+    const { inbound, options: { listen, node, peers }, outbound, port } = this.host
+    const own = peers[node]
+    const nodes: Array<readonly [NodeId, Address]> = [[node, {
+      host: own?.host ?? listen.host,
+      port: own === undefined || own.port === 0 ? port : own.port
+    }]]
+    for (const other of new Set([...inbound.keys(), ...outbound.keys()])) {
+      const address = this.addresses.get(other) ?? this.host.book.of(other)[0]
+      if (other !== peer && address !== undefined) nodes.push([other, address])
+    }
+    this.tell(peer, nodes)
+  }
+
+  private introduce(peer: NodeId, address: Address): void {
+    this.addresses.set(peer, address)
+    for (const other of this.rhythms.keys()) if (other !== peer) this.tell(other, [[peer, address]])
+  }
+
+  private tell(peer: NodeId, nodes: ReadonlyArray<readonly [NodeId, Address]>): void {
+    const { limits, options, outbound } = this.host
+    const writer = outbound.get(peer)
+    if (writer === undefined) return
+    const beatMillis = limits.silenceTimeoutMillis / beats
+    writer.send(wordChannel, wordCodec, { beatMillis, nodes: forPeer(nodes, options.node, writer.remoteHost) })
+  }
+
+  hear(from: NodeId, { beatMillis, nodes }: Word): void {
+    const { book, inbound, options } = this.host
+    const host = inbound.get(from)?.remoteAddress
+    if (host === undefined) return // the connection has ended in the meantime
+    this.rhythms.set(from, beatMillis)
+    for (const [node, told] of Object.entries(nodes)) {
+      if (!isNodeId(node) || node === options.node) continue
+      const address = fromPeer(told, host, node === from)
+      if (options.meetsStrangers === true && book.hear(node, address)) this.host.toDial(node)
+      if (node === from) this.introduce(node, address)
+    }
+  }
+}

@@ -1,0 +1,140 @@
+/**
+ * Keeps one connection to a peer open, for the messages of this node.
+ *
+ * The connection must return soon after an interruption ends. The operating system repeats a lost connection request
+ * after 1, 3 and 7 seconds. It never repeats one that a faulty middlebox dropped. So if an attempt gets no answer
+ * within a second, another one starts. The first attempt that completes its handshake is kept, and the others are
+ * closed. If the peer dials this node, this node dials back immediately.
+ */
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import type { NodeId } from "../../../core/NodeId.js"
+import { makeStopwatch } from "../../../time/Durations.js"
+import type { Address } from "../../Network.js"
+import { declarationOf } from "../channels/declarations.js"
+import { converse } from "./connection.js"
+import { frame } from "./frame.js"
+import * as Handshake from "./handshake.js"
+import { Outbound } from "./outbound.js"
+import type { Host } from "./tcp.js"
+import type { Link } from "./wire.js"
+
+const defaultReconnect: Schedule.Schedule<unknown> = Schedule.exponential("50 millis").pipe(
+  Schedule.union(Schedule.spaced("400 millis")),
+  Schedule.jittered
+)
+
+/**
+ * A connection that ends earlier was refused after its handshake. A peer that cannot read this node's messages must not
+ * be dialled without a pause.
+ */
+const settledMillis = 1_000
+const attemptMillis = 1_000
+
+export const keepDialled = (host: Host, peer: NodeId): Effect.Effect<void> =>
+  Effect.gen(function*() {
+    const driver = yield* Schedule.driver(host.options.reconnect ?? defaultReconnect)
+    const now = yield* makeStopwatch
+    let failures = 0
+    for (;;) {
+      const addresses = host.book.of(peer)
+      const address = addresses[failures % addresses.length]
+      if (address === undefined) return // the peer was forgotten
+      const begun = now()
+      const wasEstablished = yield* dial(host, peer, address)
+      const wasRefused = wasEstablished && now() - begun < settledMillis
+      if (!wasEstablished) failures++
+      else if (!wasRefused) yield* driver.reset
+      const pause = driver.next(undefined)
+      yield* wasRefused ? pause : Effect.raceFirst(pause, Effect.zipRight(heardOf(host, peer), driver.reset))
+    }
+  }).pipe(Effect.catchAll(() =>
+    Effect.logWarning(`network: stopped connecting to ${peer}, because the schedule \`reconnect\` has ended`)
+  ))
+
+/** Ends when the peer has dialled this node. */
+const heardOf = ({ awaited }: Host, peer: NodeId): Effect.Effect<void> =>
+  Effect.async((resume) => {
+    awaited.set(peer, () => resume(Effect.void))
+    return Effect.sync(() => awaited.delete(peer))
+  })
+
+/** Ends when the connection has ended. Returns true if it was ever established. */
+const dial = (host: Host, peer: NodeId, address: Address): Effect.Effect<boolean> =>
+  Effect.async((resume) => {
+    const attempts = new Set<Link>()
+    const onEnd = (wasEstablished: boolean): void => {
+      if (attempts.size > 0) return
+      stop()
+      resume(Effect.succeed(wasEstablished))
+    }
+    const attempt = (): void => {
+      const socket = open(host, peer, address, () => {
+        stop()
+        for (const other of attempts) if (other !== socket) other.destroy()
+      }, (wasEstablished) => {
+        attempts.delete(socket)
+        onEnd(wasEstablished)
+      })
+      attempts.add(socket)
+    }
+    const timer = setInterval(attempt, attemptMillis)
+    const stop = (): void => {
+      clearInterval(timer)
+      host.awaited.delete(peer)
+    }
+    // the first attempt may be about to succeed
+    host.awaited.set(peer, () => attempts.size > 1 && attempt())
+    attempt()
+    return Effect.async<void>((done) => {
+      stop()
+      let open = attempts.size
+      if (open === 0) return done(Effect.void)
+      for (const socket of attempts) {
+        socket.once("close", () => --open === 0 && done(Effect.void))
+        socket.destroy()
+      }
+    })
+  })
+
+const open = (
+  host: Host,
+  peer: NodeId,
+  address: Address,
+  onEstablished: () => void,
+  onClose: (wasEstablished: boolean) => void
+): Link => {
+  const { contacts, inboxes, ledger, limits, options, outbound, speeches } = host
+  const { hello, onFrame } = Handshake.dial({ ...options, port: host.port }, peer)
+  const socket = host.connect(host, peer, address, () => socket.write(frame(hello)))
+  const writer = new Outbound(socket, limits, (bytes) => {
+    ledger.bytesSent += bytes
+  })
+  converse(socket, {
+    limits,
+    ledger,
+    peer,
+    isPaused: () => false,
+    isClosing: () => host.isClosing || (outbound.has(peer) && outbound.get(peer) !== writer),
+    patienceMillis: (of) => contacts.patienceMillis(of),
+    step: onFrame,
+    onEstablished: ({ version }) => {
+      onEstablished()
+      writer.version = version
+      speeches.meet(peer, version)
+      outbound.set(peer, writer)
+      for (const [channel, { options: { codec } }] of inboxes) writer.introduce(channel, declarationOf(codec))
+      contacts.reached(peer)
+      return () => {
+        ledger.refuse(peer, "malformed", "a listener does not send frames")
+        return false
+      }
+    },
+    onClose: (wasEstablished) => {
+      writer.close()
+      if (outbound.get(peer) === writer) outbound.delete(peer)
+      onClose(wasEstablished)
+    }
+  })
+  return socket
+}

@@ -1,0 +1,164 @@
+/**
+ * The writer of one connection. It encodes messages into one frame in a pooled buffer. The frame is sent once or twice
+ * per turn of the event loop, or when the buffer is full. Measured: 8 to 13 M messages a second in one direction, and
+ * 0.3 M with a write for each message. Small flushes are copied. A large buffer is given to the socket, and returns to
+ * the pool when the socket has written it.
+ */
+import { Buffer } from "node:buffer"
+import { Writer } from "../../Bytes.js"
+import type { Codec } from "../../Codec.js"
+import type { DropReason, TcpLimits } from "../../Network.js"
+import { shortened } from "../channels/declarations.js"
+import { headerBytes, seal } from "./frame.js"
+import { firstVersion } from "./handshake.js"
+import type { Link } from "./wire.js"
+
+const flushBytes = 64 * 1024
+const copyBytes = 4 * 1024
+const sizeBytes = 4
+/** Maximum number of unused buffers per connection. A buffer that grew for a large message is not kept. */
+const maxPooled = 4
+const pooledBytes = flushBytes + copyBytes
+
+export class Outbound {
+  private writer = new Writer(pooledBytes)
+  private readonly pool: Array<Writer> = []
+  private readonly channels = new Map<string, number>()
+  private isArmed = false
+  /**
+   * Whether the first messages of a turn are sent immediately. After a turn with more messages this is off, because one
+   * write is better for them.
+   */
+  private isEager = true
+  private isOpen = true
+  /** The version of the peer, from the handshake. */
+  version = firstVersion
+
+  constructor(
+    private readonly socket: Link,
+    private readonly limits: TcpLimits,
+    private readonly onFlush: (bytes: number) => void
+  ) {}
+
+  get remoteHost(): string {
+    return this.socket.remoteAddress ?? ""
+  }
+
+  /** Returns `undefined` if the message was accepted, or the reason why it was dropped. */
+  send<M>(channel: string, codec: Pick<Codec<M>, "encode">, message: M): DropReason | undefined {
+    if (!this.isOpen) return "unreachable"
+    const { limits, writer } = this
+    const before = writer.length
+    if (before + this.socket.writableLength > limits.maxBufferedBytes) return "buffer-full"
+    const known = this.channels.get(channel)
+    const id = known ?? this.channels.size + 1
+    if (id > limits.maxChannels) return "unknown-channel"
+    const start = this.begin()
+    if (known === undefined) this.name(id, channel, undefined)
+    const at = writer.skip(sizeBytes)
+    try {
+      writer.varint(id)
+      codec.encode(message, writer)
+    } catch {
+      // a CodecError, or an exception of a user's codec
+      writer.truncate(before)
+      return "unencodable"
+    }
+    if (writer.length - start > limits.maxFrameBytes) {
+      writer.truncate(before)
+      return "oversized"
+    }
+    writer.patchU32(at, writer.length - at - sizeBytes)
+    if (known === undefined) this.channels.set(channel, id)
+    this.end(start)
+    return undefined
+  }
+
+  /** Sends the declaration of a channel to a peer that asks for it. The peer uses it from the next message on. */
+  introduce(channel: string, declaration: string | undefined): void {
+    const id = this.channels.get(channel) ?? this.channels.size + 1
+    if (!this.isOpen || this.version === firstVersion || id > this.limits.maxChannels) return
+    const start = this.begin()
+    this.name(id, channel, declaration)
+    this.channels.set(channel, id)
+    this.end(start)
+  }
+
+  close(): void {
+    this.isOpen = false
+    this.writer.reset()
+    this.pool.length = 0
+  }
+
+  /** The position of the next message. */
+  private begin(): number {
+    const { writer } = this
+    return writer.length === 0 ? writer.skip(headerBytes) + headerBytes : writer.length
+  }
+
+  /** Completes the message that started at `start`. */
+  private end(start: number): void {
+    if (this.writer.length - headerBytes > this.limits.maxFrameBytes) this.carry(start)
+    if (this.writer.length >= flushBytes) this.flush()
+    else this.arm()
+  }
+
+  /** Channel 0 names the others. A name is sent once per connection, with the declaration of the channel. */
+  private name(id: number, channel: string, declaration: string | undefined): void {
+    const { limits, version, writer } = this
+    const at = writer.skip(sizeBytes)
+    writer.varint(0)
+    writer.varint(id)
+    writer.string(channel)
+    if (version > firstVersion) {
+      writer.string(declaration === undefined ? "" : shortened(declaration, limits.maxFrameBytes >> 2))
+    }
+    writer.patchU32(at, writer.length - at - sizeBytes)
+  }
+
+  /** The last message, which starts at `start`, made the frame too large. It moves to the next frame. */
+  private carry(start: number): void {
+    const last = this.writer.bytes.slice(start, this.writer.length)
+    this.writer.truncate(start)
+    this.flush()
+    this.writer.skip(headerBytes)
+    this.writer.raw(last)
+  }
+
+  private arm(): void {
+    if (this.isArmed) return
+    this.isArmed = true
+    if (this.isEager) queueMicrotask(this.leave)
+    setImmediate(this.onTurn)
+  }
+
+  private readonly leave = (): void => {
+    if (this.isOpen && this.writer.length > 0) this.flush()
+  }
+
+  private readonly onTurn = (): void => {
+    this.isArmed = false
+    this.isEager = !this.isEager || this.writer.length === 0
+    this.leave()
+  }
+
+  private flush(): void {
+    const { pool, socket, writer } = this
+    const size = writer.length
+    const bytes = writer.bytes.subarray(0, size)
+    seal(bytes)
+    this.onFlush(size)
+    if (size <= copyBytes) {
+      socket.write(Buffer.from(bytes))
+      if (writer.bytes.length > pooledBytes) this.writer = new Writer(pooledBytes) // grew for a message that was refused
+      else writer.reset()
+      return
+    }
+    this.writer = pool.pop() ?? new Writer(pooledBytes)
+    socket.write(bytes, () => {
+      if (!this.isOpen || writer.bytes.length > pooledBytes || pool.length >= maxPooled) return
+      writer.reset()
+      pool.push(writer)
+    })
+  }
+}

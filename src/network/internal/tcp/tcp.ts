@@ -1,0 +1,284 @@
+/**
+ * The network of one node over connections: a listener for the frames of its peers, and for each peer a fiber that
+ * keeps one connection open. The connections are those of a `Wire`: TCP sockets, or links through a message server.
+ */
+import * as Effect from "effect/Effect"
+import * as FiberMap from "effect/FiberMap"
+import * as Queue from "effect/Queue"
+import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import { isNodeId, type NodeId } from "../../../core/NodeId.js"
+import type {
+  Address,
+  Endpoint,
+  JoinOptions,
+  NetworkService,
+  TcpLimits,
+  TcpOptions,
+  TlsOptions
+} from "../../Network.js"
+import { NetworkJoinError, NetworkListenError } from "../../NetworkError.js"
+import { declarationOf } from "../channels/declarations.js"
+import { Deliveries, type Inbox, makeInbox } from "../channels/inbox.js"
+import * as Ledger from "../channels/ledger.js"
+import { Speeches } from "../channels/speeches.js"
+import { AddressBook } from "./addressBook.js"
+import { converse } from "./connection.js"
+import { Contacts } from "./contacts.js"
+import { keepDialled } from "./dialling.js"
+import * as Handshake from "./handshake.js"
+import { inboundSession } from "./inbound.js"
+import type { Outbound } from "./outbound.js"
+import * as Remembered from "./remembered.js"
+import { endsOf, sockets } from "./sockets.js"
+import type { Link, Wire } from "./wire.js"
+
+const defaultLimits: TcpLimits = {
+  maxFrameBytes: 16 * 1024 * 1024,
+  maxBufferedBytes: 32 * 1024 * 1024,
+  maxReadBytesPerTurn: 1024 * 1024,
+  maxConnections: 1_024,
+  maxHandshakes: 128,
+  maxChannels: 256,
+  handshakeTimeoutMillis: 5_000,
+  silenceTimeoutMillis: 1_500
+}
+
+const selfCapacity = 65_536
+
+/** Options with a checked id. */
+export interface Identified {
+  readonly node: NodeId
+}
+
+/** The state that the listener, the connections and the endpoints of one node share. */
+export interface Host {
+  readonly options: TcpOptions & Identified
+  readonly connect: Wire<never>["connect"]
+  readonly limits: TcpLimits
+  readonly ledger: Ledger.Ledger
+  readonly book: AddressBook
+  readonly contacts: Contacts
+  /** Starts to dial a peer at its address in the address book, and closes earlier connections. */
+  readonly toDial: (peer: NodeId) => void
+  /** The functions to call immediately when a peer dials this node. */
+  readonly awaited: Map<NodeId, () => void>
+  /** The port of the listener. 0 until it listens. */
+  port: number
+  /** The present certificates. */
+  tls: TlsOptions | undefined
+  /** Gives new ones to the listener. It throws if they cannot be used. */
+  renew: (tls: TlsOptions) => void
+  readonly inboxes: Map<string, Inbox>
+  readonly speeches: Speeches
+  readonly deliveries: Deliveries
+  readonly outbound: Map<NodeId, Outbound>
+  readonly inbound: Map<NodeId, Link>
+  readonly sockets: Set<Link>
+  /** Incoming connections before the end of their handshake, the oldest first. */
+  readonly greeting: Map<string, Link>
+  readonly isPaused: () => boolean
+  /** Set when the Scope closes. Connections that end afterwards are not reported. */
+  isClosing: boolean
+}
+
+/** HMAC pads a key with zeros, so a secret of zeros is an empty one. */
+export const hasSecret = ({ secret }: Pick<TcpOptions, "secret">): boolean => secret.replaceAll("\0", "").trim() !== ""
+
+export const emptySecret = "the secret of the cluster is empty"
+
+export const makeTcp = (
+  options: TcpOptions & Identified
+): Effect.Effect<NetworkService, NetworkListenError, Scope.Scope> =>
+  hasSecret(options)
+    ? makeLinked(options, sockets)
+    : Effect.fail(new NetworkListenError({ ...options.listen, code: emptySecret }))
+
+export const makeLinked = <E>(
+  options: TcpOptions & Identified,
+  wire: Wire<E>
+): Effect.Effect<NetworkService, E, Scope.Scope> =>
+  Effect.gen(function*() {
+    const ledger = yield* Ledger.make
+    const inboxes = new Map<string, Inbox>()
+    const toDial = yield* Queue.unbounded<NodeId>() // the address book limits it
+    const changes = yield* Queue.sliding<void>(1)
+    const uninformed: Omit<Host, "contacts"> = {
+      options,
+      connect: wire.connect,
+      limits: { ...defaultLimits, ...options.limits },
+      ledger,
+      book: new AddressBook(() => Queue.unsafeOffer(changes, undefined)),
+      toDial: (peer) => void Queue.unsafeOffer(toDial, peer),
+      awaited: new Map(),
+      port: 0,
+      tls: options.tls,
+      renew: () => {},
+      inboxes,
+      speeches: new Speeches(),
+      deliveries: new Deliveries(ledger, selfCapacity, undefined),
+      outbound: new Map(),
+      inbound: new Map(),
+      sockets: new Set(),
+      greeting: new Map(),
+      isPaused: () => {
+        for (const inbox of inboxes.values()) if (inbox.isPaused) return true
+        return false
+      },
+      isClosing: false
+    }
+    const host: Host = Object.assign(uninformed, { contacts: new Contacts(uninformed) })
+    host.speeches.meet(options.node, Handshake.ownVersion)
+    yield* Effect.acquireRelease(wire.listen(host, (link) => serve(host, link)), (stop) => close(host, stop))
+    const dials = yield* FiberMap.make<NodeId>()
+    // ends connections to an earlier address
+    const dial = (peer: NodeId) => FiberMap.run(dials, peer, keepDialled(host, peer))
+    const meet = ([peer, address]: readonly [string, Address]) => {
+      if (!isNodeId(peer) || peer === options.node) return Effect.void
+      host.book.configure(peer, address)
+      return dial(peer)
+    }
+    yield* Effect.forEach(Object.entries(options.peers), meet)
+    if (options.newPeers !== undefined) yield* Effect.forkScoped(Stream.runForEach(options.newPeers, meet))
+    if (options.newTls !== undefined && options.tls !== undefined) {
+      const renew = (tls: TlsOptions) =>
+        Effect.try(() => {
+          host.renew(tls)
+          host.tls = tls
+        }).pipe(
+          Effect.catchAll(({ error }) =>
+            Effect.logWarning(
+              `network: the new certificates cannot be used, so the present ones stay in use: ${error}`
+            )
+          )
+        )
+      yield* Effect.forkScoped(Stream.runForEach(options.newTls, renew))
+    }
+    const { addressFile: file } = options
+    if (file !== undefined && options.meetsStrangers === true) {
+      host.book.restore(yield* Remembered.read(file))
+      for (const [peer] of host.book.entries()) host.toDial(peer)
+      const keep = Effect.zipRight(Queue.take(changes), Remembered.write(file, host.book))
+      yield* Effect.forkScoped(Effect.forever(keep))
+    }
+    yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Queue.take(toDial), dial)))
+    yield* Effect.addFinalizer(() =>
+      Effect.sync(() => {
+        host.isClosing = true
+      })
+    )
+    return {
+      join: (joining) => join(host, joining),
+      stats: Effect.sync(() => ledger.snapshot()),
+      maxMessageBytes: host.limits.maxFrameBytes
+    }
+  })
+
+const close = (host: Host, stop: (done: () => void) => void): Effect.Effect<void> =>
+  Effect.async((resume) => {
+    for (const inbox of host.inboxes.values()) inbox.isOpen = false
+    // the listener may report its end before its connections have reported theirs
+    let open = host.sockets.size + 1
+    const closed = (): void => {
+      if (--open === 0) resume(Effect.void)
+    }
+    for (const socket of host.sockets) {
+      socket.once("close", closed)
+      socket.destroy()
+    }
+    // a TLS connection is not in `sockets` before its handshake
+    for (const socket of host.greeting.values()) socket.destroy()
+    stop(closed)
+  })
+
+const serve = (host: Host, socket: Link): void => {
+  const { book, contacts, inbound, ledger, limits, options, sockets, speeches } = host
+  sockets.add(socket)
+  let peer: NodeId | undefined
+  converse(socket, {
+    limits,
+    ledger,
+    peer: "unknown",
+    isPaused: host.isPaused,
+    isClosing: () => host.isClosing,
+    patienceMillis: (of) => contacts.patienceMillis(of),
+    step: Handshake.accept(options, (node) => options.meetsStrangers === true || book.isConfigured(node)).onFrame,
+    onEstablished: (other) => {
+      const { peer: from, port, version } = other
+      peer = from
+      host.greeting.delete(endsOf(socket))
+      // a peer that dials again has lost its old connection, and frames of both could arrive in the wrong order
+      inbound.get(from)?.destroy()
+      inbound.set(from, socket)
+      speeches.meet(from, version)
+      contacts.met(from, socket, port)
+      host.awaited.get(from)?.()
+      return inboundSession(host, other, socket)
+    },
+    onClose: () => {
+      sockets.delete(socket)
+      if (peer !== undefined && inbound.get(peer) === socket) inbound.delete(peer)
+    }
+  })
+}
+
+const join = <M>(host: Host, joining: JoinOptions<M>): Effect.Effect<Endpoint<M>, NetworkJoinError, Scope.Scope> => {
+  const { deliveries, inboxes, ledger, options, outbound, speeches } = host
+  const { node } = joining
+  const channel = joining.channel ?? "main"
+  const acquire = Effect.suspend(() => {
+    const reason = node !== options.node
+      ? "not-hosted"
+      : !isNodeId(channel)
+      ? "bad-channel"
+      : inboxes.has(channel)
+      ? "taken"
+      : undefined
+    if (reason !== undefined) return Effect.fail(new NetworkJoinError({ node, channel, reason }))
+    // one map contains endpoints of every type, and each has a codec that fits its receiver
+    const inbox = makeInbox(joining as unknown as JoinOptions<unknown>)
+    inboxes.set(channel, inbox)
+    const declaration = declarationOf(joining.codec)
+    speeches.hear(node, channel, declaration)
+    for (const writer of outbound.values()) writer.introduce(channel, declaration)
+    return Effect.succeed(inbox)
+  })
+  const resumeAll = (): void => {
+    if (host.isPaused()) return
+    for (const socket of host.inbound.values()) if (socket.isPaused()) socket.resume()
+  }
+  const leave = (inbox: Inbox) =>
+    Effect.sync(() => {
+      inbox.isOpen = false
+      inboxes.delete(channel)
+      resumeAll()
+    })
+
+  return Effect.map(Effect.acquireRelease(acquire, leave), (inbox): Endpoint<M> => ({
+    node,
+    channel,
+    send: (to, message) => {
+      if (!inbox.isOpen) return ledger.drop("unreachable")
+      if (to === node) {
+        ledger.sent++
+        return deliveries.offer(inbox, node, message)
+      }
+      const writer = outbound.get(to)
+      const failure = writer === undefined ? "unreachable" : writer.send(channel, inbox.options.codec, message)
+      if (failure === undefined) ledger.sent++
+      else if (failure === "unreachable" || failure === "buffer-full") ledger.drop(failure)
+      else ledger.refuse(to, failure, failure === "oversized" ? `more than ${host.limits.maxFrameBytes} bytes` : "")
+    },
+    reachable: (to) => inbox.isOpen && (to === node || outbound.has(to)),
+    hasAddress: (to) => to === node || host.book.of(to).length > 0,
+    peer: (of) => speeches.of(of, channel),
+    pause: () => {
+      inbox.isPaused = true
+      for (const socket of host.inbound.values()) socket.pause()
+    },
+    resume: () => {
+      deliveries.resume(inbox)
+      resumeAll()
+    }
+  }))
+}

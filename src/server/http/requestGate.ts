@@ -1,0 +1,133 @@
+/**
+ * The gate in front of the HTTP routes. It limits the requests in flight, counts the responses, and drains.
+ *
+ * A request is in flight until its response was sent or its connection is lost. Health checks and metrics are served
+ * even if the limit is reached, because a busy node is not a broken one.
+ *
+ * @since 0.1.0
+ */
+import * as NodeHttpServerRequest from "@effect/platform-node/NodeHttpServerRequest"
+import type * as HttpApp from "@effect/platform/HttpApp"
+import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
+import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
+import * as Effect from "effect/Effect"
+import type * as Http from "node:http"
+import type { NotExecuted } from "../../contract/api.js"
+import type { Family } from "../monitoring/prometheus.js"
+import type { Answer } from "./connections.js"
+
+/** The requests in flight, and the number of responses by method and status. */
+export class RequestGate {
+  isDraining = false
+  private inFlight = 0
+  private readonly answered = new Map<string, { readonly method: string; readonly status: string; count: number }>()
+  private whenIdle: (() => void) | undefined
+
+  private readonly watchers = new Set<() => void>()
+
+  /** Ends when the gate drains. Answers without an end wait for it. */
+  readonly draining: Effect.Effect<void> = Effect.async<void>((resume) => {
+    const end = () => resume(Effect.void)
+    if (this.isDraining) return end()
+    this.watchers.add(end)
+    return Effect.sync(() => this.watchers.delete(end))
+  })
+
+  constructor(private readonly server: Http.Server, private readonly maxInFlight: number) {}
+
+  /** Middleware around the routes. */
+  readonly middleware = (app: HttpApp.Default): HttpApp.Default =>
+    Effect.flatMap(HttpServerRequest.HttpServerRequest, (request) => {
+      const isFull = this.inFlight >= this.maxInFlight
+      // every response of this server has this class
+      this.enter(request.method, NodeHttpServerRequest.toServerResponse(request) as Answer)
+      if (isForeign(request.headers)) return Effect.succeed(foreign)
+      if (isProbe(request.url)) return app
+      if (this.isDraining) return Effect.succeed(refusal("Stopped"))
+      return isFull ? Effect.succeed(refusal("Overloaded")) : app
+    })
+
+  /** Whether the middleware would accept a request to the store. */
+  isOpenTo({ headers }: Http.IncomingMessage): boolean {
+    return !this.isDraining && this.inFlight < this.maxInFlight && !isForeign(headers)
+  }
+
+  /** A request is in flight until its response has ended. */
+  enter(method: string, answer: Answer): void {
+    this.inFlight++
+    answer.whenOver((hasLeft) => {
+      this.count(method, hasLeft ? answer.statusCode : 499)
+      this.inFlight--
+      if (this.inFlight === 0) this.whenIdle?.()
+    })
+  }
+
+  /** Accepts no more requests, and waits at most `millis` for those in flight. Then it closes every connection. */
+  drain(millis: number): Effect.Effect<void> {
+    return Effect.async<void>((resume) => {
+      this.isDraining = true
+      for (const end of this.watchers) end()
+      this.server.close()
+      this.whenIdle = () => resume(Effect.void)
+      if (this.inFlight === 0) this.whenIdle()
+    }).pipe(
+      Effect.timeoutOption(millis),
+      // a response that was just written leaves in the next turns of the event loop
+      Effect.zipRight(Effect.sleep(20)),
+      Effect.zipRight(Effect.sync(() => this.server.closeAllConnections()))
+    )
+  }
+
+  /** Returns the metrics for Prometheus. */
+  families(): ReadonlyArray<Family> {
+    const samples = [...this.answered.values()].map(({ count, method, status }) => ({
+      labels: { method, status },
+      value: count
+    }))
+    return [
+      {
+        name: "synod_http_requests_total",
+        help: "Completed HTTP requests. Status 499: the client disconnected before the answer.",
+        type: "counter",
+        samples
+      },
+      {
+        name: "synod_http_in_flight",
+        help: "HTTP requests in flight, this one included.",
+        type: "gauge",
+        samples: [{ value: this.inFlight }]
+      }
+    ]
+  }
+
+  private count(method: string, status: number): void {
+    const key = `${method} ${status}`
+    const counter = this.answered.get(key)
+    if (counter === undefined) this.answered.set(key, { method, status: String(status), count: 1 })
+    else counter.count++
+  }
+}
+
+/** The paths for monitoring. They are answered immediately from what the node knows. */
+const isProbe = (url: string): boolean => /^\/(status|metrics|health)\b/i.test(url)
+
+/** Whether a page of another site makes the request, through the browser of a person who can reach the node. */
+const isForeign = ({ host, origin }: Http.IncomingHttpHeaders): boolean =>
+  origin !== undefined && origin !== `http://${host}` && origin !== `https://${host}`
+
+const foreign = HttpServerResponse.unsafeJson({
+  _tag: "Forbidden",
+  executed: false,
+  message: "requests from web pages of other sites are refused; nothing was executed"
+}, { status: 403 })
+
+const refusal = (reason: "Stopped" | "Overloaded"): HttpServerResponse.HttpServerResponse => {
+  const message = reason === "Stopped"
+    ? "this node is stopping; nothing was executed"
+    : "too many requests are in flight; nothing was executed"
+  const body = { _tag: "Unavailable", executed: false, reason, message } satisfies typeof NotExecuted.Encoded
+  return HttpServerResponse.unsafeJson(body, {
+    status: 503,
+    headers: reason === "Stopped" ? { connection: "close" } : { "retry-after": "1" }
+  })
+}

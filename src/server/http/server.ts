@@ -1,0 +1,264 @@
+/**
+ * The HTTP server of a node: the routes of `api.ts` over the store and its replica.
+ *
+ * @since 0.1.0
+ */
+import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
+import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
+import type * as HttpApp from "@effect/platform/HttpApp"
+import * as HttpRouter from "@effect/platform/HttpRouter"
+import * as HttpServer from "@effect/platform/HttpServer"
+import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import type * as Http from "node:http"
+import * as Https from "node:https"
+import type * as Net from "node:net"
+import * as Api from "../../contract/api.js"
+import { cannotListen } from "../../input/address.js"
+import { BadInput } from "../../input/BadInput.js"
+import type { Address, NetworkService } from "../../network/Network.js"
+import type { KeyValueService } from "../../services/KeyValue.js"
+import * as DocsPage from "../monitoring/docsPage.js"
+import { EventLog } from "../monitoring/eventLog.js"
+import { nodeFamilies } from "../monitoring/nodeMetrics.js"
+import * as Prometheus from "../monitoring/prometheus.js"
+import * as StatusPage from "../monitoring/statusPage.js"
+import { batchRoutes, executing } from "../routes/batchRoutes.js"
+import * as Direct from "../routes/directRoutes.js"
+import { keysRoutes } from "../routes/keysRoutes.js"
+import { lockRoutes } from "../routes/lockRoutes.js"
+import { backupRoutes, memberRoutes } from "../routes/operationsRoutes.js"
+import { mayOf, refuseBy } from "../security/access.js"
+import type { Certificates } from "../security/secrets.js"
+import type { Tokens } from "../security/tokens.js"
+import { createServer, maxDescriptors } from "./connections.js"
+import { comparisonOf, failure, maxComparisonBytes, notExecuted } from "./refusals.js"
+import { RequestGate } from "./requestGate.js"
+import { resolve } from "./requestTarget.js"
+import { text } from "./requestText.js"
+
+/** The address, the store, the secrets and the limits. */
+export interface Options {
+  readonly listen: Address
+  /** The name of the cluster. Defaults to `synod`. */
+  readonly cluster?: string | undefined
+  readonly algorithm: string
+  readonly store: KeyValueService
+  readonly network: NetworkService
+  readonly maxValueBytes: number
+  /** Without tokens everybody may do everything. */
+  readonly tokens?: Tokens | undefined
+  /** For HTTPS. */
+  readonly certificates?: Certificates | undefined
+  /** Maximum number of requests in flight. Further ones are refused immediately with 503. */
+  readonly maxInFlight: number
+}
+
+/** A running server. */
+export interface Server {
+  readonly address: Address
+  /** Completes the requests in flight, refuses further ones, and closes. */
+  readonly drain: Effect.Effect<void>
+  /** Uses other certificates for new connections. */
+  readonly renew: (certificates: Certificates) => void
+}
+
+const drainMillis = 5_000
+/**
+ * The number of idle connections to keep, in addition to those that `maxInFlight` allows. Half of the file descriptors
+ * are reserved for data and members.
+ */
+const idleConnections = 1_024
+
+/** Listens until the Scope closes. */
+export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Scope> =>
+  Effect.gen(function*() {
+    const share = Math.floor(maxDescriptors() / 4)
+    const maxInFlight = Math.min(options.maxInFlight, share)
+    const server = createServer(maxInFlight + Math.min(idleConnections, share), options.certificates)
+    const gate = new RequestGate(server, maxInFlight)
+    const log = new EventLog()
+    yield* Effect.forkScoped(
+      Stream.runForEach(
+        options.store.replica.statusChanges,
+        (status) => Effect.map(Clock.currentTimeMillis, (millis) => log.see(status, millis))
+      )
+    )
+    const may = mayOf(options.tokens)
+    const executeBatch = executing(options.store, options.maxValueBytes, may)
+    const routes = HttpApiBuilder.api(Api.api).pipe(
+      Layer.provide([
+        storeRoutes(options),
+        keysRoutes(options.store, options.maxValueBytes, gate, may),
+        batchRoutes(executeBatch, options.maxValueBytes),
+        ...lockRoutes({ ...options, gate, may }),
+        memberRoutes(options),
+        backupRoutes(options),
+        probeRoutes(options, gate, log)
+      ])
+    )
+    const pages = Layer.mergeAll(HttpApiBuilder.middlewareOpenApi(), DocsPage.layer, StatusPage.layer)
+    yield* Layer.build(
+      HttpApiBuilder.serve(gate.middleware).pipe(
+        Layer.provide([pages, HttpApiBuilder.middleware(exactly)]),
+        Layer.provide(routes),
+        Layer.provide(exactRoutes),
+        Layer.provide([
+          behind(Direct.make(options.store, options.maxValueBytes, gate, executeBatch), server, gate, options.tokens),
+          NodeHttpServer.layerContext
+        ])
+      )
+    )
+    return {
+      address: yield* listen(server, options.listen),
+      drain: gate.drain(drainMillis),
+      renew: (certificates) => {
+        if (server instanceof Https.Server) server.setSecureContext(certificates)
+      }
+    }
+  })
+
+/**
+ * Refuses what the tokens do not permit. Passes requests that `direct` does not serve to the routes of Effect's
+ * platform.
+ */
+const behind = (
+  direct: Direct.Serve,
+  server: ReturnType<typeof createServer>,
+  gate: RequestGate,
+  tokens: Tokens | undefined
+) =>
+  Layer.succeed(
+    HttpServer.HttpServer,
+    HttpServer.make({
+      // the server listens later, and this address is not used
+      address: { _tag: "TcpAddress", hostname: "localhost", port: 0 },
+      serve: (app, middleware) =>
+        Effect.map(NodeHttpServer.makeHandler(app, middleware!), (handle) => {
+          const isRefused = tokens && refuseBy(tokens, gate)
+          server.on("request", (request, answer) => {
+            if (isRefused?.(request, answer) === true) return
+            if (!direct(request, answer)) handle(request, answer)
+          })
+        })
+    })
+  )
+
+/** Closes the server and every connection with the Scope. */
+const listen = (
+  server: Net.Server & Pick<Http.Server, "closeAllConnections">,
+  { host, port }: Address
+): Effect.Effect<Address, BadInput, Scope.Scope> =>
+  Effect.acquireRelease(
+    Effect.async<Address, BadInput>((resume) => {
+      server.once(
+        "error",
+        (error: NodeJS.ErrnoException) =>
+          resume(new BadInput({ message: cannotListen("http", { host, port }, error.code ?? error.message) }))
+      )
+      server.listen({ host, port }, () => {
+        const bound = server.address() as Net.AddressInfo // a listening TCP server has an address
+        resume(Effect.succeed({ host, port: bound.port }))
+      })
+    }),
+    () =>
+      Effect.async<void>((resume) => {
+        server.close(() => resume(Effect.void))
+        server.closeAllConnections()
+      })
+  )
+
+/** Every parameter reaches its schema unchanged, and is refused there. A 404 always means an absent key. */
+const exactRoutes = HttpRouter.setRouterConfig({
+  caseSensitive: true,
+  ignoreDuplicateSlashes: false,
+  ignoreTrailingSlash: false,
+  maxParamLength: 1 << 20
+})
+
+/** Gives the router the target that the client meant. */
+const exactly = (app: HttpApp.Default): HttpApp.Default =>
+  Effect.flatMap(HttpServerRequest.HttpServerRequest, (request) => {
+    const target = resolve(request.method, request.url)
+    return typeof target === "string"
+      ? Effect.provideService(app, HttpServerRequest.HttpServerRequest, request.modify({ url: target }))
+      : Effect.succeed(target)
+  })
+
+const storeRoutes = ({ maxValueBytes, store }: Options) =>
+  HttpApiBuilder.group(Api.api, "store", (handlers) =>
+    handlers
+      .handle("get", ({ path: { key }, urlParams }) =>
+        store.entry(key, urlParams).pipe(
+          Effect.mapError(notExecuted),
+          Effect.flatMap(Option.match({
+            onNone: () => new Api.KeyNotFound({ key }),
+            onSome: (entry) => Effect.succeed(new Api.Found(entry))
+          }))
+        ))
+      .handleRaw("put", ({ path: { key }, request, urlParams }) =>
+        Effect.gen(function*() {
+          const value = yield* text(request, maxValueBytes, maxValueBytes)
+          yield* Effect.mapError(store.put(key, value, urlParams), failure)
+          return new Api.Written({ key })
+        }))
+      .handle("delete", ({ path: { key }, urlParams }) =>
+        store.delete(key, urlParams).pipe(
+          Effect.mapBoth({ onFailure: failure, onSuccess: (existed) => new Api.Deleted({ key, existed }) })
+        ))
+      .handleRaw("cas", ({ path: { key }, request, urlParams }) =>
+        Effect.gen(function*() {
+          const body = yield* text(request, maxComparisonBytes(maxValueBytes), maxValueBytes)
+          const { expected, value } = yield* comparisonOf(body, maxValueBytes)
+          const { found, written } = yield* Effect.mapError(
+            store.compareAndSet(key, expected, value, urlParams),
+            failure
+          )
+          return new Api.Compared({ key, written, found: Option.getOrNull(found) })
+        })))
+
+const probeRoutes = ({ algorithm, network, store: { replica } }: Options, gate: RequestGate, log: EventLog) =>
+  HttpApiBuilder.group(Api.api, "probes", (handlers) =>
+    handlers
+      .handle("status", () =>
+        Effect.gen(function*() {
+          const status = yield* replica.status
+          log.see(status, yield* Clock.currentTimeMillis)
+          const { restarts } = yield* replica.stats
+          const peers = new Map(status.peers.map(({ lag, match, mode, node }) => [node, { lag, match, mode }]))
+          return new Api.MemberStatus({
+            ...status,
+            algorithm,
+            leader: status.leader ?? null,
+            problem: status.problem ?? null,
+            events: log.events,
+            lag: status.commitIndex - status.applied,
+            restarts,
+            members: status.members.map((member) => ({ ...member, ...peers.get(member.node) }))
+          })
+        }))
+      .handle("metrics", () =>
+        Effect.gen(function*() {
+          const families = nodeFamilies(yield* replica.status, yield* replica.stats, yield* network.stats)
+          return Prometheus.render([...families, ...gate.families()])
+        }))
+      .handle("health", () => health(replica, gate))
+      .handle("ready", () => health(replica, gate))
+      .handle("live", () => Effect.map(replica.status, ({ node }) => new Api.Alive({ status: "alive", node }))))
+
+const health = (replica: KeyValueService["replica"], gate: RequestGate): Effect.Effect<Api.Healthy, Api.Unhealthy> =>
+  Effect.gen(function*() {
+    const { leader, node, problem, repair, role } = yield* replica.status
+    if (gate.isDraining) return yield* new Api.Unhealthy({ status: "draining", node })
+    if (role === "restarting" || role === "stopped") return yield* new Api.Unhealthy({ status: role, node, problem })
+    if (repair?.isComplete === false) return yield* new Api.Unhealthy({ status: "restarting", node, problem })
+    if (leader === undefined) return yield* new Api.Unhealthy({ status: "no leader", node, problem })
+    // it is still receiving the state; released clients know no other status for that
+    if (problem !== undefined) return yield* new Api.Unhealthy({ status: "restarting", node, problem })
+    return new Api.Healthy({ status: "serving", node, leader })
+  })

@@ -1,0 +1,125 @@
+/**
+ * One member of a replicated key-value store: the store with its algorithm, TCP network and files.
+ *
+ * @since 0.1.0
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type * as Scope from "effect/Scope"
+import type * as Stream from "effect/Stream"
+import { join } from "node:path"
+import type { FaultControl } from "../network/FaultInjection.js"
+import * as FaultInjection from "../network/FaultInjection.js"
+import type { NetworkListenError, NetworkService } from "../network/Network.js"
+import * as Network from "../network/Network.js"
+import * as DiskKeyValue from "../services/DiskKeyValue.js"
+import type { KeyValueService } from "../services/KeyValue.js"
+import { KeyValue } from "../services/KeyValue.js"
+import * as MultiPaxos from "../services/MultiPaxos.js"
+import * as Pbft from "../services/Pbft.js"
+import * as Raft from "../services/Raft.js"
+import type { StartError } from "../services/ReplicatedStateMachine.js"
+import * as Storage from "../storage/Storage.js"
+import type { NodeConfig } from "./nodeConfig.js"
+import * as WatchedStorage from "./watchedStorage.js"
+import { Failure } from "./watchedStorage.js"
+
+/** A running member. */
+export interface Member {
+  readonly store: KeyValueService
+  readonly network: NetworkService
+  /** Why its storage failed, if it did. The member has then ended. */
+  readonly failure: Failure
+}
+
+/** The configuration of a member without its HTTP server. */
+export interface MemberConfig extends Omit<NodeConfig, "http" | "maxInFlight" | "openHttp"> {
+  /** For TLS between the members. */
+  readonly certificates?: Network.TlsOptions | undefined
+  /** Those that replace them. */
+  readonly newCertificates?: Stream.Stream<Network.TlsOptions> | undefined
+}
+
+/** Starts a member. When the Scope closes, it leaves the cluster and flushes its journal. */
+export const make = (config: MemberConfig): Effect.Effect<Member, StartError | NetworkListenError, Scope.Scope> =>
+  Effect.gen(function*() {
+    const failure = new Failure()
+    const context = yield* Layer.build(store(config, failure).pipe(Layer.provideMerge(network(config))))
+    return member(context, failure)
+  })
+
+/** Starts a member whose network can have faults. It has none until they are requested. */
+export const makeFaulty = (
+  config: MemberConfig
+): Effect.Effect<Member & { readonly faults: FaultControl }, StartError | NetworkListenError, Scope.Scope> =>
+  Effect.gen(function*() {
+    const failure = new Failure()
+    const faulty = FaultInjection.layer().pipe(Layer.provide(network(config)))
+    const context = yield* Layer.build(store(config, failure).pipe(Layer.provideMerge(faulty)))
+    return { ...member(context, failure), faults: Context.get(context, FaultInjection.FaultInjection) }
+  })
+
+const member = (context: Context.Context<KeyValue | Network.Network>, failure: Failure): Member => ({
+  store: Context.get(context, KeyValue),
+  network: Context.get(context, Network.Network),
+  failure
+})
+
+const store = (config: MemberConfig, failure: Failure) =>
+  (config.store === "disk" ? DiskKeyValue.layer : KeyValue.layer).pipe(
+    Layer.provide(consensus(config)),
+    Layer.provide(WatchedStorage.layer(failure)),
+    Layer.provide(Storage.layerFile({ directory: config.data, segmentBytes: config.segmentBytes }))
+  )
+
+const consensus = (config: MemberConfig) => {
+  const { electionTimeoutMillis: electionTimeout, heartbeatMillis: heartbeatInterval } = config
+  const options = {
+    node: config.id,
+    nodes: Object.keys(config.peers),
+    cluster: config.cluster,
+    timeout: config.timeoutMillis,
+    snapshotEvery: config.snapshotEvery,
+    checkpointBytes: config.checkpointBytes,
+    pagedImageBytes: config.pagedImageBytes,
+    // a comparison has two values
+    maxCommandBytes: 2 * config.maxValueBytes + 4_096,
+    maxStateBytes: config.maxStateBytes
+  }
+  switch (config.algorithm) {
+    case "raft":
+      return Raft.layer({
+        ...options,
+        nodes: options.nodes.filter((node) => !config.join || node !== config.id),
+        joins: config.join && "by itself",
+        electionTimeout,
+        heartbeatInterval
+      })
+    case "multi-paxos":
+      return MultiPaxos.layer({
+        ...options,
+        beatInterval: heartbeatInterval,
+        patience: Math.floor(electionTimeout / heartbeatInterval) - 1
+      })
+    case "pbft":
+      return Pbft.layer({
+        ...options,
+        patience: 2 * electionTimeout,
+        authentication: { _tag: "Ed25519", ...config.keys! } // a configuration without keys was refused
+      })
+  }
+}
+
+const network = (config: MemberConfig) =>
+  Network.layerTcp({
+    cluster: config.cluster,
+    secret: config.secret,
+    tls: config.certificates,
+    newTls: config.newCertificates,
+    node: config.id,
+    listen: config.listen,
+    peers: config.peers,
+    meetsStrangers: config.algorithm === "raft",
+    addressFile: join(config.data, "addresses.json")
+  })

@@ -1,0 +1,373 @@
+/**
+ * The configuration of a node. The command line overrides the configuration file, which overrides the defaults. Every
+ * error names the option, or the file and the field.
+ *
+ * @since 0.1.0
+ */
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as ParseResult from "effect/ParseResult"
+import * as Schema from "effect/Schema"
+import type { KeyObject } from "node:crypto"
+import { createPrivateKey, createPublicKey } from "node:crypto"
+import { defaultMaxValueBytes } from "../contract/api.js"
+import type { NodeId } from "../core/NodeId.js"
+import { isNodeId } from "../core/NodeId.js"
+import { formatAddress, isLoopback, parseAddress } from "../input/address.js"
+import { BadInput } from "../input/BadInput.js"
+import type { Address } from "../network/Network.js"
+
+/** The algorithms that a node can run. */
+export const algorithms = ["raft", "multi-paxos", "pbft"] as const
+
+/** Where a node can keep its values. */
+export const stores = ["memory", "disk"] as const
+
+/** A complete configuration. */
+export interface NodeConfig {
+  readonly cluster: string
+  readonly id: NodeId
+  readonly listen: Address
+  /** All members, including this one. */
+  readonly peers: { readonly [node: string]: Address }
+  readonly http: Address
+  readonly data: string
+  /** The cluster is already running, and this member must be added. */
+  readonly join: boolean
+  readonly algorithm: typeof algorithms[number]
+  /** Defaults to memory. */
+  readonly store?: typeof stores[number] | undefined
+  /** For pbft only: Ed25519 keys as PEM texts, the private one of this member and the public ones of all members. */
+  readonly keys?: { readonly privateKey: string; readonly publicKeys: { readonly [node: string]: string } } | undefined
+  readonly secret: string
+  /** The file with the tokens of the clients, or its content. */
+  readonly tokensFile?: string | undefined
+  readonly tokens?: string | undefined
+  /** The PEM files for HTTPS. With `clientCaFile`, clients need a certificate. */
+  readonly tls?:
+    | { readonly certFile: string; readonly keyFile: string; readonly clientCaFile?: string | undefined }
+    | undefined
+  /** The PEM files for TLS between the members. */
+  readonly memberTls?: { readonly certFile: string; readonly keyFile: string; readonly caFile: string } | undefined
+  /** Whether clients without tokens and certificates are meant to reach the HTTP side from elsewhere. */
+  readonly openHttp: boolean
+  readonly electionTimeoutMillis: number
+  readonly heartbeatMillis: number
+  /** The deadline of requests without their own. */
+  readonly timeoutMillis: number
+  readonly maxValueBytes: number
+  /** Maximum size of the store in a snapshot. Defaults to 1 GiB. */
+  readonly maxStateBytes?: number | undefined
+  readonly maxInFlight: number
+  readonly segmentBytes: number
+  /** The number of log entries between two snapshots of the store. */
+  readonly snapshotEvery: number
+  /** The size of the journal at which a checkpoint is written. */
+  readonly checkpointBytes: number
+  /** A larger store has its snapshots in pages. Defaults to 4 MiB. */
+  readonly pagedImageBytes?: number | undefined
+}
+
+const bounded = (min: number, max: number) => Schema.optional(Schema.Int.pipe(Schema.between(min, max)))
+
+/** The configuration file: JSON, with these optional fields and no others. */
+const File = Schema.Struct({
+  cluster: Schema.optional(Schema.String.pipe(Schema.minLength(1), Schema.maxLength(255))),
+  id: Schema.optional(Schema.String),
+  listen: Schema.optional(Schema.String),
+  peers: Schema.optional(Schema.Record({ key: Schema.String, value: Schema.String })),
+  http: Schema.optional(Schema.String),
+  data: Schema.optional(Schema.String),
+  join: Schema.optional(Schema.Boolean),
+  algorithm: Schema.optional(Schema.String),
+  store: Schema.optional(Schema.String),
+  secret: Schema.optional(Schema.String.pipe(Schema.maxLength(1024))),
+  tokensFile: Schema.optional(Schema.NonEmptyString),
+  tlsCertFile: Schema.optional(Schema.NonEmptyString),
+  tlsKeyFile: Schema.optional(Schema.NonEmptyString),
+  tlsClientCaFile: Schema.optional(Schema.NonEmptyString),
+  openHttp: Schema.optional(Schema.Boolean),
+  memberCertFile: Schema.optional(Schema.NonEmptyString),
+  memberKeyFile: Schema.optional(Schema.NonEmptyString),
+  memberCaFile: Schema.optional(Schema.NonEmptyString),
+  privateKey: Schema.optional(Schema.String),
+  publicKeys: Schema.optional(Schema.Record({ key: Schema.String, value: Schema.String })),
+  electionTimeoutMillis: bounded(10, 600_000),
+  heartbeatMillis: bounded(1, 200_000),
+  timeoutMillis: bounded(1, 60_000),
+  maxValueBytes: bounded(1, 2 * 1024 * 1024),
+  maxStateBytes: bounded(64 * 1024, 1024 * 1024 * 1024),
+  maxInFlight: bounded(1, 65_536),
+  segmentBytes: bounded(64 * 1024, 1024 * 1024 * 1024),
+  snapshotEvery: bounded(16, 1_000_000),
+  checkpointBytes: bounded(16 * 1024, 1024 * 1024 * 1024),
+  pagedImageBytes: bounded(64 * 1024, 1024 * 1024 * 1024 * 1024)
+})
+
+/** @internal */
+export type ConfigFile = typeof File.Type
+
+/** The options of the command line. If one is absent, the file or the default decides. */
+export interface Given {
+  readonly id?: string | undefined
+  readonly listen?: string | undefined
+  readonly peers?: string | undefined
+  readonly http?: string | undefined
+  readonly data?: string | undefined
+  readonly algorithm?: string | undefined
+  readonly store?: string | undefined
+  readonly cluster?: string | undefined
+  readonly join?: boolean | undefined
+}
+
+/** Reads the text of a configuration file. */
+export const parseFile = (name: string, text: string): Effect.Effect<ConfigFile, BadInput> =>
+  Effect.gen(function*() {
+    const json = yield* Effect.try({
+      try: () => JSON.parse(text) as unknown,
+      catch: (error) => new BadInput({ message: `${name}: ${syntax(text, String(error))}` })
+    })
+    const decoded = decodeFile(json)
+    if (Either.isRight(decoded)) return decoded.right
+    const issue = ParseResult.ArrayFormatter.formatErrorSync(decoded.left)[0]
+    const field = issue === undefined || issue.path.length === 0 ? "" : `${issue.path.join(".")}: `
+    return yield* new BadInput({ message: `${name}: ${field}${issue?.message ?? "is not a configuration"}` })
+  })
+
+const decodeFile = Schema.decodeUnknownEither(File, { onExcessProperty: "error" })
+
+/** Some messages of V8 have a position, and people need the line. */
+const syntax = (text: string, error: string): string => {
+  const position = /position (\d+)/.exec(error)?.[1]
+  const why = error.replace(/^SyntaxError: /, "").replace(/ in JSON at position \d+.*$/s, "")
+  const line = position === undefined ? lastLine(text) : lastLine(text.slice(0, Number(position)))
+  return `line ${line}: not JSON: ${why}`
+}
+
+const lastLine = (text: string): number => text.split("\n").length
+
+/**
+ * Completes and checks a configuration. `file` has the name and the content of the configuration file. `environment`
+ * provides SYNOD_SECRET and SYNOD_TOKENS.
+ */
+export const complete = (
+  given: Given,
+  file: { readonly name: string; readonly content: ConfigFile } | undefined,
+  environment: { readonly [name: string]: string | undefined }
+): Effect.Effect<NodeConfig, BadInput> =>
+  Effect.gen(function*() {
+    const content = file?.content ?? {}
+    const origin = (field: keyof Given) => given[field] === undefined ? `${file?.name}: ${field}` : `--${field}`
+    const text = (field: Exclude<keyof Given, "join" | "peers">): Effect.Effect<string, BadInput> => {
+      const found = given[field] ?? content[field]
+      return found === undefined || found === "" ? refuse(`--${field} is missing`) : Effect.succeed(found)
+    }
+    const address = (field: "listen" | "http"): Effect.Effect<Address, BadInput> =>
+      Effect.flatMap(text(field), (found) => {
+        const address = parseAddress(found)
+        return address === undefined
+          ? refuse(`${origin(field)} takes host:port, got ${JSON.stringify(found)}`)
+          : Effect.succeed(address)
+      })
+    const cluster = given.cluster ?? content.cluster ?? "synod"
+    yield* checkCluster(cluster)
+    const id = yield* text("id")
+    if (!isNodeId(id)) {
+      return yield* refuse(`${origin("id")} has 1 to 255 printable characters, got ${JSON.stringify(id)}`)
+    }
+    const listen = yield* address("listen")
+    if (listen.port === 0) {
+      yield* refuse(`${origin("listen")}: port 0 is not possible, because the other members must know the port`)
+    }
+    const peers = yield* members(origin("peers"), given.peers ?? content.peers)
+    if (!Object.hasOwn(peers, id)) {
+      const named = Object.keys(peers).join(", ")
+      yield* refuse(`${origin("peers")} does not name the node itself: ${JSON.stringify(id)} is not among ${named}`)
+    }
+    const http = yield* address("http")
+    const data = yield* text("data")
+    const wanted = given.algorithm ?? content.algorithm ?? "raft"
+    const algorithm = algorithms.find((name) => name === wanted)
+    if (algorithm === undefined) {
+      return yield* refuse(`${origin("algorithm")} is one of ${algorithms.join(", ")}; got ${JSON.stringify(wanted)}`)
+    }
+    const place = given.store ?? content.store ?? "memory"
+    const store = stores.find((name) => name === place)
+    if (store === undefined) {
+      return yield* refuse(`${origin("store")} is one of ${stores.join(", ")}; got ${JSON.stringify(place)}`)
+    }
+    if (store === "disk" && algorithm === "pbft") {
+      yield* refuse(`${origin("store")}: pbft keeps its values in memory; raft and multi-paxos also on disk`)
+    }
+    const join = given.join === true || content.join === true
+    if (join && algorithm !== "raft") {
+      yield* refuse(`${origin("join")}: a cluster of ${algorithm} accepts no new members; raft does`)
+    }
+    if (join && Object.keys(peers).length === 1) {
+      yield* refuse(`${origin("peers")} names only ${id}; name the members of the cluster to join`)
+    }
+    const keys = algorithm === "pbft" ? yield* keysOf(file?.name ?? "--config", content, Object.keys(peers)) : undefined
+    const secret = yield* secretOf(file, environment, [listen, ...Object.values(peers)])
+    const { memberTls, tls } = yield* certificatesOf(file?.name, content)
+    const { openHttp = false, tlsClientCaFile, tokensFile } = content
+    const tokens = environment["SYNOD_TOKENS"]
+    const isChecked = tokens !== undefined || tokensFile !== undefined || tlsClientCaFile !== undefined
+    if (tls !== undefined && !isChecked && !openHttp && !isLoopback(http)) {
+      yield* refuse(
+        `${file?.name}: tokensFile (or SYNOD_TOKENS) is missing: anybody who can reach ${formatAddress(http)} could ` +
+          `write; set it, or tlsClientCaFile, or "openHttp": true`
+      )
+    }
+    return {
+      cluster,
+      id,
+      listen,
+      peers,
+      http,
+      data,
+      join,
+      algorithm,
+      store,
+      keys,
+      secret,
+      tokensFile,
+      tokens,
+      tls,
+      memberTls,
+      openHttp: openHttp || isChecked || isLoopback(http),
+      ...yield* timesOf(file?.name, content),
+      timeoutMillis: content.timeoutMillis ?? 5_000,
+      maxValueBytes: content.maxValueBytes ?? defaultMaxValueBytes,
+      maxStateBytes: content.maxStateBytes,
+      maxInFlight: content.maxInFlight ?? 4_096,
+      segmentBytes: content.segmentBytes ?? 16 * 1024 * 1024,
+      snapshotEvery: content.snapshotEvery ?? 4_096,
+      checkpointBytes: content.checkpointBytes ?? 16 * 1024 * 1024,
+      pagedImageBytes: content.pagedImageBytes
+    }
+  })
+
+/** Refuses a name that no cluster can have. */
+export const checkCluster = (name: string): Effect.Effect<void, BadInput> =>
+  name.length === 0 || name.length > 255 ? refuse("--cluster has 1 to 255 characters") : Effect.void
+
+/** Returns the times of an election, which needs several heartbeats. */
+const timesOf = (
+  name: string | undefined,
+  content: ConfigFile
+): Effect.Effect<Pick<NodeConfig, "electionTimeoutMillis" | "heartbeatMillis">, BadInput> => {
+  const electionTimeoutMillis = content.electionTimeoutMillis ?? 1_000
+  const heartbeatMillis = content.heartbeatMillis ?? Math.min(100, Math.floor(electionTimeoutMillis / 5))
+  if (heartbeatMillis * 3 > electionTimeoutMillis) {
+    return refuse(
+      `${name}: heartbeatMillis: ${heartbeatMillis} is over a third of electionTimeoutMillis, ${electionTimeoutMillis}`
+    )
+  }
+  return Effect.succeed({ electionTimeoutMillis, heartbeatMillis })
+}
+
+/** Returns the secret of the members. Only nodes on loopback need none. */
+const secretOf = (
+  file: { readonly name: string; readonly content: ConfigFile } | undefined,
+  environment: { readonly [name: string]: string | undefined },
+  addresses: ReadonlyArray<Address>
+): Effect.Effect<string, BadInput> =>
+  Effect.gen(function*() {
+    const fromEnvironment = environment["SYNOD_SECRET"]
+    const secret = fromEnvironment ?? file?.content.secret
+    if (secret !== undefined && /^[\s\0]*$/.test(secret)) {
+      const source = fromEnvironment === undefined ? `${file?.name}: secret` : "SYNOD_SECRET"
+      yield* refuse(
+        `${source} is empty: set the secret that all members share, or remove it if all are on loopback`
+      )
+    }
+    if (secret === undefined && !addresses.every(isLoopback)) {
+      yield* refuse(
+        "SYNOD_SECRET (or \"secret\" in --config) is missing: it is required unless all members are on loopback"
+      )
+    }
+    return secret ?? "loopback"
+  })
+
+/** Returns the certificates for clients, and those for the other members. */
+const certificatesOf = (
+  name: string | undefined,
+  content: ConfigFile
+): Effect.Effect<Pick<NodeConfig, "memberTls" | "tls">, BadInput> =>
+  Effect.gen(function*() {
+    const { tlsCertFile, tlsClientCaFile, tlsKeyFile } = content
+    const tls = tlsCertFile === undefined || tlsKeyFile === undefined
+      ? undefined
+      : { certFile: tlsCertFile, keyFile: tlsKeyFile, clientCaFile: tlsClientCaFile }
+    if (tls === undefined && (tlsCertFile ?? tlsKeyFile ?? tlsClientCaFile) !== undefined) {
+      yield* refuse(`${name}: TLS needs both tlsCertFile and tlsKeyFile`)
+    }
+    const { memberCaFile, memberCertFile, memberKeyFile } = content
+    const memberTls = memberCertFile === undefined || memberKeyFile === undefined || memberCaFile === undefined
+      ? undefined
+      : { certFile: memberCertFile, keyFile: memberKeyFile, caFile: memberCaFile }
+    if (memberTls === undefined && (memberCertFile ?? memberKeyFile ?? memberCaFile) !== undefined) {
+      yield* refuse(`${name}: TLS between members needs memberCertFile, memberKeyFile and memberCaFile`)
+    }
+    return { memberTls, tls }
+  })
+
+/** Returns the keys of a member that does not trust the others. */
+const keysOf = (
+  origin: string,
+  { privateKey, publicKeys = {} }: ConfigFile,
+  nodes: ReadonlyArray<string>
+): Effect.Effect<NonNullable<NodeConfig["keys"]>, BadInput> => {
+  if (privateKey === undefined) {
+    return refuse(`${origin}: privateKey is missing: pbft signs (openssl genpkey -algorithm ed25519)`)
+  }
+  const given = [["privateKey", privateKey], ...nodes.map((node) => [`publicKeys.${node}`, publicKeys[node]])] as const
+  for (const [field, key] of given) {
+    if (key === undefined) return refuse(`${origin}: ${field} is missing`)
+    if (!isKey(field === "privateKey" ? createPrivateKey : createPublicKey, key)) {
+      return refuse(`${origin}: ${field} is not an Ed25519 key in PEM format`)
+    }
+  }
+  return Effect.succeed({ privateKey, publicKeys })
+}
+
+const isKey = (read: (pem: string) => KeyObject, pem: string): boolean => {
+  try {
+    return read(pem).asymmetricKeyType === "ed25519"
+  } catch {
+    return false
+  }
+}
+
+const refuse = (message: string): Effect.Effect<never, BadInput> => Effect.fail(new BadInput({ message }))
+
+/** Returns the members by id, from `a=host:port,b=host:port` or from the record of a file. */
+const members = (
+  origin: string,
+  given: string | { readonly [node: string]: string } | undefined
+): Effect.Effect<{ readonly [node: string]: Address }, BadInput> => {
+  if (given === undefined) return refuse("--peers is missing")
+  const peers = new Map<string, Address>()
+  const holders = new Map<string, string>()
+  for (const [id, text] of typeof given === "string" ? given.split(",").map(pair) : Object.entries(given)) {
+    const address = parseAddress(text)
+    if (!isNodeId(id) || address === undefined || address.port === 0) {
+      return refuse(`${origin} takes id=host:port,id=host:port,..., got ${JSON.stringify(`${id}=${text}`)}`)
+    }
+    if (peers.has(id)) return refuse(`${origin} names ${JSON.stringify(id)} twice`)
+    const holder = holders.get(formatAddress(address))
+    if (holder !== undefined) return refuse(`${origin} gives ${holder} and ${id} the same address, ${text}`)
+    peers.set(id, address)
+    holders.set(formatAddress(address), id)
+  }
+  return peers.size > maxMembers
+    ? refuse(`${origin} names ${peers.size} members, and at most ${maxMembers} make a cluster`)
+    : Effect.succeed(Object.fromEntries(peers))
+}
+
+const maxMembers = 31
+
+const pair = (text: string): readonly [string, string] => {
+  const equals = text.indexOf("=")
+  return equals < 0 ? [text, ""] : [text.slice(0, equals), text.slice(equals + 1)]
+}

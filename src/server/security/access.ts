@@ -1,0 +1,85 @@
+/**
+ * Decides which HTTP requests a token permits. The target of a request says what it needs. A route that is not named
+ * here needs the role `admin`, so a new route is closed until somebody opens it.
+ *
+ * @since 0.1.0
+ */
+import type * as Http from "node:http"
+import type * as Api from "../../contract/api.js"
+import type { Answer } from "../http/connections.js"
+import type { RequestGate } from "../http/requestGate.js"
+import { resolve } from "../http/requestTarget.js"
+import { isPage } from "../monitoring/statusPage.js"
+import type { Grants, Role, Tokens } from "./tokens.js"
+import { permits } from "./tokens.js"
+
+/** A role for a key, or for all keys with a prefix. */
+export type Need = readonly [role: Role, key: string]
+
+/** Whether the client of a request has a role for a key, or for any key. */
+export type May = (headers: { readonly [name: string]: string | undefined }, role: Role, key?: string) => boolean
+
+/** Without tokens everybody may do everything. The token of a request is looked up once, for all keys of a batch. */
+export const mayOf = (tokens: Tokens | undefined): May => {
+  if (tokens === undefined) return () => true
+  const known = new WeakMap<object, Grants>()
+  return (headers, role, key) => {
+    const grants = known.get(headers) ?? tokens.grantsOf(headers["authorization"]) ?? []
+    known.set(headers, grants)
+    return permits(grants, role, key)
+  }
+}
+
+/** Routes that any token may use. Their handlers check the keys that a body or a lease names. */
+const open = new Set(["txn", "batch", "leases", "status", "metrics", "health", "docs", "openapi.json"])
+
+/** Routes of a single key. The keys of a lock begin with its name. */
+const named = new Set(["kv", "locks", "elections"])
+
+/** What a request needs, as far as its target says. */
+const needsOf = (method: string, url: string): ReadonlyArray<Need> => {
+  const target = resolve(method, url)
+  if (typeof target !== "string") return [] // it is refused with the reason
+  const mark = `${target}?`.indexOf("?")
+  const [collection = "", key] = target.slice(1, mark).split("/")
+  if (open.has(collection)) return []
+  const role = method === "GET" || method === "HEAD" ? "read" : "write"
+  if (named.has(collection) && key !== undefined) return [[role, decodeURIComponent(key)]]
+  if (collection !== "kv" && collection !== "watch") return [["admin", ""]]
+  const query = new URLSearchParams(target.slice(mark))
+  const prefixes = query.getAll("prefix")
+  const keys = collection === "watch" ? query.getAll("key") : [] // a listing has no such parameter
+  const names = [...keys, ...prefixes]
+  return (names.length === 0 ? [""] : names).map((name) => [role, name])
+}
+
+/** Answers a request that is not permitted. Returns whether it did. */
+export type Refuse = (request: Http.IncomingMessage, answer: Answer) => boolean
+
+export const refuseBy = (tokens: Tokens, gate: RequestGate): Refuse => ({ headers, method = "", url = "" }, answer) => {
+  if (isPage(method, url)) return false // it holds no data
+  const grants = tokens.grantsOf(headers.authorization)
+  if (grants === undefined) {
+    gate.enter(method, answer)
+    respond(answer, 401, { _tag: "Unauthorized", executed: false, message: unauthorized })
+    return true
+  }
+  if (needsOf(method, url).every((need) => permits(grants, ...need))) return false
+  gate.enter(method, answer)
+  respond(answer, 403, { _tag: "Forbidden", executed: false, message: forbidden })
+  return true
+}
+
+export const forbidden = "the token does not permit this; nothing was executed"
+
+const unauthorized = "this node needs a valid token: Authorization: Bearer ...; nothing was executed"
+
+type Refusal = typeof Api.Unauthorized.Encoded | typeof Api.Forbidden.Encoded
+
+const respond = (answer: Answer, status: 401 | 403, body: Refusal): void => {
+  answer.writeHead(status, {
+    "content-type": "application/json",
+    ...status === 401 && { "www-authenticate": "Bearer" }
+  })
+  answer.end(JSON.stringify(body))
+}

@@ -1,0 +1,85 @@
+/**
+ * The decisions of two-phase commit in a replicated state machine, so that they survive the coordinator.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
+import { isNodeId } from "../../../core/NodeId.js"
+import * as Decisions from "../../../protocols/two-phase-commit/Decisions.js"
+import { isTxId, partsOf } from "../../../protocols/two-phase-commit/TxId.js"
+import type { Replica, StartError } from "../../ReplicatedStateMachine.js"
+import { Consensus, machine } from "../../ReplicatedStateMachine.js"
+import type { Decider, Settled } from "./commitNode.js"
+import { pause } from "./commitNode.js"
+
+const NodeId = Schema.String.pipe(Schema.filter(isNodeId))
+const TxId = Schema.String.pipe(Schema.filter(isTxId))
+const Decision = Schema.Literal("commit", "abort")
+const Nodes = Schema.Array(NodeId)
+const Position = Schema.Struct({ epoch: Schema.NonNegativeInt, sequence: Schema.NonNegativeInt })
+
+const Command = Schema.Union(
+  Schema.Struct({
+    _tag: Schema.Literal("Decide"),
+    transaction: TxId,
+    decision: Decision,
+    participants: Nodes,
+    lowest: Schema.optional(Position)
+  }),
+  Schema.Struct({ _tag: Schema.Literal("Forget"), transaction: TxId })
+)
+
+const decisions = machine("two-phase-commit-decisions", {
+  command: Command,
+  result: Schema.Struct({ decision: Decision, participants: Nodes }),
+  state: Schema.Struct({
+    commits: Schema.ReadonlyMap({ key: TxId, value: Nodes }),
+    aborts: Schema.ReadonlySet(TxId),
+    floors: Schema.ReadonlyMap({ key: NodeId, value: Position })
+  }),
+  initial: Decisions.initial,
+  isInitialFixed: true,
+  apply: Decisions.apply
+})
+
+/** Starts the replica of this node. */
+export const make: Effect.Effect<Decider, StartError, Consensus | Scope.Scope> = Effect.gen(function*() {
+  const consensus = yield* Consensus
+  const replica = yield* consensus.replicate(decisions)
+  return {
+    propose: ({ decision, participants, transaction }, lowest) =>
+      Effect.map(
+        insist(replica, { _tag: "Decide", transaction, decision, participants, lowest }),
+        (result): Settled => ({ _tag: "Settled", transaction, ...result })
+      ),
+    open: (coordinator, epoch) =>
+      Effect.map(untilRead(replica), ({ commits }) => {
+        const all: Array<Settled> = []
+        for (const [transaction, participants] of commits) {
+          const parts = partsOf(transaction)
+          if (parts.coordinator === coordinator && parts.epoch < epoch) {
+            all.push({ _tag: "Settled", transaction, decision: "commit", participants })
+          }
+        }
+        return all
+      }),
+    forget: (transaction) => Effect.asVoid(insist(replica, { _tag: "Forget", transaction }))
+  }
+})
+
+type Log = Replica<Decisions.Decisions, Decisions.Command, Decisions.Result>
+
+/** Repeats a command until it is answered. It may be executed twice, and the first execution counts. */
+const insist = (replica: Log, command: Decisions.Command): Effect.Effect<Decisions.Result> =>
+  Effect.catchAll(
+    replica.propose(command),
+    ({ reason }) => reason === "Stopped" ? Effect.never : Effect.zipRight(pause, insist(replica, command))
+  )
+
+const untilRead = (replica: Log): Effect.Effect<Decisions.Decisions> =>
+  Effect.catchAll(
+    replica.read((state) => state),
+    ({ reason }) => reason === "Stopped" ? Effect.never : Effect.zipRight(pause, untilRead(replica))
+  )

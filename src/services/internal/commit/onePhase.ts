@@ -1,0 +1,219 @@
+/**
+ * A transaction with one participant. The participant decides alone, in one step, and no other node knows the outcome.
+ *
+ * ```
+ * here:       commitOnePhase
+ * elsewhere:  Do -> commitOnePhase -> Did;  if it takes too long, Ask -> Did
+ * ```
+ * `Do` is sent once, so nothing is done twice. The participant's node remembers the last answers until it restarts.
+ * After that the participant may know the outcome (`outcome`), or it stays unknown.
+ *
+ * @internal
+ */
+import * as Deferred from "effect/Deferred"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
+import type * as Scope from "effect/Scope"
+import type { NodeId } from "../../../core/NodeId.js"
+import type { Codec } from "../../../network/Codec.js"
+import type { NetworkJoinError } from "../../../network/Network.js"
+import { Network } from "../../../network/Network.js"
+import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
+import type { Refusal } from "../../../protocols/two-phase-commit/Types.js"
+import type { Outcome, Participant, RunOptions } from "../../AtomicCommit.js"
+import { Aborted, InDoubt, Transient, VoteNo } from "../../AtomicCommit.js"
+import type { Limit } from "../replica/limits.js"
+import { roomOf } from "../replica/limits.js"
+import type { Part } from "./commitCodec.js"
+import { readOptional, readPart, readRefusal, readTx, writeOptional, writePart, writeRefusal } from "./commitCodec.js"
+import type { Fate } from "./commitFate.js"
+import { committed } from "./commitFate.js"
+import type { CommitNode } from "./commitNode.js"
+import type { Participants } from "./participants.js"
+import { declare } from "./payloads.js"
+
+const lost = (participant: Participant<unknown>, tx: TxId): Fate =>
+  participant.outcome === undefined
+    ? Effect.fail(new InDoubt({ tx }))
+    : participant.outcome(tx).pipe(
+      Effect.mapError(() => new InDoubt({ tx })),
+      Effect.flatMap((decision): Fate =>
+        decision === "commit" ? committed(tx) : Effect.succeed(new Aborted({ tx, reason: "VotedNo" }))
+      )
+    )
+
+/** A transaction at this node. */
+export const onePhase = (participant: Participant<unknown>, node: NodeId, tx: TxId, payload: unknown): Fate =>
+  Effect.suspend(() => participant.commitOnePhase!(tx, payload)).pipe(
+    Effect.catchAllDefect((cause) => Effect.fail(new Transient({ reason: "it threw", cause }))),
+    Effect.matchEffect({
+      onSuccess: () => committed(tx),
+      onFailure: (error): Fate => {
+        if (error._tag === "Transient") return lost(participant, tx)
+        const reason = error.deadlock === true ? "Deadlock" : "VotedNo"
+        const culprit = { node, participant: participant.id, detail: error.reason }
+        return Effect.succeed(new Aborted({ tx, reason, culprit }))
+      }
+    }),
+    Effect.uninterruptible
+  )
+
+/** A transaction at this node for another one. */
+const given = (participants: Participants, node: NodeId, tx: TxId, part: Part): Fate => {
+  const refused = (detail: string): Fate =>
+    Effect.succeed(new Aborted({ tx, reason: "VotedNo", culprit: { node, participant: part.participant, detail } }))
+  return Effect.suspend(() => {
+    const given = participants.given(part)
+    if (given instanceof VoteNo) return refused(given.reason)
+    return given.participant.commitOnePhase === undefined
+      ? refused("it does not commit in one phase")
+      : onePhase(given.participant, node, tx, given.payload)
+  }).pipe(Effect.catchAllDefect((defect) => refused(String(defect))))
+}
+
+/** `Did` without a result means that the outcome is unknown. */
+type Message =
+  | { readonly _tag: "Do"; readonly tx: TxId; readonly part: Part }
+  | { readonly _tag: "Ask"; readonly tx: TxId; readonly participant: string }
+  | { readonly _tag: "Did"; readonly tx: TxId; readonly result: Result | undefined }
+
+interface Result {
+  readonly isCommitted: boolean
+  readonly culprit?: Refusal | undefined
+}
+
+const codec: Codec<Message> = {
+  encode: (message, writer) => {
+    writer.string(message.tx)
+    switch (message._tag) {
+      case "Do":
+        writer.u8(0)
+        return writePart(message.part, writer)
+      case "Ask":
+        writer.u8(1)
+        return writer.string(message.participant)
+      case "Did":
+        writer.u8(2)
+        return writeOptional(message.result, writer, ({ culprit, isCommitted }, writer) => {
+          writer.boolean(isCommitted)
+          writeOptional(culprit, writer, writeRefusal)
+        })
+    }
+  },
+  decode: (reader) => {
+    const tx = readTx(reader)
+    const kind = reader.u8()
+    switch (kind) {
+      case 0:
+        return { _tag: "Do", tx, part: readPart(reader) }
+      case 1:
+        return { _tag: "Ask", tx, participant: reader.string() }
+      case 2:
+        return {
+          _tag: "Did",
+          tx,
+          result: readOptional(reader, (reader) => ({
+            isCommitted: reader.boolean(),
+            culprit: readOptional(reader, readRefusal)
+          }))
+        }
+      default:
+        return reader.fail(`unknown kind of message: ${kind}`)
+    }
+  }
+}
+
+/** Access to the participants of other nodes. */
+export interface Elsewhere {
+  readonly isReachable: (node: NodeId) => boolean
+  /** How a node reads the payloads of its participants: see `payloads`. Undefined if the node does not declare it. */
+  readonly declared: (node: NodeId) => string | undefined
+  /** The work that a message can carry to the participants of a node. */
+  readonly largestWork: Limit
+  readonly run: (node: NodeId, tx: TxId, part: Part, options: RunOptions) => Fate
+}
+
+/** The number of answers that a node remembers. */
+const maxAnswers = 4_096
+
+/** Executes the requests of other nodes, and makes requests to them. */
+export const join = (
+  { participants, settings }: CommitNode
+): Effect.Effect<Elsewhere, NetworkJoinError, Network | Scope.Scope> =>
+  Effect.gen(function*() {
+    const network = yield* Network
+    const fork = yield* FiberSet.makeRuntime<never, void, never>()
+    const waiting = new Map<TxId, (result: Result | undefined) => void>()
+    /** `undefined` means that it is in progress. */
+    const answers = new Map<TxId, Result | undefined>()
+
+    const answer = (to: NodeId, tx: TxId, fate: Fate): void => {
+      if (answers.size >= maxAnswers) answers.delete(answers.keys().next().value!)
+      answers.set(tx, undefined)
+      const told = Effect.match(fate, { onFailure: () => undefined, onSuccess: resultOf })
+      fork(Effect.map(told, (result) => {
+        if (result === undefined) answers.delete(tx)
+        else answers.set(tx, result)
+        endpoint.send(to, { _tag: "Did", tx, result })
+      }))
+    }
+
+    const receive = (from: NodeId, message: Message): void => {
+      const { tx } = message
+      switch (message._tag) {
+        case "Did":
+          return waiting.get(tx)?.(message.result)
+        case "Do":
+          return answer(from, tx, given(participants, settings.node, tx, message.part))
+        case "Ask": {
+          const known = answers.get(tx)
+          if (known !== undefined) return endpoint.send(from, { _tag: "Did", tx, result: known })
+          const participant = participants.find(message.participant)
+          if (!answers.has(tx) && participant !== undefined) answer(from, tx, lost(participant, tx))
+        }
+      }
+    }
+
+    const endpoint = yield* network.join<Message>({
+      node: settings.node,
+      channel: "one-phase commit",
+      codec: { ...codec, declaration: declare(participants.codecs), under: () => codec.decode },
+      receive
+    })
+    const { resendInterval = 500, voteTimeout = 5_000 } = settings.config
+    return {
+      isReachable: endpoint.reachable,
+      declared: (node) => endpoint.peer?.(node)?.declaration,
+      largestWork: roomOf(network),
+      run: (node, tx, part, { prepareTimeout = voteTimeout }) =>
+        Effect.gen(function*() {
+          const said = yield* Deferred.make<Result | undefined>()
+          waiting.set(tx, (result) => Deferred.unsafeDone(said, Effect.succeed(result)))
+          endpoint.send(node, { _tag: "Do", tx, part })
+          const ask = Effect.sync(() => endpoint.send(node, { _tag: "Ask", tx, participant: part.participant }))
+          const patience = Duration.toMillis(prepareTimeout) / resendInterval
+          const asking = fork(
+            Effect.delay(ask, resendInterval).pipe(
+              Effect.repeatN(Math.ceil(patience)),
+              Effect.zipRight(Deferred.succeed(said, undefined)),
+              Effect.asVoid
+            )
+          )
+          const result = yield* Deferred.await(said)
+          waiting.delete(tx)
+          yield* asking.interruptAsFork(asking.id())
+          if (result === undefined) return yield* new InDoubt({ tx })
+          if (result.isCommitted) return yield* committed(tx)
+          const reason = result.culprit?.isDeadlock === true ? "Deadlock" : "VotedNo"
+          return new Aborted({ tx, reason, culprit: { node, ...result.culprit } })
+        }).pipe(Effect.uninterruptible)
+    }
+  })
+
+const resultOf = (outcome: Outcome): Result => {
+  if (outcome._tag === "Committed") return { isCommitted: true }
+  const { detail, participant } = outcome.culprit ?? {}
+  const isDeadlock = outcome.reason === "Deadlock" ? true : undefined
+  return { isCommitted: false, culprit: { participant, detail, isDeadlock } }
+}

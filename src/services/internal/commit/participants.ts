@@ -1,0 +1,229 @@
+/**
+ * The participants of a node as a commit protocol sees them: they are asked to prepare, and told the decision. Each
+ * call has its own fiber, and calls for one transaction never overlap.
+ *
+ * This file knows no protocol. `Host` is what the node does with the answers. A branch survives a crash of the
+ * protocol's actor, and is found again in the stores after a crash of the process.
+ *
+ * @internal
+ */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import type * as FiberSet from "effect/FiberSet"
+import * as Schedule from "effect/Schedule"
+import * as Stream from "effect/Stream"
+import { TransientMap } from "../../../core/internal/TransientMap.js"
+import { decodeSync } from "../../../network/Codec.js"
+import type { Decision } from "../../../protocols/two-phase-commit/Durable.js"
+import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
+import type { Refusal, Vote } from "../../../protocols/two-phase-commit/Types.js"
+import type { Participant, SharedParticipant, TwoPhaseCommitService } from "../../AtomicCommit.js"
+import { VoteNo } from "../../AtomicCommit.js"
+import type { Part, Work } from "./commitCodec.js"
+import { layoutOf } from "./payloads.js"
+
+/**
+ * What a node does with the answers of its participants. Both functions continue until the node has received the
+ * answer, and then confirm it.
+ */
+export interface Host {
+  /** `false` means that nothing was promised, and no decision will be asked for. */
+  readonly vote: (tx: TxId, vote: Vote, refusal: Refusal | undefined, onHeard: (isPromised: boolean) => void) => void
+  readonly done: (tx: TxId, onHeard: () => void) => void
+}
+
+interface Ballot {
+  readonly vote: Vote
+  readonly refusal?: Refusal | undefined
+}
+
+type Fork = Effect.Effect.Success<ReturnType<typeof FiberSet.makeRuntime<never, void, never>>>
+type Running = ReturnType<Fork>
+
+/** A transaction at this node. */
+class Branch {
+  ballot: Ballot | undefined
+  decision: Decision | undefined
+  /** The participants that have not answered, and how to stop them. */
+  readonly preparing = new Map<string, Running | undefined>()
+
+  /** The participants that need the decision. */
+  constructor(public participants: ReadonlyArray<string>) {}
+}
+
+/** The delay until the next attempt while a store does not answer: 50 ms, doubling up to 5 s. */
+const patience = Schedule.union(Schedule.exponential(50), Schedule.spaced(5_000))
+
+const stop = (running: Running) => Effect.zipRight(running.interruptAsFork(running.id()), running.await)
+
+/** @internal */
+export class Participants {
+  private readonly branches = new TransientMap<TxId, Branch>()
+  private readonly known: ReadonlyMap<string, Participant<unknown>>
+  /** The codecs of participants that other nodes may enlist. */
+  readonly codecs: ReadonlyMap<string, SharedParticipant["payload"]>
+
+  /** Throws a `RangeError` if two participants have the same name. */
+  constructor(
+    hosted: ReadonlyArray<Participant<never> | SharedParticipant>,
+    private readonly host: Host,
+    private readonly fork: Fork
+  ) {
+    const all = hosted.map((one) => "participant" in one ? one.participant : one)
+    // a participant only receives payloads that were created for it, by `enlist` or by its own codec
+    this.known = new Map(all.map((one) => [one.id, one as unknown as Participant<unknown>]))
+    this.codecs = new Map(hosted.flatMap((one) => "participant" in one ? [[one.participant.id, one.payload]] : []))
+    if (this.known.size < all.length) throw new RangeError("two participants of a node have one id")
+  }
+
+  find(id: string): Participant<unknown> | undefined {
+    return this.known.get(id)
+  }
+
+  /** Returns the participants of a transaction in progress. */
+  of(tx: TxId): ReadonlyArray<string> {
+    return this.branches.get(tx)?.participants ?? []
+  }
+
+  /** Lets participants that several nodes host complete transactions that others have left. */
+  attend(outcome: TwoPhaseCommitService["outcome"]): Effect.Effect<void> {
+    return Effect.forEach(this.known.values(), (one) => one.attend?.(outcome) ?? Effect.void, {
+      concurrency: "unbounded",
+      discard: true
+    })
+  }
+
+  /**
+   * Returns the transactions that the stores have prepared before this process started. Call it before answering
+   * requests.
+   */
+  readonly recovered: Effect.Effect<ReadonlyArray<TxId>> = Effect.suspend(() =>
+    Effect.forEach(
+      this.known.values(),
+      (participant) =>
+        Stream.runForEach(participant.recover, (tx) =>
+          Effect.sync(() => {
+            const branch = this.branches.get(tx)
+            if (branch === undefined) this.branches.set(tx, new Branch([participant.id]))
+            else branch.participants = [...branch.participants, participant.id]
+          })).pipe(Effect.retry(patience), Effect.orDie),
+      { discard: true }
+    )
+  ).pipe(Effect.map(() => [...this.branches.keys()]))
+
+  /** Asks all participants at once. If the answer was lost, the same vote is repeated. */
+  prepare(tx: TxId, work: Work): void {
+    const before = this.branches.get(tx)
+    if (before !== undefined) {
+      if (before.ballot !== undefined) this.vote(tx, before.ballot)
+      return
+    }
+    const branch = new Branch(work.map(({ participant }) => participant))
+    this.branches.set(tx, branch)
+    for (const { participant } of work) branch.preparing.set(participant, undefined)
+    for (const part of work) {
+      const fiber = this.fork(this.prepareOne(tx, branch, part))
+      if (branch.preparing.has(part.participant)) branch.preparing.set(part.participant, fiber)
+    }
+  }
+
+  /** For an unknown transaction every store is informed. Stores that do not know it ignore this. */
+  decide(tx: TxId, decision: Decision): void {
+    const branch = this.branches.get(tx) ?? new Branch([...this.known.keys()])
+    if (branch.decision !== undefined) return
+    this.branches.set(tx, branch)
+    branch.decision = decision
+    const { participants } = branch
+    let left = participants.length
+    if (left === 0) this.end(tx, branch)
+    for (const id of participants) {
+      const preparing = branch.preparing.get(id)
+      const told = preparing === undefined
+        ? this.tell(tx, id, decision)
+        : Effect.zipRight(stop(preparing), this.tell(tx, id, decision))
+      this.fork(Effect.map(told, () => {
+        if (--left === 0) this.end(tx, branch)
+      }))
+    }
+  }
+
+  /** The last answer, or the first no, is the vote. */
+  private answered(tx: TxId, branch: Branch, participant: string, answer: "Prepared" | "ReadOnly" | VoteNo): void {
+    branch.preparing.delete(participant)
+    if (branch.ballot !== undefined || branch.decision !== undefined) return
+    if (answer instanceof VoteNo) {
+      const isDeadlock = answer.deadlock === true ? true : undefined
+      branch.ballot = { vote: "no", refusal: { participant, detail: answer.reason, isDeadlock } }
+    } else {
+      if (answer === "ReadOnly") branch.participants = branch.participants.filter((one) => one !== participant)
+      if (branch.preparing.size > 0) return
+      branch.ballot = { vote: branch.participants.length === 0 ? "read-only" : "yes" }
+    }
+    this.vote(tx, branch.ballot)
+  }
+
+  private vote(tx: TxId, { refusal, vote }: Ballot): void {
+    this.host.vote(tx, vote, refusal, (isPromised) => {
+      if (vote === "read-only") this.decide(tx, "commit")
+      else if (!isPromised) this.decide(tx, "abort")
+    })
+  }
+
+  /** Returns a participant with its part of the work, or why it cannot have it. Throws what its codec throws. */
+  given({ participant: id, payload }: Part): VoteNo | { participant: Participant<unknown>; payload: unknown } {
+    const participant = this.known.get(id)
+    const codec = this.codecs.get(id)
+    if (participant === undefined) return new VoteNo({ reason: "this node has no such participant" })
+    if ("value" in payload) return { participant, payload: payload.value }
+    if (codec === undefined) return new VoteNo({ reason: "it is not shared with other nodes" })
+    if (payload.layout !== undefined && payload.layout !== layoutOf(codec)) {
+      return new VoteNo({ reason: "its Schema changed while the payload was in transit" })
+    }
+    return { participant, payload: decodeSync(codec, payload.bytes) }
+  }
+
+  private prepareOne(tx: TxId, branch: Branch, part: Part): Effect.Effect<void> {
+    const answered = (answer: "Prepared" | "ReadOnly" | VoteNo) => this.answered(tx, branch, part.participant, answer)
+    return Effect.matchCause(
+      Effect.suspend(() => {
+        const given = this.given(part)
+        return given instanceof VoteNo ? Effect.fail(given) : given.participant.prepare(tx, given.payload)
+      }),
+      {
+        onSuccess: answered,
+        onFailure: (cause) => {
+          const why = Cause.squash(cause)
+          answered(why instanceof VoteNo ? why : new VoteNo({ reason: String(why) }))
+        }
+      }
+    )
+  }
+
+  /** Carries out a decision, however long a store takes. */
+  private tell(tx: TxId, id: string, decision: Decision): Effect.Effect<void> {
+    const participant = this.known.get(id)
+    if (participant === undefined) return Effect.void
+    const once = Effect.suspend(() => decision === "commit" ? participant.commit(tx) : participant.abort(tx))
+    // the schedule is created only when needed, because this costs more than a call
+    return Effect.catchAllCause(once, (cause) =>
+      Effect.zipRight(
+        Effect.logDebug(`${decision} of ${tx} at ${id} failed, and is repeated`, cause),
+        Effect.orDie(Effect.retry(Effect.delay(Effect.sandbox(once), 50), patience))
+      ))
+  }
+
+  private end(tx: TxId, { ballot, decision, participants }: Branch): void {
+    const forget = (): void => {
+      this.branches.delete(tx)
+      if (participants.some((id) => this.known.get(id)?.forget !== undefined)) this.fork(this.forget(tx, participants))
+    }
+    if (decision === "commit" && ballot?.vote !== "read-only") this.host.done(tx, forget)
+    else forget()
+  }
+
+  private forget(tx: TxId, ids: ReadonlyArray<string>): Effect.Effect<void> {
+    return Effect.forEach(ids, (id) => this.known.get(id)?.forget?.(tx) ?? Effect.void, { discard: true }).pipe(
+      Effect.catchAllDefect((defect) => Effect.logWarning(`a participant could not forget ${tx}`, defect))
+    )
+  }
+}

@@ -1,0 +1,167 @@
+/**
+ * A node of Paxos Commit with its participants. The service of two-phase commit can use it, because it answers the same
+ * requests.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
+import type * as Scope from "effect/Scope"
+import type { ActorSystem } from "../../../actor/ActorSystem.js"
+import type { Network } from "../../../network/Network.js"
+import type { ProtocolNode } from "../../../node/ProtocolNode.js"
+import * as Node from "../../../node/ProtocolNode.js"
+import { protocol } from "../../../protocols/paxos-commit/PaxosCommit.js"
+import type { Event, Reply, Request, Words } from "../../../protocols/paxos-commit/Words.js"
+import type { Remembering } from "../../../protocols/replication/Origin.js"
+import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
+import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
+import type { Reply as Answer } from "../../../protocols/two-phase-commit/Types.js"
+import type { Storage } from "../../../storage/Storage.js"
+import type { TxEvent } from "../../AtomicCommit.js"
+import type { StartError } from "../../ReplicatedStateMachine.js"
+import { Listeners } from "../replica/listeners.js"
+import { withOrigin } from "../replica/origin.js"
+import type { Work } from "./commitCodec.js"
+import type { CommitNode, Question, Settings, View } from "./commitNode.js"
+import { ask, endpointOf, hostOf, insist } from "./commitNode.js"
+import { Participants } from "./participants.js"
+import { durableCodec, messageCodec, recordCodec } from "./paxosCommitCodec.js"
+
+/** Starts the node. Before it sends anything, its participants have reported what they hold. */
+export const start = (
+  settings: Settings,
+  f: number
+): Effect.Effect<CommitNode, StartError, ActorSystem | Network | Storage | Scope.Scope> =>
+  Effect.gen(function*() {
+    const fork = yield* FiberSet.makeRuntime<never, void, never>()
+    const events = new Listeners<TxEvent>()
+    const own: { node: ProtocolNode<Remembering<Words<Work>>> | undefined } = { node: undefined }
+    const endpoint = endpointOf(own)
+    const host = hostOf<Request<Work>, Reply>(
+      endpoint,
+      fork,
+      // a participant without changes agrees to every decision
+      (transaction, vote, refusal) => ({ _tag: "Answer", transaction, yes: vote !== "no", refusal })
+    )
+    const participants = new Participants(settings.participants, host, fork)
+    const recovered = yield* participants.recovered
+
+    const { config } = settings
+    const hosted = {
+      name: `paxos commit with f = ${f}`, // together with the nodes, f determines the acceptors
+      protocol: protocol<Work>({
+        f,
+        carriesOut: true,
+        ...(config.maxTransactions === undefined ? {} : { maxTransactions: config.maxTransactions }),
+        ...(config.voteTimeout === undefined ? {} : { voteTimeout: config.voteTimeout }),
+        ...(config.inquireInterval === undefined ? {} : { voteInterval: config.inquireInterval }),
+        ...(config.resendInterval === undefined ? {} : { leadTimeout: config.resendInterval })
+      }),
+      codecs: { message: messageCodec, record: recordCodec, durable: durableCodec }
+    }
+    const node = yield* Node.make<Remembering<Words<Work>>>({
+      ...withOrigin<Words<Work>>(hosted, settings),
+      node: settings.node,
+      nodes: settings.nodes,
+      cluster: `${settings.cluster}/paxos-commit`,
+      channel: "paxos-commit",
+      onEvent: (event) => {
+        const told = tellable(event)
+        if (told !== undefined) events.tell(told)
+        if (event._tag === "VoteWanted") participants.prepare(txOf(event), event.work ?? [])
+        else if (event._tag === "Decided") participants.decide(txOf(event), event.decision)
+      },
+      seed: settings.seed
+    })
+    own.node = node
+    yield* Effect.addFinalizer(() => Effect.sync(() => events.end()))
+    yield* Effect.forkScoped(Effect.zipRight(node.await, Effect.sync(() => events.end())))
+    if (recovered.length > 0) yield* insist(endpoint, { _tag: "Recovered", transactions: recovered })
+    return {
+      settings,
+      decider: undefined,
+      participants,
+      events,
+      state: () => viewOf(node),
+      unsafeAsk: (question, onReply) =>
+        endpoint.unsafeAsk(asked(question), (reply) => onReply(typeof reply === "string" ? reply : answered(reply))),
+      settle: (transaction, participants) =>
+        Effect.map(
+          ask(endpoint, { _tag: "Settle", transaction, participants }),
+          (reply) => reply._tag === "Decided" ? reply.decision : "abort"
+        ),
+      crash: node.crash
+    }
+  })
+
+/** Only valid ids are started here, and the codec reads no others. */
+const txOf = ({ transaction }: { readonly transaction: string }): TxId => transaction as TxId
+
+const viewOf = (node: ProtocolNode<Remembering<Words<Work>>>): View | undefined => {
+  const state = node.unsafeState()
+  if (state === undefined) return undefined
+  return {
+    epoch: node.unsafeIncarnation(),
+    committing: new Set(),
+    get durable() {
+      const { heuristics, prepared } = state.durable
+      return {
+        prepared: new Map(Array.from(prepared, ([transaction, { participants }]) => [
+          txOf({ transaction }),
+          participants.map((node) => ({ node }))
+        ])),
+        heuristics: new Map(Array.from(heuristics, ([transaction, one]) => [txOf({ transaction }), one]))
+      }
+    }
+  }
+}
+
+const asked = (question: Question): Request<Work> => {
+  switch (question._tag) {
+    case "Begin": {
+      const { transaction, voteTimeout, work } = question
+      return {
+        _tag: "Begin",
+        transaction,
+        participants: work.map(({ node }) => node),
+        work: work.map(({ work }) => work),
+        voteTimeout: voteTimeout === undefined ? undefined : Math.max(1, Math.ceil(voteTimeout))
+      }
+    }
+    case "Ask":
+      return { ...question, _tag: "Ask", coordinator: TxIds.coordinatorOf(question.transaction) }
+    case "Leave":
+      return { _tag: "Leave", transaction: question.transaction }
+    case "Resolve":
+      return question
+  }
+}
+
+const answered = (reply: Reply): Answer => {
+  if (reply._tag !== "Decided") return reply
+  return reply.decision === "commit"
+    ? { _tag: "Committed" }
+    : { _tag: "Aborted", ...reply.blame ?? { reason: "Resolved" } }
+}
+
+/** Returns the public event for an event of the protocol. */
+const tellable = (event: Event<Work>): TxEvent | undefined => {
+  const tx = txOf(event)
+  switch (event._tag) {
+    case "Voted":
+      return { _tag: "Voted", tx, vote: event.yes ? "yes" : "no" }
+    case "Concluded":
+      return { _tag: "Decided", tx, decision: event.decision, reason: event.blame?.reason }
+    case "Decided":
+      return { _tag: "Applied", tx, decision: event.decision }
+    case "Ended":
+      return { _tag: "Ended", tx }
+    case "Mismatch": {
+      const { decision, resolved } = event.heuristic
+      return decision && { _tag: "Mismatch", tx, heuristic: resolved, decision }
+    }
+    case "VoteWanted":
+      return undefined
+  }
+}

@@ -1,0 +1,107 @@
+/**
+ * The parts of a replica that depend on its consensus algorithm, and the options that all algorithms share.
+ *
+ * @internal
+ */
+import type { NodeId } from "../../../core/NodeId.js"
+import type { Protocol, Vocabulary } from "../../../core/Protocol.js"
+import type { Quorum } from "../../../core/Quorum.js"
+import type * as Node from "../../../node/ProtocolNode.js"
+import type { Execution } from "../../../protocols/replication/Execution.js"
+import type { Sessions } from "../../../protocols/replication/Sessions.js"
+import type { Answered, Applied, Asked } from "../../../protocols/replication/Types.js"
+import type { Status } from "../../ReplicatedStateMachine.js"
+import type { Versioned } from "./applying.js"
+import type { Batch, Results } from "./batch.js"
+import type { Limit } from "./limits.js"
+import type { Configurations } from "./origin.js"
+import type { Guard } from "./repair/Guard.js"
+import type { PagedImages } from "./snapshot/pagedImages.js"
+import type { Waiting } from "./status/obstacle.js"
+import type { Layout } from "./upgrade/written.js"
+
+/** The options with their defaults. */
+export interface Settings {
+  readonly node: NodeId
+  readonly nodes: ReadonlyArray<NodeId>
+  readonly cluster: string
+  readonly timeout: number
+  /** The time in milliseconds after which an unanswered attempt is repeated. */
+  readonly attemptMillis: number
+  readonly seed: number | undefined
+  readonly maxInflight: number
+  readonly maxPending: number
+  readonly maxCommandBytes: number
+  readonly maxStateBytes: number
+  /** The largest entry that the log of another engine accepts. */
+  readonly largestEntry?: Limit | undefined
+  readonly checkpointBytes: number | undefined
+  readonly watchCapacity: number
+  readonly restarts: Node.NodeOptions<never>["restarts"]
+}
+
+/** The types of an algorithm that the other parts of a replica use. */
+export interface Replicating<S, C, R> extends Vocabulary {
+  readonly state: {
+    readonly applied: number
+    readonly arrived?: { readonly snapshot: { readonly index: number } } | undefined
+    readonly machine: Versioned<S>
+    readonly sessions: Sessions<Results<R>>
+  }
+  readonly request: Asked<Batch<C>, Versioned<S>, Results<R>>
+  readonly reply: Answered<Results<R>>
+  readonly event: Applied<Batch<C>, Results<R>> | { readonly _tag: string }
+}
+
+/** The leader that a node knows, with its term, and the role of the node. */
+export type Leadership = Pick<Status, "leader" | "role" | "term">
+
+/** A consensus algorithm, as a replica runs it. */
+export interface Algorithm<P extends Vocabulary> {
+  /** Identifies its data: the name, and any option that affects the quorums. */
+  readonly name: string
+  /** Returns the configurations in the data. Absent if members never change. */
+  readonly configurations?: (durable: P["durable"]) => Configurations
+  readonly protocol: Protocol<P>
+  readonly codecs: Node.NodeOptions<P>["codecs"]
+  /** The layout of the machine's values in the data. */
+  readonly layout: Layout
+  /** Returns the state from which a node starts. Throws `CodecError` if it cannot start from these data. */
+  readonly recovered?: (durable: P["durable"]) => P["durable"]
+  /** Whether there are commands that the node has not applied. Absent if it takes no snapshot on request. */
+  readonly isBehind?: (state: P["state"]) => boolean
+  /** Set if its snapshots may refer to pages of its journal. */
+  readonly images?: PagedImages
+  /** Set if the node can continue without its state, and get that of another member. */
+  readonly guard?: Pick<Guard<never>, "report">
+  /** Called before a part of the replica keeps a state of the machine (`StateMachine.keep`). */
+  readonly keep?: (() => void) | undefined
+  /** Returns what the first release cannot read in these data, as a sentence. */
+  readonly later?: (state: P["state"]) => string | undefined
+  readonly leadership: (state: P["state"]) => Leadership
+  /** The members that a leader needs. Set if `leadership` also names a leader that cannot decide anything. */
+  readonly quorum?: Quorum
+  readonly progress: (state: P["state"]) => Pick<Status, "commitIndex" | "members" | "peers">
+  /** Returns what the node waits for before it takes part. */
+  readonly waiting?: (state: P["state"]) => Waiting | undefined
+  /** Set if it can change its members and transfer the leadership. */
+  readonly isAdministrable?: true
+  /**
+   * Set if its replicas prove their states to each other. Then nothing else compares the states, and version 1 of the
+   * machine stays in force.
+   */
+  readonly isSelfChecking?: true
+  /** See `NodeOptions`. */
+  readonly measuresSilence?: (timer: P["timer"]) => boolean
+  /** Receives the events that do not concern commands. */
+  readonly onEvent?: ((event: P["event"]) => void) | undefined
+}
+
+/** An algorithm whose data can be written and read without a running node. */
+export interface OpenAlgorithm<S, C, R, P extends Vocabulary> extends Algorithm<P> {
+  readonly images: PagedImages
+  /** Executes the entries of the log. */
+  readonly config: ConstructorParameters<typeof Execution<Versioned<S>, Batch<C>, Results<R>>>[0]
+  /** Returns what the disk of each first member holds in a new cluster that begins with this image. */
+  readonly founded: (nodes: ReadonlyArray<NodeId>, data: Uint8Array) => P["durable"]
+}

@@ -1,0 +1,121 @@
+/**
+ * PBFT below a replica: its configuration, its codecs, its seals, and the status that follows from its states.
+ *
+ * @internal
+ */
+import type { NodeId } from "../../../../core/NodeId.js"
+import { encodeSync } from "../../../../network/Codec.js"
+import { primaryOf } from "../../../../protocols/pbft/Certificates.js"
+import * as Config from "../../../../protocols/pbft/Config.js"
+import { kindOf } from "../../../../protocols/pbft/Digests.js"
+import { leads } from "../../../../protocols/pbft/Node.js"
+import { isMoot } from "../../../../protocols/pbft/Ordering.js"
+import * as Protocol from "../../../../protocols/pbft/Pbft.js"
+import type { Evidence, Message, Pbft } from "../../../../protocols/pbft/Types.js"
+import type { Machine } from "../../../ReplicatedStateMachine.js"
+import type { Algorithm } from "../algorithm.js"
+import type { Versioned } from "../applying.js"
+import type { Batch, Results } from "../batch.js"
+import { batchCodec, resultsCodec } from "../batch.js"
+import type { Capacity } from "../client/Capacity.js"
+import { Guard } from "../repair/Guard.js"
+import { PagedImages } from "../snapshot/pagedImages.js"
+import { Written } from "../upgrade/written.js"
+import type { Keys } from "./identity.js"
+import { identify } from "./identity.js"
+import { durableCodec, messageCodec, recordCodec } from "./pbftCodec.js"
+import type { SealedWords } from "./sealed.js"
+import { sealed, sealedCodec } from "./sealed.js"
+
+/** The settings of PBFT, with all defaults filled. */
+export interface PbftSettings {
+  readonly node: NodeId
+  readonly nodes: ReadonlyArray<NodeId>
+  readonly cluster: string
+  readonly faults: number
+  readonly patience: number
+  readonly snapshotEvery: number
+  readonly pagedImageBytes: number
+  readonly loadedStateBytes: number
+  readonly keys: Keys
+}
+
+/** A message with its own signature or digest needs no seal, even if another node forwards it. */
+const needsSeal = ({ _tag }: Message<unknown>): boolean =>
+  _tag === "Commit" || _tag === "Reply" || _tag === "Status" || _tag === "Executed"
+
+export const pbft = <S, C, R>(
+  { cluster, faults, keys, loadedStateBytes, node, nodes, pagedImageBytes, patience, snapshotEvery }: PbftSettings,
+  machine: Machine<S, C, R>,
+  onEvidence: (evidence: Evidence) => void,
+  { limits, size }: Capacity
+): Algorithm<SealedWords<Pbft<Versioned<S>, Batch<C>, Results<R>>>> => {
+  const command = batchCodec(machine.command)
+  const results = resultsCodec(machine.result)
+  const message = messageCodec(command)
+  const written = new Written(machine, true)
+  const identity = identify(node, nodes, keys, `${cluster}/${machine.name}`)
+  // a size that no state reaches means that this node must not use pages, nor a digest that the first release does not
+  // know
+  const images = new PagedImages(pagedImageBytes > limits.snapshotBytes ? Infinity : pagedImageBytes, loadedStateBytes)
+  const guard = new Guard<S>()
+  const config = Config.make<Versioned<S>, Batch<C>, Results<R>>({
+    machine: guard.machine(written.executor(size, images)),
+    snapshotsBy: "application",
+    authenticator: identity,
+    nodes,
+    faults,
+    patience,
+    statusInterval: Math.max(1, patience / 5),
+    checkpointEvery: snapshotEvery,
+    maxBatchBytes: limits.messageBytes,
+    maxAppliedBytes: limits.stepBytes,
+    imageChunk: limits.chunkBytes,
+    maxImageBytes: limits.snapshotBytes,
+    sizeOf: ({ bytes }) => bytes.length,
+    encodeCommand: ({ bytes }) => bytes,
+    encodeResult: (result) => encodeSync(results, result)
+  })
+  return {
+    name: faults === Math.floor((nodes.length - 1) / 3) ? "pbft" : `pbft with f = ${faults}`,
+    protocol: sealed(guard.protocol(Protocol.protocol(config)), {
+      codec: message,
+      needsSeal,
+      // an answer refers to a request of its receiver, and could be mistaken for an answer to another node's request
+      isForAll: ({ _tag }) => keys.secrets === undefined && _tag !== "Reply",
+      isMoot,
+      seal: (to, body) => identity.seal(to, body),
+      isSealed: (from, isForAll, body, seal) => identity.isSealed(from, isForAll, body, seal)
+    }),
+    codecs: {
+      message: written.signed(sealedCodec(message)),
+      record: recordCodec(command),
+      durable: durableCodec(command)
+    },
+    layout: written,
+    recovered: (durable) => {
+      if (durable.image !== undefined || durable.slots.length === 0) written.initial.reset()
+      return durable
+    },
+    images,
+    guard,
+    later: ({ durable: { checkpoint } }) =>
+      kindOf(checkpoint.digest) === "Tree" ? "replicas have signed a digest of the state's tree" : undefined,
+    leadership: (state) => ({
+      role: leads(config, state) ? "leader" : state.durable.leaving === undefined ? "follower" : "candidate",
+      term: state.durable.view,
+      leader: state.durable.leaving === undefined ? primaryOf(config, state.durable.view) : undefined
+    }),
+    quorum: config.quorum,
+    isSelfChecking: true,
+    measuresSilence: (timer) => timer === "progress",
+    progress: (state) => ({
+      commitIndex: state.applied,
+      members: nodes.map((one) => ({ node: one, role: "voter" as const })),
+      peers: []
+    }),
+    onEvent: (event) => {
+      if (event._tag === "Evidence") onEvidence(event.evidence)
+    }
+  }
+}

@@ -1,0 +1,384 @@
+/**
+ * The client of a replicated state machine at its own node. It is synchronous, and its owner calls it.
+ *
+ * Exactly once: a batch has one sequence of the session. It is repeated with the same sequence until it is answered.
+ * Outcomes: a batch counts its `open` attempts, which were sent and not certainly refused. A command without open
+ * attempts at its deadline is `Unavailable`, and leaves the batch, so that it will never be executed. Otherwise it is
+ * `OutcomeUnknown`.
+ *
+ * @internal
+ */
+import * as Exit from "effect/Exit"
+import type { Codec } from "../../../../network/Codec.js"
+import { Reader, Writer } from "../../../../network/Codec.js"
+import { keptOf } from "../../../../protocols/replication/Sessions.js"
+import type { Reply } from "../../../../protocols/replication/Types.js"
+import type { Outcome } from "../../../ReplicatedStateMachine.js"
+import type { Unavailable } from "../../../ReplicatedStateMachine.js"
+import type { Results } from "../batch.js"
+import { Batch, commandsOf, Thrown } from "../batch.js"
+import { tooLarge } from "../limits.js"
+import { sequenceAfter } from "../values/checking.js"
+import type { Proposal } from "../values/copies.js"
+import { proposals } from "../values/copies.js"
+import { backoff, Patience } from "./backoff.js"
+import type { ClientOptions, Port, Refusals } from "./clientPort.js"
+import type { Operation } from "./Flight.js"
+import { earliest, Flight } from "./Flight.js"
+import { oncePerTurn } from "./oncePerTurn.js"
+import { defectOf, unavailable, unknown } from "./outcomes.js"
+import { Reads } from "./Reads.js"
+import { Waiting } from "./Waiting.js"
+
+/** @internal */
+export class Client<S, C, R> {
+  readonly counters = { proposals: 0, entries: 0, retries: 0, largestCommandBytes: 0 }
+  readonly reads: Reads<S, C, R>
+  private isStopped = false
+  private session: number | undefined
+  private openAttempts = 0
+  private openDue = 0
+  private sequence = 0
+  /** In the order of sequences. Batches of an expired session remain until they end. */
+  private flights: ReadonlyArray<Flight<C, R>> = []
+  private ordered: Flight<C, R> | undefined
+  /** The commands of the next batches. Short ones overtake long ones, which have batches of their own. */
+  private readonly short = new Waiting<Proposal<C>, R>()
+  private readonly long = new Waiting<Proposal<C>, R>()
+  private wasLong = false
+  private readonly writer = new Writer(4_096)
+  private readonly flushSoon = oncePerTurn((run) => this.port.soon(run), () => this.pump())
+  private readonly decode: (bytes: Uint8Array, size: number) => ReadonlyArray<C>
+  private readonly proposalOf: (command: C) => Proposal<C>
+  private readonly patience: Patience
+  private pending = 0
+  private refusal: Unavailable["reason"] = "NoLeader"
+
+  constructor(
+    private readonly port: Port<S, C, R>,
+    command: Codec<C>,
+    private readonly options: ClientOptions
+  ) {
+    this.reads = new Reads(port, options)
+    this.patience = new Patience(options.attemptMillis)
+    this.decode = commandsOf(command)
+    this.proposalOf = proposals(command)
+  }
+
+  /** The number of commands and reads that wait for their end. */
+  get size(): number {
+    return this.pending + this.reads.size
+  }
+
+  propose(command: C, onDone: (outcome: Outcome<R>) => void, timeoutMillis = this.options.timeoutMillis): void {
+    if (this.isStopped) return onDone(unavailable("Stopped"))
+    if (this.pending >= this.options.maxPending) return onDone(unavailable("Overloaded"))
+    this.counters.proposals++
+    let proposal: Proposal<C>
+    try {
+      proposal = this.proposalOf(command)
+    } catch (error) {
+      return onDone(Exit.die(error))
+    }
+    this.pending++
+    this.short.push(proposal, { onDone, deadline: this.port.now() + timeoutMillis })
+    this.port.busy()
+    this.flushSoon()
+  }
+
+  /** Sends a batch without commands. Returns false if the last one is unanswered, or without a session. */
+  order(batch: Batch<never>): boolean {
+    if (this.isStopped || this.ordered?.isDone === false) return false
+    if (this.session === undefined) {
+      this.openSession()
+      return false
+    }
+    const flight = this.ordered = new Flight<C, R>(this.session, ++this.sequence, batch, [], this.port.now())
+    this.flights = [...this.flights, flight]
+    this.attempt(flight)
+    return true
+  }
+
+  /** Sends as many batches as may be unanswered. */
+  private pump(): void {
+    const { long, short } = this
+    if (this.isStopped || short.length + long.length === 0) return
+    if (this.session === undefined) return this.openSession()
+    while (this.flights.length < this.options.maxInflight) {
+      const isLong = long.length > 0 && this.hasRoomForLong && !(this.wasLong && short.length > 0)
+      if (!isLong && short.length === 0) return
+      this.wasLong = isLong
+      const flight = this.form(this.session, isLong)
+      if (flight !== undefined) this.attempt(flight)
+    }
+  }
+
+  /** Long commands leave a quarter of the batches to short ones. One that is larger than a batch counts as several. */
+  private get hasRoomForLong(): boolean {
+    let count = 0
+    for (const { batch, isLong } of this.flights) {
+      if (isLong) count += Math.max(1, batch.bytes.length / this.options.maxBatchBytes)
+    }
+    return count === 0 || count < Math.floor(this.options.maxInflight * 0.75)
+  }
+
+  /** The next batch, as large as the limits allow. `undefined` if all of its commands were refused. */
+  private form(session: number, isLong: boolean): Flight<C, R> | undefined {
+    const { maxBatchBytes, maxBatchCommands } = this.options
+    const waiting = isLong ? this.long : this.short
+    const chosen: Array<Proposal<C>> = []
+    const operations: Array<Operation<R>> = []
+    const refusalOf = this.port.refusals?.()
+    const inFlight = this.flights.reduce((sum, { reserved }) => sum + reserved, 0)
+    let reserved = 0
+    let bytes = 0
+    let taken = 0
+    for (; taken < waiting.length && chosen.length < maxBatchCommands && chosen[0]?.isAlone !== true; taken++) {
+      const proposal = waiting.commands[taken]!
+      const operation = waiting.operations[taken]!
+      const { length } = proposal.bytes
+      const refusal = this.refusalOf(proposal, refusalOf, inFlight + reserved)
+      if (refusal !== undefined) this.refuse(proposal, operation, refusal)
+      else if (!isLong && length > maxBatchBytes / 8) this.long.push(proposal, operation)
+      else if (chosen.length > 0 && (bytes + length > maxBatchBytes || proposal.isAlone)) break
+      else {
+        bytes += length
+        reserved += this.port.reservationOf?.(proposal.command, length) ?? 0
+        chosen.push(proposal)
+        operations.push(operation)
+      }
+    }
+    waiting.drop(taken)
+    if (chosen.length === 0) return undefined
+    this.sequence = sequenceAfter(this.sequence, this.port.isChecked?.() === true)
+    const flight = new Flight(session, this.sequence, this.batchOf(chosen), operations, this.port.now(), isLong, chosen)
+    flight.reserved = reserved
+    this.flights = [...this.flights, flight]
+    this.counters.entries++
+    return flight
+  }
+
+  private batchOf(chosen: ReadonlyArray<Proposal<C>>): Batch<C> {
+    const { writer } = this
+    writer.reset()
+    for (const { bytes } of chosen) writer.raw(bytes)
+    return new Batch(chosen.map(({ command }) => command), writer.finish(), this.decode)
+  }
+
+  /** The state may have room although it seems full. The node checks once more when it has caught up. */
+  private refuse(proposal: Proposal<C>, operation: Operation<R>, refusal: Unavailable): void {
+    const refused = Exit.fail(refusal)
+    if (refusal.reason !== "Full" || operation.isChecked === true) return this.settle(operation, refused)
+    this.reads.read(
+      () => undefined,
+      (outcome) => {
+        if (Exit.isFailure(outcome)) return this.settle(operation, refused)
+        this.short.push(proposal, { ...operation, isChecked: true })
+        this.flushSoon()
+      },
+      "linearizable",
+      operation.deadline - this.port.now()
+    )
+  }
+
+  /** Returns why a command cannot be sent. */
+  private refusalOf(
+    { bytes, command }: Proposal<C>,
+    refusalOf: Refusals<C>,
+    reserved: number
+  ): Unavailable | undefined {
+    const { largestCommand } = this.options
+    const refusal = bytes.length > largestCommand.bytes
+      ? tooLarge(bytes.length, largestCommand)
+      : refusalOf?.(new Reader(bytes), command, reserved)
+    if (refusal === undefined) {
+      this.counters.largestCommandBytes = Math.max(this.counters.largestCommandBytes, bytes.length)
+    }
+    return refusal
+  }
+
+  private attempt(flight: Flight<C, R>): void {
+    const now = this.port.now()
+    const number = ++flight.attempts
+    if (number > 1) this.counters.retries++
+    flight.due = now + this.patience.of(number)
+    flight.open++
+    const verdict = this.port.request({
+      _tag: "Propose",
+      session: flight.session,
+      sequence: flight.sequence,
+      lowest: this.lowest(flight),
+      command: flight.batch
+    }, (reply) => this.onReply(flight, number, reply))
+    if (verdict === "accepted") return
+    flight.open--
+    flight.due = now + backoff(number)
+    if (verdict === "stopped") this.stop()
+    else this.refusal = "Overloaded"
+  }
+
+  /** The lowest sequence of its session that still waits. All lower ones were answered or given up. */
+  private lowest(flight: Flight<C, R>): number {
+    for (const other of this.flights) if (other.session === flight.session) return other.sequence
+    return flight.sequence
+  }
+
+  private onReply(flight: Flight<C, R>, attempt: number, reply: Reply<Results<R>> | undefined): void {
+    if (flight.isDone) return
+    switch (reply?._tag) {
+      case "Applied":
+        return this.applied(flight, reply.index, reply.result)
+      case "Readable": // the result was too large for a message, and this node has executed the command
+        return this.appliedHere(flight)
+      case "NotLeader":
+      case "Overloaded":
+        if (reply.forwarded !== true) flight.open-- // else it concerns only one copy of the request
+        this.refusal = reply._tag === "Overloaded" ? "Overloaded" : "NoLeader"
+        if (attempt === flight.attempts) flight.due = this.port.now() + backoff(attempt)
+        return
+      case "SessionExpired":
+        flight.open--
+        return this.expired(flight)
+      case "SessionSuperseded": // its results were evicted
+        return this.giveUp(flight, unknown("SessionExpired"))
+      default: // leadership lost, or the local node restarted: the command may be in the log
+        if (attempt === flight.attempts) flight.due = this.port.now() + backoff(attempt)
+    }
+  }
+
+  private appliedHere(flight: Flight<C, R>): void {
+    const sessions = this.port.state()?.sessions
+    const kept = sessions && keptOf(sessions, flight.session, flight.sequence)
+    if (kept !== undefined) this.applied(flight, kept.index, kept.result)
+    else flight.due = this.port.now() // the node restarts, or the session has ended
+  }
+
+  private applied(flight: Flight<C, R>, index: number, { results }: Results<R>): void {
+    this.end(flight)
+    this.patience.answered(this.port.now() - flight.begun)
+    this.reads.saw(index)
+    const { operations } = flight
+    const { copyOf } = this.port
+    for (let i = 0; i < operations.length; i++) {
+      const operation = operations[i]
+      if (operation === undefined) continue
+      const result = results[i] as R | Thrown // one result per command
+      this.settle(
+        operation,
+        result instanceof Thrown
+          ? Exit.die(defectOf(result))
+          : Exit.succeed(copyOf === undefined ? result : copyOf(result))
+      )
+    }
+    this.flushSoon()
+  }
+
+  /** The session has expired. This attempt was not executed. An earlier attempt may have been. */
+  private expired(flight: Flight<C, R>): void {
+    if (flight.session === this.session) this.session = undefined
+    if (flight.open > 0) return this.giveUp(flight, unknown("SessionExpired"))
+    this.end(flight)
+    const { operations } = flight
+    this.short.restore(
+      flight.proposals.filter((_, i) => operations[i] !== undefined),
+      operations.filter((operation) => operation !== undefined)
+    )
+    this.flushSoon()
+  }
+
+  private end(flight: Flight<C, R>): void {
+    flight.isDone = true
+    this.flights = this.flights.filter((other) => other !== flight)
+  }
+
+  private giveUp(flight: Flight<C, R>, outcome: Outcome<R>): void {
+    this.end(flight)
+    for (const operation of flight.operations) if (operation !== undefined) this.settle(operation, outcome)
+    this.flushSoon()
+  }
+
+  private settle(operation: Operation<R>, outcome: Outcome<R>): void {
+    this.pending--
+    operation.onDone(outcome)
+  }
+
+  private openSession(): void {
+    const now = this.port.now()
+    if (now < this.openDue) return
+    const attempt = ++this.openAttempts
+    this.openDue = now + this.patience.of(attempt)
+    const retryAt = (due: number) => {
+      if (attempt === this.openAttempts) this.openDue = due
+    }
+    const verdict = this.port.request({ _tag: "OpenSession" }, (reply) => {
+      if (this.session !== undefined) return
+      if (reply?._tag !== "SessionOpened") {
+        if (reply?._tag === "Overloaded" || reply?._tag === "NotLeader") {
+          this.refusal = reply._tag === "Overloaded" ? "Overloaded" : "NoLeader"
+        }
+        return retryAt(this.port.now() + backoff(attempt))
+      }
+      this.session = reply.session
+      this.sequence = 0
+      this.openAttempts = 0
+      this.openDue = 0
+      this.pump()
+    })
+    if (verdict === "stopped") this.stop()
+    else if (verdict === "overloaded") retryAt(now + backoff(attempt))
+  }
+
+  /** Handles deadlines and retries. */
+  tick(): void {
+    const now = this.port.now()
+    for (const flight of this.flights) {
+      if (!flight.isDone && flight.deadline <= now) this.expire(flight, now)
+      if (!flight.isDone && flight.due <= now) this.attempt(flight)
+    }
+    for (const operation of [...this.short.expire(now), ...this.long.expire(now)]) {
+      this.settle(operation, unavailable(this.refusal))
+    }
+    this.pump()
+    this.reads.tick(now)
+  }
+
+  private expire(flight: Flight<C, R>, now: number): void {
+    const outcome = flight.open > 0 ? unknown("Deadline") : unavailable(this.refusal)
+    const ended = flight.operations.filter((operation) => operation !== undefined && operation.deadline <= now)
+    flight.operations = flight.operations.map((operation) => ended.includes(operation) ? undefined : operation)
+    flight.deadline = earliest(flight.operations)
+    if (flight.deadline === Infinity) this.end(flight)
+    else if (flight.open === 0) this.shrink(flight)
+    for (const operation of ended) if (operation !== undefined) this.settle(operation, outcome)
+  }
+
+  /** Removes the commands that were given up from a batch that no node has, so that none is executed. */
+  private shrink(flight: Flight<C, R>): void {
+    const { operations } = flight
+    flight.proposals = flight.proposals.filter((_, i) => operations[i] !== undefined)
+    flight.batch = this.batchOf(flight.proposals)
+    flight.operations = operations.filter((operation) => operation !== undefined)
+  }
+
+  /** A leader was elected, or the node restarted. All waiting requests are repeated immediately. */
+  kick(): void {
+    for (const flight of this.flights) flight.due = 0
+    this.openDue = 0
+    this.reads.kick()
+    this.tick()
+  }
+
+  /** The node has permanently ended. */
+  stop(): void {
+    if (this.isStopped) return
+    this.isStopped = true
+    for (const flight of this.flights) {
+      if (flight.isDone) continue
+      this.giveUp(flight, flight.open > 0 ? unknown("Stopped") : unavailable("Stopped"))
+    }
+    for (const operation of [...this.short.expire(Infinity), ...this.long.expire(Infinity)]) {
+      this.settle(operation, unavailable("Stopped"))
+    }
+    this.reads.stop()
+  }
+}

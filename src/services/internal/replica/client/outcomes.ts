@@ -1,0 +1,21 @@
+/**
+ * How commands end that have no result.
+ *
+ * @internal
+ */
+import * as Exit from "effect/Exit"
+import { ApplyFailed, OutcomeUnknown, ResultUnreadable, Unavailable } from "../../../ReplicatedStateMachine.js"
+import type { Thrown } from "../batch.js"
+import { Unreadable } from "../batch.js"
+
+/** The defect of a command whose `apply` or result failed. */
+export const defectOf = (thrown: Thrown): ApplyFailed | ResultUnreadable =>
+  thrown instanceof Unreadable
+    ? new ResultUnreadable({ detail: thrown.detail })
+    : new ApplyFailed({ detail: thrown.detail })
+
+/** The command was not executed. */
+export const unavailable = (reason: Unavailable["reason"]) => Exit.fail(new Unavailable({ reason }))
+
+/** The command may have been executed. */
+export const unknown = (reason: OutcomeUnknown["reason"]) => Exit.fail(new OutcomeUnknown({ reason }))

@@ -1,0 +1,50 @@
+/**
+ * Control entries are entries of the log that a leader writes for the replicas themselves. They are batches without
+ * commands, execute nothing and have no revision.
+ *
+ * A mark identifies a position at which all replicas have the same state. It has no bytes, and old releases read it as
+ * an empty batch. Any other entry has bytes that old releases refuse, and is proposed only if every member knows it.
+ *
+ * @internal
+ */
+import { CodecError, Reader, Writer } from "../../../network/Codec.js"
+import { Batch } from "./batch.js"
+
+export type Control =
+  /** The states at this position are compared. */
+  | { readonly _tag: "Mark" }
+  /**
+   * From here on `apply` receives this version, unless a higher one is in force. `migrations` are the versions up to it
+   * that begin with a migration.
+   */
+  | { readonly _tag: "Version"; readonly version: number; readonly migrations?: ReadonlyArray<number> }
+
+/** Releases without migrations refuse the second kind. */
+const VERSION = 1
+const MIGRATIONS = 2
+
+/** The batch with a control entry. */
+export const controlBatch = (control: Control): Batch<never> => {
+  const writer = new Writer(16)
+  if (control._tag === "Version") {
+    const { migrations = [], version } = control
+    writer.u8(migrations.length === 0 ? VERSION : MIGRATIONS)
+    for (const number of [version, ...migrations]) writer.varint(number)
+  }
+  return new Batch<never>([], writer.finish(), () => [])
+}
+
+/** The control entry of a batch without commands. Throws `CodecError` for one that this release does not know. */
+export const controlOf = (bytes: Uint8Array): Control => {
+  if (bytes.length === 0) return { _tag: "Mark" }
+  const reader = new Reader(bytes)
+  const kind = reader.u8()
+  if (kind !== VERSION && kind !== MIGRATIONS) {
+    throw new CodecError({ reason: `a control entry of kind ${kind}, which a later release wrote`, offset: -1 })
+  }
+  const version = reader.varint()
+  if (kind === VERSION) return { _tag: "Version", version }
+  const migrations: Array<number> = []
+  while (reader.remaining > 0) migrations.push(reader.varint())
+  return { _tag: "Version", version, migrations }
+}

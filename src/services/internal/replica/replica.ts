@@ -1,0 +1,232 @@
+/**
+ * A replica over any consensus algorithm (`algorithm.ts`). It consists of these parts:
+ *
+ * | part | job |
+ * |---|---|
+ * | `Host` | the node that runs the protocol |
+ * | `Client` | proposes commands, and reads |
+ * | `Feed` | the executed commands, for watchers |
+ * | `Keeping` | the images of the state |
+ * | `Oversight` | compares the states of the members |
+ * | `Repair` | replaces a damaged state by that of another member |
+ * | `Standing`, `Logbook`, `Changes` | the status, also as log messages and as a stream |
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import type { ActorSystem } from "../../../actor/ActorSystem.js"
+import type { Reason } from "../../../actor/DeathWatch.js"
+import type { NodeId } from "../../../core/NodeId.js"
+import { Network } from "../../../network/Network.js"
+import { RecoveryFailed } from "../../../node/NodeError.js"
+import * as Node from "../../../node/ProtocolNode.js"
+import type { Storage } from "../../../storage/Storage.js"
+import * as Durations from "../../../time/Durations.js"
+import type { Machine, Replica, StartError } from "../../ReplicatedStateMachine.js"
+import type { Algorithm, Replicating, Settings } from "./algorithm.js"
+import type { Capacity } from "./client/Capacity.js"
+import { make as makeCapacity } from "./client/Capacity.js"
+import { Feed } from "./client/Feed.js"
+import { clientOf } from "./client/proposing.js"
+import { Alarm, ticking } from "./client/ticking.js"
+import { oversee } from "./divergence/oversight.js"
+import { condemn } from "./divergence/verdict.js"
+import { Host } from "./host.js"
+import { clusterOf, nodeOptionsOf } from "./hosting.js"
+import type { Repair } from "./repair/Repair.js"
+import { make as makeRepair, refusingJournal } from "./repair/Repair.js"
+import { replicaOf } from "./serving.js"
+import type { Keeping } from "./snapshot/keeping.js"
+import { make as makeKeeping } from "./snapshot/keeping.js"
+import { Logbook } from "./status/logbook.js"
+import { haltOf } from "./status/obstacle.js"
+import { Readiness } from "./status/Readiness.js"
+import { Standing } from "./status/standing.js"
+import { Changes } from "./status/statusChanges.js"
+import { leave } from "./stopping.js"
+import { guarded } from "./upgrade/guard.js"
+import { declaredOnly } from "./upgrade/undeclared.js"
+import { rollbackObstacles } from "./upgrade/upgrading.js"
+
+/** Starts the replica of this node. */
+export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
+  settings: Settings,
+  machine: Machine<S, C, R>,
+  algorithmOf: (capacity: Capacity) => Algorithm<P>
+): Effect.Effect<Replica<S, C, R>, StartError, ActorSystem | Network | Storage | Scope.Scope> =>
+  Effect.gen(function*() {
+    const now = yield* Durations.makeStopwatch
+    const capacity = yield* makeCapacity(settings)
+    const algorithm = algorithmOf(capacity)
+    if (algorithm.isSelfChecking) yield* assertProvable(settings, machine, algorithm)
+    const host = new Host<P>(algorithm)
+    const feed = new Feed<C, R>(settings.watchCapacity).copying(machine)
+    const alarm = new Alarm()
+    const client = clientOf(settings, machine, algorithm, capacity, host, {
+      alarm,
+      now,
+      onDoubt: () => keeping.measure()
+    })
+    const readiness = new Readiness(algorithm.isAdministrable === true)
+    const standing = new Standing(
+      settings,
+      algorithm,
+      host,
+      (whole) => ({
+        rollbackObstacles: obstaclesOf(machine, algorithm, whole),
+        version: whole.machine.version,
+        catchUp: keeping.progress(),
+        versionChange: oversight?.versionChange(whole.machine.version),
+        divergence: oversight?.divergence,
+        sizes: { ...capacity.sizes(client.counters.largestCommandBytes), ...machine.disk?.sizes() }
+      }),
+      () => ({ repair: repair?.status, problem: repair?.problem(keeping.progress()?.problem) }),
+      readiness
+    )
+    const { status } = standing
+    const runtime = yield* Effect.runtime<never>()
+    const named = { node: settings.node, machine: machine.name }
+    const logbook: Logbook = new Logbook(runtime, named, status, now, settings.attemptMillis)
+    const port = { node: settings.node, disk: machine.disk, limits: capacity.limits, logbook, now }
+    const repair: Repair<S, C, R, P> | undefined = yield* makeRepair<S, C, R, P>(algorithm, host, port)
+    const changes = new Changes(status, () => client.kick())
+    const oversight = algorithm.isSelfChecking ? undefined : yield* oversee(machine, {
+      node: settings.node,
+      members: host.members,
+      isLeader: host.isLeader,
+      state: () => host.state()?.machine,
+      links: host.links,
+      order: (entry) => client.order(entry),
+      halt: host.crash,
+      alarm: (text) => logbook.alarm(text),
+      now
+    })
+    const keeping: Keeping = yield* makeKeeping(machine, algorithm, capacity, host, { ...port, status, client })
+    const node = yield* Effect.provideService(
+      Node.make(nodeOptionsOf(settings, machine, algorithm, {
+        feed,
+        keeping,
+        oversight,
+        readiness,
+        repair,
+        onBatch: (state) => {
+          repair?.see()
+          if (repair?.isDamaged() !== true) client.reads.advanced(state.applied)
+          keeping.see(state)
+          readiness.see(state.applied, state.arrived?.snapshot.index, algorithm.waiting?.(state))
+          machine.disk?.see(state.machine.state)
+          const leadership = standing.relied(algorithm.leadership(state))
+          changes.see(leadership)
+          logbook.see(leadership)
+          capacity.see(client.counters.largestCommandBytes, (text) => logbook.warn(text), keeping.measure)
+        },
+        onLifeEnd: () => {
+          keeping.forget()
+          repair?.forget()
+          changes.publish()
+        }
+      })),
+      Network,
+      declaredOnly(yield* Network, algorithm.layout, (text) => logbook.alarm(text))
+    ).pipe(Effect.catchTag("StorageCorrupt", (error) => repair === undefined ? error : refusingJournal(error)))
+    host.runs(node, now())
+    yield* repair?.started ?? machine.disk?.check(node.unsafeState()?.machine.state) ?? Effect.void
+    feed.begin(node.unsafeState()?.machine.revision ?? 0)
+    yield* warnOfUnknown(settings, status().members.map((member) => member.node))
+    const stop = Effect.sync(() => {
+      standing.isStopped = true
+      client.stop()
+      feed.close()
+      changes.publish()
+    })
+    yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeping), stop))
+    // a stop waits until the data have the verdict
+    yield* afterEnd(node.await, standing, () => Effect.zipRight(condemned(settings, machine, oversight), stop))
+    yield* Effect.forkScoped(ticking(alarm, client))
+    const replica = replicaOf(settings, algorithm, { changes, client, feed, node, status })
+    return yield* guarded(replica, machine, settings, { isSaving: keeping.isSaving, host, status, now })
+  })
+
+/** When the node has ended, notes why, and runs `finish` without interruption. */
+const afterEnd = <R>(
+  end: Effect.Effect<{ readonly reason: Reason }>,
+  standing: { halt: string | undefined },
+  finish: () => Effect.Effect<void, never, R>
+) =>
+  Effect.forkScoped(Effect.uninterruptibleMask((restore) =>
+    Effect.flatMap(restore(end), ({ reason }) => {
+      standing.halt = haltOf(reason)
+      return finish()
+    })
+  ))
+
+const obstaclesOf = <S, C, R, P extends Replicating<S, C, R>>(
+  { later }: Machine<S, C, R>,
+  algorithm: Algorithm<P>,
+  whole: P["state"]
+): ReadonlyArray<string> =>
+  rollbackObstacles(
+    algorithm.layout,
+    whole.machine.version,
+    algorithm.images?.isUsed === true,
+    later?.state(whole.machine.state) ?? algorithm.later?.(whole)
+  )
+
+/** Refuses what an algorithm that proves its states cannot run. */
+const assertProvable = <S, C, R>(
+  { node }: Settings,
+  { disk, migration }: Machine<S, C, R>,
+  { name }: { readonly name: string }
+): Effect.Effect<void, RecoveryFailed> => {
+  if (disk === undefined && migration === undefined) return Effect.void
+  const detail = disk !== undefined
+    ? `${name} proves its states, and cannot keep them on disk; use Raft or Multi-Paxos`
+    : `${name} keeps version 1 of a machine in force, so a migration would never run; begin a new cluster with the ` +
+      "migrated state as `initial`"
+  return new RecoveryFailed({ node, detail, isHalted: true })
+}
+
+/** The list of a restart may have nodes that the data do not know. */
+const warnOfUnknown = (
+  { node, nodes }: Pick<Settings, "node" | "nodes">,
+  members: ReadonlyArray<NodeId>
+): Effect.Effect<void> => {
+  const others = nodes.filter((id) => !members.includes(id))
+  return members.length === 0 || others.length === 0 ? Effect.void : Effect.logWarning(
+    `${node}: its data do not have ${others.join(", ")} as members, and a restart adds none; add ` +
+      "members while the cluster runs"
+  )
+}
+
+/** What the node does before it stops. */
+const leaving = <S, C, R, P extends Replicating<S, C, R>>(
+  { isBehind }: Pick<Algorithm<P>, "isBehind">,
+  host: Host<P>,
+  { last }: Keeping
+): Effect.Effect<void> =>
+  isBehind === undefined ? Effect.void : leave({
+    ask: host.request,
+    leads: host.isLeader,
+    isBehind: () => {
+      const state = host.state()
+      return state !== undefined && isBehind(state)
+    },
+    applied: () => host.state()?.applied ?? 0,
+    imaging: last
+  })
+
+/** Writes the verdict about the state of this node into its data, if there is one. */
+const condemned = (
+  settings: Settings,
+  machine: { readonly name: string },
+  oversight: { readonly verdict: string | undefined } | undefined
+): Effect.Effect<void, never, Storage> => {
+  if (oversight?.verdict === undefined) return Effect.void
+  const { node } = settings
+  return Effect.catchAll(
+    condemn({ node, cluster: clusterOf(settings, machine), journal: machine.name }, oversight.verdict),
+    (error) =>
+      Effect.logError(`${node}: could not mark its data as unusable, so it may start from them again: ${error.message}`)
+  )
+}

@@ -1,0 +1,163 @@
+/**
+ * How a replica keeps its state outside of the protocol: it makes the images of its snapshots, restores those of other
+ * nodes, and measures the state.
+ *
+ * ```
+ * SnapshotDue     --> make the image    --> SnapshotMade
+ * SnapshotArrived --> restore the image --> SnapshotRestored | SnapshotLost
+ * ```
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import type { NodeId } from "../../../../core/NodeId.js"
+import type { Kind } from "../../../../protocols/pbft/Digests.js"
+import type { Status } from "../../../ReplicaStatus.js"
+import type { Machine } from "../../../StateMachine.js"
+import type { Algorithm, Replicating } from "../algorithm.js"
+import { CheckpointDigests } from "../algorithms/checkpointDigests.js"
+import { imageCodec } from "../applying.js"
+import type { Batch } from "../batch.js"
+import type { Capacity } from "../client/Capacity.js"
+import type { Client } from "../client/Client.js"
+import { controlBatch } from "../control.js"
+import { lacksPages, readPages } from "../divergence/report.js"
+import type { Host } from "../host.js"
+import type { Logbook } from "../status/logbook.js"
+import { PromptSnapshot } from "../upgrade/PromptSnapshot.js"
+import { stageAt } from "../upgrade/stages.js"
+import type { Arrivals } from "./arrivals.js"
+import * as Arriving from "./arrivals.js"
+import type { Imaging } from "./imaging.js"
+import { make as makeMeasure } from "./measuring.js"
+import { PagedImages } from "./pagedImages.js"
+import * as Snapshots from "./snapshots.js"
+
+/** The functions of its replica that it uses, apart from the node. */
+export interface Port {
+  readonly node: NodeId
+  readonly status: () => Status
+  readonly client: Pick<Client<unknown, unknown, unknown>, "order">
+  readonly logbook: Pick<Logbook, "tell" | "warn">
+  readonly now: () => number
+}
+
+export interface Keeping extends Pick<Arrivals, "progress" | "received"> {
+  /** Called for each event of the protocol that is not the execution of a command. */
+  readonly heard: (event: { readonly _tag: string }) => void
+  /** Called for each batch of commands that was executed. */
+  readonly applied: (index: number, batch: Pick<Batch<unknown>, "foreign">) => void
+  /** Called with the state after each batch of steps. */
+  readonly see: (
+    state: Pick<Replicating<unknown, unknown, unknown>["state"], "applied" | "arrived" | "machine">
+  ) => void
+  /** Whether calls wait for the snapshot of values that this node has converted. */
+  readonly isSaving: () => boolean
+  /** Called when a lifetime of the node has ended. */
+  readonly forget: () => void
+  /** Measures the state, because its size is uncertain. */
+  readonly measure: () => void
+  /** The image that is made before a stop. */
+  readonly last: Pick<Imaging<never, never, unknown>, "hurry" | "isComplete">
+}
+
+export const make = <S, C, R, P extends Replicating<S, C, R>>(
+  machine: Machine<S, C, R>,
+  { images = new PagedImages(), isSelfChecking, keep, layout }: Pick<
+    Algorithm<P>,
+    "images" | "isSelfChecking" | "keep" | "layout"
+  >,
+  { limits, size }: Capacity,
+  host: Host<P>,
+  { client, logbook, node, now, status }: Port
+): Effect.Effect<Keeping, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const { crash, links, request } = host
+    const members = () => status().members
+    const prompt = new PromptSnapshot({
+      request,
+      commitIndex: () => {
+        const { commitIndex, leader } = status()
+        return leader === undefined ? undefined : commitIndex
+      },
+      extendLog: () => void client.order(controlBatch({ _tag: "Mark" })),
+      now
+    })
+    const noteUnsaved = () => {
+      const unsaved = host.state()?.arrived === undefined ? layout.takeUnsaved() : undefined
+      if (unsaved !== undefined && isSelfChecking !== true) prompt.need(unsaved) // signed snapshots have fixed places
+    }
+    let stage: { readonly until: number } | undefined
+    const answered = (index: number, isKept: boolean) => isKept ? prompt.kept(index) : prompt.abandoned()
+    const mayPage = () => readPages(members(), node, links())
+    const mayUseTree = (kind: Kind) =>
+      images.threshold < Infinity &&
+      (mayPage() || (kind === "Tree" && !members().some((member) => lacksPages(links(), member.node))))
+    const digests = isSelfChecking === true
+      ? new CheckpointDigests(imageCodec(machine), mayUseTree, limits.snapshotBytes)
+      : undefined
+    const imaging = yield* Snapshots.make(
+      machine,
+      layout,
+      images,
+      size,
+      { request, crash, answered, mayPage, now },
+      digests
+    )
+    const arrivals = yield* Arriving.make(
+      machine,
+      layout,
+      images,
+      size,
+      {
+        request,
+        crash,
+        links,
+        members,
+        limits,
+        tell: (text) => logbook.tell(text),
+        warn: (text) => logbook.warn(text),
+        now
+      },
+      digests
+    )
+    const measure = yield* makeMeasure(machine, size, () => {
+      keep?.()
+      return host.state()
+    }, now)
+    return {
+      heard: (event) => {
+        if (event._tag === "SnapshotInstalled") prompt.abandoned()
+        digests?.heard(event)
+        imaging.heard(event)
+        arrivals.heard(event)
+      },
+      applied: (index, { foreign }) => {
+        if (foreign?.isConverted === true) prompt.noteFilled(index)
+        imaging.applied = index
+      },
+      see: ({ applied, arrived, machine: { version } }) => {
+        // a replay would run the migration of the release that replays
+        if (stage !== undefined && version >= stage.until) prompt.need({ reason: "Converted", index: applied })
+        stage = stageAt(machine, version)
+        arrivals.see(arrived?.snapshot.index, applied)
+        noteUnsaved()
+        prompt.see(applied)
+      },
+      isSaving: () => {
+        noteUnsaved()
+        return prompt.isSaving
+      },
+      forget: () => {
+        prompt.forget()
+        imaging.forget()
+        arrivals.forget()
+        size.begin()
+      },
+      received: arrivals.received,
+      progress: arrivals.progress,
+      measure,
+      last: imaging
+    }
+  })

@@ -1,0 +1,40 @@
+/**
+ * Tells a snapshot of a state on disk from one of a state in memory. A node with the other kind of store cannot read
+ * it, and must not take it for damage.
+ *
+ * @internal
+ */
+import * as Either from "effect/Either"
+import { Reader } from "../../../../network/Codec.js"
+import { NodeHalted } from "../../../../node/NodeError.js"
+import type { Machine } from "../../../StateMachine.js"
+import { headCodec, imageCodec } from "../applying.js"
+import { isHeldNext } from "../disk/diskHost.js"
+import { isReference } from "./pagedImages.js"
+
+/** The node must be started with the other kind of store. */
+export class OtherStore extends NodeHalted {}
+
+export const needsDisk = "the snapshot is that of a state on disk, and this node keeps its state in memory; start it " +
+  "with --store disk (in a program: DiskKeyValue or DiskState)"
+
+const needsMemory = "the snapshot is that of a state in memory, and this node keeps its state on disk; start it " +
+  "with --store memory (in a program: KeyValue or ReplicatedStateMachine)"
+
+/** Throws `OtherStore` if the data of a snapshot belong to the other kind of store. */
+export const assertSameStore = <S, C, R>(machine: Machine<S, C, R>, data: Uint8Array | undefined): void => {
+  if (data === undefined) return
+  const reader = new Reader(data)
+  const isPaged = isReference(data)
+  // the reading of the image reports a head that cannot be read
+  if (!isPaged && Either.isLeft(Either.try(() => headCodec(machine).decode(reader)))) return
+  const isOnDisk = !isPaged && isHeldNext(reader)
+  if (machine.disk !== undefined && !isOnDisk) throw new OtherStore({ detail: needsMemory })
+  // a codec that was written by hand may begin with any bytes
+  if (
+    machine.disk === undefined && isOnDisk &&
+    Either.isLeft(Either.try(() => imageCodec(machine).decode(new Reader(data))))
+  ) {
+    throw new OtherStore({ detail: needsDisk })
+  }
+}

@@ -1,0 +1,84 @@
+/**
+ * Why a replica cannot serve, as a sentence for the operator.
+ *
+ * @internal
+ */
+import * as Cause from "effect/Cause"
+import type { Reason } from "../../../../actor/DeathWatch.js"
+import type { NodeId } from "../../../../core/NodeId.js"
+import * as Quorum from "../../../../core/Quorum.js"
+import type { Endpoint } from "../../../../network/Network.js"
+import { NodeHalted } from "../../../../node/NodeError.js"
+import type { Status } from "../../../ReplicatedStateMachine.js"
+
+/** What a node waits for before it takes part. */
+export type Waiting =
+  /** The cluster is new. This number of other members must answer, and these have not. */
+  | { readonly _tag: "Members"; readonly needed: number; readonly silent: ReadonlyArray<NodeId> }
+  /** The cluster already runs, according to these nodes or to the options of this one. */
+  | { readonly _tag: "Admission"; readonly by: ReadonlyArray<NodeId>; readonly isMember: boolean }
+  /** The node cannot reach the shared log. */
+  | { readonly _tag: "Log"; readonly problem: string }
+
+type Links = Pick<Endpoint<never>, "hasAddress" | "reachable">
+
+const connectedTo = (node: NodeId, links: Links | undefined) => (id: NodeId): boolean =>
+  id === node || links?.reachable(id) === true
+
+/**
+ * The leadership that a client may rely on. PBFT has a primary in every view, even if nothing can be decided. It counts
+ * as the leader only while this node can reach the quorum.
+ */
+export const whileConnected = <L extends Pick<Status, "leader" | "role">>(
+  known: L,
+  quorum: Quorum.Quorum | undefined,
+  node: NodeId,
+  links: Links | undefined
+): L =>
+  known.leader === undefined || quorum === undefined || Quorum.vote(quorum, connectedTo(node, links)) === "Won"
+    ? known
+    : { ...known, leader: undefined, role: "candidate" }
+
+/** Returns `undefined` if the node knows a leader. `quorum` decides; by default it is the majority of the voters. */
+export const obstacleOf = (
+  { leader, members, node, role }: Omit<Status, "problem">,
+  waiting: Waiting | undefined,
+  links: Links | undefined,
+  quorum?: Quorum.Quorum
+): string | undefined => {
+  if (role === "stopped") return "the node has stopped"
+  if (role === "restarting" || links === undefined) return "the node restarts from its storage"
+  if (leader !== undefined) return undefined
+  if (waiting?._tag === "Log") return waiting.problem
+  const isConnected = connectedTo(node, links)
+  const name = (id: NodeId) =>
+    isConnected(id) ? id : `${id} (${links.hasAddress?.(id) === false ? "no address" : "not connected"})`
+  const names = (ids: ReadonlyArray<NodeId>) => ids.map(name).join(", ")
+  if (waiting?._tag === "Members") {
+    const count = waiting.needed === 1 ? "one other member has" : `${waiting.needed} other members have`
+    return `waiting for ${names(waiting.silent)}: the cluster is new, and begins when ${count} answered`
+  }
+  if (waiting?._tag === "Admission") {
+    const hint = waiting.isMember ? `: this node has a new disk, and they run already; ${compare}` : ""
+    return `waiting until the leader of ${names(waiting.by)} admits this node${hint}`
+  }
+  const voters = members.filter((member) => member.role !== "learner").map((member) => member.node)
+  const isCut = Quorum.vote(quorum ?? Quorum.majority(voters), isConnected) === "Lost"
+  return isCut
+    ? `no ${quorum === undefined ? "majority" : "quorum"}: ${names(voters.filter((id) => !isConnected(id)))}`
+    : `no leader is elected, although ${
+      names(voters.filter((id) => id !== node && isConnected(id)))
+    } can be reached; ${compare}`
+}
+
+const compare = "if this lasts, compare the lists of nodes that the members were started with"
+
+/** Returns why a node has stopped without a request, if it did: for example, its disk is full. */
+export const haltOf = (reason: Reason): string | undefined => {
+  if (reason._tag !== "Failed") return undefined
+  const defects = [...Cause.defects(reason.cause)]
+  const halted = defects.find((defect) => defect instanceof NodeHalted)
+  if (halted !== undefined) return halted.message
+  const error = defects.find((defect) => defect instanceof Error)
+  return error && `the node has stopped: ${error.message}`
+}

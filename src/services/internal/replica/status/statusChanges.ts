@@ -1,0 +1,50 @@
+/**
+ * The status of a replica as a stream.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import type { NodeId } from "../../../../core/NodeId.js"
+import type { Status } from "../../../ReplicaStatus.js"
+
+/** Notifies the listeners when the role, the term or the leader changes. */
+export class Changes {
+  private readonly listeners = new Set<(status: Status) => void>()
+  private role: string | undefined
+  private term = 0
+  private leader: NodeId | undefined
+
+  constructor(private readonly status: () => Status, private readonly onLeader: () => void) {}
+
+  see({ leader, role, term }: Pick<Status, "leader" | "role" | "term">): void {
+    if (role === this.role && term === this.term && leader === this.leader) return
+    const isNew = leader !== undefined && leader !== this.leader
+    this.role = role
+    this.term = term
+    this.leader = leader
+    if (isNew) this.onLeader()
+    this.publish()
+  }
+
+  publish(): void {
+    if (this.listeners.size === 0) return
+    const status = this.status()
+    if (status.role === "restarting") this.role = undefined
+    for (const listener of this.listeners) listener(status)
+  }
+
+  readonly stream: Stream.Stream<Status> = Stream.asyncPush<Status>((emit) =>
+    Effect.acquireRelease(
+      Effect.sync(() => {
+        const listener = (status: Status) => {
+          emit.single(status)
+          if (status.role === "stopped") emit.end()
+        }
+        this.listeners.add(listener)
+        listener(this.status())
+        return listener
+      }),
+      (listener) => Effect.sync(() => this.listeners.delete(listener))
+    ), { bufferSize: 64, strategy: "sliding" })
+}

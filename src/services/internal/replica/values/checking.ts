@@ -1,0 +1,79 @@
+/**
+ * Checks the state and the result that a command produces, so that a replica can store what it acknowledges.
+ *
+ * Earlier releases execute a command without this check. Their logs must give the same state again, and their replicas
+ * the same state as ours. So the log says for each batch whether it is checked, and a client asks for the check only if
+ * every member has it. The client says so by the sequence of the batch: earlier releases store and forward any
+ * sequence, and the signatures of PBFT cover it.
+ *
+ * @internal
+ */
+import { conform, isChecked, misfitIn } from "../../../../codec/conformance/conformance.js"
+import { Misfit, nothing, Walk } from "../../../../codec/conformance/Walk.js"
+import type { Machine } from "../../../StateMachine.js"
+import { warningOf } from "./Warnings.js"
+
+/** The first version of the network protocol whose replicas check their batches. */
+export const firstChecking = 5
+
+/** Sequences alternate between unchecked and checked in ranges of this length. At 100,000 batches a second, one lasts 22 years. */
+const range = 2 ** 46
+
+export const isCheckedAt = (sequence: number): boolean => Math.floor(sequence / range) % 2 === 1
+
+/** Returns the next sequence of a session. After 127 changes, all further batches are checked. */
+export const sequenceAfter = (last: number, isChecked: boolean): number => {
+  const next = (Math.floor(last / range) + 1) * range
+  return isCheckedAt(last) === isChecked || !Number.isSafeInteger(next) ? last + 1 : next
+}
+
+/** Whether a check could change anything. A state on disk has a check of its own. */
+export const needsCheck = <S, C, R>({ disk, result, state }: Machine<S, C, R>): boolean =>
+  disk === undefined && [isChecked(state), isChecked(result)].includes(true) // also prepares both codecs
+
+type Applying<S, C, R> = Pick<Machine<S, C, R>, "apply" | "applyAll" | "name">
+
+/**
+ * Returns functions that give the states and results as they are after encoding and decoding. They throw for those that
+ * have no encoding.
+ */
+export const checking = <S, C, R>(machine: Machine<S, C, R>): Applying<S, C, R> => {
+  const { apply, applyAll, name, result, state } = machine
+  const warn = warningOf(machine)
+  const stateOf = (after: S, before: S, revision: number | undefined): S => {
+    try {
+      // `initial` has not been checked
+      return conform(state, after, revision === 1 ? nothing : before, new Walk("state", warn))
+    } catch (error) {
+      // the repair of a state that an unchecked command has left may take several commands
+      if (error instanceof Misfit && isRepair(after, before, revision)) return after
+      throw explained(error)
+    }
+  }
+  const isRepair = (after: S, before: S, revision: number | undefined): boolean =>
+    misfitIn(state, before, revision === 1 ? nothing : after) !== undefined
+  const resultOf = (one: R): R => {
+    try {
+      return conform(result, one, nothing, new Walk("result"))
+    } catch (error) {
+      throw explained(error)
+    }
+  }
+  return {
+    name,
+    apply: (before, command, version, revision) => {
+      const [after, one] = apply(before, command, version, revision)
+      return [stateOf(after, before, revision), resultOf(one)]
+    },
+    applyAll: applyAll && ((before, commands, version, revision, series) => {
+      // a draft of the series would change `before`, which is compared, and which remains if the check fails
+      const [after, all] = applyAll(before, commands, version, revision, isChecked(state) ? {} : series)
+      return [stateOf(after, before, revision), all.map(resultOf)]
+    })
+  }
+}
+
+const explained = (error: unknown): unknown =>
+  error instanceof Misfit
+    ? new TypeError(`the command produced a value that cannot be stored: ${error.message}`)
+    : error

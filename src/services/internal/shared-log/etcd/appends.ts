@@ -1,0 +1,250 @@
+/**
+ * Appends to a log in etcd.
+ *
+ * The key `head` names the last batch of entries. An append compares the head that it knows, and writes the next batch
+ * and the new head, in one transaction. So a repeated request finds another head and has no effect, and its batch,
+ * whose name is unique, shows whether the first one was executed.
+ *
+ * One transaction is under way at a time, and appends that come meanwhile share the next one.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as FiberSet from "effect/FiberSet"
+import type * as Scope from "effect/Scope"
+import { Writer } from "../../../../network/Bytes.js"
+import type { Appended, Limits, Log } from "../../../SharedLog.js"
+import { type LogError, LogOutcomeUnknown, type LogRefused } from "../../../SharedLogError.js"
+import { appendBy } from "../directAppend.js"
+import { engine, type EtcdClient, refusal, Unanswered, unavailable, unknownOr } from "./client.js"
+import { type Keys, nameAt, positionOf } from "./keys.js"
+import { News } from "./news.js"
+import { countOf, exists, get, is, put, textOf, type Txn, type TxnResponse } from "./requests.js"
+import { type View, viewed } from "./view.js"
+
+interface Waiting {
+  readonly entries: ReadonlyArray<Uint8Array>
+  readonly bytes: number
+  /** Answers the caller. */
+  readonly resume: (answer: Exit.Exit<Appended, LogError | LogOutcomeUnknown>) => void
+}
+
+export const formatVersion = 1
+
+/**
+ * After a conflict, this number of transactions also read the head if their comparison fails. Other transactions leave
+ * that to a second request, which saved 0.2 of 3.4 ms for each of them in one trial.
+ */
+const contendedAppends = 32
+
+/** The result is valid until the writer is used again. */
+const encode = (group: ReadonlyArray<Waiting>, writer: Writer): Uint8Array => {
+  writer.reset()
+  writer.u8(formatVersion)
+  for (const { entries } of group) for (const entry of entries) writer.blob(entry)
+  return writer.bytes.subarray(0, writer.length)
+}
+
+/** The position before the first entry of a batch that was written. */
+type Outcome = Exit.Exit<number, LogError | LogOutcomeUnknown>
+
+/**
+ * Returns a function that writes the entries of a group as the next batch, and one that ends its request. A fiber is
+ * needed only after a conflict or a failure.
+ */
+const committing = (
+  client: EtcdClient,
+  keys: Keys,
+  view: View,
+  own: string,
+  news: News,
+  run: (effect: Effect.Effect<void>) => void
+) => {
+  /** As the next append expects it. */
+  let head: string | undefined
+  let batches = 0
+  /** The number of appends until the log counts as uncontended again. */
+  let contended = 1
+  let abort = (): void => {}
+
+  const commit = (value: Uint8Array, count: number, onDone: (outcome: Outcome) => void): void => {
+    const before = positionOf(head)
+    const batch = nameAt(before + count, `${own}-${batches++}`)
+    const { check, operations } = view.look()
+    const looks = () => [...operations(), exists(keys.batches + batch)]
+    const isContended = contended > 0
+    const told = news.with(batch, isContended)
+    const wrote = (): void => {
+      news.written(batch, told !== undefined)
+      if (isContended) contended--
+      head = batch
+      view.saw(batch)
+    }
+    /** Succeeds with whether the batch was written. */
+    const conclude = (written: TxnResponse): Effect.Effect<boolean, LogError | LogOutcomeUnknown> =>
+      Effect.gen(function*() {
+        if (written.succeeded) {
+          wrote()
+          return true
+        }
+        contended = contendedAppends
+        const answer = isContended ? written : yield* lookAfter(client, written, looks())
+        const now = yield* check(answer)
+        head = now.head
+        if (!written.isRepeated) return false
+        if (countOf(answer, viewed) > 0) return true // an earlier try of this request has written it
+        if (now.floor < before + count) return false
+        return yield* new LogOutcomeUnknown({ engine, detail: "the log has been compacted at this position" })
+      })
+    abort = client.tryTxn({
+      compare: [is(keys.head, head)],
+      success: [put(keys.head, batch), put(keys.batches + batch, value), ...(told === undefined ? [] : [told])],
+      ...(isContended && { failure: looks() })
+    }, (rest) => {
+      if (isSucceeded(rest)) {
+        wrote()
+        return onDone(Exit.succeed(before))
+      }
+      const written = Effect.mapError(
+        whenFull(client, keys, batch, rest),
+        (error) => error._tag === "Unanswered" ? unknownOr(error) : error
+      )
+      run(
+        Effect.map(
+          Effect.exit(Effect.flatMap(written, conclude)),
+          (exit) => Exit.isSuccess(exit) && !exit.value ? commit(value, count, onDone) : onDone(Exit.as(exit, before))
+        )
+      )
+    })
+  }
+  return { commit, abort: () => abort() }
+}
+
+const isSucceeded = (rest: Effect.Effect<TxnResponse, unknown>): boolean =>
+  Exit.isExit(rest) && Exit.isSuccess(rest) && (rest.value as TxnResponse).succeeded
+
+export const makeAppend = (
+  client: EtcdClient,
+  keys: Keys,
+  view: View,
+  limits: Limits,
+  /** The name of this client. */
+  own: string
+): Effect.Effect<Log["append"], never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const waiting: Array<Waiting> = []
+    /** The appends of the transaction that is under way. */
+    let sent: ReadonlyArray<Waiting> = []
+    let isBusy = false
+    const writer = new Writer()
+    /** Set when the Scope has closed. */
+    let closed: Outcome | undefined
+    const fork = yield* FiberSet.makeRuntime<never, void, never>()
+    const run = (effect: Effect.Effect<void>): void => {
+      if (closed === undefined) fork(effect)
+    }
+    const news = new News(keys.news + own, client.now, (told) => run(Effect.ignore(client.txn({ success: [told] }))))
+    const { abort, commit } = committing(client, keys, view, own, news, run)
+
+    const next = (): void => {
+      isBusy = waiting.length > 0
+      if (!isBusy) return
+      sent = take(waiting, limits)
+      try {
+        commit(encode(sent, writer), sent.reduce((sum, { entries }) => sum + entries.length, 0), done)
+      } catch (defect) {
+        done(Exit.die(defect))
+      }
+    }
+    const done = (outcome: Outcome): void => {
+      const group = sent
+      sent = []
+      // a caller waits only once for an etcd that does not answer
+      const others = Exit.isSuccess(outcome) ? undefined : waiting.splice(0)
+      setImmediate(next) // a caller that was answered can append again before the next request leaves
+      answer(group, outcome)
+      if (others !== undefined) answer(others, Exit.fail(unavailable({ detail: "the request before this one failed" })))
+    }
+    yield* Effect.addFinalizer(() =>
+      Effect.map(Effect.fiberId, (id) => {
+        const all = [...sent, ...waiting.splice(0)]
+        sent = []
+        closed = Exit.interrupt(id)
+        abort()
+        news.close()
+        answer(all, closed)
+      })
+    )
+
+    return appendBy((entries, resume) => {
+      const bytes = entries.reduce((sum, { length }) => sum + length, 0)
+      const asked = { entries, bytes, resume }
+      if (closed !== undefined) answer([asked], closed)
+      else if (entries.length > limits.appendEntries || bytes > limits.appendBytes) {
+        const most = `an append holds at most ${limits.appendEntries} entries and ${limits.appendBytes} bytes`
+        resume(Exit.fail(refusal("TooLarge", `${entries.length} entries with ${bytes} bytes: ${most}`)))
+      } else {
+        waiting.push(asked)
+        if (!isBusy) queueMicrotask(next)
+        isBusy = true
+      }
+      return () => {
+        const at = waiting.indexOf(asked)
+        if (at >= 0) waiting.splice(at, 1)
+      }
+    })
+  })
+
+/** Reads what a transaction would have read after its comparison failed. A repeated one may have been executed. */
+const lookAfter = (
+  client: EtcdClient,
+  { isRepeated }: TxnResponse,
+  success: Txn["success"]
+): Effect.Effect<TxnResponse, LogError | LogOutcomeUnknown> =>
+  Effect.mapError(client.txn({ success }), (error) => {
+    if (isRepeated) return new LogOutcomeUnknown({ engine, detail: error.detail, cause: error })
+    return error._tag === "Unanswered" ? unavailable(error) : error
+  })
+
+/** If etcd answers that it is full, looks whether it has written the batch nevertheless. */
+const whenFull = (
+  client: EtcdClient,
+  keys: Keys,
+  batch: string,
+  write: Effect.Effect<TxnResponse, LogRefused | Unanswered>
+): Effect.Effect<TxnResponse, LogRefused | Unanswered> =>
+  Effect.catchAll(write, (error) => {
+    if (error._tag === "LogRefused" || error.isFull !== true || error.isSent) return Effect.fail(error)
+    return client.txn({ success: [exists(keys.batches + batch), get(keys.floor)] }).pipe(
+      Effect.mapError((cause) => new Unanswered({ isSent: true, detail: error.detail, cause })),
+      Effect.filterOrFail((answer) => countOf(answer, 0) > 0, (answer) => {
+        const isCompacted = Number(textOf(answer, 1) ?? 0) >= positionOf(batch) // with this batch, if it was written
+        return isCompacted ? new Unanswered({ isSent: true, detail: error.detail, cause: error }) : error
+      })
+    )
+  })
+
+/** Removes the first appends that fit into one request. */
+const take = (waiting: Array<Waiting>, limits: Limits): ReadonlyArray<Waiting> => {
+  let count = 0
+  for (let bytes = 0; count < waiting.length; count++) {
+    bytes += waiting[count]!.bytes
+    if (count > 0 && bytes > limits.appendBytes) break
+  }
+  return waiting.splice(0, count)
+}
+
+/** Gives each append its positions, or the error of their request. */
+const answer = (group: ReadonlyArray<Waiting>, exit: Outcome): void => {
+  if (Exit.isFailure(exit)) {
+    for (const { resume } of group) resume(Exit.failCause(exit.cause))
+    return
+  }
+  let previous = exit.value
+  for (const { entries, resume } of group) {
+    const first = previous + 1
+    resume(Exit.succeed({ positions: entries.map((_, i) => first + i), previous }))
+    previous += entries.length
+  }
+}

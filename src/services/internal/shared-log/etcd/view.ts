@@ -1,0 +1,44 @@
+/**
+ * What a client has seen of a log, so that it notices when etcd was restored from a backup.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import { LogWentBack } from "../../../SharedLogError.js"
+import { type Keys, positionOf } from "./keys.js"
+import { countOf, exists, get, type Operation, textOf, type TxnResponse } from "./requests.js"
+
+/** The operations of `View.operations` are the first ones of their transaction. */
+export const viewed = 3
+
+export class View {
+  /** The last batch that was seen. */
+  private seen: string | undefined
+
+  constructor(private readonly log: string, private readonly keys: Keys) {}
+
+  saw(batch: string | undefined): void {
+    if (positionOf(batch) > positionOf(this.seen)) this.seen = batch
+  }
+
+  /** Reads the head, the floor, and whether the last seen batch exists. `check` must get the answer. */
+  look(): {
+    readonly operations: () => ReadonlyArray<Operation>
+    readonly check: (
+      answer: TxnResponse
+    ) => Effect.Effect<{ readonly head: string | undefined; readonly floor: number }, LogWentBack>
+  } {
+    const { keys, log, seen } = this
+    return {
+      operations: () => [get(keys.head), get(keys.floor), exists(keys.batches + (seen ?? ""))],
+      check: (answer) => {
+        const head = textOf(answer, 0)
+        const floor = Number(textOf(answer, 1) ?? 0)
+        const position = positionOf(seen)
+        if (position <= floor || countOf(answer, 2) > 0) return Effect.succeed({ head, floor })
+        const end = positionOf(head)
+        return Effect.fail(new LogWentBack({ log, seen: position, head: end < position ? end : undefined }))
+      }
+    }
+  }
+}

@@ -1,0 +1,32 @@
+/**
+ * Takes part in the elections of a log for as long as a node runs.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as Durations from "../../../time/Durations.js"
+import type { Log } from "../../SharedLog.js"
+
+/** The pause after a refused campaign. */
+const pauseMillis = 1_000
+
+/**
+ * Campaigns again after each lost leadership, and after each refusal, whose cause an operator may remove. `leads` is
+ * called with the term, and with 0 when the leadership ends.
+ */
+export const keepCampaigning = (log: Log, node: string, leads: (term: number) => void): Effect.Effect<never> =>
+  Effect.suspend(() => {
+    let reported: string | undefined
+    const lead = Effect.scoped(Effect.flatMap(log.campaign(node), ({ lost, term }) => {
+      reported = undefined
+      leads(term)
+      return Effect.map(lost, () => leads(0))
+    }))
+    return Effect.forever(Effect.catchAll(lead, ({ message }) => {
+      const report = message === reported
+        ? Effect.void
+        : Effect.logWarning(`${node} cannot take the lease of the log ${log.name}, and keeps trying: ${message}`)
+      reported = message
+      return Effect.zipRight(report, Durations.sleep(pauseMillis))
+    }))
+  })
