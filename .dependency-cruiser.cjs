@@ -54,7 +54,7 @@ const fiberInternals = [
 ]
 
 /** The files that may use fiber internals: one of the actors, one of the client, and the runtime of `lab/testing`. */
-const fiberOwners = "^src/(actor/internal/fiber\\.ts|client/internal/resuming\\.ts|lab/testing/internal/)"
+const fiberOwners = "^src/(actor/internal/fiber\\.ts|client/internal/callers\\.ts|lab/testing/internal/)"
 
 const direction = Object.entries(rooms).map(([room, allowed]) => ({
   name: `direction-${room.replace("/", "-")}`,
@@ -107,7 +107,7 @@ module.exports = {
     {
       name: "fiber-internals",
       comment:
-        "Only actor/internal/fiber.ts, client/internal/resuming.ts and the deterministic runtime in lab/testing import fiber internals of Effect.",
+        "Only actor/internal/fiber.ts, client/internal/callers.ts and the deterministic runtime in lab/testing import fiber internals of Effect.",
       severity: "error",
       from: { path: "^src/", pathNot: fiberOwners },
       to: { path: fiberInternals }

@@ -18,7 +18,7 @@ import type { ActorSystem, ActorSystemService } from "./ActorSystem.js"
 import type { Address } from "./DeathWatch.js"
 import type { Cell } from "./internal/Cell.js"
 import { askFromFiber } from "./internal/fiber.js"
-import { parse, refCodec, textOf } from "./internal/remote/places.js"
+import { parse, refCodec, textOf } from "./internal/remote/addressCodec.js"
 
 /**
  * @since 0.1.0

@@ -12,16 +12,16 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Stream from "effect/Stream"
 import * as NodeId from "../core/NodeId.js"
-import { configured } from "../network/internal/configured.js"
+import { configured } from "../network/internal/config.js"
 import type { Network, NetworkJoinError } from "../network/Network.js"
 import type { Behavior } from "./Actor.js"
 import type { SpawnError } from "./ActorError.js"
 import type { ActorRef } from "./ActorRef.js"
 import type { DeadLetter } from "./DeadLetters.js"
 import type { Address, Terminated } from "./DeathWatch.js"
-import type { ChildRefs, ChildrenContext, ChildrenError } from "./internal/GroupLife.js"
+import type { ChildRefs, ChildrenContext, ChildrenError } from "./internal/GroupLifecycle.js"
+import type { LifecycleEvent, Stats, TreeNode } from "./internal/inspection.js"
 import { makeLocal } from "./internal/localSystem.js"
-import type { LifecycleEvent, Stats, TreeNode } from "./internal/observed.js"
 import { join } from "./internal/remote/Remote.js"
 import { millisOf } from "./internal/SelfImpl.js"
 import type { Mailbox } from "./Mailbox.js"
@@ -29,7 +29,7 @@ import type { ReceptionistService } from "./Receptionist.js"
 import type { ChildSpec, Group, Supervision } from "./Supervision.js"
 
 /** @since 0.1.0 */
-export type { LifecycleEvent, Stats, TreeNode } from "./internal/observed.js"
+export type { LifecycleEvent, Stats, TreeNode } from "./internal/inspection.js"
 
 /**
  * The options of one actor.

@@ -20,13 +20,13 @@ import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { bytes, choice, integer } from "./internal/arguments/options.js"
 import type { Unreached } from "./internal/check/branches.js"
-import { countsOf, people, traceText } from "./internal/check/checkReport.js"
-import type { Watch } from "./internal/check/checkSearch.js"
-import { explore, refusing } from "./internal/check/checkSearch.js"
-import type { Subject } from "./internal/check/checkSubject.js"
-import { checking, settingsOf } from "./internal/check/checkSubject.js"
-import type { Work } from "./internal/check/checkThreads.js"
-import * as CheckWalks from "./internal/check/checkWalks.js"
+import { countsOf, people, traceText } from "./internal/check/report.js"
+import type { Watch } from "./internal/check/search.js"
+import { explore, refusing } from "./internal/check/search.js"
+import type { Subject } from "./internal/check/subject.js"
+import { checking, settingsOf } from "./internal/check/subject.js"
+import type { Work } from "./internal/check/threads.js"
+import * as CheckWalks from "./internal/check/walks.js"
 import type { Models } from "./internal/models/modelOptions.js"
 import { entryOf, model, parameters } from "./internal/models/modelOptions.js"
 import { checkOutput, writeText } from "./internal/output/outputs.js"
@@ -129,7 +129,7 @@ const shared = (
   watch: Watch
 ): Effect.Effect<Report<unknown>, BadInput | CheckFailed> =>
   Effect.gen(function*() {
-    const { threads, together } = yield* Effect.promise(() => import("./internal/check/checkThreads.js"))
+    const { threads, together } = yield* Effect.promise(() => import("./internal/check/threads.js"))
     const running = yield* refusing(() => subject.share(threads(work, workers), { ...sharing, turn: nextTurn }))
     return yield* together(running, watch.budgetMillis, watch.isQuiet)
   })

@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import process from "node:process"
 import { readText } from "../input/files.js"
-import { algorithms, complete, parseFile, stores } from "../server/nodeConfig.js"
+import { algorithms, complete, parseFile, stores } from "../server/config.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 

@@ -131,7 +131,7 @@ export type {
    * @category models
    */
   WatchOptions
-} from "./internal/watching.js"
+} from "./internal/watch.js"
 
 /**
  * The options of a client.

@@ -11,7 +11,7 @@ import * as Stream from "effect/Stream"
 import { createReadStream } from "node:fs"
 import process from "node:process"
 import { BadInput } from "./BadInput.js"
-import { reasonOf } from "./reasons.js"
+import { reasonOf } from "./systemErrors.js"
 import { Utf8 } from "./Utf8.js"
 
 /** Maximum length of a string in V8. */

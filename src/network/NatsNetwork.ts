@@ -16,7 +16,7 @@
 import type * as Config from "effect/Config"
 import type { ConfigError } from "effect/ConfigError"
 import type * as Layer from "effect/Layer"
-import { configured } from "./internal/configured.js"
+import { configured } from "./internal/config.js"
 import * as Network from "./Network.js"
 
 export {

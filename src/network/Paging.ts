@@ -4,7 +4,7 @@
  *
  * @since 0.1.0
  */
-import { readName, readPage, writeName } from "../codec/pages/pageContent.js"
+import { readName, readPage, writeName } from "../codec/pages/content.js"
 import type { PageName, PageReader, PageWriter } from "../core/Pages.js"
 import { Reader, Writer } from "./Bytes.js"
 import type { Codec, Paged } from "./Codec.js"

@@ -22,7 +22,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { make as makeId } from "../core/NodeId.js"
 import { makePostgres } from "./internal/brokers/postgres.js"
-import { configured } from "./internal/configured.js"
+import { configured } from "./internal/config.js"
 import { type BrokerError, type BrokerOptions, Network } from "./Network.js"
 
 export {

@@ -35,8 +35,8 @@ import type { Endpoint, Network, NetworkJoinError } from "../network/Network.js"
 import type { Journal, Storage } from "../storage/Storage.js"
 import type { OpenError } from "../storage/StorageError.js"
 import { StorageCorrupt, StorageFailed, StorageForeign } from "../storage/StorageError.js"
-import { Crash, Deliver, Durable, Question, Tick } from "./internal/Letters.js"
-import { open, Shared } from "./internal/Life.js"
+import { open, Shared } from "./internal/Incarnation.js"
+import { Crash, Deliver, Durable, Question, Tick } from "./internal/NodeInput.js"
 import { NodeHalted, RecoveryFailed, RequestLost, RequestRefused } from "./NodeError.js"
 
 /**

@@ -16,7 +16,7 @@ import * as Either from "effect/Either"
 import * as Schema from "effect/Schema"
 import { createHash } from "node:crypto"
 import type { Entry } from "../protocols/key-value/Entries.js"
-import type { KeySnapshot, LeaseEntry } from "../services/internal/key-value/keySnapshot.js"
+import type { KeySnapshot, LeaseEntry } from "../services/internal/key-value/snapshot.js"
 
 /** The first line. */
 export const Head = Schema.Struct({

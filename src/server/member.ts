@@ -21,7 +21,7 @@ import * as Pbft from "../services/Pbft.js"
 import * as Raft from "../services/Raft.js"
 import type { StartError } from "../services/ReplicatedStateMachine.js"
 import * as Storage from "../storage/Storage.js"
-import type { NodeConfig } from "./nodeConfig.js"
+import type { NodeConfig } from "./config.js"
 import * as WatchedStorage from "./watchedStorage.js"
 import { Failure } from "./watchedStorage.js"
 

@@ -51,9 +51,9 @@ import { ActorTerminated, AskTimeout, MailboxFull } from "../actor/ActorError.js
 import { ActorSystem } from "../actor/ActorSystem.js"
 import * as Mailbox from "../actor/Mailbox.js"
 import * as Supervision from "../actor/Supervision.js"
-import * as EntityActor from "./internal/cluster/clusterEntityActor.js"
-import type { AnyRpc } from "./internal/cluster/clusterRpc.js"
-import { annotationsOf } from "./internal/cluster/clusterRpc.js"
+import * as EntityActor from "./internal/cluster/entityActor.js"
+import type { AnyRpc } from "./internal/cluster/rpc.js"
+import { annotationsOf } from "./internal/cluster/rpc.js"
 
 /** The fields of a message. */
 type Fields<M> = {

@@ -36,9 +36,9 @@ import * as Snowflake from "@effect/cluster/Snowflake"
 import type * as Config from "effect/Config"
 import type { ConfigError } from "effect/ConfigError"
 import * as Layer from "effect/Layer"
-import { configured } from "../network/internal/configured.js"
-import * as Messages from "./internal/cluster/clusterMessageStorage.js"
-import * as Runners from "./internal/cluster/clusterRunnerStorage.js"
+import { configured } from "../network/internal/config.js"
+import * as Messages from "./internal/cluster/messageStorage.js"
+import * as Runners from "./internal/cluster/runnerStorage.js"
 import type { Consensus, StartError } from "./ReplicatedStateMachine.js"
 
 /**

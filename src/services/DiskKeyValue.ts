@@ -28,8 +28,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { onDisk } from "./internal/key-value/diskKeyValue.js"
-import { expire } from "./internal/key-value/keyLeases.js"
+import { onDisk } from "./internal/key-value/diskMachine.js"
+import { expire } from "./internal/key-value/leases.js"
 import { KeyValue, make } from "./KeyValue.js"
 import type { StartError } from "./ReplicatedStateMachine.js"
 import { Consensus } from "./ReplicatedStateMachine.js"

@@ -14,8 +14,8 @@
  */
 import * as Effect from "effect/Effect"
 import type { Engine } from "./DiskState.js"
-import { tableOf } from "./internal/replica/disk/diskTables.js"
-import { openLmdb } from "./internal/replica/disk/lmdb/lmdbMap.js"
+import { openLmdb } from "./internal/replica/disk/lmdb/map.js"
+import { tableOf } from "./internal/replica/disk/tables.js"
 
 /**
  * The part of a map to read.

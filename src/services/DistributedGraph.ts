@@ -32,18 +32,18 @@ import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import { configured } from "../network/internal/configured.js"
+import { configured } from "../network/internal/config.js"
 import type { Network } from "../network/Network.js"
 import type { RequestRefused } from "../node/NodeError.js"
 import type { Graph } from "../protocols/graph/Graph.js"
 import type { Library, Parameters } from "../protocols/graph/Tasks.js"
 import type { Event } from "../protocols/graph/Words.js"
 import type { Storage } from "../storage/Storage.js"
-import type { NodesSilent, UnknownProgram, UnknownVertex } from "./internal/graph/graphNode.js"
-import { make } from "./internal/graph/graphNode.js"
+import type { NodesSilent, UnknownProgram, UnknownVertex } from "./internal/graph/node.js"
+import { make } from "./internal/graph/node.js"
 import type { StartError } from "./ReplicatedStateMachine.js"
 /** @since 0.1.0 */
-export { NodesSilent, UnknownProgram, UnknownVertex } from "./internal/graph/graphNode.js"
+export { NodesSilent, UnknownProgram, UnknownVertex } from "./internal/graph/node.js"
 
 /**
  * The errors of a job.

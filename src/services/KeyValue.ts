@@ -25,17 +25,17 @@ import type { Entry } from "../protocols/key-value/Entries.js"
 import { entryOf } from "../protocols/key-value/Entries.js"
 import type * as Semantics from "../protocols/key-value/KeyValue.js"
 import type { Transacted, Transaction } from "../protocols/key-value/Transaction.js"
-import { contentOf, operationOf } from "./internal/key-value/keyBytes.js"
-import type { Content } from "./internal/key-value/keyBytes.js"
-import { expire, leasesOf } from "./internal/key-value/keyLeases.js"
-import type { Leases } from "./internal/key-value/keyLeases.js"
-import { KeyListing } from "./internal/key-value/keyListing.js"
-import type { ListOptions, Page } from "./internal/key-value/keyListing.js"
-import type { LeaseNotFound } from "./internal/key-value/keyTransacting.js"
-import { transact } from "./internal/key-value/keyTransacting.js"
-import { definition } from "./internal/key-value/keyValue.js"
-import { watch as watchKeys } from "./internal/key-value/keyWatching.js"
-import type { Change, WatchOptions } from "./internal/key-value/keyWatching.js"
+import { contentOf, operationOf } from "./internal/key-value/bytes.js"
+import type { Content } from "./internal/key-value/bytes.js"
+import { expire, leasesOf } from "./internal/key-value/leases.js"
+import type { Leases } from "./internal/key-value/leases.js"
+import { KeyListing } from "./internal/key-value/listing.js"
+import type { ListOptions, Page } from "./internal/key-value/listing.js"
+import { definition } from "./internal/key-value/machine.js"
+import type { LeaseNotFound } from "./internal/key-value/transactions.js"
+import { transact } from "./internal/key-value/transactions.js"
+import { watch as watchKeys } from "./internal/key-value/watch.js"
+import type { Change, WatchOptions } from "./internal/key-value/watch.js"
 import { briefly } from "./internal/replica/client/Reads.js"
 import type {
   Compacted,
@@ -48,21 +48,21 @@ import type {
 } from "./ReplicatedStateMachine.js"
 import { Consensus, machine } from "./ReplicatedStateMachine.js"
 /** @since 0.1.0 */
-export type { Change, WatchOptions } from "./internal/key-value/keyWatching.js"
+export type { Change, WatchOptions } from "./internal/key-value/watch.js"
 /** @since 0.1.0 */
 export type { Details, Entry } from "../protocols/key-value/Entries.js"
 /** @since 0.1.0 */
 export type { Compare, Operation, Transacted, Transaction } from "../protocols/key-value/Transaction.js"
 /** @since 0.1.0 */
-export type { Content } from "./internal/key-value/keyBytes.js"
+export type { Content } from "./internal/key-value/bytes.js"
 /** @since 0.1.0 */
-export type { Leases } from "./internal/key-value/keyLeases.js"
+export type { Leases } from "./internal/key-value/leases.js"
 /** @since 0.1.0 */
 export type { Leased } from "../protocols/key-value/Leases.js"
 /** @since 0.1.0 */
-export { LeaseNotFound } from "./internal/key-value/keyTransacting.js"
+export { LeaseNotFound } from "./internal/key-value/transactions.js"
 /** @since 0.1.0 */
-export type { ListOptions, Page } from "./internal/key-value/keyListing.js"
+export type { ListOptions, Page } from "./internal/key-value/listing.js"
 
 /**
  * The outcome of `compareAndSet`: whether the value was written, and the value that the store had before.

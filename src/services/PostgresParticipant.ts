@@ -36,13 +36,13 @@ import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
-import { codeOf, quoted, reasonOf, server, unquoted } from "../postgres/postgresSql.js"
+import { codeOf, quoted, reasonOf, server, unquoted } from "../postgres/sql.js"
 import type { Participant, TxId } from "./AtomicCommit.js"
 import { Transient, VoteNo } from "./AtomicCommit.js"
+import { backendOf, code, prepare, preparing } from "./internal/commit/postgres/branch.js"
 import { make as branchNames, maxBytes } from "./internal/commit/postgres/branchNames.js"
-import type { Access } from "./internal/commit/postgres/postgresAccess.js"
-import { accessOf } from "./internal/commit/postgres/postgresAccess.js"
-import { backendOf, code, prepare, preparing } from "./internal/commit/postgres/postgresBranch.js"
+import type { Access } from "./internal/commit/postgres/connections.js"
+import { accessOf } from "./internal/commit/postgres/connections.js"
 
 /**
  * The server does not support prepared transactions: its `max_prepared_transactions` is 0.

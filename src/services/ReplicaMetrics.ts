@@ -31,8 +31,8 @@ import * as MetricLabel from "effect/MetricLabel"
 import * as Schedule from "effect/Schedule"
 import { Network } from "../network/Network.js"
 import * as Durations from "../time/Durations.js"
-import type { Family } from "./internal/replica/status/families.js"
-import { networkFamilies, replicaFamilies } from "./internal/replica/status/families.js"
+import type { Family } from "./internal/replica/status/metrics.js"
+import { networkFamilies, replicaFamilies } from "./internal/replica/status/metrics.js"
 import type { Replica } from "./ReplicatedStateMachine.js"
 
 /**

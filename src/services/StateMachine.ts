@@ -6,7 +6,7 @@
 import type * as Schema from "effect/Schema"
 import type { Codec } from "../network/Codec.js"
 import { fromSchema } from "../network/Codec.js"
-import type { Disk } from "./internal/replica/disk/diskHost.js"
+import type { Disk } from "./internal/replica/disk/host.js"
 import type { Step, Untyped } from "./internal/replica/upgrade/stages.js"
 import { assertSound } from "./internal/replica/upgrade/stages.js"
 

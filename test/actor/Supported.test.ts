@@ -2,7 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { readFileSync } from "node:fs"
-import { assertInstalled, assertSupported, supportedRange } from "../../src/actor/internal/supported.js"
+import { assertInstalled, assertSupported, supportedRange } from "../../src/actor/internal/effectVersion.js"
 
 const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8"))
 

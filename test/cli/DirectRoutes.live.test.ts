@@ -4,7 +4,7 @@ import * as Http from "node:http"
 import { Socket } from "node:net"
 import { Answer } from "synod/server/http/connections"
 import { RequestGate } from "synod/server/http/requestGate"
-import * as Direct from "synod/server/routes/directRoutes"
+import * as Direct from "synod/server/routes/direct"
 import { fakeStore } from "./fakeStore.js"
 
 describe("requests of several connections in one turn of the event loop", () => {

@@ -9,8 +9,8 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { freePort } from "../../benchmarks/harness/Ports.js"
 import * as NodeId from "../../src/core/NodeId.js"
+import { complete } from "../../src/server/config.js"
 import { make, type Member } from "../../src/server/member.js"
-import { complete } from "../../src/server/nodeConfig.js"
 
 /** Repeats the question until the answer is yes, or until the time limit of the test. */
 const eventually = <E>(holds: Effect.Effect<boolean, E>) =>

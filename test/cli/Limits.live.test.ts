@@ -6,9 +6,9 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { generateKeys } from "synod/services/Pbft"
 import { freePort } from "../../benchmarks/harness/Ports.js"
+import { algorithms, complete } from "../../src/server/config.js"
 import * as Server from "../../src/server/http/server.js"
 import { make } from "../../src/server/member.js"
-import { algorithms, complete } from "../../src/server/nodeConfig.js"
 
 const ids = ["a", "b", "c"] as const
 const maxValueBytes = 1_048_576

@@ -4,8 +4,8 @@ import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as NodeId from "synod/core/NodeId"
 import { formatAddress, isLoopback, parseAddress } from "synod/input/address"
-import type { Given } from "synod/server/nodeConfig"
-import { complete, parseFile } from "synod/server/nodeConfig"
+import type { Given } from "synod/server/config"
+import { complete, parseFile } from "synod/server/config"
 
 const given: Given = {
   id: "a",

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import { partOfIndex } from "synod/cli/internal/models/ownIndex"
+import { partOfIndex } from "synod/cli/internal/models/userIndex"
 
 const [a, ab, b] = ["A", "Ab", "B"].map((name) => `export * as ${name} from "./${name}.js";`)
 const index = [ab, a, b, `export { it } from "./it.js";`].join("\n")

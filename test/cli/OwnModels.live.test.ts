@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { fileURLToPath } from "node:url"
-import { lineOf } from "synod/cli/internal/check/checkProgress"
+import { lineOf } from "synod/cli/internal/check/progress"
 import { buildFirst, call, refusal, synod } from "./support.js"
 
 buildFirst()

@@ -5,9 +5,9 @@ import * as Scope from "effect/Scope"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { complete, type ConfigFile } from "synod/server/config"
 import * as Server from "synod/server/http/server"
 import { make, type Member } from "synod/server/member"
-import { complete, type ConfigFile } from "synod/server/nodeConfig"
 import { freePort } from "../../benchmarks/harness/Ports.js"
 
 /** A folder that is removed at the end of the test. */

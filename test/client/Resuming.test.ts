@@ -1,7 +1,7 @@
 /** `park` and `resumeHere`, compared with their twin: `Effect.async`. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Scheduler } from "effect"
-import { currentCaller, park, resumeHere } from "synod/client/internal/resuming"
+import { currentCaller, park, resumeHere } from "synod/client/internal/callers"
 
 type Step = "answer" | "interrupt" | "pause"
 type Answer = (exit: Exit.Exit<number>) => void

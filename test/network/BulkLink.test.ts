@@ -1,7 +1,7 @@
 /** The order of frames on one link of `BulkFrames`. */
 import { assert, describe, it } from "@effect/vitest"
-import type { Packet } from "../../src/network/internal/bulk/bulkCodec.js"
-import { Incoming, Outgoing } from "../../src/network/internal/bulk/bulkLink.js"
+import type { Packet } from "../../src/network/internal/bulk/codec.js"
+import { Incoming, Outgoing } from "../../src/network/internal/bulk/link.js"
 
 describe("a link of the bulk plane", () => {
   it("law: frames of a restarted sender are accepted, even if its session number is smaller", () => {

@@ -2,7 +2,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
-import * as Ledger from "../../src/network/internal/channels/ledger.js"
+import * as Ledger from "../../src/network/internal/channels/counters.js"
 
 describe("what a network logs", () => {
   it.effect("each kind of refusal once for each peer, and messages for an unknown channel only if they continue", () => {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
+import { finished } from "synod/codec/pages/content"
 import { mapCodec } from "synod/codec/pages/mapCodec"
 import { MapPacker } from "synod/codec/pages/mapPacker"
-import { finished } from "synod/codec/pages/pageContent"
 import { text } from "synod/codec/pages/textCodec"
 import { Digest } from "synod/core/Canonical"
 import type { PageName } from "synod/core/Pages"

@@ -5,7 +5,7 @@
 import * as Choice from "../../src/core/Choice.js"
 import * as NodeId from "../../src/core/NodeId.js"
 import { CodecError } from "../../src/network/Bytes.js"
-import { Speeches } from "../../src/network/internal/channels/speeches.js"
+import { Speeches } from "../../src/network/internal/channels/peerSchemas.js"
 import { beat, frame, FrameError, FrameParser, headerBytes } from "../../src/network/internal/tcp/frame.js"
 import * as Handshake from "../../src/network/internal/tcp/handshake.js"
 import { inboundSession } from "../../src/network/internal/tcp/inbound.js"

@@ -6,8 +6,8 @@ import * as Codec from "synod/network/Codec"
 import { Reader, Writer } from "synod/network/Codec"
 import type { Command } from "synod/protocols/key-value/KeyValue"
 import { apply, applyAll, initial } from "synod/protocols/key-value/KeyValue"
-import { batched } from "synod/services/internal/replica/applying"
 import { Batch, batchCodec, commandsOf, maxBatchCommands, Thrown } from "synod/services/internal/replica/batch"
+import { batched } from "synod/services/internal/replica/batchMachine"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 
 const key = FastCheck.constantFrom("a", "b", "c", "d")

@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import type { Codec } from "../../src/network/Codec.js"
 import * as Network from "../../src/network/Network.js"
-import * as BulkNetwork from "../../src/services/internal/bulk/bulkNetwork.js"
+import * as BulkNetwork from "../../src/services/internal/bulk/network.js"
 import { a, b, turn, until } from "../network/support.js"
 
 const codec: Codec<Uint8Array> = {

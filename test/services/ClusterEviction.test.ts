@@ -2,10 +2,10 @@
 import { describe, expect, it } from "@effect/vitest"
 import { createHash } from "node:crypto"
 import { decodeSync, encodeSync } from "synod/network/Codec"
-import { messagesMachine } from "synod/services/internal/cluster/clusterCodecs"
-import type { Command, State } from "synod/services/internal/cluster/clusterMessages"
-import { totalBytes } from "synod/services/internal/cluster/clusterTables"
-import { storedParentOf } from "synod/services/internal/cluster/clusterWorkflows"
+import { messagesMachine } from "synod/services/internal/cluster/codecs"
+import type { Command, State } from "synod/services/internal/cluster/messages"
+import { totalBytes } from "synod/services/internal/cluster/tables"
+import { storedParentOf } from "synod/services/internal/cluster/workflows"
 import { generate, maxBytes } from "./clusterCommands.js"
 
 const machine = messagesMachine("messages")

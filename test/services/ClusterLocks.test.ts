@@ -5,8 +5,8 @@
 import { describe, expect, it } from "@effect/vitest"
 import type { Choice } from "synod/core/Choice"
 import { random } from "synod/core/Choice"
-import type { Command, Result, State } from "synod/services/internal/cluster/clusterRunners"
-import { apply, initial, Watch } from "synod/services/internal/cluster/clusterRunners"
+import type { Command, Result, State } from "synod/services/internal/cluster/runners"
+import { apply, initial, Watch } from "synod/services/internal/cluster/runners"
 
 const lease = 1_000
 /** A runner uses answers that arrive within this time, and has stopped its entities after this part of the lease. */

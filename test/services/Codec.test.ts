@@ -10,14 +10,13 @@ import { CodecError, decodeSync, encodeSync, Reader } from "synod/network/Codec"
 import type * as KeyValue from "synod/protocols/key-value/KeyValue"
 import type * as Types from "synod/protocols/raft/Types"
 import type { Administered, Administration, Change, Refusal, Reply, Request } from "synod/protocols/replication/Types"
-import { definition } from "../../src/services/internal/key-value/keyValue.js"
+import { definition } from "../../src/services/internal/key-value/machine.js"
 import {
   durableCodec,
   entryCodec,
   messageCodec,
   recordCodec
 } from "../../src/services/internal/replica/algorithms/raftCodec.js"
-import { batched } from "../../src/services/internal/replica/applying.js"
 import {
   Batch,
   batchCodec,
@@ -26,6 +25,7 @@ import {
   resultsCodec,
   Thrown
 } from "../../src/services/internal/replica/batch.js"
+import { batched } from "../../src/services/internal/replica/batchMachine.js"
 
 const f = FastCheck
 const index = f.oneof(f.nat({ max: 300 }), f.nat({ max: 2 ** 40 }))

@@ -2,9 +2,9 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
 import { decodeSync, encodeSync, fromSchema } from "synod/network/Codec"
-import { batched, Marked } from "synod/services/internal/replica/applying"
 import { Batch, batchCodec, commandsOf } from "synod/services/internal/replica/batch"
-import { controlBatch, controlOf } from "synod/services/internal/replica/control"
+import { batched, Marked } from "synod/services/internal/replica/batchMachine"
+import { controlBatch, controlOf } from "synod/services/internal/replica/controlEntries"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 
 const command = fromSchema(Schema.Int)

@@ -4,8 +4,8 @@ import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as TestClock from "effect/TestClock"
 import * as NodeId from "synod/core/NodeId"
-import { DiskExchange } from "synod/services/internal/replica/disk/diskExchange"
-import type { PieceWanted } from "synod/services/internal/replica/disk/diskMessages"
+import { DiskExchange } from "synod/services/internal/replica/disk/exchange"
+import type { PieceWanted } from "synod/services/internal/replica/disk/messages"
 
 const [member, newcomer] = [NodeId.make("member"), NodeId.make("newcomer")]
 

@@ -9,9 +9,9 @@ import * as os from "node:os"
 import * as path from "node:path"
 import * as NodeId from "synod/core/NodeId"
 import * as DiskMap from "synod/services/DiskMap"
-import { DiskHost, Held } from "synod/services/internal/replica/disk/diskHost"
-import type { PieceSent } from "synod/services/internal/replica/disk/diskMessages"
-import { PieceWanted } from "synod/services/internal/replica/disk/diskMessages"
+import { DiskHost, Held } from "synod/services/internal/replica/disk/host"
+import type { PieceSent } from "synod/services/internal/replica/disk/messages"
+import { PieceWanted } from "synod/services/internal/replica/disk/messages"
 import type { Journal } from "synod/storage/Storage"
 
 const temporary = Effect.acquireRelease(

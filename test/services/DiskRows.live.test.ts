@@ -11,8 +11,8 @@ import * as DiskMap from "synod/services/DiskMap"
 import { DiskListing } from "synod/services/internal/key-value/diskListing"
 import { encodeRow } from "synod/services/internal/key-value/diskRows"
 import { DiskStore } from "synod/services/internal/key-value/diskStore"
-import { Backlog, groupWeight } from "synod/services/internal/replica/disk/lmdb/lmdbBacklog"
-import { LmdbMap } from "synod/services/internal/replica/disk/lmdb/lmdbMap"
+import { Backlog, groupWeight } from "synod/services/internal/replica/disk/lmdb/backlog"
+import { LmdbMap } from "synod/services/internal/replica/disk/lmdb/map"
 import { temporary } from "../storage/support.js"
 
 const opened = Effect.flatMap(temporary, DiskMap.engine.open)

@@ -7,7 +7,7 @@ import type { LeaseRequest } from "synod/protocols/key-value/Leases"
 import * as DiskMap from "synod/services/DiskMap"
 import { DiskListing } from "synod/services/internal/key-value/diskListing"
 import { DiskStore } from "synod/services/internal/key-value/diskStore"
-import { snapshotOf } from "synod/services/internal/key-value/keySnapshot"
+import { snapshotOf } from "synod/services/internal/key-value/snapshot"
 import { temporary } from "../storage/support.js"
 
 const keyOf = (i: number): string => `k${String(i).padStart(5, "0")}`

@@ -6,7 +6,7 @@ import { Buffer } from "node:buffer"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Codec from "synod/network/Codec"
 import type { Image, SnapshotMade } from "synod/protocols/replication/Types"
-import { allOf, bytesOf, make } from "synod/services/internal/replica/snapshot/imaging"
+import { allOf, bytesOf, make } from "synod/services/internal/replica/snapshot/writer"
 
 const text: Codec.Codec<string> = {
   encode: (value, writer) => writer.string(value),

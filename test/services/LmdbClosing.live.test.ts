@@ -1,7 +1,7 @@
 /** A map in LMDB that is closed while it commits. */
 import { expect, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
-import { openLmdb } from "synod/services/internal/replica/disk/lmdb/lmdbMap"
+import { openLmdb } from "synod/services/internal/replica/disk/lmdb/map"
 import { temporary } from "../storage/support.js"
 
 it.scopedLive("changes that wait for a commit start no other one after the map was closed", () =>

@@ -2,8 +2,8 @@
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { Compacted, machine, Unavailable } from "synod/services/ReplicatedStateMachine"
-import { local } from "../../src/services/internal/lock/lockClient.js"
-import { definition } from "../../src/services/internal/lock/lockMachine.js"
+import { local } from "../../src/services/internal/lock/client.js"
+import { definition } from "../../src/services/internal/lock/machine.js"
 import { sole } from "../../src/services/internal/replica/soleReplica.js"
 import { going } from "../virtualTime.js"
 

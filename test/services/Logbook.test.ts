@@ -14,7 +14,7 @@ import * as KeyValue from "synod/services/KeyValue"
 import * as Raft from "synod/services/Raft"
 import type { Status } from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
-import { Logbook } from "../../src/services/internal/replica/status/logbook.js"
+import { Logbook } from "../../src/services/internal/replica/status/logMessages.js"
 import { going } from "./support.js"
 
 /** Members that are started by name, and the lines that they log. */

@@ -18,7 +18,7 @@ import { machine } from "synod/services/ReplicatedStateMachine"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import * as Storage from "synod/storage/Storage"
-import { definition } from "../../src/services/internal/key-value/keyValue.js"
+import { definition } from "../../src/services/internal/key-value/machine.js"
 import { earlierRaft, readByEarlier } from "./earlierRelease.js"
 import { going, id } from "./support.js"
 

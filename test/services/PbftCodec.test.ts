@@ -8,8 +8,8 @@ import type { Codec } from "synod/network/Codec"
 import { CodecError, decodeSync, encodeSync } from "synod/network/Codec"
 import type * as Types from "synod/protocols/pbft/Types"
 import { durableCodec, messageCodec, recordCodec } from "../../src/services/internal/replica/algorithms/pbftCodec.js"
-import type { Sealed } from "../../src/services/internal/replica/algorithms/sealed.js"
-import { sealedCodec } from "../../src/services/internal/replica/algorithms/sealed.js"
+import type { Sealed } from "../../src/services/internal/replica/algorithms/seals.js"
+import { sealedCodec } from "../../src/services/internal/replica/algorithms/seals.js"
 
 const number = f.oneof(f.nat({ max: 300 }), f.nat({ max: 2 ** 40 }))
 const text = f.string({ maxLength: 12 })

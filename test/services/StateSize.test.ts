@@ -2,7 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import { encodeSync } from "synod/network/Codec"
 import type { Command } from "synod/protocols/key-value/KeyValue"
-import { definition } from "../../src/services/internal/key-value/keyValue.js"
+import { definition } from "../../src/services/internal/key-value/machine.js"
 import { StateSize } from "../../src/services/internal/replica/snapshot/StateSize.js"
 
 const machine = { name: "kv", ...definition }

@@ -1,6 +1,6 @@
 /** Generated commands for the machine of a cluster's messages. */
 import * as Choice from "synod/core/Choice"
-import type { Command, Content } from "synod/services/internal/cluster/clusterMessages"
+import type { Command, Content } from "synod/services/internal/cluster/messages"
 
 export const maxBytes = 12_000
 

@@ -3,7 +3,7 @@ import { assert, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
 import * as DiskMap from "synod/services/DiskMap"
-import { DiskHost } from "synod/services/internal/replica/disk/diskHost"
+import { DiskHost } from "synod/services/internal/replica/disk/host"
 import { nodeFileSystem } from "synod/storage/internal/FileSystem"
 import type { Journal } from "synod/storage/Storage"
 import { temporary } from "./support.js"
@@ -34,5 +34,5 @@ it("only the file system of the storage changes the data of a node", () => {
     /^(network|node|services|storage)\/.*\.ts$/.test(name) &&
     /^import .*"node:fs/m.test(fs.readFileSync(`src/${name}`, "utf8"))
   )
-  assert.sameMembers(users, [...others, ...own, "network/internal/tcp/remembered.ts"]) // the network does not know the storage
+  assert.sameMembers(users, [...others, ...own, "network/internal/tcp/addressFile.ts"]) // the network does not know the storage
 })

@@ -1,5 +1,5 @@
 /**
- * The hot path of an actor: mailbox, state and scheduling (`Status.ts`). `Life.ts` handles crashes and terminations.
+ * The hot path of an actor: mailbox, state and scheduling (`Status.ts`). `Lifecycle.ts` handles crashes and terminations.
  *
  * While the actor is IDLE, READY or RUNNING, its fiber is parked or has not started. The Effect of a handler runs in this
  * fiber, synchronously until it first waits. If it never waits, the fiber parks again and the batch continues.
@@ -12,8 +12,9 @@ import { TypeId, type Verdict } from "../ActorRef.js"
 import type { Address, Reason, Terminated } from "../DeathWatch.js"
 import type { CellOptions } from "./CellOptions.js"
 import type { Children } from "./Children.js"
-import { Declared, declared, isRequest } from "./Declared.js"
+import { Declared, declared, isRequest } from "./DeclaredFailures.js"
 import type { DispatchLoop, Runnable } from "./DispatchLoop.js"
+import { Answered, Ask, askTag, Delivery, isAsked, isSpecial, Note, noteTag, type Watcher } from "./Envelope.js"
 import {
   endLater,
   interruptBy,
@@ -27,11 +28,10 @@ import {
   resumeHere,
   withLife
 } from "./fiber.js"
-import type { GroupLife } from "./GroupLife.js"
+import type { GroupLife } from "./GroupLifecycle.js"
 import type { Table } from "./Handlers.js"
-import { Answered, Ask, askTag, Delivery, isAsked, isSpecial, Note, noteTag, type Watcher } from "./Letters.js"
-import * as Life from "./Life.js"
-import * as Mail from "./Mail.js"
+import * as Life from "./Lifecycle.js"
+import * as Mail from "./MailboxSlowPath.js"
 import { Ring } from "./Ring.js"
 import type { SelfImpl } from "./SelfImpl.js"
 import { BUSY, CLOSED, IDLE, READY, RUNNING } from "./Status.js"

@@ -5,8 +5,8 @@
  */
 import * as Effect from "effect/Effect"
 import * as Durations from "../../time/Durations.js"
+import type { Ask } from "./Envelope.js"
 import { interrupt, type LifeFiber } from "./fiber.js"
-import type { Ask } from "./Letters.js"
 
 export class Deadlines {
   private first: Ask | undefined = undefined

@@ -5,7 +5,7 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import { askerGone } from "./Declared.js"
+import { askerGone } from "./DeclaredFailures.js"
 import { askOf, ended, interrupt, type LifeFiber, onLeave } from "./fiber.js"
 
 /**

@@ -10,7 +10,7 @@ import type { NodeId } from "../../core/NodeId.js"
 import type { ActorRef } from "../ActorRef.js"
 import type { Key, ReceptionistService } from "../Receptionist.js"
 import type { Cell } from "./Cell.js"
-import { textOf } from "./remote/places.js"
+import { textOf } from "./remote/addressCodec.js"
 import { RemoteRef } from "./remote/RemoteRef.js"
 
 type Ref = ActorRef<never>

@@ -9,8 +9,8 @@ import type { Tagged } from "../Actor.js"
 import type { ActorRef, Verdict } from "../ActorRef.js"
 import type { Strategy } from "../Router.js"
 import type { Cell } from "./Cell.js"
-import { Ask } from "./Letters.js"
-import { deadLetter, endAsk } from "./Mail.js"
+import { Ask } from "./Envelope.js"
+import { deadLetter, endAsk } from "./MailboxSlowPath.js"
 
 type Entrance = Pick<Cell, "ask" | "offer" | "tell">
 type Routees = () => ReadonlyArray<Cell>

@@ -12,10 +12,10 @@ import type { SpawnOptions } from "../ActorSystem.js"
 import type { Terminated } from "../DeathWatch.js"
 import type { Self, Timers } from "../Self.js"
 import type { Cell } from "./Cell.js"
+import { Note, type Watcher } from "./Envelope.js"
 import { fork, interrupt, type LifeFiber } from "./fiber.js"
-import { Note, type Watcher } from "./Letters.js"
-import { stop } from "./Life.js"
-import * as Mail from "./Mail.js"
+import { stop } from "./Lifecycle.js"
+import * as Mail from "./MailboxSlowPath.js"
 
 interface Timer {
   active: boolean

@@ -31,9 +31,9 @@ import {
   startLife
 } from "./fiber.js"
 import { shared, Table } from "./Handlers.js"
-import { abandon, inTime, stopAndWait, stopInTurn } from "./Life.js"
+import { abandon, inTime, stopAndWait, stopInTurn } from "./Lifecycle.js"
 import { Listings } from "./Listings.js"
-import { lapse, Starter, unstashAll } from "./Mail.js"
+import { lapse, Starter, unstashAll } from "./MailboxSlowPath.js"
 import { Pace } from "./Pace.js"
 import type { Remote } from "./remote/Remote.js"
 import { RemoteRef } from "./remote/RemoteRef.js"

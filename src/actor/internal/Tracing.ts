@@ -10,9 +10,9 @@ import type * as Tracer from "effect/Tracer"
 import type { Tagged } from "../Actor.js"
 import type { Verdict } from "../ActorRef.js"
 import { Cell } from "./Cell.js"
+import { Answered, type Ask, Delivery } from "./Envelope.js"
 import { spanHere } from "./fiber.js"
 import { type Handler, Table } from "./Handlers.js"
-import { Answered, type Ask, Delivery } from "./Letters.js"
 
 const origins = new WeakMap<object, Tracer.AnySpan>()
 

@@ -20,9 +20,9 @@ import * as Tracer from "effect/Tracer"
 import type { Tagged } from "../Actor.js"
 import { AskCycle } from "../ActorError.js"
 import type { Cell } from "./Cell.js"
-import { Ask, isAsked } from "./Letters.js"
+import { assertInstalled } from "./effectVersion.js"
+import { Ask, isAsked } from "./Envelope.js"
 import { BUSY } from "./Status.js"
-import { assertInstalled } from "./supported.js"
 
 assertInstalled()
 
@@ -50,7 +50,7 @@ interface InternalFiber extends Fiber.RuntimeFiber<unknown, unknown> {
   readonly setFiberRef: <A>(ref: FiberRef.FiberRef<A>, value: A) => void
 }
 
-// `supported.ts` checks these parts when this module loads, and the actor tests use each of them
+// `effectVersion.ts` checks these parts when this module loads, and the actor tests use each of them
 const internals = (fiber: Fiber.RuntimeFiber<unknown, unknown>) => fiber as InternalFiber
 
 /** The actor of a fiber. Child fibers inherit it; `lifeOf` tells them apart by comparing the fibers. */

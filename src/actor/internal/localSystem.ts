@@ -10,7 +10,7 @@ import * as NodeId from "../../core/NodeId.js"
 import type { ActorSystemService, LocalOptions } from "../ActorSystem.js"
 import { Dispatcher } from "../Dispatcher.js"
 import { type FiberClass, fiberClass, type LifeFiber } from "./fiber.js"
-import { spawnGroup } from "./GroupLife.js"
+import { spawnGroup } from "./GroupLifecycle.js"
 import { millisOf } from "./SelfImpl.js"
 import { SystemImpl } from "./SystemImpl.js"
 

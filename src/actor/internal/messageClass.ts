@@ -4,7 +4,7 @@
  * @internal
  */
 import * as Schema from "effect/Schema"
-import { requestMark } from "./Declared.js"
+import { requestMark } from "./DeclaredFailures.js"
 
 /** The method by which Node prints a value. Without it Node would omit the tag, which is on the prototype. */
 const inspect = Symbol.for("nodejs.util.inspect.custom")

@@ -16,14 +16,14 @@ import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { maxBatch } from "../../contract/batch.js"
 import { OutcomeUnknown, Unavailable } from "../ClientError.js"
-import type { Asked, Done, Refusal } from "./batching.js"
-import { execute, outcomeOf } from "./batching.js"
+import type { Asked, Done, Refusal } from "./batch.js"
+import { execute, outcomeOf } from "./batch.js"
+import { type Caller, currentCaller, park, type Resume, resumeHere } from "./callers.js"
 import { isRetryable, onlyRead, unavailable, unknown } from "./failures.js"
 import type { Settled } from "./failures.js"
 import type { Member, Members } from "./members.js"
 import { late, requestMillis } from "./members.js"
 import type { BatchError } from "./posting.js"
-import { type Caller, currentCaller, park, type Resume, resumeHere } from "./resuming.js"
 
 const maxRequests = 2
 

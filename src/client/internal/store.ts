@@ -20,15 +20,15 @@ import type {
   Unauthorized,
   WriteError
 } from "../ClientError.js"
-import { withTag } from "./batching.js"
+import { withTag } from "./batch.js"
 import { contentOf, valueOf } from "./bytes.js"
 import { onlyRead } from "./failures.js"
 import { grant, secondsOf } from "./lease.js"
 import type { Members } from "./members.js"
 import type { Pipeline } from "./pipeline.js"
 import { reading, writing } from "./pipeline.js"
-import type { WatchOptions } from "./watching.js"
-import { watch } from "./watching.js"
+import type { WatchOptions } from "./watch.js"
+import { watch } from "./watch.js"
 
 /**
  * A key with its value, and with its revisions if the store keeps them: from its first transaction, lease or lock on.

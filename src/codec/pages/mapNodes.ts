@@ -10,6 +10,7 @@ import type { PageName, PageReader } from "../../core/Pages.js"
 import { PageLost } from "../../core/Pages.js"
 import type { Reader } from "../../network/Bytes.js"
 import { surveyPage } from "../conformance/conformance.js"
+import { readName, readPage } from "./content.js"
 import type { Decode, LongValue, Values } from "./mapEntries.js"
 import {
   bits,
@@ -27,7 +28,6 @@ import {
   remember
 } from "./mapEntries.js"
 import { isLowest, readPacked } from "./mapPacked.js"
-import { readName, readPage } from "./pageContent.js"
 
 /**
  * The page of a branch. `path` is the part of the hash that all keys below the branch have in common: its lowest bits,

@@ -16,12 +16,12 @@ import { PersistentMap } from "../../core/PersistentMap.js"
 import type { Writer } from "../../network/Bytes.js"
 import { Reader } from "../../network/Bytes.js"
 import type { Paged } from "../../network/Codec.js"
+import { finished, writeName } from "./content.js"
 import type { LongValue, Values } from "./mapEntries.js"
 import { bits, BRANCH, COLLISION, LEAF, LONG, PAGE, remember } from "./mapEntries.js"
 import { lowestBytesOf, pageOf, PageOfBranch, readNode } from "./mapNodes.js"
 import { digestOfBranch, isLowest, packedBy } from "./mapPacked.js"
 import { unload } from "./mapUnload.js"
-import { finished, writeName } from "./pageContent.js"
 
 /**
  * Smaller branches are part of their parents. A page has 32 children at most, so it has less than 64 KiB unless its

@@ -8,7 +8,7 @@ import * as Predicate from "effect/Predicate"
 import * as AST from "effect/SchemaAST"
 import type { Codec } from "../../network/Codec.js"
 import { nameOf } from "../description/shape.js"
-import { padded } from "../padded.js"
+import { padded } from "../listElements.js"
 import type { Compile, Node } from "./schemaCodec.js"
 
 /**

@@ -1,4 +1,4 @@
-/** The parts of a Schema that describe one stored value, on both sides of its transformations. See `detail.ts`. */
+/** The parts of a Schema that describe one stored value, on both sides of its transformations. See `../description/detail.ts`. */
 import * as Option from "effect/Option"
 import * as AST from "effect/SchemaAST"
 import { brandsIn, type Described, isContainer, nameOf, type Rule, ruleOf, type Shape } from "../description/shape.js"

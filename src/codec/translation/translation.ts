@@ -17,10 +17,10 @@ import {
 import { bare, memberName, say, tagNames, tagsOf } from "../description/typeNames.js"
 import type { Defaults } from "../schema/defaults.js"
 import * as dynamic from "../schema/dynamicCodec.js"
-import { isSameByHand, relateByHand, relateComposed } from "./combinatorTranslation.js"
-import { relateRefined } from "./refinedTranslation.js"
+import { isSameByHand, relateByHand, relateComposed } from "./combinators.js"
+import { relateRefined } from "./refinements.js"
 import { has, Refusal, refusing, Relation, type Run, some } from "./relation.js"
-import { relateStruct } from "./structTranslation.js"
+import { relateStruct } from "./structs.js"
 
 export type Relate = (written: Described, read: Described) => Relation
 

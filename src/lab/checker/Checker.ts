@@ -18,7 +18,7 @@ import { ActionSpace } from "./internal/space/ActionSpace.js"
 import { Purity } from "./internal/space/Purity.js"
 import type { Readable } from "./internal/space/Space.js"
 import { SystemSpace } from "./internal/space/SystemSpace.js"
-import { reducedActions, reducedSystem } from "./internal/symmetry/reduced.js"
+import { reducedActions, reducedSystem } from "./internal/symmetry/reduction.js"
 import type { SymmetricSpace } from "./internal/symmetry/SymmetricSpace.js"
 
 export { Refusal } from "./internal/Refusal.js"

@@ -11,8 +11,8 @@
 import type { Exploration } from "./Checker.js"
 import { Refusal } from "./internal/Refusal.js"
 import { insideOf } from "./internal/search/exploration.js"
-import type { Saved } from "./internal/search/Saved.js"
-import * as Fields from "./internal/search/Saved.js"
+import type { Saved } from "./internal/search/SavedSearch.js"
+import * as Fields from "./internal/search/SavedSearch.js"
 import { fromPlain, toPlain } from "./internal/space/plainValue.js"
 import { SymmetricSpace } from "./internal/symmetry/SymmetricSpace.js"
 

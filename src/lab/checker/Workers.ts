@@ -30,7 +30,7 @@
  */
 import type { Exploration, Limits } from "./Checker.js"
 import { Coordinator } from "./internal/parallel/Coordinator.js"
-import type { Order } from "./internal/parallel/Orders.js"
+import type { Order } from "./internal/parallel/Messages.js"
 import type { Port } from "./internal/parallel/Peer.js"
 import { Remote } from "./internal/parallel/Peer.js"
 import { Worker } from "./internal/parallel/Worker.js"

@@ -10,7 +10,7 @@ import * as Https from "node:https"
 import type * as Net from "node:net"
 import process from "node:process"
 import type { Certificates } from "../security/secrets.js"
-import { unreadable } from "./unreadable.js"
+import { unreadable } from "./clientError.js"
 
 /** Called with true if the response was sent, and with false if its connection was lost. */
 type OnOver = (hasLeft: boolean) => void

@@ -6,10 +6,10 @@
 import * as Metric from "effect/Metric"
 import * as MetricState from "effect/MetricState"
 import * as Option from "effect/Option"
-import type { Family, Sample } from "../../services/internal/replica/status/families.js"
+import type { Family, Sample } from "../../services/internal/replica/status/metrics.js"
 
-export type { Family } from "../../services/internal/replica/status/families.js"
-export { single } from "../../services/internal/replica/status/families.js"
+export type { Family } from "../../services/internal/replica/status/metrics.js"
+export { single } from "../../services/internal/replica/status/metrics.js"
 
 /** A distribution: how many values were at most as large as each bound. */
 interface Distribution {

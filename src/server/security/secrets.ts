@@ -12,7 +12,7 @@ import { createSecureContext } from "node:tls"
 import { BadInput } from "../../input/BadInput.js"
 import { readText } from "../../input/files.js"
 import type { TlsOptions } from "../../network/Network.js"
-import type { NodeConfig } from "../nodeConfig.js"
+import type { NodeConfig } from "../config.js"
 import { Tokens } from "./tokens.js"
 
 /** PEM texts. With `ca`, a client needs a certificate of this authority. */

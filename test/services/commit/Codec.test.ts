@@ -10,8 +10,8 @@ import type * as Store from "synod/protocols/two-phase-commit/Store"
 import * as Stores from "synod/protocols/two-phase-commit/Store"
 import * as TxId from "synod/protocols/two-phase-commit/TxId"
 import type { Message } from "synod/protocols/two-phase-commit/Types"
-import type { Work } from "../../../src/services/internal/commit/commitCodec.js"
-import { durableCodec, messageCodec, recordCodec } from "../../../src/services/internal/commit/commitCodec.js"
+import type { Work } from "../../../src/services/internal/commit/codec.js"
+import { durableCodec, messageCodec, recordCodec } from "../../../src/services/internal/commit/codec.js"
 import {
   operationsCodec,
   recordCodec as storeRecordCodec,

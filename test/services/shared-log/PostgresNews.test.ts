@@ -4,7 +4,7 @@ import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as TestClock from "effect/TestClock"
-import * as News from "synod/services/internal/shared-log/postgres/postgresNews"
+import * as News from "synod/services/internal/shared-log/postgres/notifications"
 
 it.scoped("a client that cannot listen warns once, and tries again", () =>
   Effect.gen(function*() {

@@ -15,7 +15,7 @@ import * as LogConsensus from "synod/services/LogConsensus"
 import * as MemoryLog from "synod/services/MemoryLog"
 import { type Log, SharedLog, type SharedLogService } from "synod/services/SharedLog"
 import { LogRefused, LogUnavailable } from "synod/services/SharedLogError"
-import { encodeNote } from "../../../src/services/internal/shared-log/logNotes.js"
+import { encodeNote } from "../../../src/services/internal/shared-log/notes.js"
 import { logged } from "../../network/logged.js"
 import { id, quiet } from "../support.js"
 

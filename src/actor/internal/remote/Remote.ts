@@ -13,12 +13,12 @@ import type { ActorSystemService } from "../../ActorSystem.js"
 import type { Reason } from "../../DeathWatch.js"
 import type { Cell } from "../Cell.js"
 import type { SystemImpl } from "../SystemImpl.js"
+import { reading } from "./addressCodec.js"
 import { Detector } from "./Detector.js"
 import { codec, type Envelope } from "./frames.js"
+import { type Meant, read, type Written } from "./messageCodec.js"
 import { Peer } from "./Peer.js"
-import { reading } from "./places.js"
 import type { RemoteRef } from "./RemoteRef.js"
-import { type Meant, read, type Written } from "./words.js"
 
 /** The maximum number of differences between message classes that are logged. */
 const maxDifferences = 256

@@ -11,14 +11,14 @@ import { TypeId, type Verdict } from "../../ActorRef.js"
 import type { DeadLetterReason } from "../../DeadLetters.js"
 import type { Address, Reason } from "../../DeathWatch.js"
 import type { Cell } from "../Cell.js"
-import type { Ask, Watcher } from "../Letters.js"
-import { endAsk } from "../Mail.js"
+import type { Ask, Watcher } from "../Envelope.js"
+import { endAsk } from "../MailboxSlowPath.js"
 import { GATED } from "../Status.js"
 import type { SystemImpl } from "../SystemImpl.js"
+import { textOf } from "./addressCodec.js"
 import type { Stop } from "./frames.js"
+import { write, type Written } from "./messageCodec.js"
 import type { Peer } from "./Peer.js"
-import { textOf } from "./places.js"
-import { write, type Written } from "./words.js"
 
 type LikeCell = Pick<
   Cell,

@@ -10,7 +10,7 @@ import type { Tagged } from "../../Actor.js"
 import { ActorTerminated, AskTimeout, MailboxFull } from "../../ActorError.js"
 import type { Address, Reason } from "../../DeathWatch.js"
 import type { Fault, Outcome, WrittenReason } from "./frames.js"
-import { type Meant, readAnswer, writeAnswer } from "./words.js"
+import { type Meant, readAnswer, writeAnswer } from "./messageCodec.js"
 
 /** The maximum length of an encoded error message, in characters. */
 const longest = 4_096

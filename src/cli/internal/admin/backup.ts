@@ -13,9 +13,9 @@ import { printJson, printLine, status } from "../../Output.js"
 import type { Output } from "../output/outputs.js"
 import { checkOutput, isStandardOutput, writeFile } from "../output/outputs.js"
 import { withFile } from "../output/withFile.js"
+import { ignored, Reader } from "./backupReader.js"
 import type { Endpoint, Failure } from "./connection.js"
 import { askAny, reasonOf } from "./connection.js"
-import { ignored, Reader } from "./reading.js"
 
 /** The mode of the file, because it holds all data. */
 const ownerOnly = 0o600

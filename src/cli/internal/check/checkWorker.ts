@@ -9,9 +9,9 @@ import { start, startSystem } from "../../../lab/checker/Checker.js"
 import { serve } from "../../../lab/checker/Workers.js"
 import { build } from "../../../lab/model/Entry.js"
 import { entryOf, modelsAgain } from "../models/modelOptions.js"
-import type { Work } from "./checkThreads.js"
+import type { Work } from "./threads.js"
 
-// only `checkThreads.ts` starts this file, with a Work
+// only `threads.ts` starts this file, with a Work
 const { model, mutant, own, parameters, settings } = workerData as Work
 const port = parentPort
 if (port !== null) {

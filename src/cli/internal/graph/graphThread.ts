@@ -10,9 +10,9 @@ import * as NodeId from "../../../core/NodeId.js"
 import * as Network from "../../../network/Network.js"
 import * as DistributedGraph from "../../../services/DistributedGraph.js"
 import * as Storage from "../../../storage/Storage.js"
-import type { Told } from "./graphNodes.js"
+import type { Told } from "./nodes.js"
 
-const { peers, ...options } = workerData as Told // only `graphNodes.ts` starts this file
+const { peers, ...options } = workerData as Told // only `nodes.ts` starts this file
 Effect.runFork(Layer.launch(
   DistributedGraph.layer(options).pipe(
     Layer.provide(Layer.merge(Network.layerWorkers({ node: NodeId.make(options.node), peers }), Storage.layerMemory))

@@ -11,8 +11,8 @@ import { BadInput } from "../../Errors.js"
 import type { Chooser } from "../arguments/help.js"
 import * as Options from "../arguments/inputs.js"
 import { suggestion } from "../arguments/nearest.js"
-import { chosen } from "./ownModels.js"
-import { moduleIn, nameAndPart, read, run } from "./ownModule.js"
+import { chosen } from "./userModels.js"
+import { moduleIn, nameAndPart, read, run } from "./userModule.js"
 
 /** The models that a command can run. */
 export interface Models {

@@ -13,9 +13,9 @@ import { ofSystem } from "../../../lab/simulation/ModelScenario.js"
 import type { Scenario } from "../../../lab/simulation/Scenario.js"
 import { BadInput } from "../../Errors.js"
 import type { Chooser, Item } from "../arguments/help.js"
-import type { Offer } from "./ownModels.js"
-import { chosen } from "./ownModels.js"
-import { moduleIn, nameAndPart, read, run } from "./ownModule.js"
+import type { Offer } from "./userModels.js"
+import { chosen } from "./userModels.js"
+import { moduleIn, nameAndPart, read, run } from "./userModule.js"
 
 /** The scenarios that a command can run. */
 export interface Scenarios {

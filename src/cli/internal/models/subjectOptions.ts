@@ -14,8 +14,8 @@ import { isLiveness } from "../../../lab/model/Property.js"
 import type { SystemModel, Used } from "../../../lab/model/SystemModel.js"
 import type { BadInput } from "../../Errors.js"
 import type { Chooser, Item } from "../arguments/help.js"
-import { chosen } from "./ownModels.js"
-import { moduleIn, read } from "./ownModule.js"
+import { chosen } from "./userModels.js"
+import { moduleIn, read } from "./userModule.js"
 
 /** The subjects that a command can verify. `own` is the word that names a file with the only one. */
 export interface Subjects {

@@ -7,10 +7,10 @@
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { Worker } from "node:worker_threads"
-import { reasonOf } from "../../../input/reasons.js"
+import { reasonOf } from "../../../input/systemErrors.js"
 import type * as Network from "../../../network/Network.js"
 import { CheckFailed } from "../../Errors.js"
-import { endCommand } from "./ending.js"
+import { endCommand } from "./exit.js"
 
 /** `told` is copied, except for its ports. */
 export const nodeThread = (

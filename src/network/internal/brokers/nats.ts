@@ -18,7 +18,7 @@ import type { NatsOptions } from "../../NatsNetwork.js"
 import type { NetworkService } from "../../Network.js"
 import { BrokerError } from "../../NetworkError.js"
 import type { Identified } from "../tcp/tcp.js"
-import { checkOptions, makeBrokered } from "./brokers.js"
+import { checkOptions, makeBrokered } from "./network.js"
 import { leastPacketBytes, Packets } from "./packets.js"
 
 type Client = typeof import("@nats-io/transport-node")

@@ -5,7 +5,7 @@
  */
 import type { NodeId } from "../../../core/NodeId.js"
 import type { JoinOptions } from "../../Network.js"
-import type { Ledger } from "./ledger.js"
+import type { Ledger } from "./counters.js"
 
 const turnSize = 1_024
 

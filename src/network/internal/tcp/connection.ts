@@ -4,11 +4,11 @@
  */
 import { CodecError } from "../../Bytes.js"
 import type { DropReason, TcpLimits } from "../../Network.js"
-import type { Ledger } from "../channels/ledger.js"
+import type { Ledger } from "../channels/counters.js"
+import { beats } from "./controlMessages.js"
 import { beat, frame, FrameError, FrameParser, isBeat } from "./frame.js"
 import { type Established, maxHandshakeBytes, type Step } from "./handshake.js"
 import type { Link } from "./wire.js"
-import { beats } from "./words.js"
 
 /** Handles a frame of an authenticated connection. Returning false ends the connection. */
 export type OnFrame = (data: Uint8Array, start: number, end: number) => boolean

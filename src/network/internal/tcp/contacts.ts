@@ -4,9 +4,9 @@
  */
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import type { Address } from "../../Network.js"
+import { beats, forPeer, fromPeer, type Word, wordChannel, wordCodec } from "./controlMessages.js"
 import type { Host } from "./tcp.js"
 import type { Link } from "./wire.js"
-import { beats, forPeer, fromPeer, type Word, wordChannel, wordCodec } from "./words.js"
 
 /** The time limit for a peer that never sent its heartbeat interval. */
 const unknownPatienceMillis = 15_000

@@ -9,13 +9,13 @@
 import { CodecError, Reader } from "../../Bytes.js"
 import { maxDeclarationLength } from "../channels/declarations.js"
 import { receive } from "../channels/inbox.js"
-import { Incompatible, Line } from "../channels/line.js"
+import { Incompatible, Line } from "../channels/peerChannel.js"
 import type { OnFrame } from "./connection.js"
+import { readWord, wordChannel } from "./controlMessages.js"
 import { FrameError } from "./frame.js"
 import { type Established, firstVersion } from "./handshake.js"
 import type { Host } from "./tcp.js"
 import type { Link } from "./wire.js"
-import { readWord, wordChannel } from "./words.js"
 
 export const inboundSession = (host: Host, { peer: from, version }: Established, socket: Link): OnFrame => {
   const { contacts, deliveries, inboxes, ledger, limits, speeches } = host

@@ -11,8 +11,8 @@ import * as Decisions from "../../../protocols/two-phase-commit/Decisions.js"
 import { isTxId, partsOf } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Replica, StartError } from "../../ReplicatedStateMachine.js"
 import { Consensus, machine } from "../../ReplicatedStateMachine.js"
-import type { Decider, Settled } from "./commitNode.js"
-import { pause } from "./commitNode.js"
+import type { Decider, Settled } from "./node.js"
+import { pause } from "./node.js"
 
 const NodeId = Schema.String.pipe(Schema.filter(isNodeId))
 const TxId = Schema.String.pipe(Schema.filter(isTxId))

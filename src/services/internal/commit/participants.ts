@@ -19,7 +19,7 @@ import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import type { Refusal, Vote } from "../../../protocols/two-phase-commit/Types.js"
 import type { Participant, SharedParticipant, TwoPhaseCommitService } from "../../AtomicCommit.js"
 import { VoteNo } from "../../AtomicCommit.js"
-import type { Part, Work } from "./commitCodec.js"
+import type { Part, Work } from "./codec.js"
 import { layoutOf } from "./payloads.js"
 
 /**

@@ -9,7 +9,7 @@ import type { Codec, Reader, Writer } from "../../../network/Codec.js"
 import type { Ballot } from "../../../protocols/paxos-commit/Ballot.js"
 import type { Durable, Instances, Proposal, Record, Roster } from "../../../protocols/paxos-commit/Durable.js"
 import type { Message } from "../../../protocols/paxos-commit/Words.js"
-import type { Work } from "./commitCodec.js"
+import type { Work } from "./codec.js"
 import {
   oneOf,
   readDecision,
@@ -28,7 +28,7 @@ import {
   writePart,
   writeRefusal,
   writeText
-} from "./commitCodec.js"
+} from "./codec.js"
 
 /** The number of a kind is its position. */
 const kinds = [

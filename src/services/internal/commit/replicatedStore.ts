@@ -26,7 +26,7 @@ import {
   writeList,
   writeOptional,
   writeText
-} from "./commitCodec.js"
+} from "./codec.js"
 import { operationsCodec, storeCodec } from "./storeCodec.js"
 
 const text = (reader: Reader): string => reader.string()

@@ -6,14 +6,14 @@
 import type { Buffer } from "node:buffer"
 import { Reader } from "../../../network/Codec.js"
 import { nodeFileSystem } from "../../../storage/internal/FileSystem.js"
-import { StateDamaged } from "../replica/disk/diskDamage.js"
-import type { Held } from "../replica/disk/diskHost.js"
-import { positionName } from "../replica/disk/diskLedger.js"
-import type { Stamp } from "../replica/disk/diskStamp.js"
-import { checkStamp, readStamp } from "../replica/disk/diskStamp.js"
-import { checkAll, fileIn, withLmdbFile } from "../replica/disk/lmdb/lmdbCheck.js"
-import type { Head, LmdbFile } from "../replica/disk/lmdb/lmdbFile.js"
-import { openRoot } from "../replica/disk/lmdb/lmdbOpening.js"
+import { StateDamaged } from "../replica/disk/damage.js"
+import type { Held } from "../replica/disk/host.js"
+import { positionName } from "../replica/disk/ledger.js"
+import { checkAll, fileIn, withLmdbFile } from "../replica/disk/lmdb/check.js"
+import type { Head, LmdbFile } from "../replica/disk/lmdb/file.js"
+import { openRoot } from "../replica/disk/lmdb/open.js"
+import type { Stamp } from "../replica/disk/stamp.js"
+import { checkStamp, readStamp } from "../replica/disk/stamp.js"
 
 export interface InspectedState {
   /** The number of keys after the commands up to `index`. A start executes the later ones. */

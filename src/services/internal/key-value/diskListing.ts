@@ -10,10 +10,10 @@ import type { Entry } from "../../../protocols/key-value/Entries.js"
 import type { DiskMapVersion } from "../../DiskMap.js"
 import type { ReadOptions, Unavailable } from "../../ReplicatedStateMachine.js"
 import { Compacted } from "../../ReplicatedStateMachine.js"
-import { rereading } from "../replica/repair/rereading.js"
+import { rereading } from "../replica/repair/retry.js"
 import { type DiskStore, entriesIn } from "./diskStore.js"
-import type { ListOptions, Page } from "./keyListing.js"
-import { defaultLimit, Held, inSlices, pageCharacters } from "./keyListing.js"
+import type { ListOptions, Page } from "./listing.js"
+import { defaultLimit, Held, inSlices, pageCharacters } from "./listing.js"
 
 /** Each kept version occupies a reader of the database. */
 const maxKept = 64

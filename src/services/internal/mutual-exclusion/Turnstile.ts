@@ -11,7 +11,7 @@
  */
 import type { ProtocolNode } from "../../../node/ProtocolNode.js"
 import type { Answer, Request, Seat } from "../../../protocols/mutual-exclusion/Door.js"
-import type { Hosted } from "./exclusionCodec.js"
+import type { Hosted } from "./codec.js"
 
 /** A waiting fiber. Called once, with the token, or with `undefined` if the node has ended. */
 export type Waiter = (token: number | undefined) => void

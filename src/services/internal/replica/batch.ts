@@ -144,7 +144,7 @@ const controlMark = "control"
  * A count and the bytes. The bytes of a decoded batch are kept for the journal.
  *
  * A batch of another Schema starts with a count of 0 and the mark of that Schema, which old releases refuse. A control
- * entry (`control.ts`) is a batch without commands. It has a count of 0 and an empty mark, which old releases read as
+ * entry (`controlEntries.ts`) is a batch without commands. It has a count of 0 and an empty mark, which old releases read as
  * an empty batch, or `controlMark` and the bytes of the entry, which they refuse.
  */
 export const batchCodec = <C>(

@@ -8,7 +8,7 @@
  *
  * @internal
  */
-import { list } from "../../../codec/codecs.js"
+import { list } from "../../../codec/combinators.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
 import type { Codec, Writer } from "../../../network/Codec.js"
@@ -20,11 +20,11 @@ import { members } from "../../../protocols/raft/Configuration.js"
 import type { Origin, Remembering } from "../../../protocols/replication/Origin.js"
 import { isOrigin, remembering } from "../../../protocols/replication/Origin.js"
 import { readSomeNode } from "./algorithms/clientCodec.js"
-import { isSameSchemas, type Layout } from "./upgrade/written.js"
+import { isSameSchemas, type Layout } from "./upgrade/schemaReader.js"
 
 /**
  * The kinds of record that contain an origin: without a layout, with one, and with several. No protocol uses these
- * numbers. 252 is a verdict (`verdict.ts`).
+ * numbers. 252 is a verdict (`divergence/verdict.ts`).
  */
 const kind = 255
 const kindWithLayout = 254

@@ -14,10 +14,10 @@
  * outcomes that are left out because they change nothing.
  */
 import type { SlotKeys } from "../space/Interner.js"
+import { type Run, runsOf } from "./ActionRuns.js"
 import { nothing, questionHead } from "./Answers.js"
 import type { Kernel, Setup } from "./Kernel.js"
 import { bitsOf, placeOf } from "./Kernel.js"
-import { type Run, runsOf } from "./Runs.js"
 
 /** The model as the kernel needs it. */
 export interface Source {

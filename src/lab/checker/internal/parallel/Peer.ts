@@ -3,7 +3,7 @@
  * thread. If another worker stops or fails, all its pending and later orders fail.
  */
 import { Refusal } from "../Refusal.js"
-import type { Answer, Order } from "./Orders.js"
+import type { Answer, Order } from "./Messages.js"
 
 /**
  * One end of a connection between threads: a `Worker` of `node:worker_threads` on one side, and its `parentPort` on the

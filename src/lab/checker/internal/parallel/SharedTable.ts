@@ -30,8 +30,8 @@
  */
 import type { Global, Memory } from "../../../../core/internal/webAssembly.js"
 import * as WebAssembly from "../../../../core/internal/webAssembly.js"
-import type { Shape } from "../tables/Shape.js"
-import { capacityOf, placeOf } from "../tables/Shape.js"
+import type { Shape } from "../tables/Capacities.js"
+import { capacityOf, placeOf } from "../tables/Capacities.js"
 import type { States, Visited } from "../tables/StateTable.js"
 import { sharedModule } from "./SharedModule.js"
 

@@ -6,9 +6,9 @@
 import { Refusal } from "../Refusal.js"
 import type { Explored } from "../search/exploration.js"
 import { pathTo } from "../search/Replay.js"
-import { Thrown } from "../space/Thrown.js"
+import { Thrown } from "../space/ModelError.js"
 import { StateTable } from "../tables/StateTable.js"
-import type { Answer, Order, Tally } from "./Orders.js"
+import type { Answer, Order, Tally } from "./Messages.js"
 import { Control, Full, SharedTable } from "./SharedTable.js"
 import { waypointsOf } from "./Waypoints.js"
 

@@ -11,12 +11,12 @@ import { Refusal } from "../Refusal.js"
 import type { Entry } from "../search/Frontier.js"
 import { Grid } from "../tables/Grid.js"
 import { Tuples } from "../tables/Tuples.js"
-import { declaredOnly } from "./Declared.js"
+import { declaredOnly } from "./DeclaredReads.js"
 import { assertUnchanged, Interner, SlotKeys } from "./Interner.js"
+import { guarded } from "./ModelError.js"
 import { Purity } from "./Purity.js"
 import type { Batch, Course, Parts, Readable, Reader, Say, Sink, Space, Store } from "./Space.js"
 import { maxParts } from "./Space.js"
-import { guarded } from "./Thrown.js"
 
 type Values = { readonly [name: string]: unknown }
 

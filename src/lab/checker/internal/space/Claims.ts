@@ -9,14 +9,14 @@ import { atomsOf } from "../liveness/tableau.js"
 import { Refusal } from "../Refusal.js"
 import type { Coverage } from "../search/coverage.js"
 import type { Entry } from "../search/Frontier.js"
-import type { Saved } from "../search/Saved.js"
-import { load, save } from "../search/Saved.js"
+import type { Saved } from "../search/SavedSearch.js"
+import { load, save } from "../search/SavedSearch.js"
 import type { Judge, Questions } from "../search/SearchOptions.js"
 import { Marks } from "../tables/Columns.js"
 import { PairTable } from "../tables/PairTable.js"
+import { guarded, Thrown } from "./ModelError.js"
 import type { Purity } from "./Purity.js"
 import type { Readable, Reader } from "./Space.js"
-import { guarded, Thrown } from "./Thrown.js"
 
 /** The state in which a property was decided, and the event if a step from this state decided it. */
 export interface Finding {

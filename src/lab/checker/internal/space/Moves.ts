@@ -12,11 +12,11 @@ import * as TimerBudget from "../../../model/internal/TimerBudget.js"
 import type { Envelope, Local, SystemModel } from "../../../model/SystemModel.js"
 import type { Ask, ClientLocal } from "../../../model/Workload.js"
 import { PairTable } from "../tables/PairTable.js"
+import type { Note } from "./Histories.js"
+import { Stories } from "./Histories.js"
 import { assertUnchanged, Interner, SlotKeys } from "./Interner.js"
+import { guarded } from "./ModelError.js"
 import type { Purity } from "./Purity.js"
-import type { Note } from "./Stories.js"
-import { Stories } from "./Stories.js"
-import { guarded } from "./Thrown.js"
 
 /** One outcome of an event at a node. */
 export interface Move {

@@ -5,7 +5,7 @@
  */
 import { encode } from "../../../../core/Canonical.js"
 import { Refusal } from "../Refusal.js"
-import { guarded, Thrown } from "./Thrown.js"
+import { guarded, Thrown } from "./ModelError.js"
 
 export class Purity {
   /** Whether functions are checked. Their arguments are then frozen. */

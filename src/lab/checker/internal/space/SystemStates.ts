@@ -2,7 +2,7 @@
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import type { Envelope, System, SystemModel } from "../../../model/SystemModel.js"
 import { Tuples } from "../tables/Tuples.js"
-import { declaredOnly } from "./Declared.js"
+import { declaredOnly } from "./DeclaredReads.js"
 import type { Moves } from "./Moves.js"
 import type { Reader } from "./Space.js"
 import type { Successor } from "./Successor.js"

@@ -13,7 +13,7 @@
  */
 import { Refusal } from "../Refusal.js"
 import type { Parts } from "../space/Space.js"
-import { Lexicon } from "./Lexicon.js"
+import { Lexicon } from "./NameIndex.js"
 
 /** Maximum number of orders to try for one state. */
 const maxOrders = 40_320

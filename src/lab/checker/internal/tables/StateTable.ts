@@ -5,9 +5,9 @@
  * The probability that two of n states share a fingerprint is about n^2 / 2^65.
  */
 import type { Memory } from "../../../../core/internal/webAssembly.js"
-import { Expanse } from "./Expanse.js"
-import type { Shape } from "./Shape.js"
-import { capacityOf, larger, mostOf, placeOf, smallest } from "./Shape.js"
+import type { Shape } from "./Capacities.js"
+import { capacityOf, larger, mostOf, placeOf, smallest } from "./Capacities.js"
+import { Expanse } from "./GrowableArray.js"
 
 /** Replaces the fingerprint (0, 0), because this marks an empty cell. */
 const zero = 0x5bd1e995

@@ -52,7 +52,7 @@ export const requestCodec = <C>(command: Codec<C>): Codec<Request<C>> => ({
 
 /**
  * The answers to clients. A result of more than `maxBytes`, which no message could carry, is left out: the node of the
- * client then answers from its own replica, which keeps the result for retries (`Client.ts`).
+ * client then answers from its own replica, which keeps the result for retries (`../client/Client.ts`).
  */
 export const replyCodec = <R>(result: Codec<R>, maxBytes = Infinity): Codec<Reply<R>> => ({
   encode: (reply, writer) => {

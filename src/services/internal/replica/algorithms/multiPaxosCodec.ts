@@ -5,7 +5,7 @@
  *
  * @internal
  */
-import { finished } from "../../../../codec/pages/pageContent.js"
+import { finished } from "../../../../codec/pages/content.js"
 import type { Codec, Reader, Writer } from "../../../../network/Codec.js"
 import type { Durable, Entry, Epoch, Message, Record, Snapshot } from "../../../../protocols/multi-paxos/Types.js"
 import type { Reply, Request } from "../../../../protocols/replication/Types.js"

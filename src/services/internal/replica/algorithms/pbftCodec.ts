@@ -3,7 +3,7 @@
  *
  * @internal
  */
-import { list, optional } from "../../../../codec/codecs.js"
+import { list, optional } from "../../../../codec/combinators.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Codec, Reader, Writer } from "../../../../network/Codec.js"
 import type {

@@ -4,7 +4,7 @@
  * @internal
  */
 import type { NodeId } from "../../../../core/NodeId.js"
-import type { Report } from "./report.js"
+import type { Report } from "./messages.js"
 
 export type Reports = ReadonlyMap<NodeId, Report>
 

@@ -12,7 +12,7 @@ import type { OpenOptions } from "../../../../storage/Storage.js"
 import { Storage } from "../../../../storage/Storage.js"
 import type { AppendError, OpenError } from "../../../../storage/StorageError.js"
 
-/** Origins use 253 to 255 (`origin.ts`). */
+/** Origins use 253 to 255 (`../origin.ts`). */
 const VERDICT = 252
 
 /** Writes the verdict after all other records. The node has ended. */

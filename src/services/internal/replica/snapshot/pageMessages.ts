@@ -4,7 +4,7 @@
  *
  * @internal
  */
-import { readName, writeName } from "../../../../codec/pages/pageContent.js"
+import { readName, writeName } from "../../../../codec/pages/content.js"
 import type { Page, PageName } from "../../../../core/Pages.js"
 import type { Codec, Reader, Writer } from "../../../../network/Codec.js"
 

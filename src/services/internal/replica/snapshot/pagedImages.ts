@@ -21,8 +21,8 @@ import { digesting } from "../../../../protocols/replication/Images.js"
 import type { Pages, PagesError } from "../../../../storage/Pages.js"
 import type { Journal } from "../../../../storage/Storage.js"
 import type { OpenError } from "../../../../storage/StorageError.js"
-import type { Making } from "./imaging.js"
-import { bytesOf } from "./imaging.js"
+import type { Making } from "./writer.js"
+import { bytesOf } from "./writer.js"
 
 /** The content of a snapshot whose image is in pages. */
 export interface Reference {

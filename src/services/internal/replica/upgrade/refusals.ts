@@ -14,8 +14,8 @@ import type { Endpoint } from "../../../../network/Network.js"
 import type { MemberStatus } from "../../../ReplicatedStateMachine.js"
 import { Unavailable } from "../../../ReplicatedStateMachine.js"
 import type { Machine } from "../../../StateMachine.js"
-import { firstDeclaring } from "./undeclared.js"
-import type { Layout, Loss } from "./written.js"
+import type { Layout, Loss } from "./schemaReader.js"
+import { firstDeclaring } from "./undeclaredMembers.js"
 
 /** How long a node waits for voters that have not connected. */
 const meetingMillis = 10_000

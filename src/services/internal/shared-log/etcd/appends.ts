@@ -19,7 +19,7 @@ import { type LogError, LogOutcomeUnknown, type LogRefused } from "../../../Shar
 import { appendBy } from "../directAppend.js"
 import { engine, type EtcdClient, refusal, Unanswered, unavailable, unknownOr } from "./client.js"
 import { type Keys, nameAt, positionOf } from "./keys.js"
-import { News } from "./news.js"
+import { News } from "./notifications.js"
 import { countOf, exists, get, is, put, textOf, type Txn, type TxnResponse } from "./requests.js"
 import { type View, viewed } from "./view.js"
 

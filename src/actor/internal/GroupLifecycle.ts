@@ -1,0 +1,247 @@
+/**
+ * The supervision of a group of actors. One ordered list of children gives the start order, the reverse stop order, and
+ * the children after a crashed one.
+ *
+ * When an instance of a child ends, the child has the status GATED until the group has decided. One fiber handles these
+ * ends one after the other.
+ */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Schedule from "effect/Schedule"
+import * as Durations from "../../time/Durations.js"
+import type { SpawnError } from "../ActorError.js"
+import type { ActorRef } from "../ActorRef.js"
+import type { GroupRef } from "../ActorSystem.js"
+import type { Reason } from "../DeathWatch.js"
+import * as Mailbox from "../Mailbox.js"
+import * as Supervision from "../Supervision.js"
+import type { Cell } from "./Cell.js"
+import { interrupt, supervise } from "./fiber.js"
+import { type BackoffDriver, beginLife, endIfStopped, endLife, finish, stop } from "./Lifecycle.js"
+import { millisOf } from "./SelfImpl.js"
+import { CLOSED, GATED } from "./Status.js"
+import type { SystemImpl } from "./SystemImpl.js"
+
+type AnySpec = Supervision.ChildSpec<string, never, unknown, unknown>
+
+export type ChildRefs<Children extends ReadonlyArray<AnySpec>> = {
+  readonly [Spec in Children[number] as Spec["id"]]: Spec extends
+    Supervision.ChildSpec<string, infer M, infer _E, infer _R> ? ActorRef<M> : never
+}
+export type ChildrenError<Children extends ReadonlyArray<AnySpec>> = Children extends readonly [] ? never
+  : Children[number] extends Supervision.ChildSpec<string, infer _M, infer E, infer _R> ? E
+  : never
+export type ChildrenContext<Children extends ReadonlyArray<AnySpec>> = Children extends readonly [] ? never
+  : Children[number] extends Supervision.ChildSpec<string, infer _M, infer _E, infer R> ? R
+  : never
+
+const stopped: Reason = { _tag: "Stopped" }
+
+/**
+ * The result of starting a child again: `failed`, which is the next crash, or `settled`, if it runs or has terminated.
+ */
+type Begun = "failed" | "settled"
+
+export class GroupLife {
+  private readonly restarts = new Map<Cell, Supervision.Restart>()
+  /** The significant children. Their final termination can stop the group. */
+  private readonly significant = new Set<Cell>()
+  /** The ended children about which the group has not decided yet, with their reasons. */
+  private readonly ended = new Map<Cell, Reason>()
+  private readonly waiters = new Map<Cell, (outcome: Begun) => void>()
+  private readonly drivers = new Map<Cell, BackoffDriver>()
+  private crashes: Array<number> = []
+  private working = false
+
+  constructor(private readonly cell: Cell, private readonly group: Supervision.Group<ReadonlyArray<AnySpec>>) {}
+
+  adopt(child: Cell, spec: AnySpec): void {
+    child.group = this
+    this.restarts.set(child, spec.restart ?? "permanent")
+    if (spec.significant === true) this.significant.add(child)
+  }
+
+  /** Returns whether a child that ended for this reason is started again. */
+  restartsAfter(child: Cell, reason: Reason): boolean {
+    const restart = this.restarts.get(child)
+    return restart === "permanent" || (restart === "transient" && reason._tag === "Failed")
+  }
+
+  /** Called when an instance of a child has ended, by itself or because the group ended it. */
+  onExit(child: Cell, reason: Reason): void {
+    child.status = GATED
+    const leaves = this.leaving.delete(child)
+    if (leaves && reason._tag === "Stopped") return this.tell(child, "settled")
+    if (!this.restartsAfter(child, reason)) return finish(child, reason) // the child terminates
+    this.ended.set(child, reason)
+    this.tell(child, "failed")
+    if (this.group.strategy === "one-for-one") {
+      // each child restarts independently, so the backoff of one does not delay the others
+      return supervise(child, Effect.suspend(() => this.restart(child, reason)), () => endIfStopped(child))
+    }
+    if (this.working) return
+    this.working = true
+    supervise(this.cell, this.work, () => {})
+  }
+
+  /** Called when a child has terminated and will not be started again. */
+  gone(child: Cell): void {
+    this.restarts.delete(child)
+    this.ended.delete(child)
+    this.leaving.delete(child)
+    this.tell(child, "settled")
+    if (!this.significant.delete(child)) return
+    if (this.group.autoShutdown === "any" || this.significant.size === 0) {
+      stop(this.cell, this.cell.options.shutdownMillis)
+    }
+  }
+
+  private readonly leaving = new Set<Cell>()
+
+  private tell(child: Cell, outcome: Begun): void {
+    const waiter = this.waiters.get(child)
+    this.waiters.delete(child)
+    waiter?.(outcome)
+  }
+
+  private wait(child: Cell, register: () => void): Effect.Effect<Begun> {
+    return Effect.async<Begun>((resume) => {
+      this.waiters.set(child, (outcome) => resume(Effect.succeed(outcome)))
+      register()
+    })
+  }
+
+  /**
+   * Handles the ended children one after the other. Children that were already restarted together with another one are
+   * no longer in the list.
+   */
+  private readonly work: Effect.Effect<void> = Effect.suspend(() => {
+    for (const [child, reason] of this.ended) {
+      if (this.cell.stopRequested) break
+      return Effect.zipRight(this.restart(child, reason), Effect.suspend(() => this.work))
+    }
+    this.working = false
+    return Effect.void
+  })
+
+  private restart(child: Cell, reason: Reason): Effect.Effect<void> {
+    return Effect.gen(this, function*() {
+      const cause = reason._tag === "Failed" ? reason.cause : Cause.empty
+      const now = this.cell.system.now()
+      const quiet = this.crashes.length === 0 || now - this.crashes.at(-1)! >= this.group.periodMillis
+      this.crashes = this.crashes.filter((at) => now - at < this.group.periodMillis)
+      this.crashes.push(now)
+      if (this.crashes.length > this.group.intensity) return this.giveUp(child, reason)
+      const affected = this.affected(child)
+      const { pace } = this.cell.system
+      for (const other of affected.toReversed()) yield* Effect.zipRight(pace.step, this.end(other, reason))
+      if (this.group.backoff !== undefined) {
+        const key = this.group.strategy === "one-for-one" ? child : this.cell
+        const driver = this.drivers.get(key) ?? (yield* Schedule.driver(this.group.backoff))
+        this.drivers.set(key, driver)
+        if (quiet) yield* driver.reset
+        if (Exit.isFailure(yield* Effect.exit(Durations.steadily(driver.next(cause))))) {
+          return this.giveUp(child, reason)
+        }
+      }
+      for (const other of affected) {
+        yield* pace.step
+        if (other !== child && this.restarts.get(other) === "temporary") {
+          this.significant.delete(other) // the group ended it
+          finish(other, stopped)
+        } else if ((yield* this.begin(other)) === "failed") return // the next crash, which starts the others
+      }
+    })
+  }
+
+  private affected(child: Cell): Array<Cell> {
+    if (this.group.strategy === "one-for-one") return [child]
+    const all = [...this.restarts.keys()]
+    return this.group.strategy === "one-for-all" ? all : all.slice(all.indexOf(child))
+  }
+
+  /**
+   * Ends an instance of a child after its current message, or by interruption at its deadline. Then its children,
+   * timers and Scope end.
+   */
+  private end(child: Cell, reason: Reason): Effect.Effect<void> {
+    const interrupted = Effect.sync(() => {
+      if (child.fiber !== undefined) interrupt(child.fiber)
+    })
+    const left = Effect.suspend(() => {
+      if (child.status >= GATED) return Effect.void
+      this.leaving.add(child)
+      const late = Effect.zipRight(Durations.sleep(child.options.shutdownMillis), interrupted)
+      return Effect.raceFirst(this.wait(child, () => child.leave()), Effect.zipRight(late, Effect.never))
+    })
+    return Effect.zipRight(
+      left,
+      Effect.suspend(() => endLife(child, reason._tag === "Failed" ? Exit.failCause(reason.cause) : Exit.void, reason))
+    )
+  }
+
+  /**
+   * Starts the next instance of a child, with its own cause if it crashed itself. A failing `initial` is the next
+   * crash.
+   */
+  private begin(child: Cell): Effect.Effect<Begun> {
+    return Effect.suspend(() => {
+      if (child.status === CLOSED) return Effect.succeed<Begun>("settled")
+      const own = this.ended.get(child)
+      this.ended.delete(child)
+      const cause = own?._tag === "Failed" ? own.cause : undefined
+      return this.wait(child, () => beginLife(child, cause, () => this.tell(child, "settled")))
+    })
+  }
+
+  private giveUp(child: Cell, reason: Reason): void {
+    this.working = false
+    child.verdict = reason
+    this.cell.verdict = { _tag: "Failed", cause: reason._tag === "Failed" ? reason.cause : Cause.empty }
+    stop(this.cell, this.cell.options.shutdownMillis)
+  }
+}
+
+/**
+ * Starts a group and its children, in order. If one child fails to start, the earlier ones are stopped in reverse
+ * order.
+ */
+export const spawnGroup = <const Children extends ReadonlyArray<AnySpec>>(
+  system: SystemImpl,
+  group: Supervision.Group<Children>,
+  name: string | undefined
+): Effect.Effect<GroupRef<Children>, SpawnError | ChildrenError<Children>, ChildrenContext<Children>> => {
+  const program = Effect.gen(function*() {
+    const ref = yield* system.spawn(undefined, groupBehavior, { name })
+    const cell = ref as unknown as Cell // the cell is the ref (see ActorRef.ts)
+    const life = new GroupLife(cell, group)
+    const children: Record<string, ActorRef<never>> = {}
+    const start = Effect.forEach(group.children, (spec) =>
+      Effect.map(
+        system.spawn(cell, spec.behavior, {
+          name: spec.id,
+          mailbox: spec.mailbox ?? Mailbox.standard,
+          supervision: Supervision.stop,
+          shutdown: millisOf(spec.shutdown, 5_000)
+        }, (child) => life.adopt(child, spec)),
+        (child) => {
+          children[spec.id] = child
+        }
+      ), { discard: true })
+    yield* Effect.onError(start, () => system.stop(ref, undefined))
+    return { ref, children }
+  })
+  // the record contains the ref of each child under its id
+  return program as unknown as Effect.Effect<
+    GroupRef<Children>,
+    SpawnError | ChildrenError<Children>,
+    ChildrenContext<Children>
+  >
+}
+
+const groupBehavior = {
+  name: "group",
+  messages: [],
+  definition: { messages: [], initial: () => undefined, handlers: {}, stopping: undefined, afterBatch: undefined }
+}

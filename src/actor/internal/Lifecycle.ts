@@ -1,0 +1,365 @@
+/**
+ * The restarts and terminations of actors. An actor instance (`life` in the code) begins with a start or restart, and
+ * ends with a crash or a stop. The supervision observes the exit of the instance's fiber and decides. It allocates
+ * nothing before the first crash.
+ *
+ * After a crash, the message that caused it becomes a dead letter. The children stop in reverse order, timers and
+ * watches end, and the Scope closes. Then the backoff passes, and `initial` runs again.
+ *
+ * At a termination, the remaining messages are disposed of, the children stop, `stopping` runs, the Scope closes and
+ * the name becomes free. Only then are the watchers notified.
+ */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Schedule from "effect/Schedule"
+import * as Scope from "effect/Scope"
+import * as Durations from "../../time/Durations.js"
+import { SpawnError } from "../ActorError.js"
+import type { Reason } from "../DeathWatch.js"
+import type { Directive } from "../Supervision.js"
+import type { Cell } from "./Cell.js"
+import type { Children } from "./Children.js"
+import {
+  closeEmpty,
+  ended,
+  fork,
+  interrupt,
+  type LifeExit,
+  type LifeFiber,
+  type References,
+  startLife,
+  supervise
+} from "./fiber.js"
+import { disposeAll, forgetOwed, poison } from "./MailboxSlowPath.js"
+import { BUSY, CLOSED, GATED, IDLE, READY } from "./Status.js"
+
+export type BackoffDriver = Schedule.ScheduleDriver<unknown, Cause.Cause<unknown>>
+
+const stopped: Reason = { _tag: "Stopped" }
+
+/** Restarted actors whose `initial` is still running. They have no state that `resume` could keep. */
+const beginning = new WeakSet<Cell>()
+/**
+ * The fibers that end the children, timers and Scope of an instance. Others that need this end wait for the same fiber.
+ */
+const endings = new WeakMap<Cell, LifeFiber>()
+
+/** Called when the fiber of an instance has ended, normally, by interruption or by a crash. */
+export const onExit = (cell: Cell, exit: LifeExit): void => {
+  if (cell.status === CLOSED) return // the actor was abandoned and has already terminated
+  if (Exit.isSuccess(exit) || Cause.isInterruptedOnly(exit.cause)) {
+    // an interrupted handler did not complete its message
+    poison(cell, stopped)
+    if (cell.extras?.starter !== undefined) return failStart(cell, exit)
+    const { group } = cell
+    if (group !== undefined && !cell.stopRequested) return group.onExit(cell, stopped)
+    return finish(cell, cell.verdict ?? stopped)
+  }
+  if (cell.extras?.starter !== undefined) return failStart(cell, exit)
+  onCrash(cell, exit.cause)
+}
+
+/** Handles a crash in a handler, or in `initial` after a restart. */
+export const onCrash = (cell: Cell, cause: Cause.Cause<unknown>): void => {
+  const failed: Reason = { _tag: "Failed", cause }
+  poison(cell, failed)
+  cell.status = GATED
+  if (cell.stopRequested) return finish(cell, failed)
+  if (cell.group !== undefined) return cell.group.onExit(cell, failed)
+  let decided: Directive
+  try {
+    decided = cell.options.supervision.decide(cause)
+  } catch (defect) {
+    return finish(cell, { _tag: "Failed", cause: Cause.sequential(cause, Cause.die(defect)) })
+  }
+  switch (decided === "resume" && beginning.has(cell) ? "restart" : decided) {
+    case "stop":
+      return finish(cell, failed)
+    case "resume": {
+      cell.system.event({ _tag: "Resumed", address: cell.address, life: cell.life, cause })
+      cell.status = BUSY
+      return startLife(cell, undefined)
+    }
+    case "restart":
+      supervise(cell, restartAfter(cell, cause), () => endIfStopped(cell))
+  }
+}
+
+const restartAfter = (cell: Cell, cause: Cause.Cause<unknown>): Effect.Effect<void> =>
+  Effect.gen(function*() {
+    const more = cell.more
+    const { backoff, intensity, periodMillis } = cell.options.supervision
+    const failed: Reason = { _tag: "Failed", cause }
+    const now = cell.system.now()
+    const quiet = more.crashes.length === 0 || now - more.crashes.at(-1)! >= periodMillis
+    more.crashes = more.crashes.filter((at) => now - at < periodMillis)
+    more.crashes.push(now)
+    if (more.crashes.length > intensity) return yield* Effect.sync(() => finish(cell, failed))
+    yield* endLife(cell, Exit.failCause(cause), failed)
+    if (backoff !== undefined) {
+      const driver = more.backoff ??= yield* Schedule.driver(backoff)
+      if (quiet) yield* driver.reset
+      const goesOn = yield* Effect.exit(Durations.steadily(driver.next(cause)))
+      if (Exit.isFailure(goesOn)) return yield* Effect.sync(() => finish(cell, cell.stopRequested ? stopped : failed))
+    }
+    if (cell.stopRequested) return yield* Effect.sync(() => finish(cell, stopped))
+    beginLife(cell, cause)
+  })
+
+/** Terminates the actor if a stop interrupted the supervision, or if the group gave up. */
+export const endIfStopped = (cell: Cell): void => {
+  if (cell.status !== GATED || cell.extras?.supervisor !== undefined) return
+  if (cell.verdict !== undefined || cell.stopRequested) finish(cell, cell.verdict ?? stopped)
+}
+
+/** Starts the next instance of an actor under the same address. A failure of `initial` counts as a crash. */
+export const beginLife = (cell: Cell, cause: Cause.Cause<unknown> | undefined, onBegun = () => {}): void => {
+  cell.more.supervisor = undefined
+  cell.life++
+  cell.alive = true
+  cell.halt = false
+  cell.hasThrown = false
+  cell.status = BUSY
+  beginning.add(cell)
+  cell.system.event({ _tag: "Restarted", address: cell.address, life: cell.life, cause })
+  const begun = () => {
+    beginning.delete(cell)
+    onBegun()
+  }
+  const begin = cell.system.begin(cell)
+  if (begin === undefined) begun()
+  startLife(cell, begin === undefined ? undefined : Effect.map(begin, begun))
+}
+
+/**
+ * Ends timers, watches, children (in reverse order) and the Scope of an instance. It cannot be interrupted and is
+ * limited only by its own deadlines. Concurrent calls wait for the same end.
+ */
+export const endLife = (cell: Cell, exit: Exit.Exit<unknown, unknown>, reason: Reason): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    const under = endings.get(cell)
+    if (under !== undefined) return Effect.uninterruptible(ended(under))
+    cell.self?.end()
+    forgetOwed(cell, reason)
+    if (isBare(cell, exit)) return Effect.void
+    const ending = fork(cell.inherited, Effect.zipRight(stopChildren(cell), closeScope(cell, exit)))
+    endings.set(cell, ending)
+    ending.addObserver(() => endings.delete(cell))
+    return Effect.uninterruptible(ended(ending))
+  })
+
+/**
+ * Returns whether an instance has no children and no finalizers, so that it ends without waiting. This is the most
+ * frequent case. Closes an empty Scope.
+ */
+const isBare = (cell: Cell, exit: Exit.Exit<unknown, unknown>): boolean => {
+  if (cell.children !== undefined && cell.children.size > 0) return false
+  if (cell.scope === undefined) return true
+  if (!closeEmpty(cell.scope, exit)) return false
+  cell.scope = undefined
+  return true
+}
+
+/**
+ * Stops the children one after the other, in reverse start order. When the parent's own `shutdown` has passed, the
+ * handlers of the remaining children are interrupted immediately. No child outlives its parent.
+ */
+const stopChildren = (cell: Cell): Effect.Effect<void> =>
+  Effect.suspend(() =>
+    cell.children === undefined ? Effect.void : stopInTurn(cell.children, cell.options.shutdownMillis)
+  )
+
+/**
+ * Stops actors one after the other, the youngest first. Their handlers together have at most `millis`. The caller
+ * prevents new starts meanwhile.
+ */
+export const stopInTurn = (cells: Children, millis: number): Effect.Effect<void> =>
+  Effect.flatMap(Durations.makeStopwatch, (elapsed) => {
+    const stopYoungest = Effect.suspend(() => {
+      const cell = cells.youngest
+      if (cell === undefined) return Effect.void
+      const left = Math.max(0, Math.min(cell.options.shutdownMillis, millis - elapsed()))
+      return Effect.zipRight(stopAndWait(cell, left), cell.system.pace.step)
+    })
+    return Effect.whileLoop({ while: () => cells.size > 0, body: () => stopYoungest, step: () => {} })
+  })
+
+/**
+ * Stops all remaining actors without waiting for them. Actors that do not react are abandoned, but no ask to them
+ * remains open.
+ */
+export const abandon = (cells: Children | undefined): Effect.Effect<void> =>
+  Effect.forEach(cells?.inStopOrder() ?? [], (cell) =>
+    abandon(cell.children).pipe(
+      Effect.zipRight(cell.system.pace.step),
+      Effect.zipRight(Effect.sync(() => stop(cell, 0)))
+    ), { discard: true })
+
+const closeScope = (cell: Cell, exit: Exit.Exit<unknown, unknown>): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    const { scope } = cell
+    cell.scope = undefined
+    return scope === undefined ? Effect.void : ofCell(cell, "finalizers", Scope.close(scope, exit))
+  })
+
+/**
+ * Runs `effect` and abandons it with a warning after `millis`, also in a finalizer. Otherwise everything that waits for
+ * this end could wait forever. `Effect.timeoutTo` is not used: it starts five fibers, and an actor with a resource took
+ * twice as long to terminate.
+ */
+export const inTime = (
+  refs: References,
+  what: string,
+  millis: number,
+  effect: Effect.Effect<void>
+): Effect.Effect<void> =>
+  Effect.async<void>((resume) => {
+    const work = fork(refs, effect)
+    const exit = work.unsafePoll()
+    if (exit !== null) return resume(exit)
+    const late = Effect.suspend(() => {
+      resume(Effect.logWarning(`${what} did not end within ${millis} ms`))
+      return Effect.sync(() => interrupt(work))
+    })
+    const limit = fork(refs, Effect.zipRight(Durations.sleep(millis), late))
+    work.addObserver((exit) => {
+      interrupt(limit)
+      resume(exit)
+    })
+    return Effect.sync(() => {
+      interrupt(work)
+      interrupt(limit)
+    })
+  })
+
+const ofCell = (cell: Cell, part: string, effect: Effect.Effect<void>): Effect.Effect<void> => {
+  const what = `${part} of ${cell.path}`
+  const logged = Effect.catchAllCause(effect, (cause) => Effect.logWarning(`${what} failed`, cause))
+  return inTime(cell.inherited, what, cell.options.shutdownMillis, logged)
+}
+
+/** Terminates an actor. It has no effect on a terminated actor. */
+export const finish = (cell: Cell, reason: Reason): void => {
+  if (cell.status === CLOSED) return
+  cell.status = CLOSED
+  cell.accepting = false
+  cell.halt = true
+  cell.alive = false
+  cell.group?.gone(cell)
+  disposeAll(cell, reason)
+  forgetOwed(cell, reason)
+  if (cell.extras?.deadline !== undefined) interrupt(cell.extras.deadline)
+  if (cell.extras?.supervisor !== undefined) interrupt(cell.extras.supervisor)
+  const { stopping } = cell.definition
+  const exit = reason._tag === "Failed" ? Exit.failCause(reason.cause) : Exit.void
+  if (stopping === undefined && isBare(cell, exit)) {
+    cell.self?.end()
+    return terminate(cell, reason)
+  }
+  const cleanup = Effect.gen(function*() {
+    const under = endings.get(cell)
+    if (under !== undefined) yield* ended(under)
+    yield* stopChildren(cell)
+    if (stopping !== undefined) {
+      const run = Effect.suspend(() => stopping(cell.state as never, reason)) as Effect.Effect<void>
+      yield* ofCell(cell, "stopping", Effect.provideService(run, Scope.Scope, cell.lifeScope()))
+    }
+    yield* endLife(cell, exit, reason)
+  })
+  fork(cell.inherited, Effect.ensuring(cleanup, Effect.sync(() => terminate(cell, reason))))
+}
+
+const terminate = (cell: Cell, reason: Reason, report = true): void => {
+  if (cell.terminated !== undefined) return
+  const { address } = cell
+  cell.siblings.remove(cell)
+  cell.terminated = { address, reason }
+  cell.state = undefined
+  cell.system.ended(cell, cell.terminated, report)
+  const { watchers } = cell
+  cell.watchers = undefined
+  if (watchers !== undefined) { for (const watcher of watchers) watcher(cell.terminated) }
+}
+
+/** Reports a failed start to the spawner, after the children and resources of the actor have ended. */
+const failStart = (cell: Cell, exit: LifeExit): void => {
+  const starter = cell.extras!.starter!
+  cell.extras!.starter = undefined
+  cell.accepting = false
+  cell.halt = true
+  cell.status = CLOSED
+  const cause: Cause.Cause<unknown> = Exit.isFailure(exit) ? exit.cause : Cause.empty
+  const reason: Reason = { _tag: "Failed", cause }
+  cell.alive = false
+  cell.group?.gone(cell)
+  if (cell.extras?.deadline !== undefined) interrupt(cell.extras.deadline)
+  disposeAll(cell, reason)
+  const path = cell.path
+  fork(
+    cell.inherited,
+    Effect.map(endLife(cell, exit, reason), () => {
+      terminate(cell, reason, false)
+      const declared = Cause.isDie(cause) ? undefined : Cause.failureOption(cause)
+      starter.end(
+        declared !== undefined && declared._tag === "Some"
+          ? Exit.fail(declared.value)
+          : Exit.fail(new SpawnError({ path, reason: "StartFailed", cause }))
+      )
+    })
+  )
+}
+
+/**
+ * Stops an actor after its current message. After `millis` the handler is interrupted. Repeated calls have no further
+ * effect.
+ */
+export const stop = (cell: Cell, millis: number): void => {
+  if (cell.stopRequested || cell.status === CLOSED) return
+  cell.stopRequested = true
+  cell.accepting = false
+  const halts = cell.options.drain === "dead-letter"
+  if (halts) cell.halt = true
+  // a remaining entry in the dispatcher's queue finds nothing to run
+  if (cell.status === IDLE || (halts && cell.status === READY)) return cell.endParked()
+  if (cell.status === GATED) {
+    const supervisor = cell.extras?.supervisor
+    if (supervisor !== undefined) interrupt(supervisor)
+    else if (cell.group !== undefined) finish(cell, cell.verdict ?? stopped)
+    return
+  }
+  if (halts && cell.status !== BUSY) return // the actor stops itself, and the dispatcher ends it after this message
+  if (halts && cell.isHere && millis === cell.options.shutdownMillis) return // `runHere` sets this deadline if it waits
+  armDeadline(cell, millis)
+}
+
+/**
+ * Interrupts a handler that still runs `millis` after a stop. If it cannot be interrupted, it is abandoned after the
+ * actor's own `shutdown`.
+ */
+export const armDeadline = (cell: Cell, millis: number): void => {
+  if (cell.extras?.deadline !== undefined) return
+  cell.more.deadline = fork(
+    cell.inherited,
+    Effect.gen(function*() {
+      yield* Durations.sleep(millis)
+      cell.halt = true
+      const { fiber } = cell
+      if (fiber === undefined || cell.status !== BUSY) return
+      interrupt(fiber)
+      yield* Durations.sleep(cell.options.shutdownMillis)
+      if (cell.fiber !== fiber) return
+      yield* Effect.logWarning(`the handler of ${cell.path} cannot be interrupted and is abandoned`)
+      cell.fiber = undefined
+      onExit(cell, Exit.void)
+    })
+  )
+}
+
+/** Stops an actor and waits until it has terminated. */
+export const stopAndWait = (cell: Cell, millis: number): Effect.Effect<void> =>
+  Effect.async<void>((resume) => {
+    if (cell.terminated !== undefined) return resume(Effect.void)
+    ;(cell.watchers ??= new Set()).add(() => resume(Effect.void))
+    stop(cell, millis)
+  })

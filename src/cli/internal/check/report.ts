@@ -1,0 +1,145 @@
+/**
+ * The report of `synod check`: for people, and as a file of traces.
+ *
+ * @since 0.1.0
+ */
+import type { Coverage, Report } from "../../../lab/checker/Checker.js"
+import * as Format from "../../../lab/explorer/Format.js"
+import { toText } from "../../../lab/explorer/Text.js"
+import type { Trace } from "../../../lab/explorer/Trace.js"
+import { printLine } from "../../Output.js"
+import type { Unreached } from "./branches.js"
+import type { Subject } from "./subject.js"
+import { sentence } from "./subject.js"
+import { traceJson } from "./traces.js"
+import * as CheckWalks from "./walks.js"
+
+/**
+ * The trace of the first violation, or of the first witness without one, in the format of the file's extension. For
+ * other extensions, all traces as JSON.
+ */
+export const traceText = (file: string, subject: Subject, summary: object, report: Report<unknown>): string => {
+  const format = Format.ofFile(file)
+  if (format === undefined) return traceJson(summary, report)
+  const isShown = report.properties.some(({ trace, verdict }) => trace !== undefined && verdict === "violated")
+    ? "violated"
+    : "holds"
+  const at = report.properties.findIndex(({ trace, verdict }) => trace !== undefined && verdict === isShown)
+  const trace = at < 0 ? undefined : subject.view(at)
+  return trace === undefined ? "" : format(trace)
+}
+
+/** Returns the counts and verdicts of a report as JSON. */
+export const countsOf = (report: Report<unknown>, unreached: ReadonlyArray<Unreached>) => {
+  const walks = CheckWalks.coverageOf(report)
+  const { coverage } = report
+  return {
+    distinctStates: report.distinctStates,
+    ...(report.coveredStates === undefined ? {} : { coveredStates: report.coveredStates }),
+    generatedStates: report.generatedStates,
+    depth: report.depth,
+    complete: report.complete,
+    ...(report.reachedBoundary === undefined ? {} : { reachedBoundary: report.reachedBoundary }),
+    end: report.end,
+    finishedDepth: report.finishedDepth,
+    frontier: report.frontier,
+    ...(walks === undefined ? {} : { walks }),
+    ...(coverage === undefined ? {} : { coverage: { ...coverage, unreached } }),
+    properties: report.properties.map(({ kind, loop, name, reason, trace, verdict }) => ({
+      name,
+      kind,
+      verdict,
+      // the number of steps, without the initial state
+      ...(trace === undefined ? {} : { traceLength: trace.length - 1 }),
+      ...(loop === undefined ? {} : { loop }),
+      ...(reason === undefined ? {} : { reason })
+    })),
+    ...(report.failure === undefined
+      ? {}
+      : { failure: { place: report.failure.place, reason: report.failure.reason } }),
+    bytesPerState: Math.round(report.bytesPerState * 10) / 10,
+    collisionProbability: report.collisionProbability
+  }
+}
+
+/** Returns what a search covered, as lines. */
+const coverageLines = (
+  { idle, steps }: Coverage,
+  unreached: ReadonlyArray<Unreached>
+): ReadonlyArray<string> => {
+  const counts = Object.entries(steps)
+  const never = counts.filter(([, count]) => count === 0).map(([kind]) => kind)
+  return [
+    `steps: ${counts.filter(([, count]) => count > 0).map(([kind, count]) => `${kind} ${count}`).join(", ")}`,
+    ...never.length === 0 ? [] : [`never happened: ${never.join(", ")}`],
+    ...idle.map(({ property, reason }) => `never tested: ${property}: ${reason}`),
+    ...unreached.map(({ code, place }) => `never reached: ${place}: ${code}`)
+  ]
+}
+
+interface Summary {
+  readonly model: string
+  readonly distinctStates: number
+  readonly generatedStates: number
+  readonly depth: number
+  readonly complete: boolean
+  readonly cpuMillis: number
+  readonly elapsedMillis: number
+}
+
+/** Why a search visited only a part of the states. */
+const reasons: { readonly [end in Report<unknown>["end"]]: string } = {
+  exhausted: "the search ended",
+  decided: "every property is decided",
+  states: "--max-states was reached",
+  depth: "--max-depth was reached",
+  memory: "--max-memory was reached",
+  interrupted: "the search was stopped",
+  failed: "a function of the model threw",
+  walks: "these are random walks"
+}
+
+const limits: ReadonlySet<Report<unknown>["end"]> = new Set(["states", "memory", "interrupted"])
+
+/** Prints the report for people. */
+export const people = (
+  { complete, cpuMillis, depth, distinctStates, elapsedMillis, generatedStates, model }: Summary,
+  report: Report<unknown>,
+  subject: Subject,
+  unreached: ReadonlyArray<Unreached>
+): void => {
+  const extent = complete ? "all of them" : `not all of them: ${reasons[report.end]}`
+  printLine(
+    `${model}: ${distinctStates} states (${extent}), ${generatedStates} generated, depth ${depth}, ${cpuMillis} ms of CPU`
+  )
+  if (report.reachedBoundary === true) {
+    printLine(
+      "The model's boundary ended some runs early: claims about whole runs were checked only for runs " +
+        "that stay inside it"
+    )
+  }
+  const coverage = CheckWalks.coverageOf(report)
+  const isFound = report.properties.some(({ verdict }) => verdict === "violated")
+  if (limits.has(report.end) && coverage === undefined && !isFound) {
+    printLine(
+      `After ${(elapsedMillis / 1_000).toFixed(1)} s, ${report.frontier} ${
+        report.frontier === 1 ? "state waits" : "states wait"
+      } for a visit. A model without an end needs ` +
+        "fewer requests, timers or messages, or a boundary. A large one needs more time (--budget) or memory (--max-memory)"
+    )
+  }
+  if (coverage !== undefined) { for (const line of CheckWalks.lines(coverage)) printLine(line) }
+  for (const [at, property] of report.properties.entries()) {
+    const trace = property.verdict === "violated" ? subject.view(at) : undefined
+    if (trace === undefined) printLine(sentence(property))
+    else printTrace(trace)
+  }
+  if (report.coverage !== undefined) { for (const line of coverageLines(report.coverage, unreached)) printLine(line) }
+  const failure = subject.failure()
+  if (failure !== undefined) printTrace(failure)
+}
+
+/** The text starts with the name of the model, which was already printed. */
+const printTrace = (trace: Trace): void => {
+  for (const line of toText(trace).trimEnd().split("\n").slice(1)) printLine(line)
+}

@@ -1,0 +1,180 @@
+/**
+ * A module of the user that a command reads: `synod check ./queue.ts`. TypeScript runs as it is.
+ *
+ * esbuild joins the file with those that it imports by a relative path or an alias, and with what it uses of `synod`,
+ * which is that of this command if the folder has none. Other packages are imported from where the file would find
+ * them. The result is a text, so that other threads can run it too.
+ *
+ * @since 0.1.0
+ */
+import * as Effect from "effect/Effect"
+import type { BuildFailure, Message, OnResolveArgs, OnResolveResult, Plugin } from "esbuild"
+import { existsSync } from "node:fs"
+import { mkdtemp, readFile, rm, stat, writeFile } from "node:fs/promises"
+import { isBuiltin } from "node:module"
+import { tmpdir } from "node:os"
+import { basename, dirname, join, resolve } from "node:path"
+import process from "node:process"
+import { fileURLToPath, pathToFileURL } from "node:url"
+import { reasonOf } from "../../../input/systemErrors.js"
+import { BadInput } from "../../Errors.js"
+import { partOfIndex } from "./userIndex.js"
+
+/** What a module exports, by name. */
+export type Exports = { readonly [name: string]: unknown }
+
+/** A module that was read. `code` runs in any thread. */
+export interface OwnModule {
+  /** The name of the file, as it was given. */
+  readonly file: string
+  /** The part after `#`, which names one of several exports. */
+  readonly part: string | undefined
+  readonly code: string
+  readonly exports: Exports
+}
+
+const isScript = /\.[cm]?[jt]sx?(#[\w$-]+)?$/
+
+/** Options whose value is a file that a command writes. */
+const writes = new Set(["--trace", "--tapes", "--html", "--test", "--out"])
+
+/** Returns the first word that names a module, which is a path or the name of a script. */
+export const moduleIn = (words: ReadonlyArray<string>): string | undefined =>
+  words.find((word, at) =>
+    !word.startsWith("-") && !writes.has(words[at - 1] ?? "") && (isScript.test(word) || /^\.{0,2}\//.test(word))
+  )
+
+/** Returns the file that a word names, and the part after `#`. */
+export const nameAndPart = (word: string): Pick<OwnModule, "file" | "part"> => {
+  const [, file = word, part] = /^(.+)#([\w$-]+)$/.exec(word) ?? []
+  return { file, part }
+}
+
+/** Reads and runs a module. */
+export const read = (word: string): Effect.Effect<OwnModule, BadInput> =>
+  Effect.gen(function*() {
+    const { file, part } = nameAndPart(word)
+    const code = yield* Effect.tryPromise({
+      try: () => compile(file),
+      catch: (error) => new BadInput({ message: `${file}: ${refusal(error)}` })
+    })
+    const exports = yield* Effect.tryPromise({
+      try: () => run(code),
+      catch: (error) => new BadInput({ message: `${file}${placeOf(error, file)}: ${reasonOf(error)}` })
+    })
+    return { file, part, code, exports }
+  })
+
+/**
+ * Runs the code of a module and returns its exports. It is imported from a temporary file, because Node does not find
+ * the lines of the source for other modules.
+ */
+export const run = async (code: string): Promise<Exports> => {
+  process.setSourceMapsEnabled(true)
+  const folder = await mkdtemp(join(tmpdir(), "synod-"))
+  try {
+    const file = join(folder, "model.mjs")
+    await writeFile(file, code)
+    return await import(pathToFileURL(file).href) as Exports
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}
+
+const compile = async (file: string): Promise<string> => {
+  const isFile = (await stat(file)).isFile()
+  if (!isFile) throw new Error("is a folder; name a file, such as ./queue.ts")
+  const esbuild = await import("esbuild").catch(() => {
+    throw new Error("needs the package esbuild: npm install --save-dev esbuild")
+  })
+  const { outputFiles } = await esbuild.build({
+    entryPoints: [resolve(file)],
+    bundle: true,
+    write: false,
+    format: "esm",
+    platform: "node",
+    target: "node20",
+    // the same choice as Node makes among the files of a package
+    conditions: ["node", "import"],
+    mainFields: ["main"],
+    define: { "import.meta.url": JSON.stringify(pathToFileURL(resolve(file)).href) },
+    sourcemap: "inline",
+    sourceRoot: pathToFileURL("/").href,
+    outfile: "/model.js",
+    logLevel: "silent",
+    plugins: [packages]
+  })
+  return outputFiles[0]!.text
+}
+
+/**
+ * Marks the packages of the module, so that they are imported and not joined. The exception is `synod`: esbuild leaves
+ * out what a model does not use, so that it loads in a tenth of the time.
+ */
+const packages: Plugin = {
+  name: "packages",
+  setup: (build) => {
+    /** The folder with the modules of `synod`, once it is known. */
+    let ours: string | undefined
+    const find = async ({ importer, kind, path: name, resolveDir }: OnResolveArgs): Promise<OnResolveResult> => {
+      const from = (folder: string) => build.resolve(name, { importer, kind, resolveDir: folder, pluginData: packages })
+      const found = await from(resolveDir)
+      if (/^synod(\/|$)/.test(name)) {
+        const isHere = found.errors.length === 0
+        const { errors, path, sideEffects } = isHere ? found : await from(fileURLToPath(new URL(".", import.meta.url)))
+        if (errors.length > 0) return found
+        const single = singleModule(path)
+        ours ??= /^.*[\\/]dist[\\/](modules[\\/])?/.exec(single)?.[0]
+        return { path: single, sideEffects }
+      }
+      const { errors, path } = found
+      return errors.length === 0 && /\.[cm]?js$/.test(path) ? { path: pathToFileURL(path).href, external: true } : found
+    }
+    // esbuild reads the folders of a package again for each search, and all modules of `synod` find the same packages
+    const known = new Map<string, Promise<OnResolveResult>>()
+    /** The parts of the indexes of `synod` that were imported. */
+    const indexes: Array<string> = []
+    build.onResolve({ filter: /^[^./]/ }, async (given) => {
+      const { importer, kind, path: name, pluginData, resolveDir } = given
+      if (kind === "entry-point" || pluginData === packages) return undefined
+      if (isBuiltin(name)) return { path: name, external: true }
+      const key = [name, kind, ours !== undefined && importer.startsWith(ours) ? ours : resolveDir].join("\n")
+      if (!known.has(key)) known.set(key, find(given))
+      const found = await known.get(key)!
+      const { path = "" } = found
+      if (ours === undefined || !path.startsWith(ours) || dirname(path) !== resolve(ours)) return found
+      const contents = partOfIndex(await readFile(path, "utf8"), await readFile(importer, "utf8"), name)
+      return contents === undefined ? found : { ...found, suffix: `?${indexes.push(contents) - 1}` }
+    })
+    build.onLoad({ filter: /[\\/]dist[\\/](modules[\\/])?\w+\.js$/ }, ({ suffix }) => {
+      const contents = suffix === "" ? undefined : indexes[Number(suffix.slice(1))]
+      return contents === undefined ? undefined : { contents }
+    })
+  }
+}
+
+/** Returns the file that bundlers take instead of one that Node.js takes. The first release has only one of each. */
+const singleModule = (path: string): string => {
+  const single = path.replace(/^.*[\\/]dist([\\/])/, "$&modules$1")
+  return existsSync(single) ? single : path
+}
+
+const isBuildFailure = (error: unknown): error is BuildFailure => error instanceof Error && "errors" in error
+
+const refusal = (error: unknown): string => {
+  const first = isBuildFailure(error) ? error.errors[0] : undefined
+  return first === undefined ? reasonOf(error) : sentence(first)
+}
+
+const sentence = ({ location, text }: Message): string => {
+  if (location === null) return text
+  return `line ${location.line}, column ${location.column + 1}: ${text}`
+}
+
+/** Returns the line of the file at which an error was thrown, if its stack names one. */
+const placeOf = (error: unknown, file: string): string => {
+  const stack = error instanceof Error ? error.stack ?? "" : ""
+  const frame = stack.split("\n").find((line) => line.includes(`/${basename(file)}:`))
+  const [, at] = /:(\d+):\d+\)?$/.exec(frame ?? "") ?? []
+  return at === undefined ? "" : `: line ${at}`
+}

@@ -1,0 +1,235 @@
+/**
+ * Structs: a field is matched by its name on either side of the Schema. New fields are filled, and removed fields are
+ * skipped.
+ */
+import { type Reader, Writer } from "../../network/Bytes.js"
+import { type Described, type Field, follow, type Struct } from "../description/shape.js"
+import { bare, say, tagsOf } from "../description/typeNames.js"
+import { type Defaults, fillOf, noDefaults } from "../schema/defaults.js"
+import { entriesOf, mayHaveField, toEntry } from "./records.js"
+import { bytesOf, Refusal, refusing, type Relation, type Run } from "./relation.js"
+import type { Relate, Terms } from "./translation.js"
+
+/** The places of a field that the reader does not have. */
+const skipped = -1
+const entry = -2
+
+/** A field as it was written, and its new position. */
+interface Move {
+  readonly run: Run
+  readonly to: number
+  /** The union member that represents a missing value, if the reader has a default. */
+  readonly blank: number
+  /**
+   * For an optional field of the reader: whether a value that the reader does not accept is the default, and so may be
+   * left out.
+   */
+  readonly isDefault?: ((reader: Reader) => boolean) | undefined
+}
+
+export const relateStruct = (
+  out: Relation,
+  from: Struct<Described>,
+  to: Struct<Described>,
+  go: Relate,
+  terms: Terms
+): void => {
+  const tags = tagsOf({ shape: to })
+  for (const [name, tag] of tagsOf({ shape: from })) {
+    const other = tags.get(name)
+    if (other !== undefined && other !== tag) {
+      return out.refuse(say(fieldOf(from, name).of), say(fieldOf(to, name).of), name)
+    }
+  }
+  const places = placesOf(from, to)
+  if (typeof places === "string") return out.refuse("one field", "matched by the names of two", places)
+  const moves = from.fields.map((field, i) => moveOf(out, field, places[i]!, from, to, go, terms))
+  const fillings = to.fields.map((field, i) => fillingOf(out, field, from.fields[places.indexOf(i)], from, to, terms))
+  const required = from.fields.filter(({ optional }) => !optional).length
+  const mask = maskOf(from)
+  out.isDirect = mask === maskOf(to) && (from.entries === undefined) === (to.entries === undefined) &&
+    required === to.fields.filter(({ optional }) => !optional).length && places.every((at, i) => at === i)
+  const entries = entriesOf(out, from, to, [...to.fields.keys()].filter((at) => !places.includes(at)), go)
+
+  out.run = (reader, writer) => {
+    const parts: Array<Uint8Array | undefined> = to.fields.map(() => undefined)
+    const moved: Array<Uint8Array> = []
+    const scratch = new Writer()
+    const take = ({ blank, isDefault, run, to: at }: Move): void => {
+      const start = reader.offset
+      if (blank >= 0 && reader.varint() === blank) return
+      reader.offset = start
+      scratch.reset()
+      try {
+        run(reader, scratch)
+      } catch (error) {
+        reader.offset = start
+        if (error instanceof Refusal && isDefault?.(reader)) return
+        throw error
+      }
+      if (at === entry) moved.push(scratch.finish())
+      else if (at !== skipped) parts[at] = scratch.finish()
+    }
+    for (let i = 0; i < required; i++) take(moves[i]!)
+    const present = reader.raw(mask)
+    for (let i = required; i < moves.length; i++) if (isSet(present, i - required)) take(moves[i]!)
+    scratch.reset()
+    const count = entries(reader, scratch, parts)
+
+    const given = new Uint8Array(maskOf(to))
+    const optional: Array<Uint8Array> = []
+    let bit = 0
+    for (let i = 0; i < to.fields.length; i++) {
+      if (!to.fields[i]!.optional) {
+        const part = parts[i]
+        if (part === undefined) fillings[i]!(reader, writer)
+        else writer.raw(part)
+        continue
+      }
+      const part = parts[i]
+      if (part !== undefined) {
+        given[bit >> 3]! |= 1 << (bit & 7)
+        optional.push(part)
+      }
+      bit++
+    }
+    writer.raw(given)
+    for (const part of optional) writer.raw(part)
+    if (to.entries === undefined) return
+    writer.varint(moved.length + count)
+    for (const part of moved) writer.raw(part)
+    writer.raw(scratch.finish())
+  }
+}
+
+/**
+ * The position in the reader of each written field, or -1. Returns the name of a field instead if its two names lead to
+ * different fields.
+ */
+const placesOf = (from: Struct<Described>, to: Struct<Described>): ReadonlyArray<number> | string => {
+  const places: Array<number> = []
+  for (const { name, alias = name } of from.fields) {
+    const byName = to.fields.findIndex((other) => other.name === name)
+    const byAlias = to.fields.findIndex((other) => (other.alias ?? other.name) === alias)
+    const at = Math.max(byName, byAlias)
+    if (at >= 0 && (places.includes(at) || (byName !== byAlias && Math.min(byName, byAlias) >= 0))) return name
+    places.push(at)
+  }
+  return places
+}
+
+const fieldOf = (struct: Struct<Described>, name: string): Field<Described> =>
+  struct.fields.find((field) => field.name === name)!
+
+const maskOf = ({ fields }: Struct<Described>): number => (fields.filter(({ optional }) => optional).length + 7) >> 3
+
+const isSet = (mask: Uint8Array, bit: number): boolean => (mask[bit >> 3]! & (1 << (bit & 7))) !== 0
+
+const moveOf = (
+  out: Relation,
+  field: Field<Described>,
+  at: number,
+  from: Struct<Described>,
+  to: Struct<Described>,
+  go: Relate,
+  terms: Terms
+): Move => {
+  const { name, of, optional } = field
+  if (at < 0) {
+    if (to.entries !== undefined) return { run: toEntry(out, field, to.entries, go), to: entry, blank: -1 }
+    out.note("skipped", say(of), "nothing", name)
+    const skip = out.use(name, go(of, of), !optional)
+    return {
+      run: terms.lossless === undefined ? skip : skipNothing(field, from, skip, terms.lossless),
+      to: skipped,
+      blank: -1
+    }
+  }
+  const type = follow(of)
+  const target = to.fields[at]!
+  const hasDefault = fillOf(to, target, terms.defaults) !== undefined
+  const blank = hasDefault && !acceptsUndefined(target.of) && type.shape.kind === "union"
+    ? type.shape.members.findIndex(isUndefined)
+    : -1
+  if (blank < 0 || type.shape.kind !== "union") {
+    const run = out.use(name, go(of, target.of), !optional)
+    const isDefault = target.optional ? defaultTest(field, from, go, terms.lossless ?? noDefaults) : undefined
+    return { run, to: at, blank: -1, isDefault }
+  }
+  // `undefined` gets the default and is never related, because another member keeps its index
+  const other = type.shape.members.find((_, i) => i !== blank)
+  if (other === undefined) return { run: refusing("undefined", say(target.of)), to: at, blank }
+  const members = type.shape.members.map((member, i) => i === blank ? other : member)
+  return { run: out.use(name, go({ shape: { kind: "union", members } }, target.of)), to: at, blank }
+}
+
+const defaultTest = (field: Field<Described>, struct: Struct<Described>, go: Relate, defaults: Defaults) => {
+  const fill = fillOf(struct, field, defaults)
+  if (fill === undefined) return undefined
+  const copy = go(field.of, field.of)
+  return (reader: Reader): boolean => areSame(bytesOf((writer) => copy.run(reader, writer)), fill())
+}
+
+/** Skips only values without information: the default, `undefined`, or the only possible value. */
+const skipNothing = (field: Field<Described>, struct: Struct<Described>, skip: Run, defaults: Defaults): Run => {
+  const { name, of } = field
+  if (bare(of).base.shape.kind === "constant") return skip
+  const type = follow(of).shape
+  const blank = type.kind === "union" ? type.members.findIndex(isUndefined) : -1
+  const fill = fillOf(struct, field, defaults)
+  return (reader, writer) => {
+    const start = reader.offset
+    if (blank >= 0 && reader.varint() === blank) return
+    reader.offset = start
+    const bytes = bytesOf((scratch) => skip(reader, scratch))
+    if (fill && areSame(bytes, fill())) return writer.raw(bytes)
+    throw new Refusal(say(of), "nothing", name)
+  }
+}
+
+const areSame = (a: Uint8Array, b: Uint8Array): boolean => a.length === b.length && a.every((byte, i) => byte === b[i])
+
+const isUndefined = (node: Described): boolean => {
+  const { shape } = bare(node).base
+  return shape.kind === "constant" && shape.type === "undefined"
+}
+
+const acceptsUndefined = (node: Described): boolean => {
+  const { shape } = bare(node).base
+  return isUndefined(node) || (shape.kind === "union" && shape.members.some(acceptsUndefined))
+}
+
+/** Returns how to fill a field that the old value does not have. */
+const fillingOf = (
+  out: Relation,
+  field: Field<Described>,
+  before: Field<Described> | undefined,
+  from: Struct<Described>,
+  to: Struct<Described>,
+  { defaults }: Terms
+): Run => {
+  const { name, of, optional } = field
+  const fill = fillOf(to, field, defaults)
+  const isTag = name === "_tag" && bare(of).base.shape.kind === "constant" // the default of TaggedStruct
+  if (optional) {
+    if (before === undefined) out.note("absent", "nothing", say(of), name)
+    return refusing(say(of), "another")
+  }
+  if (before !== undefined && !before.optional && fill === undefined) return refusing("nothing", say(of))
+  if (isTag && before === undefined) {
+    out.note("filled", "nothing", say(of), name)
+    return () => {}
+  }
+  if (fill === undefined) {
+    if (field.default === null) out.note("refused", "no fixed default", say(of), name)
+    else if (before === undefined && !mayHaveField(from)) out.note("refused", "nothing", say(of), name)
+    else out.note("removed", "optional", say(of), name)
+    return missing(name, say(of))
+  }
+  if (before === undefined || before.optional) out.note("filled", "nothing", say(of), name)
+  return (_, writer) => writer.raw(fill())
+}
+
+const missing = (name: string, type: string): Run => () => {
+  throw new Refusal("optional", type, name)
+}

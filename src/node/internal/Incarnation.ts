@@ -1,0 +1,392 @@
+/**
+ * One lifetime of a node, from a start to the next crash: a driver with an open journal and a joined network. Its Scope
+ * closes both.
+ *
+ * @internal
+ */
+import * as Deferred from "effect/Deferred"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import type { ActorRef } from "../../actor/ActorRef.js"
+import { unsafeTell } from "../../actor/ActorRef.js"
+import type { Self } from "../../actor/Self.js"
+import { TransientMap } from "../../core/internal/TransientMap.js"
+import * as Prng from "../../core/Prng.js"
+import type { RequestId, Vocabulary } from "../../core/Protocol.js"
+import { requestId } from "../../core/Protocol.js"
+import type { Endpoint, NetworkJoinError } from "../../network/Network.js"
+import { Network } from "../../network/Network.js"
+import type { Frame, Journal } from "../../storage/Storage.js"
+import { Storage } from "../../storage/Storage.js"
+import type { AppendError, CheckpointError, OpenError } from "../../storage/StorageError.js"
+import * as Durations from "../../time/Durations.js"
+import type { RecoveryFailed } from "../NodeError.js"
+import type { NodeOptions } from "../ProtocolNode.js"
+import { CheckpointPlan } from "./CheckpointPlan.js"
+import { Driver } from "./Driver.js"
+import * as Fragments from "./Fragments.js"
+import type { Letter, Question } from "./NodeInput.js"
+import { Crash, Deliver, Durable, Tick } from "./NodeInput.js"
+import { frameBeside, Pieces } from "./Pieces.js"
+import { recover, recovering } from "./Recovery.js"
+
+/** What all lifetimes of a node share. */
+export class Shared<P extends Vocabulary> {
+  life: Life<P> | undefined
+  isTerminated = false
+  /** The number of lifetimes that have begun. */
+  lives = 0
+  /** The totals of the lifetimes that have ended. */
+  readonly totals = { steps: 0, batches: 0, frames: 0, checkpoints: 0 }
+  droppedReplies = 0
+  /** Requests without an answer, waiting or in progress. */
+  readonly questions = new TransientMap<number, Question<P>>()
+  /** The number of requests so far. */
+  asked = 0
+  /** The number of messages from the network in the mailbox. */
+  backlog = 0
+
+  constructor(readonly options: NodeOptions<P>) {}
+
+  answer(question: Question<P>, reply: P["reply"] | undefined): void {
+    if (this.questions.delete(question.number)) guarded(() => question.onReply(reply))
+  }
+
+  terminate(): void {
+    this.isTerminated = true
+    for (const question of this.questions.values()) this.answer(question, undefined)
+  }
+}
+
+/** Opens the journal, recovers the state, joins the network and starts the protocol. */
+export const open = <P extends Vocabulary>(
+  shared: Shared<P>,
+  self: Self<Letter<P>>,
+  seed: number
+): Effect.Effect<Life<P>, OpenError | NetworkJoinError | RecoveryFailed, Network | Storage | Scope.Scope> =>
+  Effect.gen(function*() {
+    const { options } = shared
+    const storage = yield* Storage
+    const journal = yield* storage.open({
+      node: options.node,
+      cluster: options.cluster,
+      journal: options.channel
+    })
+    if (options.onOpen !== undefined) yield* options.onOpen(journal)
+    const durable = yield* recover(options, journal.recovered)
+    const refusal = options.inspect?.(durable)
+    if (refusal !== undefined) return yield* refusal
+    const prng = Prng.make(seed, `${options.node}/${journal.recovered.incarnation}`)
+    const now = yield* Durations.makeStopwatch
+    const life = new Life<P>(shared, self, journal, durable, (n) => prng.below(n), now, Fragments.pieceBytes(storage))
+    yield* Effect.addFinalizer(() => Effect.sync(() => life.end()))
+    life.endpoint = yield* (yield* Network).join<P["message"]>({
+      node: options.node,
+      channel: options.channel,
+      codec: options.codecs.message,
+      receive: (from, message) => {
+        if (options.aside?.(from, message) !== true) life.deliver(new Deliver<P>(from, message))
+      }
+    })
+    shared.lives++
+    shared.life = life
+    yield* recovering(options, () => life.driver.start())
+    life.settle()
+    return life
+  })
+
+/** @internal */
+export class Life<P extends Vocabulary> {
+  readonly driver: Driver<P>
+  endpoint: Endpoint<P["message"]> | undefined
+  /** Requests in progress. */
+  private readonly pending = new TransientMap<RequestId, Question<P>>()
+  private sequence = 0
+  /** The journal's number of the last frame that the driver knows to be durable. */
+  private sequenceDurable: number
+  /** The last durable position, and its number in the journal. */
+  private noted = 0
+  private sequenceNoted: number
+  /** The number of appends without an answer from the disk. */
+  private open = 0
+  /** How much of the present frame was written. */
+  private offset = 0
+  private isNoted = false
+  private failure: AppendError | undefined
+  private onRoom: (() => void) | undefined
+  private armed: number | undefined
+  private isResting = false
+  private isPaused = false
+  private isOver = false
+  /** The number of bytes that the next open would replay. */
+  private bytes: number
+  private readonly plan: CheckpointPlan<P["durable"]>
+  private isCheckpointing = false
+  checkpoints = 0
+
+  constructor(
+    private readonly shared: Shared<P>,
+    private readonly self: Self<Letter<P>>,
+    private readonly journal: Journal,
+    durable: P["durable"],
+    draw: (n: number) => number,
+    private readonly now: () => number,
+    private readonly pieceBytes: number
+  ) {
+    const { options } = shared
+    this.sequenceDurable = this.sequenceNoted = journal.recovered.checkpointUpTo + journal.recovered.frames.length
+    this.bytes = journal.size()
+    this.plan = new CheckpointPlan(options.checkpointBytes, options.codecs.sizeOf)
+    this.driver = new Driver<P>({
+      protocol: options.protocol,
+      self: { id: options.node, nodes: options.nodes },
+      durable,
+      record: options.codecs.record,
+      isNote: options.codecs.isNote,
+      measuresSilence: options.measuresSilence,
+      sinks: {
+        send: (to, message) => this.endpoint!.send(to, message), // the network is joined before the start
+        reply: (id, reply) => this.reply(id, reply),
+        emit: (event) => guarded(() => options.onEvent?.(event)),
+        write: (position, bytes, notes) => this.write(position, bytes, notes),
+        now,
+        draw
+      }
+    })
+  }
+
+  get incarnation(): number {
+    return this.journal.recovered.incarnation
+  }
+
+  get ref(): ActorRef<Letter<P>> {
+    return this.self.ref
+  }
+
+  deliver(letter: Deliver<P>): void {
+    if (unsafeTell(this.ref, letter) !== "enqueued") return
+    if (++this.shared.backlog > maxBacklog && !this.isPaused) this.pause(true)
+  }
+
+  private pause(isPaused: boolean): void {
+    this.isPaused = isPaused
+    if (isPaused) this.endpoint?.pause()
+    else this.endpoint?.resume()
+  }
+
+  ask(question: Question<P>): void {
+    const id = requestId(this.incarnation, this.sequence++)
+    this.pending.set(id, question)
+    this.driver.request(id, question.request)
+  }
+
+  private reply(id: RequestId, reply: P["reply"]): void {
+    const question = this.pending.get(id)
+    if (question === undefined) {
+      this.shared.droppedReplies++
+      return
+    }
+    this.pending.delete(id)
+    this.shared.answer(question, reply)
+  }
+
+  /**
+   * Appends a frame, in pieces if it is large. Returns false if the disk is busy before the last piece. The next call
+   * continues from there.
+   */
+  private write(position: number, bytes: Uint8Array, notes: Uint8Array | undefined): boolean {
+    do {
+      if (this.open >= Fragments.atOnce(bytes)) return false
+      const end = Math.min(bytes.length, this.offset + this.pieceBytes)
+      if (!this.append(position, Fragments.cut(bytes, this.offset, end, notes), end === bytes.length)) return false
+      this.bytes += end - this.offset
+      this.offset = end
+    } while (this.offset < bytes.length)
+    this.offset = 0
+    return true
+  }
+
+  private append(position: number, frame: Frame, isLast: boolean): boolean {
+    let refusal: AppendError | undefined
+    let sequence = 0
+    this.open++
+    sequence = this.journal.unsafeAppend(frame, (error) => {
+      this.open--
+      if (error?._tag === "StorageOverloaded") refusal = error
+      else this.onDurable(isLast ? position : this.noted, sequence, error)
+    })
+    if (this.failure !== undefined) throw this.failure
+    if (refusal === undefined) return true
+    if (this.open > 0) return false
+    throw refusal // no write is in progress, so there will never be more room
+  }
+
+  /** Called by the disk at any time. */
+  private onDurable(position: number, sequence: number, error: AppendError | undefined): void {
+    if (this.isOver) return
+    if (error !== undefined) this.failure ??= error
+    else if (position > this.noted) {
+      this.noted = position
+      this.sequenceNoted = sequence
+    }
+    if (this.onRoom !== undefined) {
+      this.onRoom()
+    } else if (!this.isNoted) {
+      this.isNoted = true
+      unsafeTell(this.ref, new Durable<P>(this))
+    }
+  }
+
+  /** Tells the driver what is durable. Throws if the disk has failed. */
+  notice(): void {
+    this.isNoted = false
+    if (this.failure !== undefined) throw this.failure
+    this.driver.durable(this.noted)
+    this.sequenceDurable = this.sequenceNoted
+  }
+
+  /** A step that waits until the disk takes what it has refused. */
+  whenRoom(step: () => void): Effect.Effect<this> {
+    if (!this.isPaused) this.pause(true)
+    const wait = Effect.async<void>((resume) => {
+      if (this.isNoted) return resume(Effect.void) // the message about it waits behind this step
+      this.onRoom = () => {
+        this.onRoom = undefined
+        resume(Effect.void)
+      }
+    })
+    return Effect.flatMap(wait, () =>
+      Effect.suspend(() => {
+        this.notice()
+        if (!this.driver.retryWrites()) return this.whenRoom(step)
+        step()
+        return Effect.succeed(this)
+      }))
+  }
+
+  /** Ends a batch: writes its frame, sets the timer, and checks whether a checkpoint is due. */
+  settle(): this {
+    const { began } = this.driver
+    this.driver.endBatch()
+    const next = this.driver.nextTimer
+    if (next !== this.armed) {
+      this.armed = next
+      if (next === undefined) this.self.timers.cancel("wake")
+      else {
+        const delay = Duration.millis(Math.max(0, Math.ceil(next - this.now())))
+        this.self.timers.once("wake", delay, new Tick<P>(this, "timer"))
+      }
+    }
+    if (this.driver.hasOwnWork) this.goOn(began)
+    if (this.isPaused && !this.driver.isBlocked && this.shared.backlog < maxBacklog / 2) this.pause(false)
+    // the first frame of a lifetime has the layout of its values, so a checkpoint must not precede it
+    const { durable, position } = this.driver.durableState
+    const isPossible = this.noted > 0 && !this.isCheckpointing && this.offset === 0 && position === this.noted
+    if (isPossible && this.plan.isDue(this.bytes, durable)) {
+      this.isCheckpointing = true
+      unsafeTell(this.ref, new Tick<P>(this, "checkpoint"))
+    }
+    return this
+  }
+
+  /**
+   * Continues with own work. After a long batch it waits for the next turn of the event loop, because the dispatcher
+   * reads its clock only once in 64 messages.
+   */
+  private goOn(began = Infinity): void {
+    if (this.now() - began < longMillis) unsafeTell(this.ref, new Tick<P>(this, "timer"))
+    else if (!this.isResting) {
+      this.isResting = true
+      setImmediate(() => {
+        this.isResting = false
+        if (!this.isOver) unsafeTell(this.ref, new Tick<P>(this, "timer"))
+      })
+    }
+  }
+
+  /** A timer is due, or the node has own work. */
+  tick(): void {
+    this.armed = undefined
+    this.driver.tick()
+  }
+
+  /** Replaces the durable records by their state. The disk writes it while the mailbox continues. */
+  readonly checkpoint: Effect.Effect<void> = Effect.flatMap(Deferred.make<void, AppendError>(), (renewed) => {
+    if (this.offset > 0) { // nothing may come between the pieces of a frame; a later batch tries again
+      this.isCheckpointing = false
+      return Effect.void
+    }
+    const { codecs } = this.shared.options
+    const { durable } = this.driver.durableState
+    const pieces = new Pieces(codecs.durable, durable)
+    const replaced = this.bytes
+    const replacing = this.journal.checkpoint(pieces, this.sequenceDurable)
+    const done = (error?: AppendError) =>
+      Deferred.unsafeDone(renewed, error === undefined ? Effect.void : Effect.fail(error))
+    const leftOut = frameBeside(codecs, durable)
+    if (leftOut === undefined) done()
+    else this.journal.unsafeAppend(leftOut, done)
+    return Effect.matchEffect(Effect.zipRight(Deferred.await(renewed), replacing), {
+      onSuccess: () =>
+        Effect.sync(() => {
+          this.checkpoints++
+          this.isCheckpointing = false
+          // frames that were being written count as replaced, although they stay; they are less than a batch
+          this.bytes -= replaced
+          this.plan.wrote(pieces.written, durable)
+        }),
+      onFailure: (error) => this.failed(error)
+    })
+  })
+
+  private failed(error: AppendError | CheckpointError): Effect.Effect<void> {
+    switch (error._tag) {
+      case "StorageClosed": // this lifetime has ended
+        return Effect.void
+      case "StorageFailed":
+        return Effect.sync(() => void unsafeTell(this.ref, new Crash(error)))
+      case "StorageOverloaded": // the next batch tries again
+        return Effect.sync(() => {
+          this.isCheckpointing = false
+        })
+      case "StorageTooLarge":
+        this.isCheckpointing = false
+        this.plan.failed(this.bytes)
+        return Effect.logWarning(
+          `node ${this.shared.options.node} could not write a checkpoint, and tries again later: ${error.message}`
+        )
+    }
+  }
+
+  /** Called when the Scope of this lifetime closes. */
+  end(): void {
+    const { shared } = this
+    this.isOver = true
+    if (shared.life === this) shared.life = undefined
+    guarded(() => shared.options.onLifeEnd?.())
+    shared.totals.steps += this.driver.counters.steps
+    shared.totals.batches += this.driver.counters.batches
+    shared.totals.frames += this.driver.counters.frames
+    shared.totals.checkpoints += this.checkpoints
+    for (const question of this.pending.values()) shared.answer(question, undefined)
+    this.pending.clear()
+  }
+}
+
+/** 64 batches of this duration fill a turn of 16 ms. */
+const longMillis = 0.25
+
+/** The number of waiting messages from the network at which the network is paused. */
+const maxBacklog = 16_384
+
+/** An error in a callback belongs to its owner, and must not look like a bug of the protocol. */
+const guarded = (call: () => void): void => {
+  try {
+    call()
+  } catch (error) {
+    queueMicrotask(() => {
+      throw error
+    })
+  }
+}

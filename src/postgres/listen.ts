@@ -1,0 +1,35 @@
+/**
+ * Receives the notifications of a PostgreSQL channel on a connection of its own.
+ *
+ * `PgClient.listen` is only the substitute for a driver. It has no error handler while its connection opens, so an
+ * error at that moment ends the process. It also does not report a lost connection.
+ *
+ * @internal
+ */
+import type { PgClient } from "@effect/sql-pg/PgClient"
+import { SqlError } from "@effect/sql/SqlError"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import type { Driver } from "./sessions.js"
+import { isRefusedLogin, withClient } from "./sessions.js"
+import { identifier } from "./sql.js"
+
+/** Calls `hear` with each payload. Fails if it cannot begin to listen, and succeeds when the connection is lost. */
+export type Listen = (channel: string, hear: (payload: string) => void) => Effect.Effect<void, SqlError>
+
+export const listenerOf = (client: PgClient, driver: Driver | undefined): Listen => (channel, hear) => {
+  const substitute = Effect.suspend(() => {
+    let isWanted = true
+    return Stream.runForEach(client.listen(channel), (payload) => Effect.sync(() => isWanted && hear(payload))).pipe(
+      Effect.catchAllDefect((cause) => new SqlError({ cause, message: "Failed to listen" })),
+      Effect.disconnect, // its end waits for the server
+      Effect.ensuring(Effect.sync(() => isWanted = false))
+    )
+  })
+  if (driver === undefined) return substitute
+  return withClient(driver, async (connection, lost) => {
+    connection.on("notification", ({ payload }) => hear(payload ?? ""))
+    await connection.query(`LISTEN ${identifier(channel)}`)
+    await lost
+  }).pipe(Effect.catchIf(isRefusedLogin, () => substitute))
+}

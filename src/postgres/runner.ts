@@ -1,0 +1,100 @@
+/**
+ * Runs statements in PostgreSQL, each as a transaction of its own and within a timeout.
+ *
+ * A connection that leads to a standby is dropped, because the address may lead to the primary by now. A write shows
+ * this by its error. A read must have the column `standby`, and at least one row.
+ *
+ * @internal
+ */
+import { SqlError } from "@effect/sql/SqlError"
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import type { Done, Query, Rows, Sessions } from "./sessions.js"
+import { codeOf, readCommitted, readOnly, reasonOf } from "./sql.js"
+
+/** The statements of an array are one transaction, in which each sees what was committed before it began. */
+export type Statement = Query | string | ReadonlyArray<string>
+
+const noAnswer = "no answer in time"
+
+const mostAttempts = 20
+const longestTimer = 2 ** 31 - 1
+
+/** The server undid the transaction because of another one. */
+const isConflict = (error: SqlError): boolean => ["40001", "40P01"].includes(codeOf(error) ?? "")
+
+/** The prepared statement is not there, or is there already. The server has not executed it. */
+const isForgotten = (error: SqlError): boolean => ["26000", "42P05"].includes(codeOf(error) ?? "")
+
+/** The connection broke while nobody used it, so the client has not sent the statement. */
+const isUnsent = (error: SqlError): boolean => reasonOf(error).includes("is not queryable")
+
+/** An answer of a standby counts as the error that a write has there. */
+const fromPrimary = (rows: Rows): Either.Either<Rows, SqlError> => {
+  if (rows[0]?.["standby"] !== true) return Either.right(rows)
+  const cause = Object.assign(new Error("the server is a standby"), { code: readOnly })
+  return Either.left(new SqlError({ cause, message: "Failed to execute statement" }))
+}
+
+export class Runner {
+  /** Whether a proxy gives each transaction another connection to the server, where nothing is prepared. */
+  private isForgetful = false
+  /**
+   * Whether the default isolation level is above READ COMMITTED. A statement that has waited for a row fails there, and
+   * may do so each time.
+   */
+  private isStrict = false
+
+  constructor(private readonly sessions: Sessions, private readonly timeoutMillis: number) {}
+
+  /**
+   * Runs a statement, and repeats it if the server has not executed it. Calls back once. A connection that does not
+   * answer in time is dropped, and the error has no SQLSTATE.
+   */
+  attempt(statement: Statement, values: ReadonlyArray<unknown>, onDone: Done<Rows>): void {
+    let isWanted = true
+    let drop: (() => void) | undefined
+    const done: Done<Rows> = (result) => {
+      if (!isWanted) return
+      isWanted = false
+      clearTimeout(timer)
+      onDone(result)
+    }
+    const timer = setTimeout(() => {
+      drop?.()
+      done(Either.left(new SqlError({ cause: new Error(noAnswer), message: noAnswer })))
+    }, Math.min(this.timeoutMillis, longestTimer))
+    const send = (left: number): void =>
+      this.sessions((taken) => {
+        if (Either.isLeft(taken)) return done(Either.left(taken.left))
+        const session = taken.right
+        if (!isWanted) return session.release()
+        drop = session.drop
+        session.query(...this.queryOf(statement, values), (answer) => {
+          const result = Either.flatMap(answer, fromPrimary)
+          if (Either.isLeft(result) && codeOf(result.left) === readOnly) session.drop()
+          else session.release()
+          if (Either.isLeft(result) && this.isRepeatable(result.left) && left > 0 && isWanted) send(left - 1)
+          else done(result)
+        })
+      }, () => isWanted)
+    send(mostAttempts)
+  }
+
+  /** An interrupted caller does not wait for the statement. */
+  readonly run = (statement: Statement, ...values: ReadonlyArray<unknown>): Effect.Effect<Rows, SqlError> =>
+    Effect.async((resume) => this.attempt(statement, values, resume))
+
+  private queryOf(statement: Statement, values: ReadonlyArray<unknown>): [Query, ReadonlyArray<unknown>] {
+    if (typeof statement !== "string" && !("text" in statement)) return [{ text: readCommitted(statement, values) }, []]
+    const query = typeof statement === "string" ? { text: statement } : statement
+    if (this.isStrict) return this.queryOf([query.text], values)
+    return [this.isForgetful ? { text: query.text } : query, values]
+  }
+
+  private isRepeatable(error: SqlError): boolean {
+    this.isForgetful ||= isForgotten(error)
+    this.isStrict ||= codeOf(error) === "40001"
+    return isForgotten(error) || isConflict(error) || isUnsent(error)
+  }
+}

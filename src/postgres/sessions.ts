@@ -1,0 +1,230 @@
+/**
+ * Connections to the database of an application's client.
+ *
+ * A `Driver` opens connections of its own with the package `pg`, from the public configuration of a `PgClient`. They
+ * never wait for the pool of the application, whose users may wait for us, and they can be ended when the server does
+ * not answer. The configuration does not always lead to the same database: that of `PgClient.layerFromPool` lacks a
+ * password that a function computes, for example. Then connections are borrowed from the pool of the application.
+ *
+ * @internal
+ */
+import type { PgClientConfig } from "@effect/sql-pg/PgClient"
+import type { SqlClient } from "@effect/sql/SqlClient"
+import type { Connection } from "@effect/sql/SqlConnection"
+import { SqlError } from "@effect/sql/SqlError"
+import * as Cause from "effect/Cause"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Exit from "effect/Exit"
+import * as Redacted from "effect/Redacted"
+import * as Scope from "effect/Scope"
+import { Socket } from "node:net"
+import type { Duplex } from "node:stream"
+import type * as Pg from "pg"
+import { codeOf } from "./sql.js"
+
+export type Row = Readonly<Record<string, unknown>>
+export type Rows = ReadonlyArray<Row>
+export type Done<A> = (result: Either.Either<A, SqlError>) => void
+
+/** A connection prepares a statement with a name once. */
+export interface Query {
+  readonly name?: string
+  readonly text: string
+}
+
+/** A connection that one user has until `release` or `drop`. Only the first of these calls counts. */
+export interface Session {
+  /** Answers with the rows of the last statement in the text. */
+  readonly query: (query: Query, values: ReadonlyArray<unknown>, done: Done<Rows>) => void
+  readonly release: () => void
+  /** Ends the connection, so that nobody uses it again. */
+  readonly drop: () => void
+}
+
+/** Takes a connection. `isWanted` says whether the caller still waits for it. */
+export type Sessions = (onTaken: Done<Session>, isWanted: () => boolean) => void
+
+/** Opens connections with the address and the login of a `PgClient`. */
+export interface Driver {
+  readonly pg: Pick<typeof Pg, "Client" | "Pool">
+  readonly config: PgClientConfig
+}
+
+/** The options of `pg`, and a function that closes all sockets that were opened with them. */
+const optionsOf = (config: PgClientConfig) => {
+  const sockets = new Set<Duplex>()
+  const options: Pg.ClientConfig = {
+    connectionString: config.url && Redacted.value(config.url),
+    host: config.host,
+    port: config.port,
+    database: config.database,
+    user: config.username,
+    password: config.password && Redacted.value(config.password),
+    ssl: config.ssl,
+    application_name: config.applicationName ?? "@effect/sql-pg",
+    connectionTimeoutMillis: Duration.toMillis(config.connectTimeout ?? "5 seconds"),
+    stream: () => {
+      const socket = config.stream?.() ?? new Socket()
+      sockets.add(socket)
+      return socket.once("close", () => sockets.delete(socket))
+    }
+  }
+  // the server may not answer the farewell, so the sockets do not wait for it
+  return { options, close: () => void setImmediate(() => sockets.forEach((socket) => socket.destroy())) }
+}
+
+const ignore = (): void => {}
+
+/** Uses a new connection outside of any pool. `lost` resolves when the connection breaks. */
+export const withClient = <A>(
+  { config, pg }: Driver,
+  use: (client: Pg.Client, lost: Promise<unknown>) => Promise<A>
+): Effect.Effect<A, SqlError> =>
+  Effect.suspend(() => {
+    const { close, options } = optionsOf(config)
+    let client: Pg.Client | undefined
+    return Effect.tryPromise({
+      try: async () => {
+        const opened = client = new pg.Client(options)
+        const lost = new Promise((resolve) => opened.on("error", resolve))
+        await opened.connect()
+        return use(opened, lost)
+      },
+      catch: (cause) => new SqlError({ cause, message: "Failed to use a connection" })
+    }).pipe(Effect.ensuring(Effect.sync(() => {
+      client?.removeAllListeners("notification").end(ignore)
+      close()
+    })))
+  })
+
+export const tooManyConnections = "53300"
+
+/** The server refuses a new connection, but the application may have one that works. */
+export const isRefusedLogin = (error: unknown): boolean =>
+  codeOf(error) === tooManyConnections || codeOf(error)?.startsWith("28") === true
+
+/** How long a caller waits for a connection that is in use, if the server allows no further one. */
+const crowdedMillis = 20
+
+/** A pool of our own, which opens connections on demand. It uses `spare` while the server refuses it. */
+export const pooled = (
+  { config, pg }: Driver,
+  spare: Sessions,
+  limits: Pick<Pg.PoolConfig, "allowExitOnIdle" | "idleTimeoutMillis" | "max"> = {}
+): { readonly sessions: Sessions; readonly close: () => void } => {
+  const { close, options } = optionsOf(config)
+  const pool = new pg.Pool({
+    ...options,
+    max: config.maxConnections,
+    idleTimeoutMillis: config.idleTimeout ? Duration.toMillis(config.idleTimeout) : undefined,
+    maxLifetimeSeconds: config.connectionTTL ? Duration.toSeconds(config.connectionTTL) : undefined,
+    ...limits
+  })
+  // the statement that uses a broken connection has the error too
+  pool.on("error", ignore).on("connect", (client) => client.on("error", ignore))
+  const open = new Set<Pg.PoolClient>()
+  pool.on("connect", (client) => open.add(client)).on("remove", (client) => open.delete(client))
+  const sessions: Sessions = (onTaken, isWanted) =>
+    pool.connect((cause, client) => {
+      if (!cause && client !== undefined) return onTaken(Either.right(ownSession(client)))
+      if (!isRefusedLogin(cause) || !isWanted()) {
+        return onTaken(Either.left(new SqlError({ cause, message: "Failed to acquire connection" })))
+      }
+      if (codeOf(cause) !== tooManyConnections || open.size === 0) return spare(onTaken, isWanted)
+      setTimeout(sessions, crowdedMillis, onTaken, isWanted)
+    })
+  return {
+    sessions,
+    close: () => {
+      pool.end(ignore)
+      close()
+    }
+  }
+}
+
+const ownSession = (client: Pg.PoolClient): Session => {
+  let isOver = false
+  const end = (isDropped: boolean): void => {
+    if (!isOver) client.release(isDropped)
+    isOver = true
+  }
+  return {
+    query: (query, values, done) =>
+      client.query<Row>(
+        { ...query, values: [...values] },
+        (cause: Error | null, result: Pg.QueryResult<Row> | Array<Pg.QueryResult<Row>>) =>
+          done(
+            cause
+              ? Either.left(new SqlError({ cause, message: "Failed to execute statement" }))
+              : Either.right((Array.isArray(result) ? result.at(-1)! : result).rows)
+          )
+      ),
+    release: () => end(false),
+    drop: () => end(true)
+  }
+}
+
+/** `sql.reserve`, whose pool would lose the connection if its taker were interrupted. */
+export const reserve = (sql: SqlClient): Effect.Effect<Connection, SqlError, Scope.Scope> =>
+  Effect.uninterruptibleMask((restore) =>
+    // a Scope that is closed already runs the finalizer at once
+    Effect.flatMap(Effect.forkDaemon(sql.reserve), (fiber) => restore(Effect.fromFiber(fiber)))
+  )
+
+/** The rows of the last statement in the answer of a `Connection`. */
+export const lastRows = (answer: ReadonlyArray<Row | Rows>): Rows => {
+  const last = answer.at(-1)
+  return (Array.isArray(last) ? last : answer) as Rows
+}
+
+/**
+ * Ends a borrowed connection, for which `Connection` has no operation. The second statement fails when the client has
+ * noticed the end.
+ */
+export const terminateSelf = (connection: Connection): Effect.Effect<void> =>
+  Effect.forEach(
+    ["RESET SESSION AUTHORIZATION; SET ROLE NONE; SELECT pg_terminate_backend(pg_backend_pid())", "SELECT 1"],
+    (text) => Effect.exit(connection.executeUnprepared(text, [], undefined)),
+    { discard: true }
+  )
+
+/** Runs an effect whose defects count as errors of the client. */
+export const callback = <A>(effect: Effect.Effect<A, SqlError>, done: Done<A>): void =>
+  void Effect.runCallback(effect, {
+    onExit: (exit) => {
+      if (Exit.isSuccess(exit)) return done(Either.right(exit.value))
+      const cause = Cause.squash(exit.cause)
+      done(Either.left(cause instanceof SqlError ? cause : new SqlError({ cause, message: "The client failed" })))
+    }
+  })
+
+/** Connections of the application's pool. Each is outside of any transaction that the caller has open. */
+export const borrowed = (sql: SqlClient): Sessions => (onTaken) => {
+  const scope = Effect.runSync(Scope.make())
+  const giveBack = Scope.close(scope, Exit.void)
+  const taken = Effect.onError(Scope.extend(sql.reserve, scope), () => giveBack)
+  callback(Effect.map(taken, (connection) => borrowedSession(connection, giveBack)), onTaken)
+}
+
+const borrowedSession = (connection: Connection, giveBack: Effect.Effect<void>): Session => {
+  let isOver = false
+  const end = (effect: Effect.Effect<void>): void => {
+    if (!isOver) Effect.runFork(effect)
+    isOver = true
+  }
+  return {
+    query: ({ text }, values, done) =>
+      callback(Effect.map(connection.execute(text, values, undefined), lastRows), done),
+    release: () => end(giveBack),
+    drop: () => end(Effect.zipRight(terminateSelf(connection), giveBack))
+  }
+}
+
+/** The connections of a service, until the Scope closes. */
+export const sessionsOf = (sql: SqlClient, driver: Driver | undefined): Effect.Effect<Sessions, never, Scope.Scope> =>
+  driver === undefined ? Effect.succeed(borrowed(sql)) : Effect.map(
+    Effect.acquireRelease(Effect.sync(() => pooled(driver, borrowed(sql))), ({ close }) => Effect.sync(close)),
+    ({ sessions }) => sessions
+  )

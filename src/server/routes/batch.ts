@@ -1,0 +1,209 @@
+/**
+ * Many small operations in one request. They are proposed in one turn of the event loop, so that the replica makes one
+ * log entry of them.
+ *
+ * @since 0.1.0
+ */
+import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
+import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
+import * as Schema from "effect/Schema"
+import { Buffer } from "node:buffer"
+import * as Api from "../../contract/api.js"
+import { entryOf } from "../../protocols/key-value/Entries.js"
+import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
+import type { KeyValueService } from "../../services/KeyValue.js"
+import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
+import { badRequest, batchOf, failure, maxComparisonBytes, plainList, tooLarge } from "../http/refusals.js"
+import { text } from "../http/requestText.js"
+import type { May } from "../security/access.js"
+import { denied } from "./keys.js"
+
+type Operation = typeof Api.Operation.Type
+type Write = Exclude<Operation, { readonly _tag: "Get" }>
+type Outcome = typeof Api.ShortOutcome.Encoded
+type Tell = (outcome: Outcome) => void
+
+type Headers = Parameters<May>[0]
+
+/** The outcomes of a batch, and their media type. */
+export interface Executed {
+  readonly contentType: string
+  readonly body: { readonly outcomes: ReadonlyArray<Outcome> }
+}
+
+/** Executes the batch in a body. Calls back with the outcomes, or with the refusal of the whole batch. */
+export type ExecuteBatch = (
+  body: string,
+  headers: Headers,
+  timeoutMillis: number | undefined,
+  onDone: (answer: Either.Either<Executed, Api.BadRequest>) => void
+) => void
+
+export const executing =
+  (store: KeyValueService, maxValueBytes: number, may: May): ExecuteBatch => (body, headers, timeoutMillis, onDone) => {
+    const plain = plainOperations(body)
+    const read = plain === undefined
+      ? Either.map(batchOf(body), ({ operations }) => operations.map(inFull))
+      : Either.right(plain)
+    if (Either.isLeft(read)) return onDone(Either.left(read.left))
+    const refusal = (operation: Operation): Outcome | undefined => {
+      const role = operation._tag === "Get" ? "read" : "write"
+      const refusal = refusalOf(operation, maxValueBytes) ?? (may(headers, role, operation.key) ? undefined : denied)
+      return refusal && encode(refusal)
+    }
+    const isShort = headers["accept"]?.includes(Api.shortType) === true
+    const contentType = isShort ? Api.shortType : "application/json"
+    executeAll(
+      store,
+      read.right,
+      { isShort, refusal, timeoutMillis },
+      (outcomes) => onDone(Either.right({ contentType, body: { outcomes } }))
+    )
+  }
+
+/** The maximum size of the body of a batch. */
+export const maxBodyBytes = (maxValueBytes: number): number => Api.maxBatchBytes + maxComparisonBytes(maxValueBytes)
+
+export const batchRoutes = (executeBatch: ExecuteBatch, maxValueBytes: number) =>
+  HttpApiBuilder.group(
+    Api.api,
+    "batches",
+    (handlers) =>
+      handlers.handleRaw("execute", ({ request, urlParams: { timeout } }) =>
+        Effect.flatMap(text(request, maxBodyBytes(maxValueBytes), maxValueBytes), (body) =>
+          Effect.async<HttpServerResponse.HttpServerResponse, Api.BadRequest>((resume) =>
+            executeBatch(body, request.headers, timeout, (answer) =>
+              resume(Either.map(answer, ({ body, contentType }) =>
+                HttpServerResponse.unsafeJson(body, { contentType }))))
+          )))
+  )
+
+/**
+ * Reads the usual operations without their Schema, which took longer than to execute them. Returns `undefined` for a
+ * body that the Schema has to judge.
+ */
+const plainOperations = (body: string): ReadonlyArray<Operation> | undefined =>
+  plainList(body, "operations", Api.maxBatch, isPlain)?.map(inFull)
+
+const inFull = (one: Operation | string): Operation => typeof one === "string" ? { _tag: "Get", key: one } : one
+
+const isPlain = (one: unknown): one is Operation | string => {
+  if (typeof one === "string") return true
+  if (!Predicate.isRecord(one) || typeof one["key"] !== "string") return false
+  const { _tag, expected, value } = one
+  const fields = Object.keys(one).length
+  if (_tag === "Get" || _tag === "Delete") return fields === 2
+  if (typeof value !== "string") return false
+  return _tag === "Put"
+    ? fields === 3
+    : _tag === "CompareAndSet" && fields === 4 && (expected === null || typeof expected === "string")
+}
+
+interface How {
+  readonly isShort: boolean
+  /** Refuses a single operation, whatever becomes of the others. */
+  readonly refusal: (operation: Operation) => Outcome | undefined
+  readonly timeoutMillis: number | undefined
+}
+
+/** Begins all operations at once, and calls back when each has its outcome. The gets of one level are one read. */
+const executeAll = (
+  store: KeyValueService,
+  operations: ReadonlyArray<Operation>,
+  { isShort, refusal, timeoutMillis }: How,
+  onDone: (outcomes: ReadonlyArray<Outcome>) => void
+): void => {
+  const outcomes = operations.map((): Outcome => null)
+  let left = operations.length
+  if (left === 0) return onDone(outcomes)
+  const tell = (i: number, outcome: Outcome): void => {
+    outcomes[i] = outcome
+    if (--left === 0) onDone(outcomes)
+  }
+  const gets = new Map<Level, Array<number>>()
+  for (let i = 0; i < operations.length; i++) {
+    const operation = operations[i]!
+    const refused = refusal(operation)
+    if (refused !== undefined) tell(i, refused)
+    else if (operation._tag !== "Get") write(store, operation, isShort, (outcome) => tell(i, outcome), timeoutMillis)
+    else {
+      const same = gets.get(operation.level)
+      if (same === undefined) gets.set(operation.level, [i])
+      else same.push(i)
+    }
+  }
+  for (const [level, places] of gets) {
+    store.replica.unsafeRead(
+      (data) => places.map((i) => foundIn(data, operations[i]!.key, isShort)),
+      (exit) => {
+        const failed = Exit.isFailure(exit) ? refusalBy(exit.cause) : undefined
+        for (let at = 0; at < places.length; at++) tell(places[at]!, Exit.isSuccess(exit) ? exit.value[at]! : failed!)
+      },
+      level,
+      timeoutMillis
+    )
+  }
+}
+
+type Level = Extract<Operation, { readonly _tag: "Get" }>["level"]
+
+const foundIn = (store: Parameters<typeof entryOf>[0], key: string, isShort: boolean): Outcome =>
+  isShort ? store.get(key) ?? null : { _tag: "Get", key, entry: entryOf(store, key) }
+
+/** Returns the refusal of an invalid operation. */
+const refusalOf = (operation: Operation, limit: number): Api.BadRequest | Api.TooLarge | undefined => {
+  if (!Api.isKey(operation.key)) return badRequest(`a key has 1 to ${Api.maxKeyBytes} bytes of UTF-8`)
+  const texts = operation._tag === "CompareAndSet"
+    ? [operation.value, operation.expected ?? ""]
+    : operation._tag === "Put"
+    ? [operation.value]
+    : []
+  return texts.some((text) => 3 * text.length > limit && Buffer.byteLength(text) > limit) ? tooLarge(limit) : undefined
+}
+
+const write = (
+  { replica }: KeyValueService,
+  operation: Write,
+  isShort: boolean,
+  tell: Tell,
+  timeout: number | undefined
+): void => {
+  const { _tag, key } = operation
+  const propose = (command: Command, onResult: (result: Result) => Outcome): void =>
+    replica.unsafePropose(
+      command,
+      (outcome) => tell(Exit.isSuccess(outcome) ? onResult(outcome.value) : refusalBy(outcome.cause)),
+      timeout
+    )
+  switch (_tag) {
+    case "Put":
+      return propose({ _tag, key, value: operation.value }, () => isShort || { _tag, key })
+    case "Delete":
+      return propose({ _tag, key }, ({ applied }) => isShort ? applied : { _tag, key, existed: applied })
+    case "CompareAndSet":
+      return propose(
+        { _tag, key, from: operation.expected ?? undefined, to: operation.value },
+        ({ applied, previous }) => ({ _tag, key, written: applied, found: previous ?? null })
+      )
+  }
+}
+
+const encode: (refusal: typeof Api.Outcome.Type) => Outcome = Schema.encodeSync(Api.Outcome)
+
+/** A defect is not shown to the client. */
+const refusalBy = (cause: Cause.Cause<Unavailable | OutcomeUnknown>): Outcome =>
+  encode(Option.match(Cause.failureOption(cause), {
+    onNone: () =>
+      new Api.MaybeExecuted({
+        executed: "unknown",
+        reason: "Defect",
+        message: "the node failed while it executed the operation"
+      }),
+    onSome: failure
+  }))

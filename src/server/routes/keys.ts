@@ -1,0 +1,172 @@
+/**
+ * The routes for many keys of the store.
+ *
+ * @since 0.1.0
+ */
+import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
+import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schedule from "effect/Schedule"
+import * as Stream from "effect/Stream"
+import * as Api from "../../contract/api.js"
+import { EntryStore } from "../../protocols/key-value/Entries.js"
+import { progressing } from "../../services/internal/key-value/watch.js"
+import type { KeyValueService, LeaseNotFound } from "../../services/KeyValue.js"
+import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
+import type { Transaction } from "../http/refusals.js"
+import { failure, leaseOf, maxComparisonBytes, notExecuted, tooLarge, transactionOf } from "../http/refusals.js"
+import type { RequestGate } from "../http/requestGate.js"
+import { bytes, text } from "../http/requestText.js"
+import type { May, Need } from "../security/access.js"
+import { forbidden } from "../security/access.js"
+
+/** How often a watcher is told which revision it has reached. It also keeps proxies from closing the connection. */
+export const progressMillis = 10_000
+
+export const keysRoutes = (store: KeyValueService, maxValueBytes: number, gate: RequestGate, may: May) =>
+  HttpApiBuilder.group(Api.api, "keys", (handlers) =>
+    handlers
+      .handle("list", ({ urlParams: { prefix = "", ...options } }) =>
+        store.list(prefix, options).pipe(
+          Effect.mapBoth({
+            onFailure: (error) =>
+              error._tag === "Compacted"
+                ? new Api.Compacted({ wanted: error.wanted, floor: error.floor, message: error.message })
+                : notExecuted(error),
+            onSuccess: (page) => new Api.Listed(page)
+          })
+        ))
+      .handleRaw("watch", ({ request, urlParams }) =>
+        Effect.gen(function*() {
+          const last = /^\d{1,15}$/.exec(request.headers["last-event-id"] ?? "")?.[0]
+          const from = last === undefined ? urlParams.from : Number(last) + 1
+          const begin = from ?? 1 + (yield* Effect.mapError(
+                store.replica.read((_, revision) => revision, { level: "stale" }),
+                notExecuted
+              ))
+          return HttpServerResponse.stream(
+            Stream.encodeText(Stream.interruptWhen(events(store, { ...urlParams, from: begin }), gate.draining)),
+            { contentType: "text/event-stream", headers: { "cache-control": "no-store" } }
+          )
+        }))
+      .handleRaw("transact", ({ request, urlParams }) =>
+        Effect.gen(function*() {
+          const body = yield* text(request, maxComparisonBytes(maxValueBytes), maxValueBytes)
+          const transaction = yield* transactionOf(body, maxValueBytes)
+          if (!needsOf(transaction).every((need) => may(request.headers, ...need))) return yield* denied
+          const transacted = yield* Effect.mapError(
+            store.transact(transaction, urlParams),
+            (error) => refusal(error, maxValueBytes)
+          )
+          // encoding by the Schema takes as long as the transaction
+          return HttpServerResponse.unsafeJson(transacted satisfies typeof Api.Transacted.Encoded)
+        }))
+      .handleRaw("getBytes", ({ path: { key }, urlParams }) =>
+        Effect.gen(function*() {
+          const found = yield* Effect.mapError(store.getBytes(key, urlParams), notExecuted)
+          if (Option.isNone(found)) return yield* new Api.KeyNotFound({ key })
+          const { bytes, contentType = "" } = found.value
+          return HttpServerResponse.uint8Array(bytes, {
+            contentType: isHeader(contentType) ? contentType : "application/octet-stream",
+            headers: inert
+          })
+        }))
+      .handleRaw("putBytes", ({ path: { key }, request, urlParams: { lease, ...options } }) =>
+        Effect.gen(function*() {
+          const body = yield* bytes(request, maxValueBytes)
+          const contentType = request.headers["content-type"]
+          return new Api.Transacted(
+            yield* Effect.mapError(
+              store.putBytes(key, { bytes: body, contentType, lease }, options),
+              (error) => refusal(error, maxValueBytes)
+            )
+          )
+        }))
+      .handleRaw("grantLease", ({ request, urlParams }) =>
+        Effect.gen(function*() {
+          if (!may(request.headers, "write")) return yield* denied
+          const { ttl } = yield* leaseOf(yield* text(request, maxValueBytes, maxValueBytes))
+          return new Api.Leased(yield* Effect.mapError(store.leases.grant(ttl * 1_000, urlParams), failure))
+        }))
+      .handle("keepAlive", ({ path: { lease }, request, urlParams }) =>
+        ownLease(store, lease, (key) =>
+          may(request.headers, "write", key)).pipe(
+            Effect.zipRight(store.leases.keepAlive(lease, urlParams)),
+            Effect.mapBoth({
+              onFailure: (error) => leaseRefusal(error),
+              onSuccess: (leased) => new Api.Leased(leased)
+            })
+          ))
+      .handle("revokeLease", ({ path: { lease }, request, urlParams }) =>
+        ownLease(store, lease, (key) =>
+          may(request.headers, "write", key)).pipe(
+            Effect.zipRight(store.leases.revoke(lease, urlParams)),
+            Effect.mapBoth({
+              onFailure: (error) =>
+                leaseRefusal(error),
+              onSuccess: (leased) =>
+                new Api.Leased(leased)
+            })
+          )))
+
+export const denied = new Api.Forbidden({ executed: false, message: forbidden })
+
+/** What a transaction needs, whichever of its lists is executed. */
+const needsOf = ({ compare = [], failure = [], success = [] }: Transaction): ReadonlyArray<Need> => [
+  ...compare.map(({ key }): Need => ["read", key]),
+  ...[...success, ...failure].map(({ _tag, key }): Need => [_tag === "Get" ? "read" : "write", key])
+]
+
+/** Fails if the client may not write every key of a lease, because they end with it. */
+export const ownLease = (
+  { replica }: KeyValueService,
+  lease: number,
+  mayWrite: (key?: string) => boolean
+): Effect.Effect<void, Unavailable | Api.Forbidden> =>
+  Effect.flatMap(
+    replica.read((store) => store instanceof EntryStore ? [...store.keysOf(lease)] : []),
+    (keys) => mayWrite() && keys.every(([key]) => mayWrite(key)) ? Effect.void : denied
+  )
+
+const noLease = ({ message }: LeaseNotFound): Api.LeaseNotFound => new Api.LeaseNotFound({ executed: false, message })
+
+const leaseRefusal = (error: Api.Forbidden | LeaseNotFound | OutcomeUnknown | Unavailable) => {
+  if (error._tag === "Forbidden") return error
+  return error._tag === "LeaseNotFound" ? noLease(error) : failure(error)
+}
+
+export const refusal = (error: LeaseNotFound | OutcomeUnknown | Unavailable, limit: number) => {
+  if (error._tag === "LeaseNotFound") return noLease(error)
+  return error._tag === "Unavailable" && error.reason === "TooLarge" ? tooLarge(limit, error.message) : failure(error)
+}
+
+/** A value is data: a browser that opens it runs nothing of it. */
+const inert = { "content-security-policy": "sandbox; default-src 'none'", "x-content-type-options": "nosniff" }
+
+const isHeader = (text: string): boolean => /^[\x20-\x7e]+$/.test(text)
+
+const events = (
+  { replica }: KeyValueService,
+  options: { readonly key?: string; readonly prefix?: string; readonly from: number }
+): Stream.Stream<string> => {
+  let reached = options.from - 1
+  const changes = progressing(replica, options).pipe(
+    Stream.catchAll((error) => Stream.make(event("compacted", { ...error, message: error.message })))
+  )
+  const ticks = Stream.concat(Stream.make(undefined), Stream.fromSchedule(Schedule.spaced(progressMillis)))
+  return Stream.merge(changes, Stream.as(ticks, undefined), { haltStrategy: "left" }).pipe(
+    // in the order in which the client gets them: it never hears of a revision before the changes up to it
+    Stream.map((next) => {
+      if (typeof next === "string") return next
+      if (next === undefined) return event("progress", { revision: reached }, reached)
+      reached = next.revision
+      return next.events.length === 0 ? "" : event("change", next, reached)
+    }),
+    Stream.filter((text) => text !== "")
+  )
+}
+
+/** JSON has no line breaks, so the data are one line. */
+export const event = (name: string, data: object, id?: number): string =>
+  `event: ${name}\n${id === undefined ? "" : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`

@@ -1,0 +1,183 @@
+/**
+ * The routes for locks and elections.
+ *
+ * @since 0.1.0
+ */
+import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
+import type * as HttpServerRequest from "@effect/platform/HttpServerRequest"
+import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import * as Stream from "effect/Stream"
+import * as Api from "../../contract/api.js"
+import { progressing } from "../../services/internal/key-value/watch.js"
+import type { KeyValueService, LeaseNotFound } from "../../services/KeyValue.js"
+import type { OutcomeUnknown, ProposeOptions, Unavailable } from "../../services/ReplicatedStateMachine.js"
+import { claimOf, failure, notExecuted } from "../http/refusals.js"
+import type { RequestGate } from "../http/requestGate.js"
+import { text } from "../http/requestText.js"
+import type { May } from "../security/access.js"
+import { event, ownLease, progressMillis, refusal } from "./keys.js"
+import type { Claim } from "./lockQueue.js"
+import { LockQueue } from "./lockQueue.js"
+
+interface Options {
+  readonly store: KeyValueService
+  readonly maxValueBytes: number
+  readonly gate: RequestGate
+  readonly may: May
+}
+
+type Failure = Unavailable | OutcomeUnknown | LeaseNotFound
+
+/** The two groups of routes over one queue for each name. */
+export const lockRoutes = (options: Options) => {
+  const { gate, may, store } = options
+  const queue = new LockQueue(store)
+  const claim = claiming(queue, options)
+  const look = (key: string, level: typeof Api.Reading.Type) =>
+    Effect.mapBoth(queue.look(key, level), {
+      onFailure: notExecuted,
+      onSuccess: ([holder = null, ...waiting]) => new Api.LockState({ key, holder, waiting: waiting.length })
+    })
+  const leave = (key: string, lease: number, options: ProposeOptions) =>
+    Effect.mapBoth(queue.leave(key, lease, options), {
+      onFailure: failure,
+      onSuccess: (released) => new Api.Released({ key, released })
+    })
+  const locks = HttpApiBuilder.group(Api.api, "locks", (handlers) =>
+    handlers
+      .handleRaw("acquire", ({ path: { key }, request, urlParams }) => claim(key, request, urlParams))
+      .handle("look", ({ path: { key }, urlParams }) => look(key, urlParams))
+      .handle("renew", ({ path: { key, lease }, request, urlParams }) =>
+        Effect.gen(function*() {
+          const [holder] = yield* Effect.mapError(queue.look(key, urlParams), notExecuted)
+          if (holder?.lease !== lease) return yield* notHeld(key, lease)
+          yield* Effect.mapError(
+            ownLease(store, lease, (owned) => may(request.headers, "write", owned)),
+            (error) => error._tag === "Forbidden" ? error : notExecuted(error)
+          )
+          yield* Effect.mapError(
+            store.leases.keepAlive(lease, urlParams),
+            (error) => error._tag === "LeaseNotFound" ? notHeld(key, lease) : failure(error)
+          )
+          return new Api.Held({ key, ...holder })
+        }))
+      .handle("release", ({ path: { key, lease }, urlParams }) => leave(key, lease, urlParams)))
+  const elections = HttpApiBuilder.group(Api.api, "elections", (handlers) =>
+    handlers
+      .handleRaw("campaign", ({ path: { key }, request, urlParams }) => claim(key, request, urlParams))
+      .handle("leader", ({ path: { key }, urlParams }) => look(key, urlParams))
+      .handleRaw("observe", ({ path: { key } }) =>
+        Effect.as(
+          Effect.mapError(store.replica.read(() => {}), notExecuted), // a member without a majority would show the past
+          HttpServerResponse.stream(
+            Stream.encodeText(Stream.interruptWhen(leaders(queue, store, key), gate.draining)),
+            { contentType: "text/event-stream", headers: { "cache-control": "no-store" } }
+          )
+        ))
+      .handle("resign", ({ path: { key, lease }, urlParams }) => leave(key, lease, urlParams)))
+  return [locks, elections] as const
+}
+
+type Waiting = ProposeOptions & { readonly wait?: number }
+
+/**
+ * Claims a lock. What ends the waiting without the lock also ends the claim, unless it keeps its place. A claim whose
+ * client never learns its lease is withdrawn too.
+ */
+const claiming = (queue: LockQueue, { gate, maxValueBytes, store }: Options) => {
+  const refused = (error: Failure) => refusal(error, maxValueBytes)
+
+  /** Waits for the turn of a lease. A lease that was made for this request is renewed meanwhile. */
+  const waiting = (key: string, lease: number, ttl: number | undefined, wait: number) =>
+    Effect.raceFirst(
+      Effect.as(queue.turn(key, lease), "held" as const),
+      Effect.raceAll([
+        Effect.as(gate.draining, "stopping" as const),
+        Effect.as(Effect.sleep(wait), "late" as const),
+        ttl === undefined
+          ? Effect.never
+          : Effect.forever(Effect.delay(Effect.ignore(store.leases.keepAlive(lease)), ttl * 1_000 / 3))
+      ])
+    )
+
+  return (key: string, request: HttpServerRequest.HttpServerRequest, { wait = 0, ...options }: Waiting) =>
+    Effect.gen(function*() {
+      const { keepPlace = false, lease: own, ttl, value = "" } = yield* claimOf(
+        yield* text(request, maxValueBytes, maxValueBytes)
+      )
+      const lease = own ?? (yield* Effect.mapError(store.leases.grant((ttl ?? 1) * 1_000, options), failure)).lease
+      const position = Effect.map(
+        Effect.mapError(queue.look(key, { level: "sequential" }), notExecuted),
+        (claims) => claims.findIndex((one) => one.lease === lease)
+      )
+      let isWaiting = false
+      const answer = (claim: Claim) =>
+        Effect.gen(function*() {
+          const holds = new Api.Held({ key, ...claim })
+          if ((yield* position) === 0) return holds
+          isWaiting = true
+          const end = wait === 0 ? "late" : yield* Effect.mapError(waiting(key, lease, ttl, wait), refused)
+          if (end === "held") return holds
+          if (keepPlace) return new Api.Queued({ key, lease, ahead: yield* position })
+          return yield* end === "stopping" ? stopping : late(key, wait)
+        })
+      const withdraw = Effect.suspend((): Effect.Effect<unknown, Failure> => {
+        if (own === undefined) return store.leases.revoke(lease) // without an answer, the client does not know it
+        return isWaiting && !keepPlace ? queue.leave(key, lease) : Effect.void // it may have held the lock before
+      }).pipe(Effect.catchAll((error) => error._tag === "LeaseNotFound" ? Effect.void : stillThere))
+      const entered = Effect.tapError(
+        queue.enter(key, lease, value, options),
+        // the claim may exist, or may yet: the answer does not wait for its end
+        ({ _tag }) =>
+          _tag === "OutcomeUnknown" && own === undefined ? Effect.forkDaemon(Effect.ignore(withdraw)) : Effect.void
+      )
+      return yield* Effect.uninterruptibleMask((restore) =>
+        Effect.flatMap(
+          Effect.mapError(entered, refused),
+          (claim) =>
+            restore(answer(claim)).pipe(
+              Effect.onInterrupt(() => Effect.ignore(withdraw)),
+              Effect.catchAll((error) => Effect.zipRight(withdraw, Effect.fail(error)))
+            )
+        )
+      )
+    })
+}
+
+const late = (key: string, wait: number) =>
+  new Api.LockTimeout({
+    executed: false,
+    message: `${JSON.stringify(key)} was not free within ${wait} ms; nothing was executed`
+  })
+
+const stopping = new Api.NotExecuted({
+  executed: false,
+  reason: "Stopped",
+  message: "this node is stopping; nothing was executed"
+})
+
+const stillThere = new Api.MaybeExecuted({
+  executed: "unknown",
+  reason: "Deadline",
+  message: "the claim could not be withdrawn, so it may still get the lock before its lease ends"
+})
+
+const notHeld = (key: string, lease: number) =>
+  new Api.LockNotHeld({ executed: false, message: `lease ${lease} does not hold ${JSON.stringify(key)}` })
+
+/** Tells the holder of a lock: at the start, at each change, and with each progress. Short holds may be missing. */
+const leaders = (queue: LockQueue, { replica }: KeyValueService, key: string): Stream.Stream<string, Unavailable> => {
+  const look = Effect.map(queue.look(key, { level: "stale" }), ([leader = null]): Claim | null => leader)
+  const changes = progressing(replica, { prefix: `${key}/` }).pipe(
+    Stream.filter(({ events }) => events.length > 0),
+    Stream.catchAll(() => Stream.empty), // too slow: the client asks again
+    Stream.mapEffect(() => look),
+    Stream.changesWith((one, other) => one?.token === other?.token)
+  )
+  const ticks = Stream.mapEffect(Stream.fromSchedule(Schedule.spaced(progressMillis)), () => look)
+  return Stream.merge(changes, Stream.concat(Stream.fromEffect(look), ticks), { haltStrategy: "left" }).pipe(
+    Stream.map((leader) => event("leader", { key, leader }))
+  )
+}

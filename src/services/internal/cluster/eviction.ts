@@ -1,0 +1,91 @@
+/**
+ * Which finished requests leave the storage of an Effect cluster, and when.
+ *
+ * Above half of `maxBytes` the request that finished first is evicted, unless an open workflow needs it. An evicted
+ * request stays in the reserve until a sweep, because its sender may not have read the reply yet. A request of a workflow
+ * keeps its primary key there: the caller of a suspended workflow polls by repeating its request.
+ *
+ * @internal
+ */
+import type { Queue, Request, Tables } from "./tables.js"
+import { isClock, isCronStart, isSignal, storedParentOf } from "./workflows.js"
+
+/** The number of finished requests that a command examines while it has room. Each command finishes at most one. */
+const looksPerCommand = 8
+
+/** The number of requests that one sweep removes. */
+const removalsPerSweep = 1_024
+
+/** Evicts some requests if more than half of the space is taken, and in any case until `needed` bytes fit. */
+export const makeRoom = (tables: Tables, maxBytes: number, needed = 0): void => {
+  const isShort = () => tables.isUpgraded && needed <= maxBytes && tables.bytes + needed > maxBytes
+  for (let looked = 0; isShort() || (looked < looksPerCommand && 2 * tables.bytes > maxBytes); looked++) {
+    const id = tables.finished.next()
+    if (id === undefined) return
+    const request = tables.requests.get(id)!
+    if (tables.isUpgraded) examine(tables, id, request)
+    // the rule of release 0.2.0, whose replicas and logs must give the same state
+    else if (tables.isOpen(request.heldBy)) tables.move(id, request, tables.finished)
+    else tables.remove(id)
+  }
+}
+
+const examine = (tables: Tables, id: string, request: Request): void => {
+  if (request.heldBy !== undefined && tables.isOpen(request.heldBy)) tables.hold(request.heldBy, id)
+  if (tables.holders.get(id) !== undefined || isCronStart(request)) return tables.move(id, request, "held")
+  const queue = isSignal(request) && tables.byKey(request.heldBy) === undefined ? tables.early : tables.recent
+  tables.move(id, request, queue, request.heldBy === undefined ? onlyReplies(request) : request)
+  // the newest one stays, also if it alone exceeds the reserve
+  while (queue.bytes > tables.reserve && queue.ids.size > 1) tables.remove(queue.next()!)
+}
+
+const onlyReplies = (request: Request): Request => ({ ...request, key: undefined, envelope: "" })
+
+/** Whether nothing but the replies of a request is left. */
+export const isEvicted = ({ envelope }: Request): boolean => envelope === ""
+
+/** Removes evicted requests up to a place. */
+export const sweep = (tables: Tables, place: number): void => {
+  for (let removed = 0; removed < removalsPerSweep; removed++) {
+    const id = tables.recent.next(place)
+    if (id === undefined) return
+    tables.remove(id)
+  }
+}
+
+/** Keeps a request as long as the workflow that has sent it is open. */
+export const keepFor = (tables: Tables, workflow: string | undefined, id: string): void => {
+  const request = tables.requests.get(id)!
+  if (workflow === undefined || request.key === undefined || !tables.isOpen(workflow)) return
+  // a request to the entity of the workflow itself is held when it is examined
+  if (!request.key.startsWith(workflow.slice(0, -"run/".length))) tables.hold(workflow, id)
+  restore(tables, id)
+}
+
+/** A workflow starts, or starts again: the requests to its entity are needed. */
+export const open = (tables: Tables, { address }: Request): void => {
+  for (const [id] of tables.addresses.get(address) ?? []) restore(tables, id)
+}
+
+/** A workflow has ended: its requests can be evicted, unless another one needs them. Its clocks are cancelled. */
+export const close = (tables: Tables, workflow: string): void => {
+  for (const [id] of tables.holds.get(workflow) ?? []) {
+    tables.release(workflow, id)
+    const request = tables.requests.get(id)!
+    const location = tables.locationOf(id, request)
+    if (location === "held") tables.move(id, request, tables.finished)
+    else if (location === "unfinished" && isClock(request)) tables.remove(id)
+  }
+}
+
+/** Finds the children and clocks of open workflows in a state of release 0.2.0. */
+export const adopt = (tables: Tables): void => {
+  for (const [id, request] of tables.requests.finish()) keepFor(tables, storedParentOf(request), id)
+}
+
+/** Takes a request out of the reserve. */
+const restore = (tables: Tables, id: string): void => {
+  const request = tables.requests.get(id)!
+  const isIn = (queue: Queue) => queue.has(id, request)
+  if (isIn(tables.recent) || isIn(tables.early)) tables.move(id, request, tables.finished)
+}

@@ -1,0 +1,290 @@
+/**
+ * The durable messages of an Effect cluster, as a replicated state machine.
+ *
+ * A request is unfinished until it has its final reply. Finished requests are kept for callers that repeat them with
+ * the same primary key, as long as `clusterEviction` allows.
+ *
+ * Until the command `Upgrade` the machine behaves as in release 0.2.0, and its state has the same bytes. The consensus
+ * refuses that command while a member runs that release. It is a command and not a `version`, because over PBFT version
+ * 1 stays in force.
+ *
+ * @internal
+ */
+import * as Eviction from "./eviction.js"
+import type { Control, Request, State } from "./tables.js"
+import { isFinished, sizeOf, Tables } from "./tables.js"
+import { isRun, storedParentOf } from "./workflows.js"
+
+export { initial, type State } from "./tables.js"
+
+/** A new request. */
+export interface Content {
+  readonly id: string
+  readonly shard: string
+  readonly address: string
+  readonly envelope: string
+  readonly key: string | undefined
+  readonly deliverAt: number | undefined
+  readonly heldBy: string | undefined
+  readonly maxBytes: number
+}
+
+/** Who has sent a request. `parent` is a workflow, and `sender` the address of an entity. */
+export interface Origin {
+  readonly parent: string | undefined
+  readonly sender: string | undefined
+}
+
+export interface Submit extends Content, Origin {
+  readonly _tag: "Submit"
+}
+
+export interface Reply {
+  readonly _tag: "Reply"
+  readonly id: string
+  readonly reply: string
+  readonly sequence: number | undefined
+  readonly isSuspended: boolean
+  readonly body: string
+  readonly maxBytes: number
+}
+
+/** A command with a text of the user. */
+export type Store = Submit | Reply
+
+export type Command =
+  /** `Submit` of release 0.2.0. */
+  | ({ readonly _tag: "Save" } & Content)
+  /** `reply` is the acknowledged chunk. */
+  | {
+    readonly _tag: "Control"
+    readonly id: string
+    readonly kind: Control["kind"]
+    readonly reply: string | undefined
+    readonly envelope: string
+  }
+  | Reply
+  /** Removes the replies of a request, and delivers it again. */
+  | { readonly _tag: "Reset"; readonly id: string }
+  /** Removes all requests of an entity. */
+  | { readonly _tag: "Clear"; readonly address: string }
+  /** Puts the rules of this release in force, and sets the size of the reserve. */
+  | { readonly _tag: "Upgrade"; readonly reserve: number }
+  | Submit
+  /** Removes evicted requests up to a place, and abandoned parts up to a revision. */
+  | { readonly _tag: "Sweep"; readonly place: number; readonly revision: number }
+  /** A part of the envelope or the body of a message that is too large for one command. */
+  | { readonly _tag: "Part"; readonly message: string; readonly number: number; readonly text: string }
+  /** Executes a command whose text is empty with the text of its parts. */
+  | { readonly _tag: "Join"; readonly count: number; readonly command: Store }
+
+export type CommandOf<Tag extends Command["_tag"]> = Extract<Command, { readonly _tag: Tag }>
+
+/**
+ * `Replied`: the request already has a final reply, or a chunk with this number. `Incomplete`: a sweep has removed parts
+ * of the message.
+ */
+export type Result =
+  | { readonly _tag: "Done" }
+  | { readonly _tag: "Duplicate"; readonly original: string; readonly reply: string | undefined }
+  | { readonly _tag: "Full"; readonly bytes: number }
+  | { readonly _tag: "Replied" }
+  | { readonly _tag: "Incomplete" }
+
+export const apply = (state: State, command: Command): readonly [State, Result] => {
+  const tables = new Tables(state)
+  const result = execute(tables, command)
+  return [tables.finish(), result]
+}
+
+export const applyAll = (
+  state: State,
+  commands: ReadonlyArray<Command>
+): readonly [State, ReadonlyArray<Result>] => {
+  const tables = new Tables(state)
+  const results = commands.map((command) => execute(tables, command))
+  return [tables.finish(), results]
+}
+
+const done: Result = { _tag: "Done" }
+const replied: Result = { _tag: "Replied" }
+const none: ReadonlyArray<never> = []
+
+const execute = (tables: Tables, command: Command): Result => {
+  tables.revision++
+  switch (command._tag) {
+    case "Save":
+      return submit(tables, command, {
+        parent: tables.isUpgraded ? storedParentOf(command) : undefined,
+        sender: undefined
+      })
+    case "Submit":
+      return submit(tables, command, command)
+    case "Control":
+      return control(tables, command)
+    case "Reply":
+      return reply(tables, command)
+    case "Reset":
+      return reset(tables, command.id)
+    case "Clear":
+      return clear(tables, command.address)
+    case "Upgrade":
+      if (!tables.isUpgraded) Eviction.adopt(tables)
+      tables.reserve = Math.max(1, command.reserve)
+      return done
+    case "Sweep":
+      Eviction.sweep(tables, command.place)
+      tables.dropParts(command.revision)
+      return done
+    case "Part":
+      tables.putPart(`${command.message} ${command.number}`, command.text)
+      return done
+    case "Join":
+      return join(tables, command)
+  }
+}
+
+/** The id of the request or the reply that a command stores. */
+export const messageOf = (command: Store): string => command._tag === "Submit" ? command.id : command.reply
+
+export const textOf = (command: Store): string => command._tag === "Submit" ? command.envelope : command.body
+
+export const withText = (command: Store, text: string): Store =>
+  command._tag === "Submit" ? { ...command, envelope: text } : { ...command, body: text }
+
+const join = (tables: Tables, { command, count }: CommandOf<"Join">): Result => {
+  const parts = Array.from({ length: count }, (_, number) => tables.takePart(`${messageOf(command)} ${number}`))
+  if (parts.includes(undefined)) return { _tag: "Incomplete" }
+  const whole = withText(command, parts.join(""))
+  return whole._tag === "Submit" ? submit(tables, whole, whole) : reply(tables, whole)
+}
+
+const submit = (tables: Tables, content: Content, origin: Origin): Result => {
+  const { address, deliverAt, envelope, heldBy, id, key, maxBytes, shard } = content
+  const original = key === undefined ? id : tables.keys.get(key) ?? id
+  const before = tables.requests.get(original)
+  if (before !== undefined) {
+    Eviction.keepFor(tables, origin.parent, original)
+    return { _tag: "Duplicate", original, reply: before.replies.at(-1)?.body }
+  }
+  const request: Request = {
+    at: tables.revision,
+    since: tables.revision,
+    shard,
+    address,
+    envelope,
+    key,
+    deliverAt,
+    heldBy: heldBy ?? (key === undefined ? undefined : origin.parent),
+    replies: none,
+    controls: none,
+    isSuspended: false,
+    place: undefined
+  }
+  const size = sizeOf(request)
+  Eviction.makeRoom(tables, maxBytes, size)
+  const excess = tables.bytes + size - maxBytes
+  if (excess > 0 && excess > allowanceOf(tables, request, origin)) return { _tag: "Full", bytes: tables.bytes }
+  tables.insert(id, request)
+  Eviction.keepFor(tables, origin.parent, id)
+  if (isRun(request)) Eviction.open(tables, request)
+  return done
+}
+
+/**
+ * By how many bytes a request may exceed `maxBytes`. Work that was accepted frees its space only by finishing, so what
+ * it needs for that is not refused. A refusal would also be the final result of a workflow.
+ */
+const allowanceOf = (tables: Tables, request: Request, { parent, sender }: Origin): number => {
+  if (!tables.isUpgraded) return 0
+  if (tables.isOpen(parent) || tables.isOpen(request.heldBy)) return Infinity
+  // a child or a clock repeats its message to a workflow until it is stored, also if that workflow has ended
+  if (request.heldBy !== undefined && !isRun(request)) return tables.reserve
+  return sender !== undefined && tables.hasUnfinished(sender) ? tables.reserve : 0
+}
+
+const control = (tables: Tables, { envelope, id, kind, reply }: CommandOf<"Control">): Result => {
+  const request = tables.requests.get(id)
+  if (request === undefined) return done
+  const controls = isFinished(request)
+    ? none
+    : [...request.controls.filter((one) => one.kind !== kind), { kind, at: tables.revision, envelope }]
+  const replies = kind === "Interrupt"
+    ? request.replies
+    : request.replies.map((one) => one.id === reply ? { ...one, isAcknowledged: true } : one)
+  tables.update(id, request, { ...request, replies, controls })
+  return done
+}
+
+const reply = (tables: Tables, { body, id, isSuspended, maxBytes, reply, sequence }: Reply): Result => {
+  const request = tables.requests.get(id)
+  // the entity was cleared while it handled the request; or the reply is repeated
+  if (request === undefined || request.replies.some((one) => one.id === reply)) return done
+  if (isFinished(request)) return replied
+  const last = request.replies.at(-1)
+  if (sequence !== undefined && last?.sequence !== undefined && sequence <= last.sequence) return replied
+  const replies = [
+    ...request.replies.filter((one) => !one.isAcknowledged),
+    { id: reply, sequence, isAcknowledged: false, body }
+  ]
+  if (sequence !== undefined) {
+    tables.update(id, request, { ...request, replies })
+    return done
+  }
+  if (isRun(request) && !isSuspended) Eviction.close(tables, request.key!)
+  tables.move(id, request, tables.finished, { ...request, replies, controls: none, isSuspended })
+  Eviction.makeRoom(tables, maxBytes)
+  return done
+}
+
+const reset = (tables: Tables, id: string): Result => {
+  const request = tables.requests.get(id)
+  if (request === undefined || Eviction.isEvicted(request)) return done
+  const again = { ...request, since: tables.revision, replies: none, controls: none, isSuspended: false }
+  tables.move(id, request, "unfinished", again)
+  if (isRun(request) && !request.isSuspended) Eviction.open(tables, request)
+  return done
+}
+
+const clear = (tables: Tables, address: string): Result => {
+  for (const [id] of tables.addresses.get(address) ?? none) {
+    const request = tables.requests.get(id)!
+    tables.remove(id)
+    if (isRun(request)) Eviction.close(tables, request.key!)
+  }
+  return done
+}
+
+/** A message that waits for its entity. `since` distinguishes a request after a reset from the earlier delivery. */
+export interface Waiting {
+  readonly id: string
+  readonly at: number
+  readonly since: number
+  readonly envelope: string
+  /** The last reply of a request. */
+  readonly reply: string | undefined
+}
+
+/**
+ * The messages of a request that can be delivered. A stream waits for the acknowledgement of its last chunk, unless it
+ * was interrupted. An acknowledgement counts only for that chunk, and not for one before it.
+ */
+export const waitingOf = (id: string, request: Request, now: number): ReadonlyArray<Waiting> => {
+  const { at, controls, deliverAt, envelope, replies, since } = request
+  if (isFinished(request) || (deliverAt !== undefined && deliverAt > now)) return none
+  const isInterrupted = controls.some(({ kind }) => kind === "Interrupt")
+  const isUnacknowledged = replies.some(({ isAcknowledged }) => !isAcknowledged)
+  if (isUnacknowledged && !isInterrupted) return none
+  const waiting: Array<Waiting> = [{ id, at, since, envelope, reply: replies.at(-1)?.body }]
+  for (const control of controls) {
+    if (control.kind === "AckChunk" && isUnacknowledged) continue
+    waiting.push({
+      id: `${id} ${control.kind}`,
+      at: control.at,
+      since: control.at,
+      envelope: control.envelope,
+      reply: undefined
+    })
+  }
+  return waiting
+}

@@ -1,0 +1,129 @@
+/**
+ * Proposes the commands of the machine of `clusterMessages`, in the form that all members understand.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import { Buffer } from "node:buffer"
+import * as Durations from "../../../time/Durations.js"
+import type { OutcomeUnknown, Replica } from "../../ReplicatedStateMachine.js"
+import { Unavailable } from "../../ReplicatedStateMachine.js"
+import type { Command, Result, State, Store } from "./messages.js"
+import { messageOf, textOf, withText } from "./messages.js"
+import { isRun } from "./workflows.js"
+
+type Messages = Replica<State, Command, Result>
+type Proposal = Effect.Effect<Result, Unavailable | OutcomeUnknown>
+
+export interface Proposals {
+  /** The limit in force: the option, unless the consensus allows less. */
+  readonly maxBytes: number
+  /** Stores a request or a reply, in parts if it is too large for one command. */
+  readonly store: (command: Store) => Proposal
+}
+
+/** Maximum size of a message in parts. */
+const maxMessageBytes = 16_777_216
+
+const maxPartBytes = 786_432
+
+const maxReserveBytes = 33_554_432
+
+/** An evicted request stays in the reserve for one to two of these intervals. */
+const sweepMillis = 60_000
+
+export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Proposals, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const { sizes } = yield* replica.status
+    const partBytes = Math.min(maxPartBytes, 0.75 * (sizes?.command.limit ?? Infinity))
+    // a state at the limit of the consensus would refuse the commands that evict
+    const stateBytes = sizes?.state.limit ?? Infinity
+    const maxBytes = Math.min(wishedBytes, Math.floor(stateBytes / 2))
+    const reserve = Math.min(maxReserveBytes, Math.floor(stateBytes / 16))
+
+    let isUpgraded = false
+    const upgrade = replica.propose({ _tag: "Upgrade", reserve }).pipe(
+      Effect.map(() => void (isUpgraded = true)),
+      Effect.catchIf(isUnsupported, () => Effect.void)
+    )
+    const attempt = (command: Store): Proposal =>
+      Effect.suspend(() => {
+        const propose = () =>
+          isUpgraded
+            ? Effect.catchIf(replica.propose(command), isTooLarge, () => inParts(replica, command, partBytes))
+            : replica.propose(earlierFormOf(command))
+        return isUpgraded ? propose() : Effect.flatMap(upgrade, propose)
+      })
+    // The package repeats a reply with another id, which the machine takes for the reply of another run. The same
+    // command is harmless.
+    const store = (command: Store): Proposal =>
+      Effect.catchIf(
+        attempt(command),
+        isUnknown,
+        (unknown) => Effect.mapError(Effect.retry(attempt(command), { times: 2, while: isTransient }), () => unknown)
+      )
+
+    yield* Effect.ignore(sweep(replica)).pipe(
+      Effect.catchAllDefect((defect) => Effect.logWarning("ClusterStorage could not sweep, and tries again", defect)),
+      Effect.zipRight(Durations.sleep(1_000)),
+      Effect.forever,
+      Effect.interruptible,
+      Effect.forkScoped
+    )
+    return { maxBytes, store }
+  })
+
+const isUnsupported = (error: Unavailable | OutcomeUnknown): boolean =>
+  error._tag === "Unavailable" && error.reason === "Unsupported"
+
+const isUnknown = (error: Unavailable | OutcomeUnknown): boolean =>
+  error._tag === "OutcomeUnknown" && error.reason !== "Stopped"
+
+/** Whether the same command may succeed later. */
+export const isTransient = (error: Unavailable | OutcomeUnknown): boolean =>
+  isUnknown(error) || error.reason === "NoLeader" || error.reason === "Overloaded"
+
+const isTooLarge = (error: Unavailable | OutcomeUnknown): boolean =>
+  error._tag === "Unavailable" && error.reason === "TooLarge"
+
+const inParts = (replica: Messages, command: Store, partBytes: number): Proposal =>
+  Effect.gen(function*() {
+    const bytes = Buffer.from(textOf(command))
+    if (bytes.length > maxMessageBytes) {
+      const detail = `the message has ${bytes.length} bytes, and the limit of ClusterStorage is ${maxMessageBytes}`
+      return yield* new Unavailable({ reason: "TooLarge", detail })
+    }
+    let count = 0
+    for (let start = 0, end = 0; start < bytes.length; start = end) {
+      end = Math.min(bytes.length, start + Math.ceil(partBytes))
+      while (end < bytes.length && isInsideCharacter(bytes[end]!)) end++
+      const text = bytes.toString("utf8", start, end)
+      yield* replica.propose({ _tag: "Part", message: messageOf(command), number: count++, text })
+    }
+    return yield* replica.propose({ _tag: "Join", count, command: withText(command, "") })
+  })
+
+const isInsideCharacter = (byte: number): boolean => (byte & 0xc0) === 0x80
+
+/** The command for a cluster with members of release 0.2.0. */
+const earlierFormOf = (command: Store): Command => {
+  // that release evicts a large reply in the command that stores it, unless there is no limit
+  if (command._tag === "Reply") return { ...command, maxBytes: Number.MAX_SAFE_INTEGER }
+  const { parent, sender: _sender, ...content } = command
+  const isOfWorkflow = parent !== undefined || (content.heldBy !== undefined && !isRun(content))
+  return { ...content, _tag: "Save", maxBytes: isOfWorkflow ? Number.MAX_SAFE_INTEGER : content.maxBytes }
+}
+
+/** Waits for one interval, and removes the evicted requests and the parts from before it. No command contains a time. */
+const sweep = (replica: Messages): Effect.Effect<void, Unavailable | OutcomeUnknown> =>
+  Effect.gen(function*() {
+    const local = { level: "stale" } as const
+    const [place, revision] = yield* replica.read((state) => [state.recentSpan.newest, state.revision] as const, local)
+    yield* Durations.sleep(sweepMillis)
+    const isDue = ({ parts, recent, recentSpan }: State) =>
+      (recent.size > 0 && recentSpan.oldest < place) || Array.from(parts).some(([, { at }]) => at <= revision)
+    for (let goesOn = yield* replica.read(isDue, local); goesOn; goesOn = yield* replica.read(isDue)) {
+      yield* replica.propose({ _tag: "Sweep", place, revision })
+    }
+  })

@@ -1,0 +1,247 @@
+/**
+ * A node of two-phase commit with its participants: the protocol in its actor, the branches, and the connection between
+ * them.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
+import type * as Scope from "effect/Scope"
+import type { ActorSystem } from "../../../actor/ActorSystem.js"
+import type { NodeId } from "../../../core/NodeId.js"
+import type { Vocabulary } from "../../../core/Protocol.js"
+import type { Network } from "../../../network/Network.js"
+import type { ProtocolNode } from "../../../node/ProtocolNode.js"
+import * as Node from "../../../node/ProtocolNode.js"
+import type { Decision, Heuristic } from "../../../protocols/two-phase-commit/Durable.js"
+import { protocol } from "../../../protocols/two-phase-commit/TwoPhaseCommit.js"
+import type { Position, TxId } from "../../../protocols/two-phase-commit/TxId.js"
+import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
+import type {
+  Config,
+  Event,
+  Refusal,
+  Reply,
+  Request,
+  State,
+  Vote,
+  Words
+} from "../../../protocols/two-phase-commit/Types.js"
+import type { Storage } from "../../../storage/Storage.js"
+import type { Participant, SharedParticipant, TxEvent } from "../../AtomicCommit.js"
+import type { StartError } from "../../ReplicatedStateMachine.js"
+import { Listeners } from "../replica/listeners.js"
+import type { Work } from "./codec.js"
+import { durableCodec, messageCodec, recordCodec } from "./codec.js"
+import type { Host } from "./participants.js"
+import { Participants } from "./participants.js"
+
+/** The options with their defaults. */
+export interface Settings {
+  readonly node: NodeId
+  readonly nodes: ReadonlyArray<NodeId>
+  readonly cluster: string
+  readonly participants: ReadonlyArray<Participant<never> | SharedParticipant>
+  readonly config: Partial<Config>
+  readonly seed: number | undefined
+}
+
+/** The decision of a log. */
+export type Settled = Request<Work> & { readonly _tag: "Settled" }
+
+/** A log that decides instead of the coordinator's disk. Its effects continue until it has answered. */
+export interface Decider {
+  /**
+   * Proposes a decision. Only the first proposal counts. The coordinator has no undecided transaction before `lowest`.
+   */
+  readonly propose: (proposal: Omit<Settled, "_tag">, lowest?: Position) => Effect.Effect<Settled>
+  /** Returns the commits of earlier lifetimes of a coordinator that some participants have not carried out. */
+  readonly open: (coordinator: NodeId, epoch: number) => Effect.Effect<ReadonlyArray<Settled>>
+  readonly forget: (tx: TxId) => Effect.Effect<void>
+}
+
+/** Why a request was not answered: the node crashed first, a limit was reached, or the node has stopped for good. */
+export type Missed = "lost" | "overloaded" | "stopped"
+
+/** The synchronous interface of `ask`. */
+export interface Endpoint<in R, out A> {
+  readonly unsafeAsk: (request: R, onReply: (reply: A | Missed) => void) => void
+}
+
+/** Returns the interface of a node that is created later. */
+export const endpointOf = <P extends Vocabulary>(
+  own: { readonly node: ProtocolNode<P> | undefined }
+): Endpoint<P["request"], P["reply"]> => ({
+  unsafeAsk: (request, onReply) => {
+    const verdict = own.node?.unsafeRequest(request, (reply) => onReply(reply ?? "lost")) ?? "overloaded"
+    if (verdict !== "accepted") onReply(verdict)
+  }
+})
+
+/** The requests of the service to a node, whatever its protocol is. */
+export type Question = Request<Work> & { readonly _tag: "Begin" | "Leave" | "Ask" | "Resolve" }
+
+/** What the service sees of a running node. */
+export interface View {
+  readonly epoch: number
+  readonly committing: ReadonlySet<TxId>
+  readonly durable: {
+    readonly prepared: ReadonlyMap<TxId, ReadonlyArray<{ readonly node: NodeId }>>
+    readonly heuristics: ReadonlyMap<TxId, Heuristic>
+  }
+}
+
+/** A running node. */
+export interface CommitNode extends Endpoint<Question, Reply> {
+  readonly settings: Settings
+  readonly decider: Decider | undefined
+  readonly participants: Participants
+  readonly events: Listeners<TxEvent>
+  /** `undefined` during a restart. */
+  readonly state: () => View | undefined
+  /** Ends a transaction of an earlier lifetime of this node, if the node itself cannot know its outcome. */
+  readonly settle?: (tx: TxId, participants: ReadonlyArray<NodeId>) => Effect.Effect<Decision, Missed>
+  readonly crash: (defect: unknown) => Effect.Effect<void>
+}
+
+/** Makes a request once. */
+export const ask = <R, A extends object>(node: Endpoint<R, A>, request: R): Effect.Effect<A, Missed> =>
+  Effect.async((resume) =>
+    node.unsafeAsk(request, (reply) => resume(typeof reply === "string" ? Effect.fail(reply) : Effect.succeed(reply)))
+  )
+
+/**
+ * Repeats a request until it is answered, so the request must be idempotent. Waits forever if the node has stopped,
+ * because everything that waits then ends with it.
+ */
+export const insist = <R, A extends object>(node: Endpoint<R, A>, request: R): Effect.Effect<A> =>
+  Effect.catchAll(
+    ask(node, request),
+    (missed) => missed === "stopped" ? Effect.never : Effect.zipRight(pause, insist(node, request))
+  )
+
+/**
+ * Passes the answers of participants to their node, also after its crashes. `answer` returns the vote as a request of
+ * the protocol.
+ */
+export const hostOf = <R, A extends { readonly _tag: string }>(
+  endpoint: Endpoint<R | Told, A>,
+  fork: (effect: Effect.Effect<void>) => unknown,
+  answer: (tx: TxId, vote: Vote, refusal: Refusal | undefined) => R
+): Host => {
+  const insistently = (request: Told, onHeard: () => void): void => {
+    fork(Effect.map(insist(endpoint, request), onHeard))
+  }
+  return {
+    vote: (transaction, vote, refusal, onHeard) =>
+      endpoint.unsafeAsk(answer(transaction, vote, refusal), (reply) => {
+        if (typeof reply !== "string") onHeard(reply._tag === "Noted")
+        // it is unknown whether the promise is on disk, and the restarted node will say it
+        else insistently({ _tag: "Recovered", transactions: [transaction] }, () => onHeard(true))
+      }),
+    done: (transaction, onHeard) => {
+      const done = { _tag: "Done", transaction } as const
+      endpoint.unsafeAsk(done, (reply) => typeof reply === "string" ? insistently(done, onHeard) : onHeard())
+    }
+  }
+}
+
+/** The answers of participants to a node of any protocol. */
+type Told =
+  | { readonly _tag: "Recovered"; readonly transactions: ReadonlyArray<TxId> }
+  | { readonly _tag: "Done"; readonly transaction: TxId }
+
+/** The interval between two checks of a node that restarts. */
+export const pause: Effect.Effect<void> = Effect.sleep(10)
+
+/** Starts the node. Before it sends anything, its participants have reported what they hold. */
+export const start = (
+  settings: Settings,
+  decider?: Decider
+): Effect.Effect<CommitNode, StartError, ActorSystem | Network | Storage | Scope.Scope> =>
+  Effect.gen(function*() {
+    const fork = yield* FiberSet.makeRuntime<never, void, never>()
+    const events = new Listeners<TxEvent>()
+    const own: { node: ProtocolNode<Words<Work>> | undefined; epoch: number } = { node: undefined, epoch: 0 }
+    const endpoint = endpointOf(own)
+    const host = hostOf<Request<Work>, Reply>(
+      endpoint,
+      fork,
+      (transaction, vote, refusal) => ({ _tag: "Vote", transaction, vote, refusal })
+    )
+    const participants = new Participants(settings.participants, host, fork)
+    const recovered = yield* participants.recovered
+
+    const propose = ({ decision, participants, transaction }: Event<Work> & { readonly _tag: "Proposed" }): void => {
+      if (decider === undefined) return
+      const proposal = { transaction, decision, participants }
+      const isOwn = TxIds.coordinatorOf(transaction) === settings.node
+      const settled = decider.propose(proposal, isOwn ? lowestOf(own.node?.unsafeState()) : undefined)
+      fork(Effect.flatMap(settled, (settled) => Effect.asVoid(insist(endpoint, settled))))
+    }
+
+    /** After a start, the commits of earlier lifetimes are completed. */
+    const open = (epoch: number): Effect.Effect<void> => {
+      if (decider === undefined || epoch === own.epoch) return Effect.void
+      own.epoch = epoch
+      return Effect.flatMap(
+        decider.open(settings.node, epoch),
+        (all) => Effect.forEach(all, (settled) => insist(endpoint, settled), { discard: true })
+      )
+    }
+
+    const node = yield* Node.make<Words<Work>>({
+      protocol: protocol<Work>({ ...settings.config, decision: decider === undefined ? "own" : "log" }),
+      node: settings.node,
+      nodes: settings.nodes,
+      cluster: `${settings.cluster}/two-phase-commit`,
+      channel: "two-phase-commit",
+      codecs: { message: messageCodec, record: recordCodec, durable: durableCodec },
+      onEvent: (event) => {
+        const told = tellable(event)
+        if (told !== undefined) events.tell(told)
+        if (event._tag === "PrepareWanted") participants.prepare(event.transaction, event.work)
+        else if (event._tag === "Decided") participants.decide(event.transaction, event.decision)
+        else if (event._tag === "Proposed") propose(event)
+        else if (event._tag === "Ended" && decider !== undefined) fork(decider.forget(event.transaction))
+      },
+      onBatch: ({ epoch }) => {
+        if (decider !== undefined && epoch !== own.epoch && own.node !== undefined) fork(open(epoch))
+      },
+      seed: settings.seed
+    })
+    own.node = node
+    fork(open(node.unsafeState()?.epoch ?? 0))
+    yield* Effect.addFinalizer(() => Effect.sync(() => events.end()))
+    yield* Effect.forkScoped(Effect.zipRight(node.await, Effect.sync(() => events.end())))
+    if (recovered.length > 0) yield* insist(endpoint, { _tag: "Recovered", transactions: recovered })
+    return { settings, decider, participants, events, state: node.unsafeState, ...endpoint, crash: node.crash }
+  })
+
+/** Returns the position before which this coordinator has no undecided transaction. */
+const lowestOf = (state: State | undefined): Position | undefined => {
+  if (state === undefined) return undefined
+  const open = Array.from(state.rounds.keys(), (tx) => TxIds.partsOf(tx).sequence)
+  return { epoch: state.epoch, sequence: Math.min(state.begun + 1, ...open) }
+}
+
+/** Returns the public event for an event of the protocol. */
+const tellable = (event: Event<Work>): TxEvent | undefined => {
+  switch (event._tag) {
+    case "Voted":
+      return { _tag: "Voted", tx: event.transaction, vote: event.vote }
+    case "Concluded":
+      return { _tag: "Decided", tx: event.transaction, decision: event.decision, reason: event.reason }
+    case "Decided":
+      return { _tag: "Applied", tx: event.transaction, decision: event.decision }
+    case "Ended":
+      return { _tag: "Ended", tx: event.transaction }
+    case "Mismatch": {
+      const { decision, resolved } = event.heuristic
+      return decision && { _tag: "Mismatch", tx: event.transaction, heuristic: resolved, decision }
+    }
+    case "PrepareWanted":
+    case "Proposed":
+      return undefined
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * What a caller is told about the end of a transaction, also if the coordinator crashes before it answers.
+ *
+ * @internal
+ */
+import * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import type { NodeId } from "../../../core/NodeId.js"
+import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
+import type { Reply } from "../../../protocols/two-phase-commit/Types.js"
+import type { Outcome } from "../../AtomicCommit.js"
+import { Aborted, Committed, CoordinatorUnavailable, InDoubt } from "../../AtomicCommit.js"
+import type { CommitNode, Missed } from "./node.js"
+import { ask, pause } from "./node.js"
+
+/** How a transaction ends for its caller. */
+export type Fate = Effect.Effect<Outcome, InDoubt | CoordinatorUnavailable>
+
+/** The transaction is committed now. */
+export const committed = (tx: TxId): Effect.Effect<Outcome> =>
+  Effect.map(Clock.currentTimeMillis, (at) => new Committed({ tx, at }))
+
+/**
+ * Returns how a transaction ends, from the reply to its `Begin`. `undefined` means that the epoch of the id had ended,
+ * and nothing was started.
+ */
+export const fateOf = (
+  node: CommitNode,
+  tx: TxId,
+  reply: Reply | Missed,
+  participants: ReadonlyArray<NodeId>
+): Fate | undefined => {
+  if (reply === "lost") return followUp(node, tx, participants)
+  if (reply === "overloaded") return Effect.fail(new CoordinatorUnavailable({ reason: "Overloaded" }))
+  if (reply === "stopped") return Effect.fail(new CoordinatorUnavailable({ reason: "Stopped" }))
+  switch (reply._tag) {
+    case "Committed":
+      return committed(tx)
+    case "Aborted":
+      return Effect.succeed(new Aborted({ tx, reason: reply.reason, culprit: reply.culprit }))
+    case "Refused":
+      if (reply.reason === "unknown") return undefined
+      if (reply.reason === "overloaded") return Effect.fail(new CoordinatorUnavailable({ reason: "Overloaded" }))
+  }
+  return Effect.dieMessage(`two-phase commit answered ${JSON.stringify(reply)} to the beginning of ${tx}`)
+}
+
+/** The node crashed. The restarted node knows the outcome, or the log does. */
+const followUp = (node: CommitNode, tx: TxId, participants: ReadonlyArray<NodeId> = []): Fate => {
+  const aborted = new Aborted({ tx, reason: "CoordinatorRecovered" })
+  const again = (missed: Missed): Fate =>
+    missed === "stopped" ? Effect.fail(new InDoubt({ tx })) : Effect.zipRight(pause, followUp(node, tx, participants))
+  if (node.settle !== undefined) {
+    return Effect.matchEffect(node.settle(tx, participants), {
+      onSuccess: (decision) => decision === "commit" ? committed(tx) : Effect.succeed(aborted),
+      onFailure: again
+    })
+  }
+  const remembered = Effect.matchEffect(ask(node, { _tag: "Ask", transaction: tx }), {
+    onSuccess: (reply): Fate => {
+      if (reply._tag !== "Status" || reply.status === "aborted") return Effect.succeed(aborted)
+      return reply.status === "committed" ? committed(tx) : Effect.fail(new InDoubt({ tx }))
+    },
+    onFailure: again
+  })
+  if (node.decider === undefined) return remembered
+  // a log without the commit may have forgotten it, and then its coordinator has the end on disk
+  return Effect.flatMap(
+    node.decider.propose({ transaction: tx, decision: "abort", participants: [] }),
+    ({ decision }) => decision === "commit" ? committed(tx) : remembered
+  )
+}

@@ -1,0 +1,174 @@
+/**
+ * One branch in PostgreSQL: work in a transaction of its own, which is then prepared.
+ *
+ * @internal
+ */
+import * as SqlClient from "@effect/sql/SqlClient"
+import type { Connection } from "@effect/sql/SqlConnection"
+import type { SqlError } from "@effect/sql/SqlError"
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import type { Rows } from "../../../../postgres/sessions.js"
+import { terminateSelf } from "../../../../postgres/sessions.js"
+import { codeOf, identifier, quoted, readOnly, reasonOf, standby } from "../../../../postgres/sql.js"
+import * as Durations from "../../../../time/Durations.js"
+import type { TxId } from "../../../AtomicCommit.js"
+import { VoteNo } from "../../../AtomicCommit.js"
+import type { Access } from "./connections.js"
+
+/** SQLSTATEs that matter here. @internal */
+export const code = {
+  undefinedObject: "42704",
+  deadlock: "40P01",
+  lockNotAvailable: "55P03",
+  notAllowed: "42501",
+  failedBefore: "25P02"
+}
+
+/**
+ * SQL that names a backend during one transaction. The start of the transaction tells it from a later process with the
+ * same pid. @internal
+ */
+export const backendOf = (pid: string, start: string): string =>
+  `${pid} || ' ' || (extract(epoch FROM ${start}) * 1000000)::bigint`
+
+const ownBackend = `${backendOf("pg_backend_pid()", "now()")} AS backend`
+
+/**
+ * The work can set its isolation level only before the first query, so the query has a transaction of its own. All
+ * transactions of one request have the same start.
+ */
+const begin = `BEGIN; SELECT ${ownBackend}, ${standby}; COMMIT; BEGIN`
+
+/** @internal */
+export interface Branch {
+  readonly name: string
+  readonly tx: TxId
+  /** The role that will end the branch. */
+  readonly role: string
+  readonly work: Effect.Effect<unknown, unknown>
+  /** The connection broke on the way, and this backend may still prepare the transaction. */
+  readonly onUnsure: (backend: string) => void
+}
+
+/**
+ * Runs the work in a transaction and prepares it under the name. If the work answers "ReadOnly" and wrote nothing,
+ * its transaction ends at once. The work can be interrupted, the end of the transaction cannot.
+ *
+ * @internal
+ */
+export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared" | "ReadOnly", VoteNo> =>
+  Effect.uninterruptibleMask((restore) =>
+    Effect.gen(function*() {
+      const connection = yield* restore(access.admit(branch.name, branch.tx))
+      // a late request to cancel can hit the first attempt, and an open transaction must not return to the pool
+      const rollback = Effect.ignore(Effect.retry(run(connection, "ROLLBACK"), { times: 2 }))
+      let isStandby = false
+      const { backend, isReadOnly } = yield* Effect.gen(function*() {
+        const [begun] = (yield* run(connection, begin)).flat()
+        const backend = String(begun?.["backend"])
+        isStandby = begun?.["standby"] === true
+        const own = cancellable(connection, access, backend)
+        const answer = yield* Effect.provideService(restore(branch.work), SqlClient.TransactionConnection, [own, 0])
+        const isReadOnly = answer === "ReadOnly" && !(yield* hasWritten(connection))
+        if (isStandby && !isReadOnly) return yield* new VoteNo({ reason: "the server is a standby" })
+        if (!isReadOnly) yield* restore(conclude(own, branch.role, backend))
+        return { backend, isReadOnly }
+      }).pipe(Effect.onError((cause) =>
+        // the address may lead to the primary by now
+        isStandby || codeOf(Cause.squash(cause)) === readOnly
+          ? Effect.zipRight(rollback, terminateSelf(connection))
+          : rollback
+      ))
+      if (isReadOnly) return yield* Effect.as(run(connection, "COMMIT"), "ReadOnly" as const)
+      const isPrepared = yield* Effect.tapError(
+        prepareTransaction(connection, branch.name),
+        () => Effect.sync(() => branch.onUnsure(backend))
+      )
+      return isPrepared ? "Prepared" as const : yield* new VoteNo({ reason: rolledBack })
+    })
+  ).pipe(Effect.scoped, Effect.catchAllCause((cause) => Effect.fail(refused(Cause.squash(cause)))))
+
+/** A transaction that failed leaves nothing. Writes to temporary tables cannot be told from others, or be prepared. */
+const hasWritten = (connection: Connection): Effect.Effect<boolean, SqlError> =>
+  run(connection, "SELECT 1 WHERE txid_current_if_assigned() IS NOT NULL AND pg_my_temp_schema() = 0").pipe(
+    Effect.map((rows) => rows.length > 0),
+    Effect.catchIf((error) => codeOf(error) === code.failedBefore, () => Effect.succeed(false))
+  )
+
+/**
+ * Only the role that prepares a transaction may end it, so this returns from a role that the work has set. Deferred
+ * triggers run before, with the role of the work. Fails if the work has ended its transaction.
+ */
+const conclude = (connection: Connection, role: string, backend: string): Effect.Effect<void, SqlError | VoteNo> =>
+  run(
+    connection,
+    `SET CONSTRAINTS ALL IMMEDIATE; SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL ROLE ${identifier(role)};
+     SELECT ${ownBackend}`
+  ).pipe(
+    Effect.catchIf((error) => codeOf(error) === code.failedBefore, () => Effect.succeed<Rows>([])),
+    Effect.flatMap((rows) => rows.flat()[0]?.["backend"] === backend ? Effect.void : new VoteNo({ reason: rolledBack }))
+  )
+
+/**
+ * The connection for the work. The client would cancel an interrupted statement through its pool, which may be full of
+ * work that waits for this one. Its request could also arrive late, and hit another transaction.
+ */
+const cancellable = (connection: Connection, access: Access, backend: string): Connection => {
+  const cancel = access.run(
+    `SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE ${backendOf("pid", "xact_start")} = $1`,
+    backend
+  )
+  // a request has no effect before its statement has begun
+  const cancelling = Effect.repeatN(Effect.zipRight(Effect.ignore(cancel), Durations.sleep(100)), 50)
+  const guarded = <A>(statement: Effect.Effect<A, SqlError>) =>
+    Effect.uninterruptibleMask((restore) =>
+      Effect.flatMap(Effect.forkDaemon(statement), (fiber) =>
+        Effect.onInterrupt(
+          restore(Effect.fromFiber(fiber)),
+          () => Effect.raceFirst(Effect.interruptible(fiber.await), Effect.interruptible(cancelling))
+        ))
+    )
+  return {
+    execute: (...all) => guarded(connection.execute(...all)),
+    executeRaw: (...all) => guarded(connection.executeRaw(...all)),
+    executeValues: (...all) => guarded(connection.executeValues(...all)),
+    executeUnprepared: (...all) => guarded(connection.executeUnprepared(...all)),
+    executeStream: (...all) => connection.executeStream(...all)
+  }
+}
+
+const rolledBack =
+  "PostgreSQL rolled the transaction back, because one of its statements had failed or had ended it. " +
+  "To go on after a statement that fails, run it in sql.withTransaction"
+
+const run = (connection: Connection, statement: string): Effect.Effect<Rows, SqlError> =>
+  connection.executeUnprepared(statement, [], undefined)
+
+/**
+ * Whether the transaction is prepared. Where a statement failed before, or no transaction is open, PostgreSQL rolls
+ * back and reports no error: only the command tag of its answer tells. With a client that does not give the tag, the
+ * transaction is looked up.
+ */
+const prepareTransaction = (connection: Connection, name: string): Effect.Effect<boolean, SqlError> =>
+  Effect.flatMap(connection.executeRaw(`${preparing}${quoted(name)}`, []), (answer) => {
+    const tag = typeof answer === "object" && answer !== null && "command" in answer ? answer.command : undefined
+    return typeof tag === "string"
+      ? Effect.succeed(tag.startsWith("PREPARE"))
+      : Effect.map(
+        run(connection, `SELECT gid FROM pg_prepared_xacts WHERE gid = ${quoted(name)}`),
+        (rows) => rows.length > 0
+      )
+  })
+
+/** How the statement begins that prepares a transaction. @internal */
+export const preparing = "PREPARE TRANSACTION "
+
+const refused = (error: unknown): VoteNo => {
+  if (error instanceof VoteNo) return error
+  const known = codeOf(error)
+  return new VoteNo({
+    reason: reasonOf(error),
+    ...(known === code.deadlock || known === code.lockNotAvailable ? { deadlock: true } : {})
+  })
+}

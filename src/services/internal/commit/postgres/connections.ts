@@ -1,0 +1,194 @@
+/**
+ * The connections of the participants that share a client.
+ *
+ * Work may wait for a row that a prepared branch has locked, and holds a connection of the pool meanwhile. So the
+ * statements that end a branch or cancel its work must not wait for that pool. They run on connections of their own.
+ * If the client has no driver, one connection of its pool is set aside before work may wait for another transaction.
+ *
+ * @internal
+ */
+import type { SqlClient } from "@effect/sql/SqlClient"
+import type { Connection } from "@effect/sql/SqlConnection"
+import type { SqlError } from "@effect/sql/SqlError"
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Schedule from "effect/Schedule"
+import type * as Scope from "effect/Scope"
+import { driverOf, sharing } from "../../../../postgres/driver.js"
+import { Runner } from "../../../../postgres/runner.js"
+import type { Done, Rows, Session, Sessions } from "../../../../postgres/sessions.js"
+import { borrowed, pooled, reserve, tooManyConnections } from "../../../../postgres/sessions.js"
+import { codeOf, identifier, isSqlState } from "../../../../postgres/sql.js"
+import type { TxId } from "../../../AtomicCommit.js"
+
+const timeoutMillis = 10_000
+
+/** A participant has no Scope, so its connections end by themselves, and do not keep the process alive. */
+const limits = { max: 4, idleTimeoutMillis: 2_000, allowExitOnIdle: true }
+
+export class Access {
+  /** The branches that may hold locks or wait for them, by name. */
+  private readonly branches = new Map<string, { readonly tx: TxId; isWorking: boolean }>()
+  private readonly spare: Spare
+  /** Undefined until the client was examined. */
+  private chosen: Sessions | undefined
+  private readonly examination = Effect.unsafeMakeSemaphore(1)
+  /** The branches that wait for a connection. Only the first latch is open. */
+  private readonly queue: Array<Effect.Latch> = []
+  private readonly sessions: Sessions = (onTaken, isWanted) => (this.chosen ?? this.spare.sessions)(onTaken, isWanted)
+
+  /** Runs a statement that must not wait for work. */
+  readonly run = new Runner(this.sessions, timeoutMillis).run
+
+  constructor(private readonly sql: SqlClient) {
+    this.spare = new Spare(borrowed(sql), () => this.mayWait)
+  }
+
+  /** Runs a statement as another role. The connection is reset and dropped afterwards, so that nothing else has that role. */
+  runAs(role: string, statement: string): Effect.Effect<Rows, SqlError> {
+    const text = `RESET SESSION AUTHORIZATION; SET ROLE ${identifier(role)}`
+    const inRole = ({ drop, query }: Session): Session => ({
+      query: (next, values, done) =>
+        query({ text }, [], (set) =>
+          Either.isLeft(set)
+            ? done(set)
+            : query(next, values, (result) => query({ text: "RESET ROLE" }, [], () => done(result)))),
+      release: drop,
+      drop
+    })
+    const sessions: Sessions = (onTaken, isWanted) =>
+      this.sessions((taken) => onTaken(Either.map(taken, inRole)), isWanted)
+    return new Runner(sessions, timeoutMillis).run(statement)
+  }
+
+  /** Chooses the connections, once. */
+  readonly examine: Effect.Effect<void, SqlError> = Effect.suspend(() =>
+    this.chosen !== undefined ? Effect.void : this.examination.withPermits(1)(Effect.gen(this, function*() {
+      if (this.chosen !== undefined) return
+      const driver = yield* driverOf(this.sql)
+      if (Either.isLeft(driver)) yield* Effect.logWarning(`participant: ${sharing(driver.left)}`)
+      this.chosen = Either.isLeft(driver)
+        ? this.spare.sessions
+        : pooled(driver.right, borrowed(this.sql), limits).sessions
+    }))
+  )
+
+  /** Returns a connection for the work of a branch, when there is another one that can end other branches. */
+  admit(name: string, tx: TxId): Effect.Effect<Connection, SqlError, Scope.Scope> {
+    const branch = { tx, isWorking: true }
+    const enter = Effect.acquireRelease(Effect.sync(() => this.branches.set(name, branch)), () =>
+      Effect.sync(() => {
+        branch.isWorking = false
+        this.spare.settle()
+      }))
+    const ready = Effect.suspend(() =>
+      this.chosen !== this.spare.sessions
+        ? this.open
+        : Effect.flatMap(enter, () => this.mayWait ? this.open : Effect.void)
+    )
+    // our own connections may have taken a place that the server had for the pool
+    const connection = Effect.retry(reserve(this.sql), {
+      while: (error) => codeOf(error) === tooManyConnections,
+      schedule: Schedule.spaced(20),
+      times: 250
+    })
+    return this.inTurn(this.examine.pipe(Effect.zipRight(ready), Effect.zipRight(connection)))
+  }
+
+  /** No branch overtakes another, or it could wait for a transaction whose second branch waits for its connection. */
+  private inTurn<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return Effect.acquireUseRelease(
+      Effect.sync(() => this.queue[this.queue.push(Effect.unsafeMakeLatch(this.queue.length === 0)) - 1]!),
+      (latch) => latch.whenOpen(effect),
+      (latch) =>
+        Effect.sync(() => {
+          this.queue.splice(this.queue.indexOf(latch), 1)
+          this.queue[0]?.unsafeOpen()
+        })
+    )
+  }
+
+  /** Notes a branch that an earlier process has prepared. */
+  found(name: string, tx: TxId): void {
+    this.branches.set(name, { tx, isWorking: false })
+  }
+
+  ended(name: string): void {
+    this.branches.delete(name)
+    this.spare.settle()
+  }
+
+  /** Opens a connection for `run` before work can take the last one that the server or the pool allows. */
+  private readonly open = Effect.async<void, SqlError>((resume, signal) =>
+    this.sessions((taken) => resume(Either.map(taken, ({ release }) => release())), () => !signal.aborted)
+  )
+
+  /** Whether work may wait for a branch of another transaction. */
+  private get mayWait(): boolean {
+    const all = [...this.branches.values()]
+    return all.some(({ isWorking }) => isWorking) && all.some(({ tx }) => tx !== all[0]!.tx)
+  }
+}
+
+/** One connection of a pool, whose users take turns. It returns to the pool when nobody needs it. */
+class Spare {
+  private readonly waiting: Array<Done<Session>> = []
+  private held: Session | undefined
+  private isBusy = false
+
+  constructor(private readonly pool: Sessions, private readonly isNeeded: () => boolean) {}
+
+  readonly sessions: Sessions = (onTaken) => {
+    this.waiting.push(onTaken)
+    this.settle()
+  }
+
+  settle(): void {
+    if (this.isBusy) return
+    const next = this.waiting.shift()
+    if (next === undefined) {
+      if (this.held !== undefined && !this.isNeeded()) this.end("release")
+      return
+    }
+    this.isBusy = true
+    if (this.held !== undefined) return next(Either.right(this.turn(this.held)))
+    this.pool((taken) => {
+      this.held = Either.getOrUndefined(taken)
+      this.isBusy = Either.isRight(taken)
+      next(Either.map(taken, (session) => this.turn(session)))
+      this.settle()
+    }, () => true)
+  }
+
+  private end(how: "drop" | "release"): void {
+    this.held?.[how]()
+    this.held = undefined
+  }
+
+  private turn(session: Session): Session {
+    let [isOver, isBroken] = [false, false]
+    const end = (how: "drop" | "release" | undefined): void => {
+      if (isOver) return
+      isOver = true
+      if (how !== undefined) this.end(how)
+      this.isBusy = false
+      queueMicrotask(() => this.settle())
+    }
+    return {
+      query: (query, values, done) =>
+        session.query(query, values, (result) => {
+          isBroken = Either.isLeft(result) && !isSqlState(codeOf(result.left))
+          done(result)
+        }),
+      release: () => end(isBroken ? "release" : undefined),
+      drop: () => end("drop")
+    }
+  }
+}
+
+const known = new WeakMap<SqlClient, Access>()
+
+export const accessOf = (sql: SqlClient): Access => {
+  if (!known.has(sql)) known.set(sql, new Access(sql))
+  return known.get(sql)!
+}

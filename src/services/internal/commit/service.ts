@@ -1,0 +1,112 @@
+/**
+ * Atomic commit as its callers see it, on a running node.
+ *
+ * The result for a caller does not depend on timing. If the node crashes during a request, the restarted node is asked
+ * for the transaction's outcome. An interrupted caller leaves only when it is known that nothing will be committed, or
+ * that everything was.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
+import type { Status } from "../../../protocols/two-phase-commit/Types.js"
+import type { Enlisted, HeuristicOutcome, InDoubtTx, TwoPhaseCommitService } from "../../AtomicCommit.js"
+import { CoordinatorUnavailable, TxAborted } from "../../AtomicCommit.js"
+import type { CommitNode } from "./node.js"
+import { insist } from "./node.js"
+import type { Elsewhere } from "./onePhase.js"
+import { Runs } from "./transactions.js"
+
+/**
+ * How long other nodes may take to report the outcome of a transaction, and the interval between two questions, in
+ * milliseconds.
+ */
+const askTimeout = 5_000
+const askInterval = 500
+
+/** Creates the service. `elsewhere` gives a transaction to another node if no other node takes part. */
+export const make = (node: CommitNode, elsewhere: Elsewhere): TwoPhaseCommitService => {
+  const runs = new Runs(node, elsewhere)
+  return {
+    run: (work, options) => runs.run(work, options),
+    transact: (body, options) =>
+      Effect.suspend(() => {
+        const work: Array<Enlisted> = []
+        const enlist = (...more: ReadonlyArray<Enlisted>) =>
+          Effect.sync(() => {
+            for (const one of more) work.push(one)
+          })
+        return Effect.uninterruptibleMask((restore) =>
+          Effect.flatMap(restore(body({ enlist })), (value) =>
+            work.length === 0
+              ? Effect.succeed(value)
+              : Effect.flatMap(restore(runs.run(work, options)), (outcome) =>
+                outcome._tag === "Committed"
+                  ? Effect.succeed(value)
+                  : Effect.fail(new TxAborted({ outcome }))))
+        )
+      }),
+    outcome: (tx) => outcomeOf(node, tx),
+    inDoubt: Effect.sync(() => inDoubtAt(node)),
+    resolve: (tx, decision) =>
+      Effect.flatMap(insist(node, { _tag: "Resolve", transaction: tx, decision }), (reply) =>
+        reply._tag === "Resolved"
+          ? Effect.succeed<HeuristicOutcome>({
+            tx,
+            resolved: reply.resolved,
+            decision: reply.decision ?? "pending",
+            mismatch: reply.decision !== undefined && reply.decision !== reply.resolved
+          })
+          : Effect.fail(new CoordinatorUnavailable({ reason: "Unreachable" }))),
+    events: node.events.stream,
+    crash: node.crash
+  }
+}
+
+const outcomeOf = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCommitService["outcome"]> =>
+  Effect.flatMap(statusOf(node, tx), (status) => {
+    if (node.decider === undefined || status !== "aborted") return Effect.succeed(said[status])
+    // a restarted coordinator may not have heard of it yet, and a log may have forgotten it
+    return node.decider.propose({ transaction: tx, decision: "abort", participants: [] }).pipe(
+      Effect.timeoutFail({ duration: askTimeout, onTimeout: unavailable("NoQuorum") }),
+      Effect.flatMap(({ decision }) =>
+        decision === "commit"
+          ? Effect.succeed(said.committed)
+          : Effect.map(statusOf(node, tx), (status) => said[status])
+      )
+    )
+  })
+
+/** Asks the coordinator of a transaction, and repeats a question that was lost. */
+const statusOf = (node: CommitNode, tx: TxId): Effect.Effect<Status, CoordinatorUnavailable> =>
+  insist(node, { _tag: "Ask", transaction: tx }).pipe(
+    Effect.timeout(askInterval),
+    Effect.retry({ times: Math.ceil(askTimeout / askInterval) }),
+    Effect.mapError(unavailable("Unreachable")),
+    Effect.flatMap((reply) => reply._tag === "Status" ? Effect.succeed(reply.status) : unavailable("Unreachable")())
+  )
+
+const said = {
+  pending: "Pending",
+  committed: "Committed",
+  aborted: "Aborted",
+  forgotten: "Forgotten"
+} as const satisfies { readonly [status in Status]: string }
+
+const unavailable = (reason: CoordinatorUnavailable["reason"]) => () => new CoordinatorUnavailable({ reason })
+
+const inDoubtAt = ({ participants, state }: CommitNode): ReadonlyArray<InDoubtTx> => {
+  const { committing, durable } = state() ?? { committing: new Set(), durable: undefined }
+  if (durable === undefined) return []
+  const all = new Set([...durable.prepared.keys(), ...durable.heuristics.keys()])
+  return [...all].filter((tx) => !committing.has(tx)).map((tx) => {
+    const heuristic = durable.heuristics.get(tx)
+    return {
+      tx,
+      participants: participants.of(tx),
+      peers: (durable.prepared.get(tx) ?? []).map(({ node }) => node),
+      heuristic: heuristic?.resolved,
+      decision: heuristic?.decision
+    }
+  })
+}

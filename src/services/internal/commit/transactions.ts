@@ -1,0 +1,187 @@
+/**
+ * Starts transactions, and waits for their ends.
+ *
+ * @internal
+ */
+import * as Deferred from "effect/Deferred"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type { NodeId } from "../../../core/NodeId.js"
+import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
+import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
+import type { Enlisted, InDoubt, Outcome, RunOptions } from "../../AtomicCommit.js"
+import { Aborted, CoordinatorUnavailable, IllegalTransaction } from "../../AtomicCommit.js"
+import type { Part, Work } from "./codec.js"
+import type { CommitNode } from "./node.js"
+import { pause } from "./node.js"
+import type { Elsewhere } from "./onePhase.js"
+import { onePhase } from "./onePhase.js"
+import type { Fate } from "./outcome.js"
+import { fateOf } from "./outcome.js"
+import { Unfit, writePayload } from "./payloads.js"
+
+/**
+ * How long a connection may take, in milliseconds. Messages before it would be lost, and missed during the whole time
+ * for votes.
+ */
+const reachTimeout = 1_000
+
+/** The transactions that are started at this node. */
+export class Runs {
+  private readonly ids = { epoch: 0, sequence: 0, alone: TxIds.firstAlone }
+  /** The callers that wait until every participant has carried out a commit. */
+  private readonly ending = new Map<TxId, Deferred.Deferred<void>>()
+
+  /** `elsewhere` gives a transaction to another node if no other node takes part. */
+  constructor(private readonly node: CommitNode, private readonly elsewhere: Elsewhere) {
+    const { ending } = this
+    node.events.add({
+      onEvent: (event) => {
+        const ended = event._tag === "Ended" ? ending.get(event.tx) : undefined
+        if (ended !== undefined) Deferred.unsafeDone(ended, Effect.void)
+      },
+      onEnd: () => ending.forEach((ended) => Deferred.unsafeDone(ended, Effect.void))
+    })
+  }
+
+  run(work: ReadonlyArray<Enlisted>, options: RunOptions = {}): Fate {
+    return Effect.suspend(() => {
+      const parts = partsOf(this.node, work, this.elsewhere)
+      if (parts instanceof Unfit) {
+        const { culprit } = parts
+        return Effect.map(
+          epochOf(this.node),
+          (epoch) => new Aborted({ tx: this.nextId(epoch, false), reason: "VotedNo", culprit })
+        )
+      }
+      const [only] = work
+      if (work.length > 1 || only === undefined) return this.begin(parts, options)
+      const { isOnePhase, node: at = this.node.settings.node, participant, payload } = only
+      const own = at === this.node.settings.node ? this.node.participants.find(participant) : undefined
+      if (own?.commitOnePhase !== undefined) {
+        return Effect.flatMap(epochOf(this.node), (epoch) => onePhase(own, at, this.nextId(epoch, true), payload))
+      }
+      return isOnePhase && own === undefined && this.elsewhere.isReachable(at)
+        ? Effect.flatMap(
+          epochOf(this.node),
+          (epoch) => this.elsewhere.run(at, this.nextId(epoch, true), parts[0]!.work[0]!, options)
+        )
+        : this.begin(parts, options)
+    })
+  }
+
+  /** Returns a new id for the present epoch. */
+  private nextId(epoch: number, isAlone: boolean): TxId {
+    if (epoch !== this.ids.epoch) Object.assign(this.ids, { epoch, sequence: 0, alone: TxIds.firstAlone })
+    return TxIds.make(this.node.settings.node, epoch, isAlone ? this.ids.alone++ : ++this.ids.sequence)
+  }
+
+  /** A node that remains unreachable. */
+  private unreachable(
+    work: ReadonlyArray<{ readonly node: NodeId }>,
+    { prepareTimeout = reachTimeout }: RunOptions
+  ): Effect.Effect<NodeId | undefined> {
+    const find = () =>
+      work.find(({ node }) => node !== this.node.settings.node && !this.elsewhere.isReachable(node))?.node
+    if (find() === undefined) return Effect.succeed(undefined)
+    const patience = Math.min(reachTimeout, Duration.toMillis(prepareTimeout))
+    return Effect.map(
+      Effect.timeoutOption(Effect.repeat(pause, { until: () => find() === undefined }), patience),
+      find
+    )
+  }
+
+  /** Starts a transaction when all its nodes are reachable, and waits for its end. */
+  private begin(work: ReadonlyArray<{ node: NodeId; work: Work }>, options: RunOptions): Fate {
+    return Effect.uninterruptibleMask((restore) =>
+      Effect.flatMap(
+        Effect.all([
+          restore(this.unreachable(work, options)),
+          restore(epochOf(this.node)),
+          Deferred.make<Outcome | undefined, InDoubt | CoordinatorUnavailable>(), // `undefined` as in `fateOf`
+          Deferred.make<void>()
+        ]),
+        ([gone, epoch, fate, ended]) => {
+          const tx = this.nextId(epoch, false)
+          if (gone !== undefined) {
+            this.node.unsafeAsk({ _tag: "Leave", transaction: tx }, () => undefined) // so that its outcome is known
+            const culprit = { node: gone, detail: "it cannot be reached" }
+            return Effect.succeed(new Aborted({ tx, reason: "PrepareTimeout", culprit }))
+          }
+          const isPatient = options.await === "allAcked"
+          if (isPatient) this.ending.set(tx, ended)
+          const voteTimeout = options.prepareTimeout === undefined
+            ? undefined
+            : Duration.toMillis(options.prepareTimeout)
+          this.node.unsafeAsk({ _tag: "Begin", transaction: tx, work, voteTimeout }, (reply) => {
+            Deferred.unsafeDone(
+              fate,
+              fateOf(this.node, tx, reply, work.map(({ node }) => node)) ?? Effect.succeed(undefined)
+            )
+          })
+          const concluded = Effect.flatMap(Effect.exit(restore(Deferred.await(fate))), (first): Fate => {
+            if (Exit.isInterrupted(first)) return this.leave(tx, Deferred.await(fate))
+            return Effect.flatMap(first, (outcome) => {
+              if (outcome === undefined) return restore(this.begin(work, options))
+              // it is committed, even if the caller leaves now
+              return outcome._tag === "Committed" && isPatient
+                ? Effect.as(Effect.exit(restore(Deferred.await(ended))), outcome)
+                : Effect.succeed(outcome)
+            })
+          })
+          return isPatient ? Effect.ensuring(concluded, Effect.sync(() => this.ending.delete(tx))) : concluded
+        }
+      )
+    )
+  }
+
+  /** The caller was interrupted. It leaves when it is known whether the transaction is committed. */
+  private leave(tx: TxId, fate: Effect.Effect<Outcome | undefined, InDoubt | CoordinatorUnavailable>): Fate {
+    this.node.unsafeAsk({ _tag: "Leave", transaction: tx }, () => undefined)
+    return Effect.flatMap(fate, (outcome) => outcome?._tag === "Committed" ? Effect.succeed(outcome) : Effect.interrupt)
+  }
+}
+
+/** Waits while the node restarts. */
+const epochOf = (node: CommitNode): Effect.Effect<number, CoordinatorUnavailable> =>
+  Effect.suspend(() => {
+    const state = node.state()
+    if (state !== undefined) return Effect.succeed(state.epoch)
+    return node.events.isOver
+      ? Effect.fail(new CoordinatorUnavailable({ reason: "Stopped" }))
+      : Effect.zipRight(pause, epochOf(node))
+  })
+
+/** Refuses invalid requests before any participant is asked. */
+const partsOf = (
+  { participants, settings }: CommitNode,
+  work: ReadonlyArray<Enlisted>,
+  { declared, largestWork: { bytes: limit, option } }: Pick<Elsewhere, "declared" | "largestWork">
+): ReadonlyArray<{ node: NodeId; work: Work }> | Unfit => {
+  if (work.length === 0) throw new IllegalTransaction({ reason: "NoParticipant" })
+  const byNode = new Map<NodeId, Array<Part>>()
+  for (const { codec, node = settings.node, participant, payload } of work) {
+    const isOwn = node === settings.node
+    if (!settings.nodes.includes(node)) throw new IllegalTransaction({ reason: "UnknownNode", participant })
+    if (isOwn && participants.find(participant) === undefined) {
+      throw new IllegalTransaction({ reason: "UnknownParticipant", participant })
+    }
+    const parts = byNode.get(node) ?? []
+    if (parts.some((part) => part.participant === participant)) {
+      throw new IllegalTransaction({ reason: "DuplicateParticipant", participant })
+    }
+    const carried = isOwn || codec === undefined
+      ? { value: payload }
+      : writePayload({ node, participant, declaration: declared(node) }, codec, payload)
+    if (carried instanceof Unfit) return carried
+    const all = [...parts, { participant, payload: carried }]
+    const bytes = isOwn ? 0 : all.reduce((sum, { payload }) => sum + ("bytes" in payload ? payload.bytes.length : 0), 0)
+    if (bytes > limit) {
+      const detail = `the work for the node has ${bytes} bytes, and the limit is ${limit} (${option})`
+      return new Unfit({ culprit: { node, participant, detail } })
+    }
+    byNode.set(node, all)
+  }
+  return Array.from(byNode, ([node, work]) => ({ node, work }))
+}

@@ -1,0 +1,175 @@
+/**
+ * Reads the data of a member in the same way as a start, but without changing them, and returns a summary. The member
+ * may be running.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import type { Log } from "../../../core/Log.js"
+import * as NodeId from "../../../core/NodeId.js"
+import { PageLost } from "../../../core/Pages.js"
+import type { Vocabulary } from "../../../core/Protocol.js"
+import { recover } from "../../../node/internal/Recovery.js"
+import { RecoveryFailed } from "../../../node/NodeError.js"
+import type { Entry } from "../../../protocols/replication/Applying.js"
+import { imageOf } from "../../../protocols/replication/Applying.js"
+import { Execution } from "../../../protocols/replication/Execution.js"
+import type { Remembering } from "../../../protocols/replication/Origin.js"
+import { makeFile, statesName } from "../../../storage/internal/FileStorage.js"
+import type { FileSystem } from "../../../storage/internal/FileSystem.js"
+import { nodeFileSystem } from "../../../storage/internal/FileSystem.js"
+import { overlay } from "../../../storage/internal/Overlay.js"
+import type { Journal } from "../../../storage/Storage.js"
+import type { OpenError } from "../../../storage/StorageError.js"
+import { StorageCorrupt } from "../../../storage/StorageError.js"
+import { KeyValue } from "../../KeyValue.js"
+import type { Machine } from "../../StateMachine.js"
+import type { OpenAlgorithm } from "../replica/algorithm.js"
+import { multiPaxosAtRest, raftAtRest } from "../replica/algorithms/storedData.js"
+import type { Batch } from "../replica/batch.js"
+import type { Held } from "../replica/disk/host.js"
+import { errorOf } from "../replica/disk/lmdb/errors.js"
+import { diskMachine } from "../replica/disk/machine.js"
+import { stampOf } from "../replica/disk/stamp.js"
+import { clusterOf } from "../replica/nodeOptions.js"
+import { withOrigin } from "../replica/origin.js"
+import { readReference } from "../replica/snapshot/pagedImages.js"
+import { needsDisk } from "../replica/snapshot/storeKind.js"
+import type { InspectedState } from "./diskInspection.js"
+import { inspectState } from "./diskInspection.js"
+import { definitionOnDisk } from "./diskMachine.js"
+
+/** The data to read. */
+export interface Owner {
+  readonly directory: string
+  readonly cluster: string
+  readonly node: string
+  /** Whether the member is known to change the data meanwhile. */
+  readonly isRunning?: boolean
+}
+
+export interface Inspected {
+  readonly store: "memory" | "disk"
+  readonly algorithm: string
+  readonly members: ReadonlyArray<string>
+  /** The number of log entries after the latest snapshot. */
+  readonly entries: number
+  /** The content of the store after these entries. Absent for a store on disk. */
+  readonly content?: { readonly keys: number; readonly revision: number }
+  /** The content of a store on disk. */
+  readonly state?: InspectedState
+}
+
+/** Fails with a sentence that names the damage and its place. */
+export const inspect = (owner: Owner): Effect.Effect<Inspected, string> =>
+  Effect.suspend(() => {
+    const { files, onDisk } = overlay(nodeFileSystem)
+    return Effect.mapError(inspectOn(files, owner), ({ message }) => onDisk(message))
+  })
+
+const inspectOn = (
+  files: FileSystem,
+  owner: Owner
+): Effect.Effect<Inspected, OpenError | RecoveryFailed | PageLost> =>
+  Effect.scoped(Effect.gen(function*() {
+    const { cluster, directory } = owner
+    const machine = KeyValue.machine
+    const storage = makeFile({ directory }, files)
+    const node = NodeId.make(owner.node)
+    const journal = yield* storage.open({ node, cluster: clusterOf({ cluster }, machine), journal: machine.name })
+    const read = <S, C, R>(machine: Machine<S, C, R>) =>
+      Effect.catchIf(
+        contentOf(node, journal, raftAtRest(machine, settings)),
+        (error) => error instanceof RecoveryFailed && error.writtenBy === "multi-paxos",
+        () => contentOf(node, journal, multiPaxosAtRest(machine, settings))
+      )
+    const inMemory = yield* Effect.catchIf(
+      read(machine),
+      (error) => error instanceof RecoveryFailed && error.detail === needsDisk,
+      () => Effect.succeed(undefined)
+    )
+    // the snapshot decides; without one, both kinds of store can start from the log
+    if (inMemory === undefined || (!inMemory.hasSnapshot && nodeFileSystem.exists(`${journal.folder}/${statesName}`))) {
+      const { about, first } = yield* read(diskMachine(machine.name, definitionOnDisk))
+      return { store: "disk", ...about, state: yield* stateOf(journal, first().state.state, owner.isRunning === true) }
+    }
+    const { about, readPages, replay } = inMemory
+    const content = yield* Effect.try({
+      try: () => {
+        readPages()
+        const { revision, state } = replay()
+        for (const _ of state) continue
+        return { keys: state.size, revision }
+      },
+      catch: (error) => {
+        if (error instanceof PageLost) return error
+        throw error
+      }
+    })
+    return { store: "memory", ...about, content }
+  }))
+
+const stateOf = (
+  journal: Journal,
+  held: Held<unknown>,
+  isRunning: boolean
+): Effect.Effect<InspectedState, OpenError> => {
+  const folder = journal.folder! // the storage has files
+  return Effect.tryPromise({
+    try: async () => {
+      const stamp = isRunning ? undefined : await stampOf(folder, journal)
+      return inspectState(`${folder}/${statesName}`, held, stamp?.(), isRunning)
+    },
+    catch: (error) => error instanceof StorageCorrupt ? error : errorOf("the reading", `${folder}/${statesName}`, error)
+  })
+}
+
+/** These settings have no effect on reading. */
+const settings = { pagedImageBytes: Infinity, snapshotEvery: 4_096 }
+
+interface Logged<C> {
+  readonly log: Log<Entry<Batch<C>>>
+  readonly snapshot: { readonly index: number; readonly data: Uint8Array } | undefined
+}
+
+/** The vocabulary of a replicated log. */
+interface Logging<C> extends Vocabulary {
+  readonly durable: Logged<C>
+}
+
+const contentOf = <S, C, R, P extends Logging<C>>(
+  node: NodeId.NodeId,
+  journal: Journal,
+  algorithm: OpenAlgorithm<S, C, R, P>
+) =>
+  Effect.gen(function*() {
+    const { config, configurations, images, name } = algorithm
+    yield* images.open(journal)
+    const { codecs, protocol } = withOrigin(algorithm, { node, nodes: [] })
+    const { inner, origin } = yield* recover<Remembering<P>>({ node, codecs, protocol }, journal.recovered)
+    const { log, snapshot } = inner
+    const start = snapshot?.index ?? 0
+    const present = configurations?.(inner).at(-1)?.configuration.voters ?? origin?.nodes ?? []
+    return {
+      about: { algorithm: name, members: present, entries: log.last - start },
+      hasSnapshot: snapshot !== undefined,
+      /** Returns the image with which the log begins. */
+      first: () => imageOf(config.machine, snapshot?.data),
+      /** Reads each page of the snapshot. A page is checked when it is read. */
+      readPages: () => {
+        const root = snapshot && readReference(snapshot.data)?.root
+        const names = new Set(root === undefined ? [] : [root])
+        for (const name of names) for (const child of images.pages!.read(name).children) names.add(child) // files have pages
+      },
+      /** Executes the whole log. Its last entries may not be committed yet. */
+      replay: () => {
+        const { sessions, state } = imageOf(config.machine, snapshot?.data)
+        const execution = new Execution(config, state, sessions, { emit: () => {} })
+        for (let index = start + 1; index <= log.last; index++) {
+          const entry = log.at(index)!
+          if (entry._tag === "Command" || entry._tag === "OpenSession") execution.run(index, entry)
+        }
+        return execution.state
+      }
+    }
+  })

@@ -1,0 +1,69 @@
+/**
+ * The whole content of a key-value store at one revision, entry by entry, for a backup.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import type { Entry, Lease } from "../../../protocols/key-value/Entries.js"
+import { entryOf, ledgerOf } from "../../../protocols/key-value/Entries.js"
+import type { Store } from "../../../protocols/key-value/KeyValue.js"
+import { begunOf, DiskStore, entriesIn, leasesIn } from "./diskStore.js"
+import { inSlices } from "./listing.js"
+
+/** A lease. Its keys name it. */
+export interface LeaseEntry {
+  readonly lease: number
+  /** In seconds. */
+  readonly ttl: number
+}
+
+export interface KeySnapshot {
+  readonly revision: number
+  /** Counts the keys. On disk it visits each of them, in slices between other work. */
+  readonly count: Effect.Effect<number>
+  /** The revision with which the store began to keep revisions of single keys, if it does. */
+  readonly begun: number | undefined
+  readonly leases: Iterable<LeaseEntry>
+  /** Later commands do not change it. */
+  readonly entries: Iterable<Entry>
+  readonly close: () => void
+}
+
+/** Returns the content of a store. It costs nothing until it is read. */
+export const snapshotOf = (store: Store, revision: number): KeySnapshot => {
+  if (!(store instanceof DiskStore)) {
+    const ledger = ledgerOf(store)
+    return {
+      revision,
+      count: Effect.succeed(store.size),
+      begun: ledger?.begun,
+      leases: ledger === undefined ? [] : leaseEntries(ledger.leases),
+      entries: entriesOf(store),
+      close: () => {}
+    }
+  }
+  const version = store.map.version()
+  return {
+    revision,
+    count: Effect.suspend(() => inSlices(version.counting(""))),
+    begun: begunOf(version),
+    leases: leaseEntries(leasesIn(version)),
+    entries: {
+      *[Symbol.iterator]() {
+        const entry = entriesIn(version)
+        for (const [key, text] of version.entries()) yield entry(key, text)
+      }
+    },
+    close: version.close
+  }
+}
+
+const entriesOf = (store: Store): Iterable<Entry> => ({
+  *[Symbol.iterator]() {
+    for (const [key] of store) yield entryOf(store, key)!
+  }
+})
+
+function* leaseEntries(leases: Iterable<readonly [string, Pick<Lease, "ttl">]>): Iterable<LeaseEntry> {
+  for (const [id, { ttl }] of leases) yield { lease: Number(id), ttl }
+}

@@ -1,0 +1,75 @@
+/**
+ * Detects deadlocks that the lock machine cannot see: the body of a lock waits for a fiber that it forked, and this
+ * fiber waits for another lock. For the machine they are two independent owners.
+ *
+ * A forked fiber that has waited for a second looks for a cycle itself, and again each second. Every body is assumed to
+ * wait for all fibers that it forked.
+ *
+ * @internal
+ */
+import * as Exit from "effect/Exit"
+import { waitsFor } from "../../../protocols/lock/Deadlock.js"
+import type { Owner, State } from "../../../protocols/lock/index.js"
+import { idOf, parentOf } from "./owner.js"
+import type { Life, Port, Request } from "./session.js"
+
+/** The interval between two checks of a waiting request. */
+const lookMillis = 1_000
+
+/** Ends the request with a deadlock if it is part of one. @internal */
+export const watch = (port: Port, life: Life, request: Request): void => {
+  const own = { session: life.id, holder: request.wish.holder }
+  if (parentOf(own.holder) === undefined) return
+  const look = (): void => {
+    if (request.outcome !== undefined) return
+    port.machine.unsafeRead((state) => cycleOf(state, own), (found) => {
+      if (request.outcome !== undefined) return
+      const cycle = Exit.isSuccess(found) ? found.value : undefined
+      if (cycle === undefined) return port.later(lookMillis, look)
+      life.release(request, () => {})
+      request.end({ _tag: "Deadlock", cycle })
+    })
+  }
+  port.later(lookMillis, look)
+}
+
+/**
+ * Returns the owners that wait in a cycle, this one first. Returns undefined without a cycle, and if another forked
+ * fiber in the cycle must give way.
+ */
+const cycleOf = (state: State, own: Owner): ReadonlyArray<Owner> | undefined => {
+  const ownersOf = (session: number) => state.sessions.get(String(session))?.owners
+  const holdersOf = (session: number) => Array.from(ownersOf(session) ?? [], ([holder]) => holder)
+  const table = {
+    lockOf: (name: string) => state.locks.get(name),
+    requestsOf: ({ holder, session }: Owner) => ownersOf(session)?.get(holder) ?? []
+  }
+  const keyOf = ({ holder, session }: Owner) => `${session} ${idOf(holder)}`
+  /** The owners that count as this one: itself, and the bodies around it. */
+  const ends = new Set([keyOf(own)])
+  const others = holdersOf(own.session)
+  for (let at: string | undefined = own.holder; at !== undefined;) {
+    const parent = parentOf(at)
+    if (parent === undefined) break
+    ends.add(keyOf({ session: own.session, holder: parent }))
+    at = others.find((holder) => idOf(holder) === parent)
+  }
+  /** Returns the fibers that a body forked, for which it waits. */
+  const forkedBy = ({ holder, session }: Owner): ReadonlyArray<Owner> =>
+    holdersOf(session).filter((other) => parentOf(other) === idOf(holder)).map((holder) => ({ session, holder }))
+  const seen = new Set<string>()
+  const paths: Array<ReadonlyArray<Owner>> = [[own]]
+  for (const path of paths) {
+    const last = path.at(-1)!
+    for (const next of last === own ? waitsFor(table, own) : [...waitsFor(table, last), ...forkedBy(last)]) {
+      if (ends.has(keyOf(next))) {
+        const isFirst = path.every((one) => parentOf(one.holder) === undefined || keyOf(one) <= keyOf(own))
+        return isFirst ? path : undefined
+      }
+      if (seen.has(keyOf(next))) continue
+      seen.add(keyOf(next))
+      paths.push([...path, next])
+    }
+  }
+  return undefined
+}

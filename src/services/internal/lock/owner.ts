@@ -1,0 +1,164 @@
+/**
+ * The owner that asks for a lock, and the locks in whose bodies it runs.
+ *
+ * Each fiber is an owner. The body of `withLock` has the same owner as the fiber that called it. A fiber that a body
+ * forks is a different owner, whose name ends with the id of the body's owner: `#7/#5`. It may re-enter the locks in
+ * whose bodies it runs, and no others. The log does not know of this: a lock is released when all fibers have left its
+ * room.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as FiberRef from "effect/FiberRef"
+import type { LifeFiber } from "../../../actor/internal/fiber.js"
+import { setFiberRef, withFiber } from "../../../actor/internal/fiber.js"
+import { join } from "../../../core/Names.js"
+import type { Entry, Grant, Mode } from "../../../protocols/lock/index.js"
+import { isReentrant } from "../../../protocols/lock/index.js"
+import type { Visit } from "./metrics.js"
+import type { Life } from "./session.js"
+
+/** What one request was granted. @internal */
+export interface Held {
+  readonly life: Life
+  readonly holder: string
+  readonly grants: ReadonlyArray<Grant & Entry>
+  readonly visit: Visit
+  readonly release: (onDone: () => void) => void
+  /** Whether the release is complete when it returns. */
+  readonly isLocal: boolean
+  /** The room, for a fiber that re-entered. */
+  readonly room?: Room
+}
+
+/** A lock under which bodies run. @internal */
+export class Room {
+  private inside = 1
+
+  /**
+   * `leaving` has the rooms that an owner has left while others stayed. When this owner returns, it must wait until the
+   * room is empty.
+   */
+  constructor(
+    readonly name: string,
+    readonly mode: Mode,
+    readonly held: Held,
+    readonly leaving: Map<string, Array<() => void>>
+  ) {}
+
+  private get key(): string {
+    return join(" ", this.held.holder, this.name)
+  }
+
+  enter(visit: Visit): Held {
+    const [grant] = this.held.grants
+    const grants = [{ ...grant!, holds: grant!.holds + this.inside++ }]
+    return { ...this.held, grants, visit, room: this, release: (onDone) => this.leave(onDone) }
+  }
+
+  leave(onDone: () => void): void {
+    if (--this.inside > 0) {
+      if (!this.leaving.has(this.key)) this.leaving.set(this.key, [])
+      return onDone()
+    }
+    this.held.release(() => {
+      onDone()
+      if (this.leaving.size === 0) return
+      const waiting = this.leaving.get(this.key) ?? []
+      this.leaving.delete(this.key)
+      for (const enter of waiting) enter()
+    })
+  }
+}
+
+/**
+ * The innermost body in which a fiber runs. A fiber inherits it from the fiber that forked it, and may outlive the
+ * body.
+ */
+interface Place {
+  readonly fiber: number
+  readonly holder: string
+  /** The owner that was named for this body, or for one around it. */
+  readonly named: string | undefined
+  readonly room: Room
+  around: Place | undefined
+  isOver: boolean
+}
+
+const current = FiberRef.unsafeMake<Place | undefined>(undefined, { join: (own) => own })
+
+/** The asking owner: a fiber, or a named owner. @internal */
+export interface Asker {
+  readonly holder: string
+  readonly place: Place | undefined
+}
+
+const isNamed = (holder: string): boolean => holder.startsWith("=")
+
+/** @internal */
+export const askerOf = (fiber: LifeFiber, name: string | undefined): Asker => {
+  const place = fiber.getFiberRef(current)
+  return { holder: name === undefined ? holderOf(fiber.id().id, place) : `=${name}`, place }
+}
+
+/** Returns the same holder during the whole lifetime of a fiber. */
+const holderOf = (fiber: number, place: Place | undefined): string => {
+  if (place === undefined) return `#${fiber}`
+  return place.fiber === fiber ? place.holder : `#${fiber}/${idOf(place.holder)}`
+}
+
+/** Returns an owner without the body in which it was forked. @internal */
+export const idOf = (holder: string): string => isNamed(holder) ? holder : holder.split("/", 1)[0]!
+
+/** Returns the id of the owner in whose body this one was forked. @internal */
+export const parentOf = (holder: string): string | undefined =>
+  isNamed(holder) || !holder.includes("/") ? undefined : holder.slice(holder.indexOf("/") + 1)
+
+/** Returns the bodies around a place that have not ended, and forgets the others. */
+const around = (at: { around: Place | undefined }): Place | undefined => {
+  while (at.around?.isOver === true) at.around = at.around.around
+  return at.around
+}
+
+/**
+ * Returns the outermost room with this name in which the asking owner runs. `leaving` identifies the service. A caller
+ * that names an owner is only in rooms of this owner.
+ *
+ * @internal
+ */
+export const roomOf = (leaving: Room["leaving"], { holder, place }: Asker, name: string): Room | undefined => {
+  let found: Room | undefined
+  for (let at = around({ around: place }); at !== undefined; at = around(at)) {
+    const { named, room } = at
+    const isIt = room.name === name && room.leaving === leaving && isReentrant(room.mode)
+    if (isIt && (!isNamed(holder) || named === holder) && !room.held.life.isOver()) found = room
+  }
+  return found
+}
+
+/**
+ * Runs a body in a room. Its owner is the asking fiber. If the fiber named an owner, others may have the same name, so
+ * the body gets its own owner. The caller must be uninterruptible. @internal
+ */
+export const runIn = <A, E, R>(
+  room: Room,
+  { holder, place }: Asker,
+  body: Effect.Effect<A, E, R>
+): Effect.Effect<A, E, R> =>
+  withFiber((fiber) => {
+    const { id } = fiber.id()
+    const here: Place = {
+      fiber: id,
+      holder: isNamed(holder) ? `#${id}/${holder}` : holder,
+      named: isNamed(holder) ? holder : place?.named,
+      room,
+      around: place,
+      isOver: false
+    }
+    setFiberRef(fiber, current, here)
+    return Effect.flatMap(Effect.exit(body), (exit) => {
+      here.isOver = true
+      setFiberRef(fiber, current, place)
+      return exit
+    })
+  })

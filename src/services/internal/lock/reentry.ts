@@ -1,0 +1,101 @@
+/**
+ * Re-entrant locks: a fiber that runs in the body of a lock enters it again immediately, without the log.
+ *
+ * @internal
+ */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import { join } from "../../../core/Names.js"
+import { isReentrant } from "../../../protocols/lock/index.js"
+import type { LockError } from "../../LockError.js"
+import type { LockClient } from "./client.js"
+import { Visit } from "./metrics.js"
+import type { Asker, Held, Room } from "./owner.js"
+import { roomOf } from "./owner.js"
+import type { Ask, Restore } from "./request.js"
+import { cohortOf, maxHoldsOf, refusal } from "./request.js"
+
+/** @internal */
+export type Holding = Effect.Effect<Held, LockError | "Busy">
+
+/** @internal */
+export type Hold = (restore: Restore, ask: Ask, who: Asker) => Holding
+
+/** Enters the rooms in which the asking fiber runs, and acquires the other names with `acquire`. @internal */
+export const entering = (
+  client: LockClient,
+  leaving: Room["leaving"],
+  acquire: (restore: Restore, ask: Ask, holder: string) => Holding
+): Hold => {
+  const hold: Hold = (restore, ask, who) =>
+    Effect.suspend(() => {
+      const { mode, names, options } = ask
+      if (who.place === undefined && leaving.size === 0) return acquire(restore, ask, who.holder)
+      const isCohort = cohortOf(ask) !== undefined
+      const rooms = isReentrant(mode) ? names.flatMap((name) => roomOf(leaving, who, name) ?? []) : []
+      // the owner's own holds are re-entered in the log; there a cohort is a different owner
+      const shared = rooms.filter(({ held }) => held.holder !== who.holder || held.isLocal || isCohort)
+      if (shared.length > 0) return again(restore, ask, who, shared)
+      const others = names.filter((name) => !rooms.some((room) => room.name === name))
+      const full = options.owner === undefined
+        ? others.find((name) => leaving.has(join(" ", who.holder, name)))
+        : undefined
+      return full === undefined
+        ? acquire(restore, ask, who.holder)
+        : afterwards(restore, ask, who, leaving.get(join(" ", who.holder, full))!)
+    })
+
+  const again = (restore: Restore, ask: Ask, who: Asker, rooms: ReadonlyArray<Room>): Holding => {
+    const visit = new Visit(client.port.now)
+    const refuse = refusal(ask, visit)
+    const upgrade = rooms.find(({ mode }) => mode.units < ask.mode.units)
+    if (upgrade !== undefined) {
+      const { holder, life } = upgrade.held
+      return refuse({ _tag: "Deadlock", cycle: [{ session: life.id, holder }] })
+    }
+    const entered = rooms.map((room) => room.enter(visit))
+    const leave = () => entered.forEach(({ release }) => release(() => {}))
+    if (entered.some(({ grants: [grant] }) => grant!.holds > maxHoldsOf(ask))) {
+      leave()
+      return refuse({ _tag: "HoldLimit" })
+    }
+    visit.answered(true)
+    const names = ask.names.filter((name) => !rooms.some((room) => room.name === name))
+    if (names.length === 0 && entered.length === 1) return Effect.succeed(entered[0]!)
+    const more = names.length === 0 ? Effect.succeed(undefined) : hold(restore, { ...ask, names }, who)
+    return Effect.map(Effect.onError(more, () => Effect.sync(leave)), (more): Held => {
+      const grants = [...entered, ...more === undefined ? [] : [more]].flatMap((held) => held.grants)
+      return {
+        ...more ?? entered[0]!,
+        grants: ask.names.map((name) => grants.find((grant) => grant.name === name)!),
+        release: (onDone) => {
+          leave()
+          if (more === undefined) onDone()
+          else more.release(onDone)
+        }
+      }
+    })
+  }
+
+  /** The owner has left, and fibers that it had forked are still inside under its name. */
+  const afterwards = (restore: Restore, ask: Ask, who: Asker, waiting: Array<() => void>): Holding => {
+    if (ask.isTry === true) return Effect.fail("Busy")
+    const visit = new Visit(client.port.now)
+    const { timeout } = ask.options
+    const empty = Effect.async<void>((resume) => void waiting.push(() => resume(Effect.void)))
+    const patient = timeout === undefined ? Effect.asSome(empty) : Effect.timeoutOption(empty, timeout)
+    return Effect.flatMap(
+      Effect.onInterrupt(restore(patient), () => Effect.sync(() => visit.answered(false))),
+      (isEmpty) => {
+        if (Option.isNone(isEmpty)) return refusal(ask, visit)({ _tag: "Cancelled", ahead: 0 })
+        visit.answered(false)
+        if (timeout === undefined) return hold(restore, ask, who)
+        const left = Math.max(0, Duration.toMillis(timeout) - visit.elapsed)
+        return hold(restore, { ...ask, options: { ...ask.options, timeout: left } }, who)
+      }
+    )
+  }
+
+  return hold
+}

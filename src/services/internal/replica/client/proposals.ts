@@ -1,0 +1,97 @@
+/**
+ * The client of a replica: its connection to the node, and the refusal of commands that the members cannot take.
+ *
+ * @internal
+ */
+import type { NodeId } from "../../../../core/NodeId.js"
+import type { Machine } from "../../../ReplicatedStateMachine.js"
+import type { Algorithm, Replicating, Settings } from "../algorithm.js"
+import { isAdministered } from "../algorithms/membershipCodec.js"
+import { maxBatchCommands } from "../batch.js"
+import type { Results } from "../batch.js"
+import type { Host } from "../host.js"
+import { growthOf, mayExpand } from "../snapshot/StateSize.js"
+import { laterRefusalsOf, refusalsOf, remembered } from "../upgrade/refusals.js"
+import { stageAt, stagesOf } from "../upgrade/stages.js"
+import { firstChecking, needsCheck } from "../values/check.js"
+import { copier } from "../values/copies.js"
+import type { Capacity } from "./Capacity.js"
+import { Client } from "./Client.js"
+import type { Alarm } from "./deadlines.js"
+
+/** For so long after the start, a member that has not connected counts as one of an earlier release. */
+const meetingMillis = 10_000
+
+/** The functions of its replica that the client uses, apart from the node. */
+interface Port {
+  readonly now: () => number
+  readonly alarm: Alarm
+  /** Called if an image might show that the state is smaller than its computed size. */
+  readonly onDoubt: () => void
+}
+
+export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
+  settings: Settings,
+  machine: Machine<S, C, R>,
+  { keep, layout }: Pick<Algorithm<P>, "keep" | "layout">,
+  capacity: Capacity,
+  host: Host<P>,
+  { alarm, now, onDoubt }: Port
+): Client<S, C, R> => {
+  const recentMembers = remembered(now, host.members)
+  const machines = [machine, ...stagesOf(machine).map((stage) => stage.machine)]
+  const isCheckNeeded = machines.map(needsCheck).includes(true)
+  /** `growth` knows neither the earlier state, nor does the earlier one know the commands of this node. */
+  const beforeMigration = { ...machine, growth: undefined }
+  const checks = (node: NodeId): boolean => {
+    const protocol = node === settings.node ? firstChecking : host.links()?.peer?.(node)?.protocol
+    return protocol === undefined ? now() - host.begun >= meetingMillis : protocol >= firstChecking
+  }
+  for (const one of machines) capacity.warnings.follow(one)
+  return new Client<S, C, R>(
+    {
+      request: (request, onReply) =>
+        host.request(
+          request,
+          (reply) => onReply(reply === undefined || isAdministered<Results<R>>(reply) ? undefined : reply)
+        ),
+      state: host.state,
+      keep,
+      now,
+      soon: queueMicrotask,
+      busy: () => alarm.ring(),
+      isChecked: () => {
+        const members = isCheckNeeded ? recentMembers() : []
+        return members.length > 0 && members.every(({ node }) => checks(node))
+      },
+      copyOf: copier(machine.result),
+      reservationOf: !mayExpand(machine) ? undefined : (command, bytes) => {
+        const known = host.state()?.machine
+        const isKnown = known !== undefined && stageAt(machine, known.version) === undefined
+        return isKnown ? Math.max(0, growthOf(machine, known.state, command, bytes)) : 0
+      },
+      refusals: () => {
+        const around = [settings.node, recentMembers(), host.links(), now() - host.begun] as const
+        const unreadable = refusalsOf(layout, ...around)
+        const known = host.state()?.machine // its state may be 0 or empty
+        const sized = known && stageAt(machine, known.version) ? beforeMigration : machine
+        const full = known && capacity.refusals(sized, known.state, onDoubt)
+        const later = known && laterRefusalsOf(machine, known.state, ...around)
+        return full === undefined && later === undefined
+          ? unreadable
+          : (bytes, command, reserved) =>
+            full?.(command, bytes.remaining, reserved) ?? later?.(command) ?? unreadable?.(bytes)
+      }
+    },
+    machine.command,
+    {
+      timeoutMillis: settings.timeout,
+      attemptMillis: settings.attemptMillis,
+      maxInflight: settings.maxInflight,
+      maxBatchCommands,
+      maxBatchBytes: capacity.limits.batchBytes,
+      largestCommand: capacity.limits.command,
+      maxPending: settings.maxPending
+    }
+  )
+}

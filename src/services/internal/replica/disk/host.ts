@@ -1,0 +1,448 @@
+/**
+ * The states of one replica on disk. The replica's state in memory is a reference to one of them (`Held`).
+ *
+ * ```
+ * journal folder/state/0, 1 ...   a new folder for each state that is received from another member
+ * ```
+ * The snapshot in the journal names the folder, so a state that was not received completely is never used. All folders
+ * that the latest snapshot does not name are deleted, but never by a start, and never if they are damaged.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as ExecutionStrategy from "effect/ExecutionStrategy"
+import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
+import * as Scope from "effect/Scope"
+import type { NodeId } from "../../../../core/NodeId.js"
+import { PageLost } from "../../../../core/Pages.js"
+import type { Codec, Reader } from "../../../../network/Codec.js"
+import { statesName } from "../../../../storage/internal/FileStorage.js"
+import { codeOf, nodeFileSystem, removeAll, setAside, syncDirectory } from "../../../../storage/internal/FileSystem.js"
+import type { Journal } from "../../../../storage/Storage.js"
+import type { OpenError } from "../../../../storage/StorageError.js"
+import { StorageClosed, StorageCorrupt, StorageFailed } from "../../../../storage/StorageError.js"
+import type { Engine, OpenState } from "../../../DiskState.js"
+import type { CatchUp, Sizes } from "../../../ReplicaStatus.js"
+import type { Results } from "../batch.js"
+import type { Making } from "../snapshot/writer.js"
+import { asDamage, StateDamaged } from "./damage.js"
+import { DiskExchange } from "./exchange.js"
+import { DiskLedger } from "./ledger.js"
+import type { Stamp } from "./stamp.js"
+import { checkStamp, JournalOutdated, stampOf } from "./stamp.js"
+
+/** A reference to a state on disk. */
+export class Held<out T> {
+  constructor(
+    private readonly host: Pick<DiskHost<T>, "ledger">,
+    readonly folder: number,
+    /** The state has at least the commands up to this log index. */
+    readonly least: number,
+    /** The size of the state on disk when the reference was written. */
+    readonly bytes = 0,
+    /** The digest of the data at a mark. */
+    readonly digest?: string
+  ) {}
+
+  get ledger(): DiskLedger<T> {
+    return this.host.ledger(this)
+  }
+
+  get data(): T {
+    return this.ledger.state.data
+  }
+
+  /** Runs a command. If it throws, the data do not change. */
+  write<A>(change: (data: T) => A): A {
+    const { state } = this.ledger
+    return state.write(() => change(state.data))
+  }
+}
+
+/** No value in memory starts with these bytes, because an integer never has eight continuing bytes. */
+const head = new Uint8Array(8).fill(255)
+
+/** Whether a reference to a state on disk comes next. */
+export const isHeldNext = ({ bytes, offset }: Reader): boolean => head.every((byte, i) => bytes[offset + i] === byte)
+
+/** What the parts of a replica use of its states on disk. */
+export interface Disk<S> {
+  /** Opens the states of a journal. A damaged one fails with `StateDamaged` when it is used. */
+  readonly open: (journal: Journal, node: string) => Effect.Effect<void, OpenError, Scope.Scope>
+  /** Fails if the state with which the node has started cannot be used. */
+  readonly check: (state: S | undefined) => Effect.Effect<void, OpenError>
+  /** Sets what is called when the state of the node finds damage, before the read or the command throws. */
+  readonly onDamage: (listener: (damage: StateDamaged) => void) => void
+  /** Returns why a state cannot be used, if that is known. */
+  readonly damageOf: (state: S) => StateDamaged | undefined
+  /** Closes a state and moves its folder away. Returns the new path, unless the state was missing. */
+  readonly setAside: (state: S) => Effect.Effect<string | undefined, StorageFailed>
+  /** Called with the state of the node after each batch of steps. */
+  readonly see: (state: S) => void
+  /** Executes the `size` commands of the entry at `index`, unless the state has them. */
+  readonly execute: <R>(
+    state: S,
+    index: number,
+    size: number,
+    codec: Codec<Results<R>>,
+    run: () => Results<R>
+  ) => Results<R>
+  /**
+   * Returns the state for the mark at `index`, whose digest later commands do not change. `undefined` if the state
+   * already has later commands.
+   */
+  readonly marked: (state: S, index: number) => S | undefined
+  /** Whether the digest of a state covers its data. */
+  readonly hasDigest: () => boolean
+  /** Whether a state descends from a copy of rows without checksums, and no comparison has confirmed it since. */
+  readonly isUnverified: (state: S) => boolean
+  /** A comparison has confirmed this state. */
+  readonly confirm: (state: S) => void
+  /** Makes everything durable that was executed so far. A snapshot names the state only afterwards. */
+  readonly flush: Effect.Effect<void, StorageFailed>
+  /** The snapshot up to `index` is durable. Deletes what only earlier ones need. */
+  readonly kept: (index: number) => Effect.Effect<void, StorageFailed>
+  /** Receives the state that the snapshot of another node up to `index` names. */
+  readonly receive: (named: S, from: NodeId, index: number) => Making<Received<S>>
+  /** The state was installed. Returns how to delete the others. */
+  readonly installed: (state: S) => Effect.Effect<void, StorageFailed>
+  /** Takes a message of another member. Returns false if it is not about states on disk. */
+  readonly received: (from: NodeId, message: unknown) => boolean
+  readonly progress: () => CatchUp | undefined
+  /** The size of the state. Only the disk limits it. */
+  readonly sizes: () => Pick<Sizes, "state">
+  /** `messageBytes` is the maximum size of the content of a message. */
+  readonly connect: (links: DiskExchange["links"], messageBytes?: number) => void
+  /** Called when a lifetime of the node has ended. */
+  readonly forget: () => void
+}
+
+/** A state that was received. */
+export interface Received<S> {
+  readonly state: S
+  /** Deletes the state if it was not installed. */
+  readonly release: () => void
+}
+
+interface Opened<T> {
+  readonly ledger: DiskLedger<T>
+  readonly scope: Scope.CloseableScope
+}
+
+export class DiskHost<T> implements Disk<Held<T>> {
+  private readonly opened = new Map<number, Opened<T>>()
+  /** A damage remains for later lifetimes, which may not read the same place. */
+  private readonly damaged = new Map<number, StateDamaged>()
+  private listener: (damage: StateDamaged) => void = () => {}
+  /** The folders that existed when the journal was opened. */
+  private found: ReadonlyArray<number> = []
+  /** Of the current lifetime of the node. */
+  private scope: Scope.Scope | undefined
+  /** The state that the node uses. */
+  private current = 0
+  private held: Held<T> | undefined
+  /** Whether folder 0 was set aside. A node without a snapshot needs a new one. */
+  private lacksFirst = false
+  /** The highest folder that was dropped. Its deletion may be in progress, so no later copy takes its number. */
+  private dropped = 0
+  /** Held during a deletion. The next lifetime would otherwise open a folder that is being deleted. */
+  private readonly deleting = Effect.unsafeMakeSemaphore(1)
+  private readonly exchange = new DiskExchange(() => {
+    const held = this.held ?? this.initial
+    return this.damageOf(held) === undefined ? this.opened.get(held.folder)?.ledger.state : undefined
+  })
+  /** What the present lifetime has created for a state that is still empty. A start that is refused leaves nothing. */
+  private unused: string | undefined
+  private root = ""
+  private node = ""
+  private stamp: (() => Stamp) | undefined
+
+  /** The state of a new cluster. */
+  readonly initial: Held<T> = new Held(this, 0, 0)
+
+  /** A snapshot names its state, and does not contain it. */
+  readonly codec: Codec<Held<T>> = {
+    format: "a state on disk/1",
+    encode: ({ bytes, folder, least }, writer) => {
+      const ledger = this.opened.get(folder)?.ledger
+      writer.raw(head)
+      writer.varint(folder)
+      writer.varint(ledger?.durable ?? least)
+      writer.varint(ledger?.state.bytes() ?? bytes)
+    },
+    decode: (reader) => {
+      if (!isHeldNext(reader)) {
+        return reader.fail("it holds a state in memory, and this node keeps its state on disk")
+      }
+      reader.raw(head.length)
+      return new Held(this, reader.varint(), reader.varint(), reader.varint())
+    },
+    digest: ({ digest }, into) => {
+      if (digest !== undefined) into.string(digest) // otherwise the replicas compare only the number of commands
+      return []
+    }
+  }
+
+  constructor(private readonly engine: Engine<T>) {}
+
+  readonly open = (journal: Journal, node: string): Effect.Effect<void, OpenError, Scope.Scope> =>
+    Effect.gen(this, function*() {
+      const { folder } = journal
+      if (folder === undefined) {
+        const cause = new Error("the storage has no files; provide Storage.layerFile")
+        return yield* new StorageFailed({ operation: "the opening", file: "a state on disk", code: "ENOTSUP", cause })
+      }
+      this.root = `${folder}/${statesName}`
+      this.node = node
+      this.stamp = yield* this.files(() => stampOf(folder, journal))
+      const created = nodeFileSystem.exists(this.root) ? `${this.root}/0` : this.root
+      this.found = yield* this.files(async () => {
+        await nodeFileSystem.mkdir(this.root)
+        return (await nodeFileSystem.readdir(this.root)).filter((name) => /^\d+$/.test(name)).map(Number)
+      })
+      this.unused = this.found.length === 0 ? created : undefined
+      yield* Effect.acquireRelease(
+        Effect.map(Effect.scope, (scope) => {
+          this.scope = scope
+        }),
+        () =>
+          Effect.suspend(() => {
+            this.scope = undefined
+            this.opened.clear()
+            const { unused } = this
+            const removal = unused === undefined ? Effect.void : Effect.ignore(this.files(() => removeAll(unused)))
+            return this.deleting.withPermits(1)(removal)
+          })
+      )
+      yield* Effect.forkScoped(Effect.interruptible(this.exchange.expiring))
+      for (const one of this.damaged.keys()) if (!this.found.includes(one)) this.damaged.delete(one)
+      const needsFirst = this.found.length === 0 || this.lacksFirst
+      this.lacksFirst = false
+      for (const one of new Set([...needsFirst ? [0] : [], ...this.found])) {
+        if (this.damaged.has(one)) continue
+        yield* Effect.catchTag(
+          this.openFolder(one),
+          "StorageCorrupt",
+          (error) =>
+            error instanceof JournalOutdated ? error : Effect.sync(() => this.damaged.set(one, asDamage(error)))
+        )
+      }
+    })
+
+  onDamage(listener: (damage: StateDamaged) => void): void {
+    this.listener = listener
+  }
+
+  /** Remembers that an open state is damaged. */
+  private condemn(folder: number, error: StorageCorrupt): StateDamaged {
+    const known = this.damaged.get(folder)
+    if (known !== undefined) return known
+    const damage = asDamage(error)
+    this.damaged.set(folder, damage)
+    if (folder === this.current) this.listener(damage)
+    return damage
+  }
+
+  setAside({ folder }: Held<T>): Effect.Effect<string | undefined, StorageFailed> {
+    return Effect.gen(this, function*() {
+      const state = this.opened.get(folder)
+      this.exchange.forget()
+      this.unused = undefined
+      this.opened.delete(folder)
+      this.dropped = Math.max(this.dropped, folder)
+      this.lacksFirst ||= folder === 0
+      if (state !== undefined) yield* Scope.close(state.scope, Exit.void)
+      const path = `${this.root}/${folder}`
+      if (!nodeFileSystem.exists(path)) return undefined
+      return yield* this.files(() => setAside(nodeFileSystem, path, `${this.root}-${folder}`))
+    }).pipe(Effect.uninterruptible, this.deleting.withPermits(1))
+  }
+
+  private files<A>(run: () => Promise<A>): Effect.Effect<A, StorageFailed> {
+    return Effect.tryPromise({
+      try: run,
+      catch: (cause) => new StorageFailed({ operation: "the opening", file: this.root, code: codeOf(cause), cause })
+    })
+  }
+
+  private openFolder(folder: number): Effect.Effect<DiskLedger<T>, OpenError> {
+    return Effect.gen(this, function*() {
+      if (this.scope === undefined) return yield* Effect.interrupt // the node has ended
+      const path = `${this.root}/${folder}`
+      yield* this.files(() => nodeFileSystem.mkdir(path))
+      const scope = yield* Scope.fork(this.scope, ExecutionStrategy.sequential)
+      const ledger = yield* Scope.extend(this.engine.open(path), scope).pipe(
+        Effect.flatMap((state) => undamaged(() => this.ledgerOf(state, path, folder > 0))),
+        Effect.onError(() => Scope.close(scope, Exit.void))
+      )
+      this.opened.set(folder, { ledger, scope })
+      ledger.state.onDamage?.((error) => void this.condemn(folder, error))
+      // also for folders that exist: a crash may have come between their creation and their sync
+      for (const one of [path, this.root]) yield* this.files(() => syncDirectory(nodeFileSystem, one))
+      return ledger
+    })
+  }
+
+  /** Throws if the state does not belong to the journal. */
+  private ledgerOf(state: OpenState<T>, file: string, isCopy: boolean): DiskLedger<T> {
+    const ledger = new DiskLedger(state, this.stamp, isCopy)
+    checkStamp(file, ledger.written, this.stamp?.())
+    return ledger
+  }
+
+  /** Returns the state of a reference. Throws if it is damaged, missing, or older than the snapshot that names it. */
+  ledger(held: Held<T>): DiskLedger<T> {
+    if (this.scope === undefined) throw new StorageClosed({ node: this.node })
+    const damage = this.damageOf(held)
+    if (damage !== undefined) throw damage
+    return this.opened.get(held.folder)!.ledger // a missing one is a damage
+  }
+
+  damageOf({ folder, least }: Held<T>): StateDamaged | undefined {
+    const known = this.damaged.get(folder)
+    if (known !== undefined || this.scope === undefined) return known
+    const ledger = this.opened.get(folder)?.ledger
+    if (ledger !== undefined && ledger.position >= least) return undefined
+    const detail = ledger === undefined
+      ? "the state that the latest snapshot names is missing"
+      : `the state has the commands up to log index ${ledger.position}, and the latest snapshot needs ${least}`
+    return new StateDamaged({ file: `${this.root}/${folder}`, offset: 0, detail })
+  }
+
+  check(held: Held<T> | undefined): Effect.Effect<void, OpenError> {
+    return Effect.suspend(() => (held && this.damageOf(held)) ?? Effect.void)
+  }
+
+  see(held: Held<T>): void {
+    this.held = held
+    this.current = held.folder
+  }
+
+  execute<R>(held: Held<T>, index: number, size: number, codec: Codec<Results<R>>, run: () => Results<R>): Results<R> {
+    this.see(held)
+    const { ledger } = held
+    this.unused = undefined
+    try {
+      return ledger.execute(index, size, codec, run)
+    } catch (error) {
+      throw error instanceof StorageCorrupt ? this.condemn(held.folder, error) : error
+    }
+  }
+
+  marked(held: Held<T>, index: number): Held<T> | undefined {
+    const { position, state } = held.ledger
+    return position > index ? undefined : new Held(this, held.folder, held.least, held.bytes, state.digest?.())
+  }
+
+  hasDigest(): boolean {
+    return this.opened.get(this.current)?.ledger.state.digest !== undefined
+  }
+
+  isUnverified({ folder }: Held<T>): boolean {
+    const ledger = this.opened.get(folder)?.ledger
+    // a state that was closed since its mark is unknown
+    return ledger === undefined || (ledger.state.digest !== undefined && ledger.doubt === "unverified copy")
+  }
+
+  confirm(held: Held<T>): void {
+    const ledger = this.opened.get(held.folder)?.ledger
+    // a state that cannot be written keeps its doubt, and its next command reports the failure
+    if (ledger?.state.digest !== undefined && this.damageOf(held) === undefined) Either.try(() => ledger.confirm())
+  }
+
+  readonly flush: Effect.Effect<void, StorageFailed> = Effect.suspend(() => {
+    this.unused = undefined
+    return this.opened.get(this.current)?.ledger.flush ?? Effect.void
+  })
+
+  /** Deletes the states that were replaced, and those that were not received completely before the last start. */
+  private readonly clean: Effect.Effect<void, StorageFailed> = Effect.suspend(() => {
+    const { current, found, opened } = this
+    const others = [...opened.keys()].filter((other) => other < current || (other !== current && found.includes(other)))
+    return Effect.forEach(others, (other) => this.drop(other), { discard: true })
+  })
+
+  kept(index: number): Effect.Effect<void, StorageFailed> {
+    return Effect.suspend(() => {
+      this.opened.get(this.current)?.ledger.trim(index)
+      return this.clean
+    })
+  }
+
+  *receive({ bytes, least }: Held<T>, from: NodeId, index: number): Making<Received<Held<T>>> {
+    const folder = Math.max(this.current, this.dropped, ...this.opened.keys(), ...this.damaged.keys()) + 1
+    this.unused = undefined
+    const release = () => {
+      if (folder !== this.current) Effect.runFork(Effect.ignore(this.drop(folder)))
+    }
+    let state: Held<T> | undefined
+    try {
+      yield Effect.gen(this, function*() {
+        const ledger = yield* this.openFolder(folder)
+        const lost = (reason: string) => Effect.fail(new PageLost(`of the state of ${from}`, reason))
+        const expected = yield* this.exchange.fetch(from, bytes, ledger.state.add)
+        yield* ledger.received(expected !== undefined)
+        const digest = ledger.state.digest?.()
+        if (expected !== undefined && digest !== undefined && digest !== expected) {
+          yield* lost(`the copy has other data (${digest}) than the original (${expected})`)
+        }
+        if (ledger.position < least || ledger.floor > index) yield* lost("the copy does not continue the snapshot")
+        state = new Held(this, folder, ledger.position, bytes)
+      }).pipe(Effect.catchAllDefect(Effect.fail)) // a read of the new state throws if its disk fails
+      return { state: state!, release } // the effect has succeeded
+    } finally {
+      if (state === undefined) release()
+    }
+  }
+
+  installed(held: Held<T>): Effect.Effect<void, StorageFailed> {
+    this.see(held)
+    return this.clean
+  }
+
+  received(from: NodeId, message: unknown): boolean {
+    return this.exchange.received(from, message)
+  }
+
+  progress(): CatchUp | undefined {
+    return this.exchange.progress
+  }
+
+  sizes(): Pick<Sizes, "state"> {
+    const bytes = this.opened.get(this.current)?.ledger.state.bytes() ?? 0
+    return { state: { bytes, limit: Number.MAX_SAFE_INTEGER } }
+  }
+
+  connect(links: DiskExchange["links"], messageBytes = Number.MAX_SAFE_INTEGER): void {
+    this.exchange.messageBytes = messageBytes
+    this.exchange.links = links
+  }
+
+  forget(): void {
+    this.exchange.forget()
+  }
+
+  /** Closes a state and deletes it. */
+  private drop(folder: number): Effect.Effect<void, StorageFailed> {
+    return Effect.suspend(() => {
+      const state = this.opened.get(folder)
+      if (state === undefined) return Effect.void
+      this.opened.delete(folder)
+      if (folder < this.current) this.exchange.forget() // other members may be copying it
+      this.dropped = Math.max(this.dropped, folder)
+      return Effect.zipRight(
+        Scope.close(state.scope, Exit.void),
+        this.damaged.has(folder) ? Effect.void : this.files(() => removeAll(`${this.root}/${folder}`))
+      )
+    }).pipe(Effect.uninterruptible, this.deleting.withPermits(1))
+  }
+}
+
+/** Reads from a state. Damage becomes an error. */
+const undamaged = <A>(read: () => A): Effect.Effect<A, StorageCorrupt> =>
+  Effect.catchSomeDefect(
+    Effect.sync(read),
+    (defect) => defect instanceof StorageCorrupt ? Option.some(Effect.fail(defect)) : Option.none()
+  )

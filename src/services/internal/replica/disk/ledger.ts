@@ -1,0 +1,165 @@
+/**
+ * A state on disk with the notes of the replica: the last log entry that it has, and the results of the latest entries.
+ * The notes change in the same transaction as the data.
+ *
+ * After a crash the protocol executes the entries after its latest snapshot again. The state may have some of them. For
+ * these the stored results are returned, so that the sessions of the clients become what they were.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import type { Codec } from "../../../../network/Codec.js"
+import { CodecError, Reader, Writer } from "../../../../network/Codec.js"
+import type { StorageFailed } from "../../../../storage/StorageError.js"
+import type { OpenState } from "../../../DiskState.js"
+import { Results, Unreadable } from "../batch.js"
+import { StateDamaged } from "./damage.js"
+import type { Stamp } from "./stamp.js"
+import { readStamp, writeStamp } from "./stamp.js"
+
+/** The last entry with the stamp of the journal, and the entry after which the results begin. */
+export const positionName = "position"
+const floorName = "floor"
+const doubtName = "doubt"
+
+/**
+ * What may be wrong with a state, until a comparison of the members has confirmed it. Release 0.2.0 keeps no checksums,
+ * so its rows may have been damaged before they got them. A copy of such rows may also share this damage with others.
+ */
+const doubts = ["none", "unchecked rows", "unverified copy"] as const
+export type Doubt = typeof doubts[number]
+
+export class DiskLedger<out T> {
+  /** The log index of the last entry that the state has. */
+  position: number
+  /** The results of the entries after this index exist. */
+  floor: number
+  /** The position that no crash can undo. */
+  durable: number
+  /** The index of the latest snapshot. */
+  private snapshot: number
+  doubt: Doubt
+  /** Whether the notes have the doubt. Otherwise it follows from the missing stamp. */
+  private isDoubtNoted = true
+
+  /** `stamp` returns the present stamp of the journal. `isCopy` says that the state came from another member. */
+  constructor(readonly state: OpenState<T>, private readonly stamp?: () => Stamp, isCopy = false) {
+    this.position = this.durable = this.read(positionName)
+    this.floor = this.snapshot = this.read(floorName)
+    this.doubt = doubts[this.read(doubtName)] ?? "unverified copy"
+    if (this.doubt !== "unverified copy" && this.isUnstamped()) {
+      this.doubt = isCopy ? "unverified copy" : "unchecked rows"
+      this.isDoubtNoted = false
+    }
+  }
+
+  /** Whether release 0.2.0 has executed the last entry. */
+  private isUnstamped(): boolean {
+    return this.position > 0 && this.stamp !== undefined && this.written === undefined
+  }
+
+  /** Writes the position with the stamp, and the doubt. */
+  private note(doubt: Doubt): void {
+    this.state.write(() => {
+      this.set(positionName, this.position, this.stamp?.())
+      if (doubt === "none") this.state.setNote(doubtName, undefined)
+      else this.set(doubtName, doubts.indexOf(doubt))
+    })
+    this.doubt = doubt
+    this.isDoubtNoted = true
+  }
+
+  /** A comparison has confirmed the data. */
+  confirm(): void {
+    if (this.doubt !== "none") this.note("none")
+  }
+
+  private read(name: string): number {
+    const bytes = this.state.note(name)
+    return bytes === undefined ? 0 : new Reader(bytes).varint()
+  }
+
+  /** The stamp of the journal when the last entry was executed. */
+  get written(): Stamp | undefined {
+    const bytes = this.state.note(positionName)
+    if (bytes === undefined) return undefined
+    const reader = new Reader(bytes)
+    reader.varint()
+    return readStamp(reader)
+  }
+
+  private set(name: string, value: number, stamp?: Stamp): void {
+    const writer = new Writer(32)
+    writer.varint(value)
+    if (stamp !== undefined) writeStamp(stamp, writer)
+    this.state.setNote(name, writer.finish())
+  }
+
+  /** Executes an entry of `size` commands in one transaction, unless the state has it. */
+  execute<R>(index: number, size: number, codec: Codec<Results<R>>, run: () => Results<R>): Results<R> {
+    if (index <= this.position) return this.result(index, size, codec)
+    if (!this.isDoubtNoted) this.note(this.doubt)
+    const results = this.state.write(() => {
+      const results = run()
+      const writer = new Writer()
+      writer.varint(results.executed)
+      writer.varint(results.revision)
+      codec.encode(results, writer)
+      this.state.setNote(String(index), writer.finish())
+      this.set(positionName, index, this.stamp?.())
+      return results
+    })
+    this.position = index
+    return results
+  }
+
+  private result<R>(index: number, size: number, codec: Codec<Results<R>>): Results<R> {
+    const bytes = this.state.note(String(index))
+    if (bytes === undefined) {
+      const detail = `the state has the log entry ${index} and not its results, so it belongs to another log`
+      throw new StateDamaged({ file: "the state on disk", offset: 0, detail })
+    }
+    const reader = new Reader(bytes)
+    const executed = reader.varint()
+    const revision = reader.varint()
+    try {
+      return codec.decode(reader)
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error
+      const lost = new Unreadable(`another Schema wrote it: ${error.reason}`)
+      return new Results<R>(revision, executed, Array.from({ length: size }, () => lost))
+    }
+  }
+
+  readonly flush: Effect.Effect<void, StorageFailed> = Effect.suspend(() => {
+    const { position } = this
+    return Effect.map(this.state.flush, () => {
+      this.durable = position
+    })
+  })
+
+  /** A state was received into this one. `isChecked` says that the sender has checked its rows. */
+  received(isChecked: boolean): Effect.Effect<void, StorageFailed> {
+    return Effect.suspend(() => {
+      this.position = this.read(positionName)
+      this.floor = this.snapshot = this.read(floorName)
+      this.note(isChecked && this.read(doubtName) === 0 && !this.isUnstamped() ? "none" : "unverified copy")
+      return this.flush
+    })
+  }
+
+  /**
+   * A snapshot up to `index` is durable. Removes the results that the one before it contains. The others may still be
+   * needed by a member that receives the earlier snapshot.
+   */
+  trim(index: number): void {
+    const { floor, snapshot, state } = this
+    this.snapshot = Math.max(snapshot, index)
+    if (snapshot <= floor) return
+    state.write(() => {
+      for (let i = floor + 1; i <= snapshot; i++) state.setNote(String(i), undefined)
+      this.set(floorName, snapshot)
+    })
+    this.floor = snapshot
+  }
+}

@@ -1,0 +1,72 @@
+/**
+ * A machine whose state is on disk, in the form of a machine in memory. Its state is a reference to the data.
+ *
+ * @internal
+ */
+import { Writer } from "../../../../network/Codec.js"
+import type { Definition } from "../../../DiskState.js"
+import type { Machine } from "../../../StateMachine.js"
+import { machine } from "../../../StateMachine.js"
+import { encodeResult } from "../batch.js"
+import { assertReadable } from "../values/validation.js"
+import type { Held } from "./host.js"
+import { DiskHost } from "./host.js"
+
+/** Each replica needs a machine of its own. */
+export const diskMachine = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
+  name: string,
+  definition: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
+): Machine<Held<T>, C, R> => machineOn(new DiskHost<T>(definition.engine), name, definition)
+
+/** Ends a transaction without a change. */
+const undo = Symbol("undo")
+
+const rehearse = <T>(held: Held<T>, change: () => void): void => {
+  try {
+    held.write(() => {
+      change()
+      throw undo
+    })
+  } catch (error) {
+    if (error !== undo) throw error
+  }
+}
+
+/** The machines before and after a migration share their state on disk. */
+const machineOn = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
+  disk: DiskHost<T>,
+  name: string,
+  { apply, command, migration, result, version }: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
+): Machine<Held<T>, C, R> => {
+  const scratch = new Writer()
+  const step = migration && {
+    ...migration,
+    from: machineOn(disk, name, migration.from as Definition<T, C0, R0, CI0, RI0>), // its migration had its own types
+    state: (held: Held<T>) => {
+      held.write(migration.state)
+      return held
+    },
+    rehearse
+  }
+  const made: Machine<Held<T>, C, R> = machine(name, {
+    migration: step,
+    command,
+    result,
+    version,
+    state: disk.codec,
+    initial: disk.initial,
+    isInitialFixed: true,
+    apply: (held: Held<T>, one: C, inForce: number, revision: number): readonly [Held<T>, R] => [
+      held,
+      held.write((data) => {
+        const outcome = apply(data, one, inForce, revision)
+        // the results are stored with the data, so a wrong one would stop each member at this entry
+        scratch.reset()
+        encodeResult(made.result, outcome, scratch)
+        assertReadable(made.result, scratch, 0)
+        return outcome
+      })
+    ]
+  })
+  return { ...made, disk }
+}

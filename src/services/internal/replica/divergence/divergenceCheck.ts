@@ -1,0 +1,356 @@
+/**
+ * Checks that the replicas of a machine have equal states, independently of the algorithm that orders their commands.
+ *
+ * ```
+ * leader: mark --(log)--> every node digests its state at the mark, and reports it --> a node that differs from a majority of the voters halts
+ * leader: every member knows version n --> version n --(log)--> in force at every node from that position on
+ * ```
+ * Commands cost nothing extra. Digests are made in slices between other work. Marks are so rare that digests take at
+ * most a hundredth of the time.
+ * After an upgrade that added an optional field, it may be absent at one replica and `undefined` at another. So if the
+ * states have optional fields, a difference only makes the nodes use lenient digests from the next mark on.
+ * Non-goals: to decide between two halves of the voters. They report that the correct state is unknown.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as Queue from "effect/Queue"
+import type * as Scope from "effect/Scope"
+import { hasOverlap } from "../../../../codec/description/composition.js"
+import { fingerprint } from "../../../../core/Canonical.js"
+import type { NodeId } from "../../../../core/NodeId.js"
+import type { Endpoint } from "../../../../network/Network.js"
+import { NodeHalted } from "../../../../node/NodeError.js"
+import type { Status, VersionChange } from "../../../ReplicaStatus.js"
+import type { Machine } from "../../../ReplicatedStateMachine.js"
+import type { Batch, Results } from "../batch.js"
+import type { Versioned } from "../batchMachine.js"
+import { Marked } from "../batchMachine.js"
+import { controlBatch } from "../controlEntries.js"
+import { rehearse, versionEntry } from "../upgrade/migration.js"
+import { describe } from "../upgrade/otherSchema.js"
+import { migrationsIn } from "../upgrade/schemaReader.js"
+import { stageAt } from "../upgrade/stages.js"
+import type { Reports } from "./comparison.js"
+import { isConfirmed, judge, tell, unverified } from "./comparison.js"
+import { digestOf, hasOptionalFields, lenientDigestOf } from "./digest.js"
+import { Report, versionIn } from "./messages.js"
+
+/** The functions of its replica that it uses. */
+export interface Port<S> {
+  readonly node: NodeId
+  readonly members: () => Status["members"]
+  readonly isLeader: () => boolean
+  readonly state: () => Versioned<S> | undefined
+  readonly links: () => Pick<Endpoint<never>, "peer" | "reachable" | "send"> | undefined
+  /** Proposes a control entry. Returns false if that is not possible yet. */
+  readonly order: (entry: Batch<never>) => boolean
+  readonly halt: (error: NodeHalted) => void
+  readonly alarm: (text: string) => void
+  readonly now: () => number
+}
+
+const lookMillis = 1_000
+/** Calls may wait for a migration, so the leader looks more often before one. */
+const migratingMillis = 50
+/** A migration that has failed its rehearsal is tried again after this time, or ten times its duration. */
+const rehearsalMillis = 5_000
+
+/**
+ * The minimum time between two marks, and a longer one if a member that could report has not. It is also at least this
+ * many times the duration of the slowest digest.
+ */
+const patienceMillis = 60_000
+const markMillis = 10_000
+const rarity = 100
+
+/** A digest uses a tenth of the time, in slices. */
+const sliceMillis = 4
+const pauseMillis = 36
+
+/** From this version of the network protocol on, nodes know reports and control entries. */
+const firstProtocol = 4
+
+/** Maximum number of marks whose reports are kept, for nodes that are behind. */
+const maxMarks = 8
+
+/** Digests that were computed differently have another kind. */
+const format = 3
+
+/** Begins the kind of a lenient digest, and the first version of the network protocol that has such digests. */
+const lenient = "lenient "
+const firstLenient = 5
+
+const isLenient = (report: Report | undefined): boolean => report?.kind.startsWith(lenient) === true
+
+interface Captured<S> {
+  readonly index: number
+  readonly at: Versioned<S>
+}
+
+/** The reports for a mark. */
+class Mark {
+  readonly reports = new Map<NodeId, Report>()
+  /** The number of commands in the state, and the time of this node's report. */
+  own: { readonly revision: number; readonly at: number } | undefined
+  said = ""
+  /** Tells a state on disk that the reports have confirmed it. */
+  confirm: (() => void) | undefined
+}
+
+export class Oversight<S, C, R> {
+  /** Why this node must never start from its data again. */
+  verdict: string | undefined
+  /** Why the correct state is unknown. */
+  divergence: string | undefined
+  private readonly marks = new Map<number, Mark>()
+  private readonly version: number
+  /** When this node ordered a mark. */
+  private ordered: number
+  private isDigesting = false
+  /** Whether exact digests have differed, at this node or at another one. */
+  private hasDiffered = false
+  private migrationProblem: string | undefined
+  private rehearsalAt = 0
+
+  constructor(
+    private readonly machine: Machine<S, C, R>,
+    private readonly port: Port<S>,
+    private readonly captured: Queue.Queue<Captured<S>>
+  ) {
+    this.version = machine.version ?? 1
+    this.ordered = port.now()
+  }
+
+  /** A control entry was applied. */
+  applied(index: number, result: Results<unknown>): void {
+    const at = result instanceof Marked ? (result as Marked<S>).take() : undefined // a mark of this machine
+    if (at === undefined) return
+    this.isDigesting = true
+    Queue.unsafeOffer(this.captured, { index, at })
+  }
+
+  /** Digests the latest mark, repeatedly. */
+  readonly digesting: Effect.Effect<never> = Effect.suspend(() =>
+    Effect.forever(
+      Effect.flatMap(Queue.take(this.captured), (captured) =>
+        Effect.catchAllDefect(
+          this.digest(captured),
+          (defect) =>
+            Effect.sync(() =>
+              this.port.alarm(
+                `its state could not be digested, so it is not compared with the other nodes: ${String(defect)}`
+              )
+            )
+        ))
+    )
+  )
+
+  private digest({ at, index }: Captured<S>): Effect.Effect<void> {
+    const { now } = this.port
+    this.isDigesting = true
+    const stage = stageAt(this.machine, at.version)
+    const { state } = stage?.machine ?? this.machine
+    const byHand = `by hand, version ${stage?.step.from.version ?? this.version}`
+    const isExact = !this.hasDiffered || !this.allowsLeniency(at.version)
+    const layout = fingerprint(`${format} ${describe(state) ?? byHand}${hasOverlap(state) ? " overlap" : ""}`)
+    const ofState = isExact ? layout : lenient + layout
+    const steps = (isExact ? digestOf : lenientDigestOf)(state, at.state)
+    let millis = 0
+    const slice: Effect.Effect<void> = Effect.suspend(() => {
+      const begun = now()
+      for (;;) {
+        const step = steps.next()
+        const passed = now() - begun
+        if (step.done !== true && passed < sliceMillis) continue
+        millis += passed
+        if (step.done !== true) return Effect.zipRight(Effect.sleep(pauseMillis), slice)
+        const digest = step.value.number(at.revision).number(at.version).toString()
+        this.mark(index).own = { revision: at.revision, at: now() }
+        // release 0.2.0 digests no data on disk
+        const { disk } = this.machine
+        const kind = disk?.hasDigest() === true
+          ? `${ofState} with data${disk.isUnverified(at.state) ? unverified : ""}`
+          : ofState
+        this.mark(index).confirm = disk?.confirm.bind(disk, at.state)
+        this.report(new Report(index, digest, kind, this.version, Math.ceil(millis)))
+        return Effect.void
+      }
+    })
+    return slice
+  }
+
+  private allowsLeniency(version = this.port.state()?.version ?? 1): boolean {
+    const { disk, state } = stageAt(this.machine, version)?.machine ?? this.machine
+    return disk === undefined && hasOptionalFields(state)
+  }
+
+  /** Whether lenient digests have to confirm a difference. Release 0.2.0 has none, so its reports are final. */
+  private needsLeniency(reports: Reports): boolean {
+    const { links, node } = this.port
+    const own = reports.get(node)
+    const isOld = (from: NodeId) => from !== node && (links()?.peer?.(from)?.protocol ?? firstLenient) < firstLenient
+    return !isLenient(own) && this.allowsLeniency() &&
+      ![...reports].some(([from, { kind }]) => kind === own?.kind && isOld(from))
+  }
+
+  private report(report: Report): void {
+    const { members, node } = this.port
+    this.isDigesting = false
+    for (const member of members()) if (member.node !== node) this.send(member.node, report)
+    this.received(node, report)
+  }
+
+  private send(to: NodeId, report: Report): void {
+    const links = this.port.links()
+    // reports are not in the type of the endpoint, see `withReports`
+    if ((links?.peer?.(to)?.protocol ?? 0) >= firstProtocol) links?.send(to, report as never)
+  }
+
+  /** A node with a different report may have restarted and missed the report of this node. */
+  received(from: NodeId, report: Report): void {
+    const { reports } = this.mark(report.index)
+    const own = reports.get(this.port.node)
+    const isNew = reports.get(from)?.digest !== report.digest
+    reports.set(from, report)
+    this.hasDiffered ||= isLenient(report)
+    if (isNew && own !== undefined && own.digest !== report.digest && from !== this.port.node) this.send(from, own)
+    this.compare(report.index)
+  }
+
+  private mark(index: number): Mark {
+    const known = this.marks.get(index)
+    if (known !== undefined) return known
+    const mark = new Mark()
+    this.marks.set(index, mark)
+    if (this.marks.size > maxMarks) this.marks.delete(Math.min(...this.marks.keys()))
+    return mark
+  }
+
+  private voters(): ReadonlyArray<NodeId> {
+    return this.port.members().filter(({ role }) => role !== "learner").map(({ node }) => node)
+  }
+
+  /** Waits briefly for further reports, so that the message contains all of them. */
+  private compare(index: number): void {
+    const { alarm, halt, node, now } = this.port
+    const { confirm, own, reports, said } = this.mark(index)
+    if (own === undefined || this.verdict !== undefined) return
+    const voters = this.voters()
+    if (now() - own.at < lookMillis && !voters.every((voter) => reports.has(voter))) return
+    const report = reports.get(node)
+    if (report !== undefined && isConfirmed(report, voters, reports)) confirm?.()
+    const judgement = judge(voters, reports)
+    const all = tell(index, voters, reports)
+    if (judgement._tag === "Equal") {
+      if (voters.every((voter) => reports.has(voter))) this.divergence = undefined
+      return
+    }
+    if (this.needsLeniency(reports)) {
+      this.hasDiffered = true
+      return
+    }
+    if (judgement._tag === "Outvoted" && judgement.nodes.includes(node)) {
+      this.verdict =
+        `its state differs from that of the majority ${all}. Its data are kept as they are; move its data ` +
+        `folder away, and the node gets the state of the others`
+      return halt(new NodeHalted({ detail: this.verdict }))
+    }
+    const text = judgement._tag === "Outvoted"
+      ? `${judgement.nodes.join(", ")} must stop: the state there differs from that of the majority ${all}`
+      : `the replicas hold different states, and no majority agrees on one, so it is unknown which one is right, ${all}`
+    this.divergence = judgement._tag === "Split" ? text : undefined
+    if (said !== text) alarm(text)
+    this.mark(index).said = text
+  }
+
+  /** Handles what is due. */
+  readonly looking: Effect.Effect<never> = Effect.forever(
+    Effect.suspend(() => {
+      const isMigrating = stageAt(this.machine, this.port.state()?.version ?? 1) !== undefined
+      return Effect.delay(Effect.sync(() => this.look()), isMigrating ? migratingMillis : lookMillis)
+    })
+  )
+
+  private look(): void {
+    for (const index of this.marks.keys()) this.compare(index)
+    const { isLeader, now, order, state } = this.port
+    const at = state()
+    if (at === undefined || !isLeader()) return
+    const next = Math.min(...this.port.members().map(({ node }) => this.versionOf(node)))
+    if (next > at.version) this.raise(at, next)
+    if (this.isDue(at.revision) && order(controlBatch({ _tag: "Mark" }))) this.ordered = now()
+  }
+
+  /** Puts a version in force. A migration that fails would stop every member, so the leader tries it first. */
+  private raise(at: Versioned<S>, next: number): void {
+    const { alarm, now, order } = this.port
+    const begun = now()
+    if (begun < this.rehearsalAt) return
+    const problem = this.disagreement(at.version, next) ??
+      (stageAt(this.machine, at.version) && rehearse(this.machine, at, next))
+    if (problem !== undefined && problem !== this.migrationProblem) alarm(problem)
+    this.migrationProblem = problem
+    const millis = now() - begun
+    if (problem === undefined) order(controlBatch(versionEntry(this.machine, next)))
+    this.rehearsalAt = now() + (problem === undefined ? millis : Math.max(rehearsalMillis, 10 * millis))
+  }
+
+  /** A member with other migrations than the leader would stop at the entry. */
+  private disagreement(inForce: number, next: number): string | undefined {
+    const { links, members, node } = this.port
+    const due = (versions: ReadonlyArray<number>) => versions.filter((one) => inForce < one && one <= next).join()
+    const own = due(versionEntry(this.machine, next).migrations ?? [])
+    const others = members().map((member) => member.node).filter((member) => {
+      const declared = migrationsIn(links()?.peer?.(member)?.declaration ?? "")
+      return member !== node && declared !== undefined && due(declared) !== own
+    })
+    if (others.length === 0) return undefined
+    return `version ${inForce} stays in force, because ${node} and ${others.join(", ")} have different migrations ` +
+      `up to version ${next}; start every member with the release that has them`
+  }
+
+  /** Whether a mark is due and could show anything new. */
+  private isDue(revision: number): boolean {
+    const { links, members, node, now } = this.port
+    const others = members().filter((member) => member.node !== node).map((member) => member.node)
+    const isOld = others.some((other) => (links()?.peer?.(other)?.protocol ?? firstProtocol) < firstProtocol)
+    if (this.isDigesting || revision === 0 || others.length === 0 || isOld) return false
+    const last = this.marks.get(Math.max(...this.marks.keys()))
+    const isMissed = others.some((other) => last?.reports.has(other) === false && links()?.reachable(other) === true)
+    const slowest = Math.max(0, ...Array.from(last?.reports.values() ?? [], ({ millis }) => millis))
+    const own = last?.reports.get(node)
+    const isUnconfirmed = this.hasDiffered && own !== undefined && !isLenient(own) && this.allowsLeniency()
+    if (isUnconfirmed) return now() - this.ordered >= lookMillis
+    if (now() - this.ordered < Math.max(isMissed ? patienceMillis : markMillis, rarity * slowest)) return false
+    return isMissed || last?.own?.revision !== revision
+  }
+
+  /** The highest version that a member declares. 0 if it knows no control entries or never connected. */
+  private versionOf(node: NodeId): number {
+    if (node === this.port.node) return this.version
+    const speech = this.port.links()?.peer?.(node)
+    return speech?.declaration === undefined || speech.protocol < firstProtocol ? 0 : versionIn(speech.declaration)
+  }
+
+  /** The version that this node knows and that is not in force. */
+  versionChange(inForce: number): VersionChange | undefined {
+    const { version } = this
+    if (version <= inForce) return undefined
+    const waitsFor = this.port.members().map(({ node }) => node).filter((node) => this.versionOf(node) < version)
+    const problem = this.migrationProblem
+    return { version, waitsFor, ...(problem !== undefined && { problem }) }
+  }
+}
+
+/** Starts to check a replica. Ends with the Scope. */
+export const oversee = <S, C, R>(
+  machine: Machine<S, C, R>,
+  port: Port<S>
+): Effect.Effect<Oversight<S, C, R>, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const oversight = new Oversight(machine, port, yield* Queue.sliding<Captured<S>>(1))
+    yield* Effect.forkScoped(oversight.digesting)
+    yield* Effect.forkScoped(oversight.looking)
+    return oversight
+  })

@@ -1,0 +1,108 @@
+/**
+ * The options of the node below a replica: messages apart from the protocol go to the parts of the replica, and so do
+ * the events of the protocol.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import type { NodeOptions } from "../../../node/ProtocolNode.js"
+import type { Remembering } from "../../../protocols/replication/Origin.js"
+import type { Applied } from "../../../protocols/replication/Types.js"
+import { toleratingDamage } from "../../../storage/internal/Salvage.js"
+import type { Machine } from "../../ReplicatedStateMachine.js"
+import type { Algorithm, Replicating, Settings } from "./algorithm.js"
+import type { Batch, Results } from "./batch.js"
+import type { Feed } from "./client/Feed.js"
+import { withPieces } from "./disk/messages.js"
+import type { Oversight } from "./divergence/divergenceCheck.js"
+import { Report, withReports } from "./divergence/messages.js"
+import { refuseCondemned } from "./divergence/verdict.js"
+import { withOrigin } from "./origin.js"
+import { withRepairs } from "./repair/messages.js"
+import type { Repair } from "./repair/Repair.js"
+import { withPages } from "./snapshot/pageMessages.js"
+import type { Keeping } from "./snapshot/snapshots.js"
+import type { Readiness } from "./status/Readiness.js"
+
+interface Parts<S, C, R, P extends Replicating<S, C, R>> {
+  readonly feed: Feed<C, R>
+  readonly keeping: Keeping
+  /** `undefined` if the protocol compares the states itself. */
+  readonly oversight: Oversight<S, C, R> | undefined
+  readonly readiness: Pick<Readiness, "heard">
+  readonly repair: Repair<S, C, R, P> | undefined
+  readonly onBatch: (state: P["state"]) => void
+  readonly onLifeEnd: () => void
+}
+
+export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
+  settings: Settings,
+  machine: Machine<S, C, R>,
+  algorithm: Algorithm<P>,
+  { feed, keeping, onBatch, onLifeEnd, oversight, readiness, repair }: Parts<S, C, R, P>
+): NodeOptions<Remembering<P>> => {
+  const { images, onEvent } = algorithm
+  const hosted = withOrigin(algorithm, settings)
+  const { codecs } = hosted
+  const hasPages = images !== undefined && images.threshold < Infinity
+  return {
+    ...hosted,
+    // the members of an algorithm that checks itself send no reports, but declare and send pages
+    ...(oversight === undefined && {
+      codecs: { ...codecs, message: withPages(withReports(codecs.message, 1, hasPages)) },
+      aside: (from, message) => message instanceof Report || keeping.received(from, message)
+    }),
+    ...(oversight !== undefined && {
+      codecs: {
+        ...codecs,
+        message: withRepairs(withPieces(withPages(withReports(codecs.message, machine.version ?? 1, hasPages)))),
+        onRecovery: (frames) => {
+          refuseCondemned(frames)
+          codecs.onRecovery?.(frames)
+        }
+      },
+      aside: (from, message) => {
+        if (!(message instanceof Report)) {
+          readiness.heard(message)
+          return repair?.received(from, message) === true || keeping.received(from, message)
+        }
+        oversight.received(from, message)
+        return true
+      }
+    }),
+    onOpen: (journal) =>
+      Effect.all([
+        toleratingDamage(images?.open(journal) ?? Effect.void),
+        machine.disk?.open(journal, settings.node) ?? Effect.void,
+        repair?.opened() ?? Effect.void
+      ], { discard: true }),
+    node: settings.node,
+    nodes: settings.nodes,
+    cluster: clusterOf(settings, machine),
+    channel: machine.name,
+    measuresSilence: algorithm.measuresSilence,
+    onEvent: (event) => {
+      if (!isApplied(event)) {
+        keeping.heard(event)
+        repair?.heard(event)
+        onEvent?.(event)
+      } else if (event.command.size > 0) {
+        keeping.applied(event.index, event.command)
+        feed.push(event)
+      } else oversight?.applied(event.index, event.result)
+    },
+    onBatch,
+    onLifeEnd,
+    seed: settings.seed,
+    checkpointBytes: settings.checkpointBytes,
+    restarts: settings.restarts
+  }
+}
+
+/** The name of the cluster in the data of a machine. */
+export const clusterOf = ({ cluster }: Pick<Settings, "cluster">, { name }: { readonly name: string }): string =>
+  `${cluster}/${name}`
+
+const isApplied = <C, R>(
+  event: Applied<Batch<C>, Results<R>> | { readonly _tag: string }
+): event is Applied<Batch<C>, Results<R>> => event._tag === "Applied"

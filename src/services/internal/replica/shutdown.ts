@@ -1,0 +1,133 @@
+/**
+ * The steps of a replica before its node stops. It transfers the leadership, waits for commands that it has not applied
+ * yet, and takes a snapshot. So the next start does not apply any command again, and may use other Schemas than the
+ * commands of the log.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import type { Administration, Answered, Request, TakeSnapshot } from "../../../protocols/replication/Types.js"
+import type { Imaging } from "./snapshot/writer.js"
+
+/** Sends a request to the local protocol. If the protocol refuses it, `onReply` is never called. */
+type Ask = (
+  request: Administration | TakeSnapshot | Extract<Request<never>, { readonly _tag: "Read" }>,
+  onReply: (reply: Answered<unknown> | undefined) => void
+) => "accepted" | "overloaded" | "stopped"
+
+/** The number of event loop turns that a stop waits for. */
+const lastTurns = 64
+
+/**
+ * Transfers the leadership before a stop if a successor has the whole log. It waits only for some turns of the event
+ * loop, so that a stop needs no timer. An application that can wait longer calls `transferLeadership` first.
+ */
+const handOver = (ask: Ask): Effect.Effect<void> =>
+  Effect.async((resume) => {
+    let turns = lastTurns
+    const end = () => {
+      turns = 0
+      resume(Effect.void)
+    }
+    const turn = () => {
+      if (turns-- > 0) setImmediate(turn)
+      else end()
+    }
+    if (ask({ _tag: "TransferLeadership", to: undefined }, end) === "accepted") turn()
+    else end()
+  })
+
+/**
+ * How long a stop waits for the latest commit index, how often it continues to wait because the node still applies
+ * commands, and how long it waits between two requests.
+ */
+const catchUpMillis = 250
+const catchUpRounds = 40
+const againMillis = 5
+
+/** How long a stop waits for the disk. */
+const snapshotMillis = 10_000
+
+/**
+ * Waits until `end` is called, but at most some milliseconds of the real clock, because a stop must also end on virtual
+ * time.
+ */
+const within = (millis: number, begin: (end: () => void) => void): Effect.Effect<void> =>
+  Effect.async((resume) => {
+    const end = () => {
+      clearTimeout(timer)
+      resume(Effect.void)
+    }
+    const timer = setTimeout(end, millis)
+    begin(end)
+  })
+
+/**
+ * Waits until the node has applied every acknowledged command. Returns false if that takes too long. A node that has
+ * just transferred its leadership thereby helps its successor to commit, which may need it for a majority.
+ */
+const catchUp = (ask: Ask): Effect.Effect<boolean> =>
+  Effect.suspend(() => {
+    let isOver = false
+    let isDone = false
+    const waiting = within(catchUpMillis, (end) => {
+      const again = () => {
+        if (isOver) return
+        const isAsked = ask({ _tag: "Read" }, (reply) => {
+          isDone ||= reply?._tag === "Readable"
+          if (reply === undefined || isDone) end()
+          else setTimeout(again, againMillis)
+        })
+        if (isAsked !== "accepted") end()
+      }
+      again()
+    })
+    return Effect.map(waiting, () => {
+      isOver = true
+      return isDone
+    })
+  })
+
+/** Waits for as long as the node applies commands, which it does in parts. */
+const catchUpFully = (ask: Ask, applied: () => number): Effect.Effect<void> =>
+  Effect.gen(function*() {
+    for (let round = 0; round < catchUpRounds; round++) {
+      const before = applied()
+      if ((yield* catchUp(ask)) || applied() === before) return
+    }
+  })
+
+/** Takes a snapshot of everything that was applied, unless the latest one contains all commands. */
+const takeSnapshot = (
+  ask: Ask,
+  imaging: Pick<Imaging<never, never, unknown>, "hurry" | "isComplete">
+): Effect.Effect<void> =>
+  Effect.suspend(() =>
+    imaging.isComplete ? Effect.void : within(snapshotMillis, (end) => {
+      imaging.hurry(end)
+      const isAsked = ask({ _tag: "TakeSnapshot" }, (reply) => {
+        if (reply?._tag !== "SnapshotAwaited") end()
+      })
+      if (isAsked !== "accepted") end()
+    })
+  )
+
+/** The functions of its node that a stop uses. */
+interface Leaving {
+  readonly ask: Ask
+  readonly leads: () => boolean
+  /** Whether there are commands that the node has not applied. */
+  readonly isBehind: () => boolean
+  /** The index of the last command that it has applied. */
+  readonly applied: () => number
+  readonly imaging: Pick<Imaging<never, never, unknown>, "hurry" | "isComplete">
+}
+
+/** All steps of a replica before its node stops, in this order. */
+export const leave = ({ applied, ask, imaging, isBehind, leads }: Leaving): Effect.Effect<void> =>
+  Effect.gen(function*() {
+    const hasLed = leads()
+    if (hasLed) yield* handOver(ask)
+    if (isBehind() || (hasLed && !leads())) yield* catchUpFully(ask, applied)
+    yield* takeSnapshot(ask, imaging)
+  })

@@ -1,0 +1,173 @@
+/**
+ * Makes the images of a replica's snapshots when its protocol requests them.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as FiberHandle from "effect/FiberHandle"
+import * as Metric from "effect/Metric"
+import * as MetricBoundaries from "effect/MetricBoundaries"
+import * as Runtime from "effect/Runtime"
+import type * as Scope from "effect/Scope"
+import { assertUnchecked, misfitIn } from "../../../../codec/conformance/conformance.js"
+import { nothing } from "../../../../codec/conformance/Walk.js"
+import { CodecError } from "../../../../network/Codec.js"
+import type { Image, SnapshotMade, SnapshotReply, TakeSnapshot } from "../../../../protocols/replication/Types.js"
+import { StorageClosed } from "../../../../storage/StorageError.js"
+import type { Machine } from "../../../StateMachine.js"
+import type { CheckpointDigests } from "../algorithms/checkpointDigests.js"
+import type { Results } from "../batch.js"
+import type { Versioned } from "../batchMachine.js"
+import { imageCodec } from "../batchMachine.js"
+import type { Layout } from "../upgrade/schemaReader.js"
+import { warningOf } from "../values/Warnings.js"
+import type { Made, PagedImages } from "./pagedImages.js"
+import type { StateSize } from "./StateSize.js"
+import * as Imaging from "./writer.js"
+
+const times = Metric.histogram(
+  "synod_snapshot_seconds",
+  MetricBoundaries.exponential({ start: 0.001, factor: 4, count: 12 }),
+  "From the request for a snapshot until it is durable."
+).register()
+
+/** An image is late if this part of the state was applied since it was requested. A restart applies it again. */
+const latePart = 0.25
+
+/** An image is behind when `latePart` of the state was applied since its request, within these limits. */
+const [leastBehindBytes, mostBehindBytes] = [16 * 1024 * 1024, 64 * 1024 * 1024]
+
+/** The pause before an image is tried again. It is also at least `retryRarity` times as long as the last attempt. */
+const retryMillis = 1_000
+const retryRarity = 10
+
+/** A state without an encoding. An unchecked command has produced it. */
+class Unstorable extends TypeError {}
+
+/** Explains an error of an image, if the state is its cause. */
+const unstorable = <S, C, R>({ disk, state }: Machine<S, C, R>, value: S, cause: unknown): unknown => {
+  const isOfValue = cause instanceof CodecError || cause instanceof TypeError || cause instanceof RangeError
+  if (!isOfValue || disk !== undefined) return cause
+  return new Unstorable(
+    `the state cannot be encoded (${misfitIn(state, value, nothing) ?? cause.message}); propose a command that ` +
+      "repairs it, or start the nodes with a Schema that has this value",
+    { cause }
+  )
+}
+
+/** The functions of its replica that the images need. */
+export interface Host {
+  readonly request: (
+    made: SnapshotMade | TakeSnapshot,
+    onReply: (reply: SnapshotReply | { readonly _tag: string } | undefined) => void
+  ) => "accepted" | "overloaded" | "stopped"
+  readonly crash: (defect: unknown) => void
+  /** Called when the protocol has answered the image up to an index. */
+  readonly answered: (index: number, isKept: boolean) => void
+  /** Whether every member supports snapshots in pages. */
+  readonly mayPage: () => boolean
+  readonly now: () => number
+}
+
+/** An image, with its digest if the members prove their states to each other. */
+interface Digested extends Made {
+  readonly digest?: string
+}
+
+/** `digests` is set if the members prove their states to each other. */
+export const make = <S, C, R>(
+  machine: Machine<S, C, R>,
+  layout: Layout,
+  images: PagedImages,
+  size: StateSize,
+  { answered, crash, mayPage, now, request }: Host,
+  digests?: CheckpointDigests<Versioned<S>, Results<R>>
+): Effect.Effect<Imaging.Imaging<Versioned<S>, Results<R>, Digested>, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const runtime = yield* Effect.runtime<never>()
+    // replicas with equal states need equal images, also if the data of one of them have had more Schemas
+    const codec = imageCodec(machine, digests === undefined ? layout : undefined)
+    let measured = size.due("Snapshot")
+    let dueAt = now()
+    let bytesAtDue = size.appliedBytes
+    const { disk } = machine
+    /** Set while the protocol waits for an image that cannot be made. */
+    let stall: { readonly bytes: number; readonly until: number } | undefined
+    function* encoded(image: Image<Versioned<S>, Results<R>>): Imaging.Making<Made> {
+      try {
+        if (disk === undefined) assertUnchecked(machine.state, image.state.state)
+        return yield* images.make(codec, image, layout.text, { expected: size.bytes, isAllowed: mayPage })
+      } catch (error) {
+        throw unstorable(machine, image.state.state, error)
+      }
+    }
+    /** Asks for the snapshot of a later state, which a command may have repaired. */
+    const retrying = Effect.whileLoop({
+      while: () => stall !== undefined,
+      body: () => Effect.sleep(retryMillis),
+      step: () => {
+        if (stall === undefined || size.appliedBytes === stall.bytes || now() < stall.until) return
+        request({ _tag: "TakeSnapshot" }, () => {})
+      }
+    })
+    const retry = yield* FiberHandle.makeRuntime<never>()
+    function* making(image: Image<Versioned<S>, Results<R>>): Imaging.Making<Digested> {
+      stall = undefined
+      measured = size.due("Snapshot")
+      dueAt = now()
+      bytesAtDue = size.appliedBytes
+      if (disk !== undefined) yield disk.flush // the image refers to the state
+      const made = yield* encoded(image)
+      if (digests === undefined) return made
+      let digest: string | undefined
+      try {
+        return { ...made, digest: digest = yield* digests.ofDue(image, made.data) }
+      } finally {
+        if (digest === undefined) made.release()
+      }
+    }
+    const isPast = (bytes: number): boolean => size.appliedBytes - bytesAtDue > bytes
+    const lateBytes = (): number => Math.min(size.bytes * latePart, mostBehindBytes)
+    return yield* Imaging.make(making, {
+      ask: (index, made, onReply) => {
+        const { data, digest } = made
+        const verdict = request({ _tag: "SnapshotMade", index, data, ...(digest && { digest }) }, (reply) => {
+          onReply()
+          answered(index, reply?._tag === "SnapshotKept")
+          if (reply?._tag !== "SnapshotKept") return made.release()
+          times.unsafeUpdate((now() - dueAt) / 1_000, [])
+          Runtime.runFork(runtime)(
+            Effect.catchAll(Effect.zipRight(images.kept(made), disk?.kept(index) ?? Effect.void), (error) =>
+              Effect.sync(() => {
+                if (error._tag !== "StorageClosed") {
+                  crash(error)
+                }
+              }))
+          )
+        })
+        if (verdict === "accepted") {
+          measured(made.size)
+        }
+        return verdict
+      },
+      // the members that prove their states wait for the image
+      isLate: () =>
+        digests !== undefined || isPast(lateBytes()),
+      isBehind: () =>
+        isPast(Math.max(lateBytes(), leastBehindBytes)),
+      drop: (made) => made.release(),
+      fail: (error) => {
+        // the log still has the commands; members that prove their states cannot continue without the image
+        if (error instanceof Unstorable && digests === undefined) {
+          warningOf(machine)(error.message, () => "no snapshot is taken")
+          stall = { bytes: bytesAtDue, until: now() + retryRarity * (now() - dueAt) }
+          return void retry(retrying)
+        }
+        // the storage is closed, so this image is no longer needed
+        if (!(error instanceof StorageClosed)) {
+          crash(error)
+        }
+      },
+      now
+    })
+  })

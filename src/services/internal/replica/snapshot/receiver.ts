@@ -1,0 +1,213 @@
+/**
+ * How a replica handles the snapshots of other nodes: it fetches the missing pages, restores the image, and reports its
+ * progress.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Predicate from "effect/Predicate"
+import * as Runtime from "effect/Runtime"
+import type * as Scope from "effect/Scope"
+import type { NodeId } from "../../../../core/NodeId.js"
+import { PageLost } from "../../../../core/Pages.js"
+import { Reader } from "../../../../network/Codec.js"
+import type { Endpoint } from "../../../../network/Network.js"
+import { renewed } from "../../../../protocols/replication/Images.js"
+import type { Image, SnapshotArrived, SnapshotLost, SnapshotRestored } from "../../../../protocols/replication/Types.js"
+import { StorageClosed, StorageFailed } from "../../../../storage/StorageError.js"
+import type { CatchUp } from "../../../ReplicaStatus.js"
+import type { Machine } from "../../../StateMachine.js"
+import type { CheckpointDigests } from "../algorithms/checkpointDigests.js"
+import type { Results } from "../batch.js"
+import type { Versioned } from "../batchMachine.js"
+import { batched, imageCodec } from "../batchMachine.js"
+import { knowsPages } from "../divergence/messages.js"
+import type { Limits } from "../limits.js"
+import type { Layout } from "../upgrade/schemaReader.js"
+import type { PagedImages } from "./pagedImages.js"
+import type { Reference } from "./pagedImages.js"
+import { readReference, sizeOf } from "./pagedImages.js"
+import * as Exchange from "./pageExchange.js"
+import type { Restored } from "./restore.js"
+import * as Restoring from "./restore.js"
+import type { StateSize } from "./StateSize.js"
+import { assertSameStore, OtherStore } from "./storeKind.js"
+import { TransferFailure } from "./TransferFailure.js"
+import type { Making } from "./writer.js"
+
+/** The functions of its replica that arriving snapshots need. */
+export interface Host<S, R> {
+  readonly request: (
+    answer: SnapshotRestored<Versioned<S>, Results<R>> | SnapshotLost,
+    onReply: (reply: { readonly _tag: string } | undefined) => void
+  ) => "accepted" | "overloaded" | "stopped"
+  readonly crash: (defect: unknown) => void
+  readonly links: () => Pick<Endpoint<never>, "peer" | "reachable" | "send"> | undefined
+  readonly members: () => ReadonlyArray<{ readonly node: NodeId }>
+  readonly limits: Pick<Limits, "resultBytes" | "snapshotBytes">
+  readonly tell: (text: string) => void
+  readonly warn: (text: string) => void
+  readonly now: () => number
+}
+
+export interface Arrivals {
+  /** Called for each event of the protocol. */
+  readonly heard: (event: { readonly _tag: string }) => void
+  /** Called after each batch of steps with the index of the snapshot for which the protocol waits. */
+  readonly see: (index: number | undefined, applied: number) => void
+  /** Called when a lifetime of the node has ended. */
+  readonly forget: () => void
+  /** Takes a message of another member. Returns false if it is not about pages. */
+  readonly received: (from: NodeId, message: unknown) => boolean
+  /** Set while the node receives a large state. */
+  readonly progress: () => CatchUp | undefined
+}
+
+/** `digests` is set if the members prove their states to each other. Then each of them may send an invalid image. */
+export const make = <S, C, R>(
+  machine: Machine<S, C, R>,
+  layout: Layout,
+  images: PagedImages,
+  size: StateSize,
+  { crash, limits, links, members, now, request, tell, warn }: Host<S, R>,
+  digests?: CheckpointDigests<Versioned<S>, Results<R>>
+): Effect.Effect<Arrivals, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const runtime = yield* Effect.runtime<never>()
+    const exchange = yield* Exchange.make({
+      pages: () => images.pages,
+      // messages about pages are not in the type of the endpoint, see `withPages`
+      send: (to, message) => links()?.send(to, message as never),
+      // the sender has pages, and need not be a known member: a new node learns the members from this snapshot
+      members: (from) =>
+        [from, ...members().map(({ node }) => node).filter((id) => id !== from && knowsPages(links(), id))]
+          .filter((id) => links()?.reachable(id) === true),
+      messageBytes: limits.resultBytes,
+      tell,
+      now
+    })
+    const { disk } = machine
+    disk?.connect(links, limits.resultBytes)
+    const failure = new TransferFailure(warn, now)
+    const restoring = yield* Restoring.make<Versioned<S>, Results<R>>({
+      restore: restorerOf(machine, layout, images, exchange, digests, warn),
+      // Without a reply the node has crashed, and its journal may name the state. So the state is not released.
+      ask: (answer, onReply) => request(answer, (reply) => reply && onReply(reply._tag === "SnapshotKept")),
+      kept: (restored) => {
+        size.begin(restored.size)
+        failure.end()
+        const cleaned = disk?.installed(restored.image.state.state) ?? Effect.void
+        Runtime.runFork(runtime)(Effect.catchAll(Effect.zipRight(images.kept(restored), cleaned), (error) =>
+          Effect.sync(() => {
+            if (error._tag !== "StorageClosed") crash(error)
+          })))
+      },
+      isLoss: (error) =>
+        error instanceof PageLost || error instanceof OtherStore || (digests !== undefined && !isOfStorage(error)),
+      lost: ({ data, from }, error) =>
+        failure.failed(from, sizeOrLength(data), error instanceof Error ? error.message : String(error)),
+      fail: crash,
+      now
+    })
+    return {
+      heard: (event) =>
+        restoring.heard(event),
+      see: (index, applied) => {
+        restoring.see(index)
+        failure.see(applied)
+      },
+      forget: () => {
+        restoring.forget()
+        disk?.forget()
+      },
+      received: (from, message) => {
+        if (isChunk(message) && message.size > limits.snapshotBytes) { // the protocol drops it
+          const limit = `this node accepts ${limits.snapshotBytes} (maxCheckpointBytes of the storage)`
+          failure.failed(from, message.size, `the snapshot has ${message.size} bytes, and ${limit}`)
+        }
+        return exchange.received(from, message) || disk?.received(from, message) === true
+      },
+      progress: () => failure.status(exchange.progress ?? disk?.progress())
+    }
+  })
+
+/** The time before the snapshot of another kind of store is refused. */
+const refusalMillis = 500
+
+/** Returns the steps that fetch and read the image of a snapshot. */
+const restorerOf = <S, C, R>(
+  machine: Machine<S, C, R>,
+  layout: Layout,
+  images: PagedImages,
+  exchange: Exchange.PageExchange,
+  digests: CheckpointDigests<Versioned<S>, Results<R>> | undefined,
+  warn: (text: string) => void
+) => {
+  const codec = imageCodec(machine, digests === undefined ? layout : undefined)
+  const pagedImageOf = (reference: Reference): Image<Versioned<S>, Results<R>> =>
+    digests === undefined
+      ? layout.imageOf(images, reference) as Image<Versioned<S>, Results<R>> // the layout is that of this machine
+      : images.imageOf<Image<Versioned<S>, Results<R>>>(reference, (_, decode) => decode(codec)).image
+  const { disk } = machine
+  function* restore(
+    { data, from, index, layout: text }: SnapshotArrived
+  ): Making<Restored<Versioned<S>, Results<R>>> {
+    try {
+      assertSameStore(machine, data)
+    } catch (error) {
+      yield Effect.sleep(refusalMillis) // the sender begins again at once
+      throw error
+    }
+    const reference = readReference(data)
+    if (reference === undefined) {
+      const own = renewed(layout, data, text, index)
+      yield
+      const image = yield* codec.decodeSteps(new Reader(own))
+      if (disk === undefined) return { data: own, image, size: own.length, release: () => {} }
+      const { release, state } = yield* disk.receive(image.state.state, from, index)
+      if (disk.isUnverified(state)) warn(unverifiedCopy(from))
+      const received = { ...image, state: { ...image.state, state } }
+      const renamed = batched(machine, undefined, layout).encode(received)
+      return { data: renamed, image: received, size: renamed.length, release }
+    }
+    const { pages } = images
+    const { root, size } = reference
+    if (pages === undefined) throw new PageLost(root, "the storage has no pages")
+    const release = pages.hold()
+    let isRestored = false
+    try {
+      yield exchange.fetch(pages, { root, size, from, most: digests?.maxImageBytes })
+      // equal pages are sent once, and may still make a state that no memory can hold
+      if (digests !== undefined && pages.sizeOf(root) > digests.maxImageBytes) throw new PageLost(root, "too large")
+      const image = pagedImageOf(reference)
+      isRestored = true
+      return { data, image, size, release }
+    } finally {
+      if (!isRestored) release()
+    }
+  }
+  return function*(event: SnapshotArrived): Making<Restored<Versioned<S>, Results<R>>> {
+    const restored = yield* restore(event)
+    if (digests === undefined || event.digest === undefined) return restored
+    let digest: string | undefined
+    try {
+      return { ...restored, digest: digest = yield* digests.ofRestored(restored.image, restored.data, event.digest) }
+    } finally {
+      if (digest === undefined) restored.release()
+    }
+  }
+}
+
+const unverifiedCopy = (from: NodeId): string =>
+  `its copy of the state of ${from} is unverified, because release 0.2.0 has kept these rows without checksums; ` +
+  "it outvotes no member until a comparison of upgraded members has confirmed it"
+
+/** Whether a message is a part of a snapshot of Raft or Multi-Paxos. */
+const isChunk = (message: unknown): message is { readonly size: number } =>
+  Predicate.isTagged(message, "SnapshotChunk") || Predicate.isTagged(message, "Image")
+
+/** A faulty member may send a reference that cannot be read. */
+const sizeOrLength = (data: Uint8Array): number => Either.getOrElse(Either.try(() => sizeOf(data)), () => data.length)
+
+const isOfStorage = (error: unknown): boolean => error instanceof StorageClosed || error instanceof StorageFailed

@@ -1,0 +1,184 @@
+/**
+ * The calls of a replica whose program may have changed. They wait while converted values have no snapshot, because a
+ * crash could still take these back. Before a migration, they see only the types of the running code.
+ *
+ * @internal
+ */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Exit from "effect/Exit"
+import type * as Scope from "effect/Scope"
+import { PageLost } from "../../../../core/Pages.js"
+import { encodeSync, Reader } from "../../../../network/Codec.js"
+import type { ProposeOptions, ReadLevel, Replica, Status } from "../../../ReplicatedStateMachine.js"
+import { Unavailable } from "../../../ReplicatedStateMachine.js"
+import type { Machine } from "../../../StateMachine.js"
+import type { Settings } from "../algorithm.js"
+import type { Versioned } from "../batchMachine.js"
+import { copier } from "../values/copies.js"
+import { HeldCalls } from "./HeldCalls.js"
+import { converted } from "./migration.js"
+import { describe, lossOf } from "./otherSchema.js"
+import { stageAt, stagesOf } from "./stages.js"
+
+/** The functions of its replica that it uses. */
+export interface Port<S> {
+  /** Whether converted values wait for their snapshot. */
+  readonly isSaving: () => boolean
+  readonly host: { readonly state: () => { readonly machine: Versioned<S> } | undefined }
+  readonly status: () => Status
+  readonly now: () => number
+}
+
+/** Calls that the earlier machine could serve wait for a migration that is due, but at most for this time. */
+const dueMillis = 3_000
+
+/** Why calls wait. `undefined` if they do not. */
+interface Obstacles<C> {
+  readonly ofCommand: (command: C) => Unavailable | undefined
+  readonly ofRead: (level: ReadLevel | undefined) => Unavailable | undefined
+}
+
+const isLocal = (level: ReadLevel | undefined): boolean => level === "stale" || level === "sequential"
+
+export const guarded = <S, C, R>(
+  replica: Replica<S, C, R>,
+  machine: Machine<S, C, R>,
+  settings: Pick<Settings, "maxPending" | "timeout">,
+  port: Port<S>
+): Effect.Effect<Replica<S, C, R>, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const { migration } = machine
+    if (machine.isInitialFixed === true && migration === undefined) return replica // Synod or a disk has its state
+    const held = new HeldCalls(yield* Effect.runtime<never>(), port.now, settings.maxPending)
+    yield* Effect.addFinalizer(() => Effect.sync(() => held.stop()))
+    const noLeader = new Unavailable({ reason: "NoLeader" })
+    const migrating = migration && obstaclesOfMigration(machine, port)
+    const saving = () => port.isSaving() ? noLeader : undefined
+    return holding(migration === undefined ? replica : converting(replica, machine, port), held, settings.timeout, {
+      copyOf: copier(machine.command),
+      ofCommand: (command) => saving() ?? migrating?.ofCommand(command),
+      ofRead: (level) => (isLocal(level) ? undefined : saving()) ?? migrating?.ofRead(level)
+    })
+  })
+
+/** A read before the migration gets a converted copy of the state. */
+const converting = <S, C, R>(
+  replica: Replica<S, C, R>,
+  machine: Machine<S, C, R>,
+  { host }: Port<S>
+): Replica<S, C, R> => {
+  const latest = (state: S, revision: number): Exit.Exit<S, Unavailable> => {
+    const version = host.state()?.machine.version ?? Infinity
+    if (stageAt(machine, version) === undefined) return Exit.succeed(state)
+    const refusal = (detail: string) => Exit.fail(new Unavailable({ reason: "Unsupported", detail }))
+    if (machine.disk !== undefined) return refusal("the node has restarted, and its data are not migrated yet")
+    try {
+      return Exit.succeed(converted(machine, { state, revision, version }, machine.version ?? 1))
+    } catch (error) {
+      if (error instanceof PageLost) throw error // the read waits for the repair
+      return refusal(`the migration has not run, and fails for the present state: ${String(error)}`)
+    }
+  }
+  const reading = <A>(f: (state: S, revision: number) => A) => (state: S, revision: number) => {
+    const found = latest(state, revision)
+    return Exit.isSuccess(found) ? Exit.succeed(f(found.value, revision)) : Exit.failCause(found.cause)
+  }
+  return {
+    ...replica,
+    read: (f, options) => Effect.flatten(replica.read(reading(f), options)),
+    unsafeRead: (f, onDone, level, timeoutMillis) =>
+      replica.unsafeRead(reading(f), (outcome) => onDone(Exit.flatten(outcome)), level, timeoutMillis)
+  }
+}
+
+const obstaclesOfMigration = <S, C, R>(machine: Machine<S, C, R>, { host, now, status }: Port<S>): Obstacles<C> => {
+  const losses = stagesOf(machine).map(({ command, machine: earlier, until }) => ({
+    until,
+    lossOf: command === undefined
+      ? lossOf(machine.command, describe(earlier.command))
+      : () => "the migration converts commands"
+  }))
+  const noLeader = new Unavailable({ reason: "NoLeader" })
+  let dueSince: number | undefined
+  /** Returns why a call waits. `need` says why the earlier machine cannot serve it. */
+  const obstacleOf = (need: (version: number) => string | undefined, mayWait: boolean): Unavailable | undefined => {
+    const version = host.state()?.machine.version
+    if (version !== undefined && stageAt(machine, version) === undefined) return undefined
+    const { leader, role, versionChange } = status()
+    if (role === "stopped") return undefined // the replica reports it
+    if (version === undefined || versionChange === undefined) return noLeader
+    const { problem, waitsFor: nodes } = versionChange
+    const reason = need(version)
+    if (leader === undefined) return mayWait || reason !== undefined ? noLeader : undefined
+    dueSince = nodes.length === 0 && problem === undefined ? dueSince ?? now() : undefined
+    if (reason === undefined && !(mayWait && dueSince !== undefined && now() - dueSince < dueMillis)) return undefined
+    const cause = nodes.length > 0
+      ? `it waits for ${nodes.join(", ")} to know that version`
+      : problem ?? "see the log of the leader"
+    const detail = `the migration to version ${versionChange.version} has not run: ${cause}${
+      reason ? `; ${reason}` : ""
+    }`
+    return new Unavailable({ reason: "Unsupported", nodes, detail })
+  }
+  const commandNeeds = (command: C) => (version: number) => {
+    const bytes = Either.try(() => encodeSync(machine.command, command))
+    if (Either.isLeft(bytes)) return undefined // the replica reports it
+    return losses.map((one) => version < one.until ? one.lossOf?.(new Reader(bytes.right)) : undefined).find(Boolean)
+  }
+  return {
+    ofCommand: (command) => obstacleOf(commandNeeds(command), true),
+    ofRead: (level) => obstacleOf(() => machine.disk && "the data on disk have their earlier form", !isLocal(level))
+  }
+}
+
+const holding = <S, C, R>(
+  replica: Replica<S, C, R>,
+  held: HeldCalls,
+  defaultMillis: number,
+  { copyOf, ofCommand, ofRead }: Obstacles<C> & { readonly copyOf: (command: C) => C }
+): Replica<S, C, R> => {
+  /** Succeeds with the time that is left when the obstacle is gone. */
+  const passed = (obstacle: () => Unavailable | undefined, { timeout = defaultMillis }: ProposeOptions = {}) =>
+    Effect.async<number, Unavailable>((resume) =>
+      held.submit(
+        { obstacle, run: (left) => resume(Effect.succeed(left)), fail: (error) => resume(Effect.fail(error)) },
+        Duration.toMillis(timeout)
+      )
+    )
+  return {
+    ...replica,
+    propose: (given, options) =>
+      Effect.suspend(() => {
+        if (ofCommand(given) === undefined) return replica.propose(given, options)
+        const command = copyOf(given) // the caller may change its object meanwhile
+        const waiting = passed(() => ofCommand(command), options)
+        return Effect.flatMap(waiting, (timeout) => replica.propose(command, { ...options, timeout }))
+      }),
+    read: (f, options) =>
+      Effect.suspend(() =>
+        ofRead(options?.level) === undefined
+          ? replica.read(f, options)
+          : Effect.flatMap(
+            passed(() => ofRead(options?.level), options),
+            (timeout) => replica.read(f, { ...options, timeout })
+          )
+      ),
+    unsafePropose: (given, onDone, timeoutMillis = defaultMillis) => {
+      if (ofCommand(given) === undefined) return replica.unsafePropose(given, onDone, timeoutMillis)
+      const command = copyOf(given)
+      held.submit({
+        obstacle: () => ofCommand(command),
+        run: (left) => replica.unsafePropose(command, onDone, left),
+        fail: (error) => onDone(Exit.fail(error))
+      }, timeoutMillis)
+    },
+    unsafeRead: (f, onDone, level, timeoutMillis = defaultMillis) =>
+      ofRead(level) === undefined ? replica.unsafeRead(f, onDone, level, timeoutMillis) : held.submit({
+        obstacle: () => ofRead(level),
+        run: (left) => replica.unsafeRead(f, onDone, level, left),
+        fail: (error) => onDone(Exit.fail(error))
+      }, timeoutMillis)
+  }
+}

@@ -1,0 +1,50 @@
+/**
+ * The Schemas that data have had, the oldest first. They decide which of two Schemas is the later one, and so whether a
+ * part that one of them lacks was removed or does not exist yet.
+ *
+ * The journal contains them in its origin (`../origin.ts`). Images of snapshots bring them to nodes that join later. They
+ * are at the end of the image, where releases that do not know them do not read.
+ *
+ * @internal
+ */
+import type { Codec } from "../../../../network/Codec.js"
+
+/** The Schemas that a node knows. Each text describes the Schemas of a machine. */
+export interface Chronicle {
+  readonly texts: ReadonlyArray<string>
+  /** Adds the Schemas that other data have had. */
+  readonly learn: (texts: ReadonlyArray<string>) => void
+}
+
+/** Merges both lists into one order. A text that only `others` has follows the text before it there, or comes first. */
+export const merged = (own: ReadonlyArray<string>, others: ReadonlyArray<string>): ReadonlyArray<string> => {
+  const all = [...own]
+  let at = 0
+  for (const text of others) {
+    const found = all.indexOf(text)
+    if (found >= 0) at = Math.max(at, found + 1)
+    else all.splice(at++, 0, text)
+  }
+  return all
+}
+
+/** The kind of the addition to an image. The next kind gets another number. */
+const CHRONICLE = 1
+
+/** Writes nothing if the data have had only one Schema. The chronicle learns what the codec reads. */
+export const chronicleCodec = (chronicle: Chronicle | undefined): Codec<Chronicle | undefined> => ({
+  encode: (_, writer) => {
+    const { texts } = chronicle ?? { texts: [] }
+    if (texts.length < 2) return
+    writer.u8(CHRONICLE)
+    writer.varint(texts.length)
+    for (const text of texts) writer.string(text)
+  },
+  decode: (reader) => {
+    if (chronicle === undefined || reader.remaining === 0 || reader.u8() !== CHRONICLE) return chronicle
+    const texts: Array<string> = []
+    for (let count = reader.count(); count > 0; count--) texts.push(reader.string())
+    chronicle.learn(texts)
+    return chronicle
+  }
+})

@@ -1,0 +1,569 @@
+/**
+ * Reads values of a machine that nodes with other Schemas wrote: in the journal of this node, which contains its
+ * Schemas (`../origin.ts`), in the messages of other nodes, which declare their Schemas when they connect, and in batches
+ * that contain their own Schemas.
+ *
+ * Commands remain as they were written, and are read when they are applied. A command is read whole or refused: a
+ * replica that skipped a part which the others execute would get another state. A state loses the parts that a later
+ * Schema has removed.
+ *
+ * @internal
+ */
+import * as Either from "effect/Either"
+import type { Codec } from "../../../../network/Codec.js"
+import { CodecError, Reader } from "../../../../network/Codec.js"
+import { shortened } from "../../../../network/internal/channels/declarations.js"
+import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
+import type { Machine } from "../../../ReplicatedStateMachine.js"
+import type { Batch, Foreign, Results } from "../batch.js"
+import { batchCodec, commandsOf, executable, resultsCodec } from "../batch.js"
+import type { Versioned } from "../batchMachine.js"
+import { batched, headCodec, imageCodec } from "../batchMachine.js"
+import { schemasIn } from "../divergence/messages.js"
+import type { Logged } from "../recovery.js"
+import { advising, lastForeign, withReadableLog } from "../recovery.js"
+import type { Decode, PagedImages, ReadUnder, Reference } from "../snapshot/pagedImages.js"
+import { isReference } from "../snapshot/pagedImages.js"
+import type { StateSize } from "../snapshot/StateSize.js"
+import { InitialState } from "./InitialState.js"
+import {
+  describe,
+  fillerOf,
+  isConverted,
+  isForeign,
+  isSameDescription,
+  isSameLayout,
+  isSameMeaning,
+  lacking,
+  lossOf,
+  readerOf,
+  resultReaderOf,
+  unsafety
+} from "./otherSchema.js"
+import type { Unsaved } from "./PromptSnapshot.js"
+import type { Chronicle } from "./schemaHistory.js"
+import { merged } from "./schemaHistory.js"
+import { applyOfStages, commandReaderOf, versionCodec } from "./stagedCodecs.js"
+import { machineAt, stagesOf } from "./stages.js"
+
+/** What the journal of a node needs to know about the Schemas of its values. */
+export interface Layout extends Chronicle {
+  /** The descriptions of the machine's Schemas, as text. */
+  readonly text: string
+  /** The descriptions before the last start, if they were different. */
+  readonly previous: string | undefined
+  /**
+   * The following records were written under this text. If it is `undefined`, they are read under the current Schemas.
+   * `known` contains the texts that these data have had, in the order of their first use.
+   */
+  readonly follows: (text: string | undefined, known?: ReadonlyArray<string>) => void
+  /**
+   * What a command of this node would lose at a node that declares this text, as a sentence. `undefined` if nothing is
+   * lost.
+   */
+  readonly lossAt: (declaration: string) => Loss | undefined
+  /** Reads an image from its pages. */
+  readonly imageOf: (images: PagedImages, reference: Reference) => unknown
+  /** Returns the image of another node, which declared this text, in the layout of this node. */
+  readonly renewed: (data: Uint8Array, declaration: string, index: number) => Uint8Array
+  /** Whether these data contain values of other Schemas, or may contain them because of other nodes. */
+  readonly isMixed: boolean
+  /** Whether the Schemas are still the first ones of these data. */
+  readonly isFirst: boolean
+  /** The record of the initial state, which is stored with a text. */
+  readonly initial: Pick<InitialState<unknown>, "isMissing" | "note" | "problem" | "reset" | "stored">
+  /** Returns why the state needs a snapshot, once for each time that it was read. */
+  readonly takeUnsaved: () => Unsaved | undefined
+  /** Requests a snapshot if this node fills or removes parts of the commands that were written under a text. */
+  readonly noteConversion: (text: string) => void
+}
+
+type ImageOf<S, R> = Image<Versioned<S>, Results<R>>
+
+/** Reads one command. */
+export type Loss = (command: Reader) => string | undefined
+
+/**
+ * The descriptions of a machine's Schemas, each as text. Null for a codec that was written by hand and has no format.
+ */
+interface Descriptions {
+  readonly command: string | null
+  readonly result: string | null
+  /** The state before the first migration. */
+  readonly state: string | null
+  /** The state after each migration, with the version that it begins. */
+  readonly migrations: ReadonlyArray<readonly [version: number, state: string | null]>
+}
+
+type Name = "command" | "result" | "state"
+
+/** The commands, or the state while a version is in force. */
+type Part = "command" | number
+
+const partOf = ({ command, migrations, state }: Descriptions, part: Part): string | null => {
+  if (part === "command") return command
+  const last = migrations.findLast(([version]) => version <= part)
+  return last === undefined ? state : last[1]
+}
+
+/** How a machine reads values of other Schemas. */
+interface Reading<C, R> {
+  /** `undefined` if the machine's own codec reads them. */
+  readonly command: Foreign<C> | undefined
+  readonly result: Codec<R>
+}
+
+/** The prefix for the mark of a Schema that is older than that of the node that wrote the mark. */
+const older = "-"
+
+/** Maximum number of remembered Schemas. Each was in use at some time of a rolling upgrade. */
+const maxKnown = 64
+
+export class Written<S, C, R> implements Layout {
+  readonly text: string
+  readonly initial: InitialState<S>
+  private readonly own: Descriptions
+  private unsaved: Unsaved | undefined
+  /** The Schemas that these data have had, the oldest first. */
+  private history: ReadonlyArray<Descriptions> = []
+  /** The Schemas of the journal, as far as it is read. `undefined` for the Schemas of this node. */
+  previous: string | undefined
+  /**
+   * For the data of a snapshot in the journal: the Schemas under which it was written, if they differ from the current
+   * ones.
+   */
+  private readonly images = new WeakMap<Uint8Array, string>()
+  private readonly readings = new Map<string, Reading<C, R>>()
+  private readonly commands = new Map<string, Foreign<C> | undefined>()
+  private readonly losses = new Map<string, Loss | undefined>()
+
+  /** `isSigned` means that signatures and digests cover the bytes, so they must not change. */
+  constructor(private readonly machine: Machine<S, C, R>, private readonly isSigned = false) {
+    const { initial, state } = machineAt(machine, 1)
+    this.own = {
+      command: describe(machine.command),
+      result: describe(machine.result),
+      state: describe(state),
+      migrations: stagesOf(machine).map(({ next, until }) => [until, describe(next.state)])
+    }
+    this.text = textOf(this.own)
+    const first = { state: { state: initial, revision: 0, version: 1 }, sessions: [] }
+    this.initial = new InitialState({
+      state: initial,
+      text: this.text,
+      encode: () => batched(machine).encode(first),
+      read: (data, text) => this.readUnder(text, (codec) => codec.decode(new Reader(data))).state.state,
+      hasLayout: (text) => isSameDescription(this.completed(text, 1), this.own.state)
+    }, machine.isInitialFixed === true)
+  }
+
+  takeUnsaved(): Unsaved | undefined {
+    const { unsaved } = this
+    this.unsaved = undefined
+    return unsaved
+  }
+
+  noteConversion(text: string): void {
+    if (isConverted(parse(text).command, this.machine.command)) this.converted(0)
+  }
+
+  private converted(index: number): void {
+    this.unsaved = { reason: "Converted", index: Math.max(index, this.unsaved?.index ?? 0) }
+  }
+
+  /**
+   * The machine that the protocol runs. It begins with the initial state that the data have recorded. `images` is set
+   * if snapshots may be in pages.
+   */
+  executor(size: StateSize, images?: PagedImages): StateMachine<Versioned<S>, Batch<C>, Results<R>> {
+    const { initial, isSigned, machine } = this
+    // signed images are equal at all replicas: they have one layout, and no chronicle
+    const readUnder: ReadUnder<ImageOf<S, R>> = isSigned ? (_, decode) => decode(imageCodec(machine)) : this.readUnder
+    const paging = images && { images, readUnder }
+    const own = batched(machine, size, isSigned || images === undefined ? undefined : this, paging)
+    return {
+      ...own,
+      ...(machine.migration && { apply: applyOfStages(machine, own, (stage) => batched(stage, size)) }),
+      decode: (bytes) => {
+        const image = own.decode(bytes)
+        this.assertMigrations(image.state.version)
+        return image
+      },
+      ...(!isSigned && { renewed: this.renewed }),
+      mayInitialChange: !initial.isFixed,
+      get initial() {
+        return { state: initial.state, revision: 0, version: 1 }
+      }
+    }
+  }
+
+  /** Throws if a state of this version still needs a migration that an earlier release had, and this one lacks. */
+  private assertMigrations(inForce: number): void {
+    const { version: highest = 1 } = this.machine
+    const versionsOf = ({ migrations }: Descriptions) => migrations.map(([version]) => version)
+    const lacked = this.history.flatMap(versionsOf).find((version) =>
+      inForce < version && version <= highest && !versionsOf(this.own).includes(version)
+    )
+    if (lacked === undefined) return
+    const reason = `the migration to version ${lacked} has not run on these data, and this release no longer has it; ` +
+      "start this node with a release that has it"
+    throw new CodecError({ reason, offset: -1 })
+  }
+
+  follows(text: string | undefined, known: ReadonlyArray<string> = text === undefined ? [] : [text]): void {
+    this.learn(known)
+    this.previous = text === this.text ? undefined : text
+    const other = text === undefined || !this.isSigned ? undefined : this.otherPart(text)
+    if (other !== undefined) throw new CodecError({ reason: signed(other), offset: -1 })
+  }
+
+  get texts(): ReadonlyArray<string> {
+    const known = this.history.map(textOf)
+    return known.includes(this.text) ? known : [...known, this.text]
+  }
+
+  learn(texts: ReadonlyArray<string>): void {
+    const known = this.history.map(textOf)
+    const all = merged(known, texts)
+    if (all.length === known.length) return
+    this.history = all.map(parse)
+    this.readings.clear()
+    this.commands.clear()
+  }
+
+  /** Whether this machine can read no command that was written under any of these texts. */
+  isForeignTo(texts: ReadonlyArray<string>): boolean {
+    return texts.length > 0 && texts.every((text) => isForeign(parse(text).command, this.machine.command)) &&
+      this.machine.migration?.command === undefined
+  }
+
+  lossAt(declaration: string): Loss | undefined {
+    if (declaration === this.text) return undefined
+    if (!this.losses.has(declaration)) {
+      if (this.losses.size >= maxKnown) this.losses.clear()
+      this.losses.set(declaration, this.compare(declaration))
+    }
+    return this.losses.get(declaration)
+  }
+
+  private compare(declaration: string): Loss | undefined {
+    if (declaration === shortened(this.text, 0)) return undefined // it was too long to be sent
+    try {
+      return lossOf(this.machine.command, parse(declaration).command)
+    } catch {
+      return () => "what it declares of them cannot be compared"
+    }
+  }
+
+  get isMixed(): boolean {
+    return this.history.some((one) => !isSameSchemas(textOf(one), this.text)) ||
+      [...this.commands.values()].some((foreign) => foreign !== undefined)
+  }
+
+  get isFirst(): boolean {
+    const [first] = this.history
+    return first === undefined || isSameSchemas(textOf(first), this.text)
+  }
+
+  /** Whether these data had a Schema before they had that of this node. */
+  private isOlder(part: Part, description: string): boolean {
+    const [its, own] = [this.positionOf(part, description), this.positionOf(part, partOf(this.own, part))]
+    return its >= 0 && (own < 0 || its < own)
+  }
+
+  private isLater(part: Part, description: string): boolean {
+    const own = this.positionOf(part, partOf(this.own, part))
+    return own >= 0 && own < this.positionOf(part, description)
+  }
+
+  /** When these data first had a Schema, or -1. */
+  private positionOf(part: Part, description: string | null): number {
+    return this.history.findIndex((one) => {
+      const known = this.completed(textOf(one), part)
+      return (known === null) === (description === null) && isSameDescription(known, description)
+    })
+  }
+
+  /**
+   * The description of a part in a text. Version 0.2.0 wrote no details, and no description of a combinator. The next
+   * start of these data that had the same Schemas has described them.
+   */
+  private completed(text: string, part: Part): string | null {
+    let description = partOf(parse(text), part)
+    const at = this.history.findIndex((one) => textOf(one) === text)
+    for (const later of at < 0 ? [] : this.history.slice(at + 1)) {
+      const next = partOf(later, part)
+      if (!isSameDescription(description, next)) break
+      if (next !== null && next.length > (description?.length ?? 0)) description = next
+    }
+    return description
+  }
+
+  private reading(text: string): Reading<C, R> {
+    const before = this.readings.get(text)
+    if (before !== undefined) return before
+    const written = parse(text)
+    const reading = {
+      command: written.command === null ? undefined : this.foreign(written.command, false),
+      result: resultReaderOf(written.result, this.machine.result)
+    }
+    if (this.readings.size >= maxKnown) this.readings.clear()
+    this.readings.set(text, reading)
+    return reading
+  }
+
+  /**
+   * Returns how to read commands that were written under a description. `isOlder` means that a node with the Schema of
+   * this one declares the description older.
+   */
+  private foreign(description: string, isOlder: boolean): Foreign<C> | undefined {
+    const { command } = this.machine
+    if (description === this.own.command) return undefined
+    const mark = isOlder || this.isOlder("command", description) ? older + description : description
+    if (this.commands.has(mark)) return this.commands.get(mark)
+    const at = this.positionOf("command", description)
+    const precedes = (other: string | null) => at >= 0 && at < this.positionOf("command", other)
+    // also if the codec of this node reads them as they are, because others may not
+    const foreign = isSameMeaning(description, command)
+      ? undefined
+      : {
+        mark,
+        description,
+        isConverted: isConverted(description, command),
+        decode: commandsOf(commandReaderOf(description, this.machine, precedes))
+      }
+    if (this.commands.size >= maxKnown) this.commands.clear()
+    this.commands.set(mark, foreign)
+    return foreign
+  }
+
+  /** The codec of batches among records that were written under `usual`, or by this node if it is `undefined`. */
+  private batchesUnder(usual: () => Reading<C, R> | undefined, isJournal = false): Codec<Batch<C>> {
+    return batchCodec(this.machine.command, {
+      isJournal,
+      usual: () => usual()?.command,
+      marked: (mark) => {
+        const isOlder = mark.startsWith(older)
+        const foreign = this.foreign(
+          isOlder ? mark.slice(older.length) : mark,
+          isOlder && usual()?.command === undefined
+        )
+        return isJournal && foreign !== undefined ? this.asLogged(foreign) : foreign
+      }
+    })
+  }
+
+  /** Commands that an earlier release of this node has received get the defaults of that release again. */
+  private asLogged(foreign: Foreign<C>): Foreign<C> {
+    const { description, isConverted, mark } = foreign
+    if (this.previous === undefined || description === undefined || isConverted !== true) return foreign
+    const key = `${mark} in ${this.previous}`
+    if (this.commands.has(key)) return this.commands.get(key)!
+    const logged = parse(this.previous).command
+    const fill = logged === null ? undefined : fillerOf(description, logged)
+    const { decode } = readerOf("command", logged, this.machine.command, false)
+    const found = fill === undefined || this.machine.migration?.command !== undefined
+      ? foreign
+      : { ...foreign, decode: commandsOf<C>({ decode: (reader) => decode(new Reader(fill(reader))) }) }
+    this.commands.set(key, found)
+    return found
+  }
+
+  /** The codec of batches in the journal. */
+  get batches(): Codec<Batch<C>> {
+    return this.batchesUnder(() => this.previous === undefined ? undefined : this.reading(this.previous), true)
+  }
+
+  /**
+   * Records the Schemas under which the image of a snapshot in the journal was written. `recovered` reads the latest
+   * one.
+   */
+  readonly noted = <A extends { readonly snapshot?: { readonly data: Uint8Array } | undefined }>(held: A): A => {
+    if (held.snapshot !== undefined && this.previous !== undefined) this.images.set(held.snapshot.data, this.previous)
+    return held
+  }
+
+  /**
+   * The state from which a node starts: the latest snapshot, with its image in the layout of this node, and the
+   * commands after it. Throws `CodecError` if this node cannot read them whole.
+   */
+  readonly recovered = <D extends Logged>(durable: D): D => {
+    const { initial } = this
+    const { log, snapshot } = durable
+    if (log.last === 0 || snapshot !== undefined) initial.reset()
+    if (snapshot === undefined && !initial.isFixed) this.unsaved = { reason: "Entries", index: 1 }
+    const foreign = lastForeign(durable)
+    if (foreign !== undefined) this.converted(foreign)
+    if (snapshot === undefined) return withReadableLog(durable)
+    const text = this.images.get(snapshot.data)
+    const data = text === undefined ? snapshot.data : advising(() => this.image(snapshot.data, text))
+    // a blank member gets the snapshot, and not the whole log, which it would apply to its own initial state
+    const rest = initial.isFixed || log.floor > 0 ? log : log.compactTo(1)
+    return withReadableLog({ ...durable, log: rest, snapshot: { ...snapshot, data } })
+  }
+
+  /** The image of another Schema in the layout of this node. */
+  private image(data: Uint8Array, text: string): Uint8Array {
+    if (isReference(data)) return data // it contains the Schemas of its pages
+    const image = this.read(text, (codec) => codec.decode(new Reader(data)))
+    return image === undefined ? data : batched(this.machine, undefined, this).encode(image)
+  }
+
+  /**
+   * Reads an image under the Schemas that wrote it. Returns `undefined` if the codec of this node reads it as it is.
+   */
+  private read(text: string, decode: Decode<ImageOf<S, R>>): ImageOf<S, R> | undefined {
+    const version = versionIn(decode, this.machine)
+    this.assertMigrations(version)
+    const machine = machineAt(this.machine, version)
+    const written = this.completed(text, version)
+    const { result } = this.reading(text)
+    const whole = readerOf("state", written, machine.state, false)
+    if (result === this.machine.result && whole === machine.state) return undefined
+    if (isConverted(written, machine.state)) this.converted(0)
+    const read = (state: Codec<S>) => {
+      const image = decode(imageCodec({ ...machine, migration: undefined, result, state }, this))
+      // this node is new, and the other one has had no other Schemas, so they are the earlier ones
+      if (this.history.length === 0) this.learn([text])
+      return image
+    }
+    return written === null ? read(whole) : this.state(read, whole, written, version)
+  }
+
+  readonly imageOf = (images: PagedImages, reference: Reference): ImageOf<S, R> =>
+    images.imageOf(reference, this.readUnder).image
+
+  /** Reads an image that is in pages. */
+  readonly readUnder: ReadUnder<ImageOf<S, R>> = (text, decode) =>
+    advising(() => this.read(text, decode)) ?? decode(imageCodec(this.machine, this))
+
+  /**
+   * Reads a state whole, or without the parts that the Schema of this node has removed. The image itself may show which
+   * Schema is later, so it is read first.
+   */
+  private state<A>(read: (state: Codec<S>) => A, whole: Codec<S>, written: string, version: number): A {
+    const { state } = machineAt(this.machine, version)
+    const found = Either.try(() => read(whole))
+    const unsafe = unsafety(written, state)
+    // a node that goes back reads every state that its earlier Schema accepts
+    if (unsafe !== undefined && Either.isRight(found) && this.isOlder(version, written)) {
+      throw new CodecError({ reason: `state: ${unsafe.replace(/\.$/, "")}`, offset: -1 })
+    }
+    if (Either.isRight(found)) {
+      const removed = this.isLater(version, written) ? lacking(written, state) : undefined
+      if (removed === undefined) return found.right
+      throw new CodecError({ reason: `state: ${removed}`, offset: -1 })
+    }
+    if (unsafe !== undefined) throw found.left
+    const rest = Either.try(() => read(readerOf("state", written, state, true)))
+    if (Either.isRight(rest) && this.isOlder(version, written)) return rest.right
+    throw found.left
+  }
+
+  /** The image of another node, which declared this text, in the layout of this node. */
+  readonly renewed = (data: Uint8Array, declaration: string, index: number): Uint8Array =>
+    executable(this.machine.name, `the snapshot at index ${index}`, () => this.image(data, schemasIn(declaration)))
+
+  /**
+   * The codec of messages, based on those of batches and results. Messages of peers with other Schemas are read
+   * according to their declarations, which are also the `layout` of the images in them.
+   */
+  messages<M>(codecOf: (command: Codec<Batch<C>>, result: Codec<Results<R>>, layout?: string) => Codec<M>): Codec<M> {
+    const { result } = this.machine
+    return {
+      ...codecOf(this.batchesUnder(() => undefined), resultsCodec(result)),
+      declaration: this.text,
+      under: (declaration) => {
+        const theirs = this.reading(declaration)
+        const codec = codecOf(this.batchesUnder(() => theirs), resultsCodec(theirs.result), declaration)
+        return (reader) => codec.decode(reader)
+      }
+    }
+  }
+
+  /**
+   * The codec of messages with signed bytes. Peers with another layout are refused, because their signatures could not
+   * be checked.
+   */
+  signed<M>(codec: Codec<M>): Codec<M> {
+    return {
+      ...codec,
+      declaration: this.text,
+      under: (declaration) => {
+        const other = this.otherPart(declaration)
+        if (other !== undefined) {
+          const reason =
+            `its ${other} has another layout; signatures cover the bytes, so all replicas need the same one`
+          throw new CodecError({ reason, offset: -1 })
+        }
+        return codec.decode
+      }
+    }
+  }
+
+  /** The part whose bytes differ under this text, if any. */
+  private otherPart(text: string): Name | undefined {
+    const { command, result, state } = this.machine
+    const theirs = parse(text)
+    if (!isSameLayout(command, theirs.command)) return "command"
+    if (!isSameLayout(result, theirs.result)) return "result"
+    return isSameLayout(state, theirs.state) ? undefined : "state"
+  }
+}
+
+/** Returns the version in an image, if it can matter. */
+const versionIn = <S, C, R>(decode: Decode<ImageOf<S, R>>, machine: Machine<S, C, R>): number =>
+  // `decode` returns what its codec reads
+  (machine.version ?? 1) === 1 ? 1 : (decode as unknown as Decode<number>)(versionCodec(headCodec(machine)))
+
+/** A codec that passes each value through `f` when it is read. */
+export const decodedBy = <A, Of extends Codec<A>>(codec: Of & Codec<A>, f: (value: A) => A): Of => {
+  const { decodeSteps } = codec
+  return {
+    ...codec,
+    decode: (reader: Reader) => f(codec.decode(reader)),
+    ...(decodeSteps && {
+      *decodeSteps(reader: Reader) {
+        return f(yield* decodeSteps(reader))
+      }
+    })
+  }
+}
+
+/** Why a node with an algorithm that uses signatures does not start from its data. */
+const signed = (part: Name): string =>
+  `the Schema of the ${part} lays out its values in another way than the one that wrote them, and the replicas have ` +
+  "signed those bytes. Start this node with the earlier Schemas, or begin a new cluster with the new ones"
+
+/** The versions that begin with a migration, in the text of a machine's Schemas. `undefined` if it is cut short. */
+export const migrationsIn = (text: string): ReadonlyArray<number> | undefined =>
+  Either.getOrUndefined(Either.try(() => parse(text).migrations.map(([version]) => version)))
+
+/** Whether two texts describe the same Schemas. One may say more about them than the other. */
+export const isSameSchemas = (a: string, b: string): boolean =>
+  a === b || Either.getOrElse(
+    Either.try(() => {
+      const [one, other] = [parse(a), parse(b)]
+      return (["command", "result", "state"] as const).every((part) => isSameDescription(one[part], other[part])) &&
+        [...one.migrations, ...other.migrations].every(([at]) => isSameDescription(partOf(one, at), partOf(other, at)))
+    }),
+    () => false
+  )
+
+/** Returns JSON. A release without migrations sees the state that it has itself, and ignores the others. */
+const textOf = ({ command, migrations, result, state }: Descriptions): string => {
+  const later = migrations.map(([version, description]) => `[${version},${description}]`).join()
+  return `{"command":${command},"result":${result},"state":${state}${later && `,"migrations":[${later}]`}}`
+}
+
+const parse = (text: string): Descriptions => {
+  try {
+    // written by `textOf`; the parts are checked when they are used
+    const found = JSON.parse(text) as Record<Name, unknown> & { readonly migrations?: Array<[number, unknown]> }
+    const part = (value: unknown) => value === null ? null : JSON.stringify(value)
+    const migrations = (found.migrations ?? []).map(([version, state]) => [version, part(state)] as const)
+    return { command: part(found.command), result: part(found.result), state: part(found.state), migrations }
+  } catch (error) {
+    throw new CodecError({ reason: `the description of their Schemas cannot be read: ${String(error)}`, offset: -1 })
+  }
+}

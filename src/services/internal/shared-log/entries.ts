@@ -1,0 +1,120 @@
+/**
+ * The entries of a replicated state machine in a shared log: operations of clients, and snapshots. Both contain the
+ * Schemas under which they were written.
+ *
+ * @internal
+ */
+import * as Chunk from "effect/Chunk"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
+import { copyOf } from "../../../codec/slab.js"
+import type { Codec } from "../../../network/Codec.js"
+import { Reader, Writer } from "../../../network/Codec.js"
+import { join } from "../../../protocols/replication/Images.js"
+import type { Operation } from "../../../protocols/replication/Types.js"
+import type { Entry as Written } from "../../../protocols/shared-log/Types.js"
+import type { Entry, Snapshot } from "../../SharedLog.js"
+import { operationCodec } from "../replica/algorithms/clientCodec.js"
+import type { Batch } from "../replica/batch.js"
+import { executable } from "../replica/batch.js"
+import type { Written as Layout } from "../replica/upgrade/schemaReader.js"
+import type { Read, Schemas } from "./schemas.js"
+
+/** The first byte of entries and snapshots: their format. */
+const format = 1
+
+const codecOf = <C>(command: Codec<Batch<C>>): Codec<Operation<Batch<C>>> => {
+  const { decode, encode } = operationCodec(command)
+  return {
+    encode: (operation, writer) => encode({ term: 0, ...operation }, writer),
+    decode: (reader) => decode(reader.u8(), reader.varint(), reader)
+  }
+}
+
+export class Entries<S, C, R> {
+  private readonly codec: Codec<Operation<Batch<C>>>
+  private readonly readers = new Map<number, Read<Operation<Batch<C>>>>()
+  private readonly writer = new Writer(4_096)
+
+  constructor(
+    private readonly machine: string,
+    private readonly layout: Layout<S, C, R>,
+    private readonly schemas: Schemas
+  ) {
+    this.codec = layout.messages((command) => codecOf(command))
+  }
+
+  encode(operation: Operation<Batch<C>>): Uint8Array {
+    const { writer } = this
+    writer.reset()
+    writer.u8(format)
+    writer.varint(this.schemas.own)
+    this.codec.encode(operation, writer)
+    return copyOf(writer.bytes, 0, writer.length)
+  }
+
+  /**
+   * Fails with `NodeHalted` if this node cannot read an entry. Otherwise its state would differ from that of the
+   * others.
+   */
+  decodeAll(entries: ReadonlyArray<Entry>) {
+    return Effect.forEach(entries, ({ data, position }) => {
+      const reader = new Reader(data)
+      return Effect.flatMap(
+        this.readerOf(reader, position),
+        (read): Effect.Effect<Written<Batch<C>>> =>
+          Effect.sync(() => ({ position, operation: this.read(position, () => read(reader)) }))
+      )
+    })
+  }
+
+  private read<A>(position: number, read: () => A): A {
+    return executable(this.machine, `the entry at position ${position} of the log`, read)
+  }
+
+  /** Returns how to read the rest of an entry. */
+  private readerOf(reader: Reader, position: number) {
+    return Effect.suspend(() => {
+      const schemas = this.read(position, () => schemasIn(reader))
+      const known = this.readers.get(schemas)
+      if (known !== undefined) return Effect.succeed(known)
+      return Effect.map(this.schemas.textAt(schemas), (text) => {
+        const read = text === this.layout.text
+          ? (from: Reader) => this.codec.decode(from)
+          : this.read(position, () => this.codec.under!(text)) // `messages` has it
+        this.readers.set(schemas, read)
+        return read
+      })
+    })
+  }
+
+  /** A snapshot in pieces: a head, and the image. */
+  snapshot(position: number, data: Uint8Array, pieceBytes: number): Snapshot<never> {
+    const writer = new Writer(16)
+    writer.u8(format)
+    writer.varint(this.schemas.own)
+    const pieces = Array.from(
+      { length: Math.ceil(data.length / pieceBytes) },
+      (_, i) => data.subarray(i * pieceBytes, (i + 1) * pieceBytes)
+    )
+    return { position, pieces: Stream.fromIterable([writer.finish(), ...pieces]) }
+  }
+
+  /** The image, with its layout if that differs from the layout of this node. */
+  load<E>({ pieces, position }: Snapshot<E>) {
+    return Effect.flatMap(Stream.runCollect(pieces), (all) => {
+      const [head, ...rest] = Chunk.toReadonlyArray(all)
+      const schemas = this.read(position, () => schemasIn(new Reader(head ?? new Uint8Array(0))))
+      const data = join(rest, rest.reduce((size, { length }) => size + length, 0))
+      return Effect.map(
+        this.schemas.textAt(schemas),
+        (text) => ({ index: position, data, ...(text !== this.layout.text && { layout: text }) })
+      )
+    })
+  }
+}
+
+const schemasIn = (reader: Reader): number => {
+  const found = reader.u8()
+  return found === format ? reader.varint() : reader.fail(`format ${found}, which a later release wrote`)
+}

@@ -1,0 +1,90 @@
+/**
+ * The network of a replica on a shared log. The log is one of its nodes.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Scope from "effect/Scope"
+import type { NodeId } from "../../../core/NodeId.js"
+import { encodeSync, Reader } from "../../../network/Codec.js"
+import { ownVersion } from "../../../network/internal/tcp/handshake.js"
+import type { Endpoint, JoinOptions, NetworkService } from "../../../network/Network.js"
+import type { Log } from "../../SharedLog.js"
+import type { Entries } from "./entries.js"
+import type { Contact, Received } from "./link.js"
+import { link } from "./link.js"
+import * as Peers from "./peers.js"
+import { logId } from "./replica.js"
+
+/** The logs of a machine. */
+interface Logs {
+  readonly commands: Log
+  /** The notes that the nodes exchange. */
+  readonly notes: Log
+}
+
+/** How long the end of a node waits for the engine, to which it says farewell. It then ends without an answer. */
+const farewellMillis = 2_000
+
+/**
+ * A Scope for what uses the engine. It closes with the Scope of the node, which does not wait for an engine that does
+ * not answer: a node that restarts needs its journal.
+ */
+const patientScope = (onEnd: () => void): Effect.Effect<Scope.Scope, never, Scope.Scope> =>
+  Effect.acquireRelease(Scope.make(), (own, exit) =>
+    Effect.gen(function*() {
+      onEnd()
+      const closing = yield* Effect.forkDaemon(Scope.close(own, exit))
+      yield* Effect.interruptible(Effect.timeoutOption(closing.await, farewellMillis))
+    }))
+
+export const logNetwork = <S, C, R>(
+  { commands, notes }: Logs,
+  entries: Entries<S, C, R>,
+  contact: Contact
+): NetworkService => ({
+  join: <M>(options: JoinOptions<M>) => {
+    // only the replica joins
+    const { channel = "main", codec, node } = options as unknown as JoinOptions<Received<C>>
+    let isOver = false
+    const receive: JoinOptions<Received<C>>["receive"] = (from, message) => {
+      if (!isOver) (options as unknown as JoinOptions<Received<C>>).receive(from, message)
+    }
+    /** Mail that this release cannot read is lost, as any message may be. */
+    const onMail = (from: NodeId, bytes: Uint8Array): void => {
+      const message = Either.try(() => codec.decode(new Reader(bytes)))
+      if (Either.isRight(message)) receive(from, message.right)
+    }
+    return Effect.flatMap(patientScope(() => void (isOver = true)), (own) =>
+      Effect.gen(function*() {
+        const peers = yield* Peers.make(notes, {
+          node,
+          speech: { protocol: ownVersion, declaration: codec.declaration ?? "" },
+          onMail,
+          onLeader: (leader, term) => receive(logId, { _tag: "Led", leader, term })
+        })
+        contact.members = () => peers.members
+        const send = yield* link(
+          commands,
+          entries,
+          node,
+          contact,
+          (message) => receive(logId, message),
+          (term) => peers.leads(term)
+        )
+        const endpoint: Endpoint<Received<C>> = {
+          node,
+          channel,
+          send: (to, message) => to === logId ? send(message) : peers.send(to, encodeSync(codec, message)),
+          reachable: (to) => to === logId || peers.members.includes(to),
+          peer: (of) => peers.speechOf(of),
+          // the log sends only answers, and the node requests a limited number of them
+          pause: () => {},
+          resume: () => {}
+        }
+        return endpoint as unknown as Endpoint<M>
+      }).pipe(Scope.extend(own)))
+  },
+  stats: Effect.succeed({ sent: 0, received: 0, bytesSent: 0, bytesReceived: 0, connections: 0, dropped: {} })
+})

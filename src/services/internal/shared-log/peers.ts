@@ -1,0 +1,202 @@
+/**
+ * The other nodes on a shared log, according to their notes. A node without notes for some time counts as gone.
+ *
+ * ```
+ * start, and every 10 s: Greeting      leader elected: Greeting with its term      end: Farewell
+ * every 256 notes the leader saves the greetings of the present nodes as a snapshot, and compacts the log of notes
+ * ```
+ *
+ * @internal
+ */
+import * as Chunk from "effect/Chunk"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Queue from "effect/Queue"
+import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import type { NodeId } from "../../../core/NodeId.js"
+import type { PeerSpeech } from "../../../network/Network.js"
+import * as Durations from "../../../time/Durations.js"
+import type { Log } from "../../SharedLog.js"
+import type { LogCompacted, LogError } from "../../SharedLogError.js"
+import type { Greeting, Note } from "./notes.js"
+import { decodeNote, encodeNote } from "./notes.js"
+
+/** How often a node reads notes without being notified, and how often it sends a greeting. */
+const lookMillis = 5_000
+const greetMillis = 10_000
+/** How long a node without greetings is remembered. */
+const silenceMillis = 35_000
+/** The number of notes between two compactions. */
+const compactEvery = 256
+
+interface Peer {
+  readonly greeting: Greeting
+  readonly speech: PeerSpeech
+  readonly heard: number
+}
+
+/** What this node reports, and the callbacks for what it learns. */
+interface Port {
+  readonly node: NodeId
+  readonly speech: PeerSpeech & { readonly declaration: string }
+  readonly onMail: (from: NodeId, bytes: Uint8Array) => void
+  readonly onLeader: (leader: NodeId | undefined, term: number) => void
+}
+
+class Peers {
+  private readonly peers = new Map<NodeId, Peer>()
+  private through = 0
+  private count = 0
+  private term = 0
+  private greetAt = 0
+  private newest = 0
+  private told: { readonly leader: NodeId | undefined; readonly term: number } = { leader: undefined, term: 0 }
+  private outgoing: Array<Note> = []
+
+  constructor(
+    private readonly log: Log,
+    private readonly port: Port,
+    private readonly now: () => number,
+    private readonly wake: Queue.Queue<number>
+  ) {}
+
+  /** The nodes that run, this one first. */
+  get members(): ReadonlyArray<NodeId> {
+    return [this.port.node, ...this.present.map(({ greeting }) => greeting.from)]
+  }
+
+  private get present(): ReadonlyArray<Peer> {
+    const now = this.now()
+    return [...this.peers.values()].filter(({ heard }) => now - heard < silenceMillis)
+  }
+
+  speechOf(node: NodeId): PeerSpeech | undefined {
+    return node === this.port.node ? this.port.speech : this.peers.get(node)?.speech
+  }
+
+  /** This node leads in the term. 0 means that it no longer leads. */
+  leads(term: number): void {
+    this.term = term
+    this.greetAt = 0
+    this.tellLeader()
+    Queue.unsafeOffer(this.wake, 0)
+  }
+
+  send(to: NodeId, bytes: Uint8Array): void {
+    this.outgoing.push({ _tag: "Mail", from: this.port.node, to, bytes })
+    Queue.unsafeOffer(this.wake, 0)
+  }
+
+  /** The node with the latest term leads, unless it has gone. */
+  private tellLeader(): void {
+    const present = [{ from: this.port.node, term: this.term }, ...this.present.map(({ greeting }) => greeting)]
+    this.newest = Math.max(this.newest, ...present.map(({ term }) => term))
+    const leader = this.newest === 0 ? undefined : present.find(({ term }) => term === this.newest)?.from
+    if (leader === this.told.leader && this.newest === this.told.term) return
+    this.told = { leader, term: this.newest }
+    this.port.onLeader(leader, this.newest)
+  }
+
+  private heard(note: Note | undefined): void {
+    const { node } = this.port
+    if (note === undefined || note.from === node) return
+    if (note._tag === "Mail") {
+      if (note.to === node) this.port.onMail(note.from, note.bytes)
+      return
+    }
+    if (note._tag === "Farewell") this.peers.delete(note.from)
+    else {
+      const { declaration, from, protocol } = note
+      const before = this.peers.get(from)
+      const isSame = before?.greeting.declaration === declaration && before.greeting.protocol === protocol
+      const speech = isSame ? before.speech : { protocol, declaration }
+      this.peers.set(from, { greeting: note, speech, heard: this.now() })
+    }
+    this.tellLeader()
+  }
+
+  private greeting(): Greeting {
+    const { node, speech } = this.port
+    return { _tag: "Greeting", from: node, ...speech, term: this.term }
+  }
+
+  /** Writes the waiting notes. Mail may be lost, and a greeting stays due until the log has it. */
+  private readonly write: Effect.Effect<void> = Effect.suspend(() => {
+    const notes = this.outgoing
+    this.outgoing = []
+    const isGreeting = this.now() >= this.greetAt
+    if (isGreeting) {
+      notes.push(this.greeting())
+      this.greetAt = this.now() + greetMillis
+    }
+    if (notes.length === 0) return Effect.void
+    return Effect.orElseSucceed(Effect.asVoid(this.log.append(notes.map(encodeNote))), () => {
+      if (isGreeting) this.greetAt = 0
+    })
+  })
+
+  /** Writes, and then reads new notes, also if the engine refuses writes. */
+  private readonly turn: Effect.Effect<void, LogCompacted | LogError> = Effect.suspend(() =>
+    Effect.zipRight(this.write, Effect.catchTag(this.read, "LogCompacted", () => Effect.zipRight(this.load, this.read)))
+  )
+
+  private readonly read: Effect.Effect<void, LogCompacted | LogError> = Effect.suspend(() =>
+    Effect.flatMap(this.log.read(this.through, compactEvery), ({ entries, through }) => {
+      for (const { data } of entries) this.heard(decodeNote(data))
+      const isMore = through > this.through
+      this.through = through
+      this.count += entries.length
+      if (isMore) return this.read
+      this.tellLeader()
+      return this.term > 0 && this.count >= compactEvery ? this.compact : Effect.void
+    })
+  )
+
+  private readonly load = Effect.suspend(() =>
+    Effect.flatMap(this.log.snapshot.load, (found) => {
+      if (Option.isNone(found)) return Effect.void
+      const { pieces, position } = found.value
+      return Effect.map(Stream.runCollect(pieces), (all) => {
+        for (const piece of Chunk.toReadonlyArray(all)) this.heard(decodeNote(piece))
+        this.through = Math.max(this.through, position)
+      })
+    })
+  )
+
+  private readonly compact = Effect.suspend(() => {
+    const greetings = [this.greeting(), ...this.present.map(({ greeting }) => greeting)]
+    const pieces = Stream.fromIterable(greetings.map(encodeNote))
+    return this.log.snapshot.save({ position: this.through, pieces }).pipe(
+      Effect.zipRight(this.log.compact(this.through)),
+      Effect.map(() => void (this.count = 0))
+    )
+  })
+
+  /** A turn fails only if the engine fails. The next one tries again. */
+  readonly run: Effect.Effect<never> = Effect.suspend(() =>
+    Effect.forever(Effect.zipRight(
+      Effect.ignore(this.turn),
+      Effect.raceFirst(Queue.take(this.wake), Durations.sleep(lookMillis))
+    ))
+  )
+
+  /** Reads which nodes run. */
+  readonly begin = Effect.zipRight(this.load, this.turn)
+
+  readonly end: Effect.Effect<void> = Effect.suspend(() =>
+    Effect.ignore(this.log.append([encodeNote({ _tag: "Farewell", from: this.port.node })]))
+  )
+}
+
+/** Connects to the other nodes. This node says farewell when the Scope closes. */
+export const make = (log: Log, port: Port): Effect.Effect<Peers, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const wake = yield* Queue.sliding<number>(1)
+    const peers = new Peers(log, port, yield* Durations.makeStopwatch, wake)
+    yield* Effect.ignore(peers.begin)
+    yield* Effect.addFinalizer(() => peers.end)
+    yield* Effect.forkScoped(Stream.runForEach(log.news, (position) => Queue.offer(wake, position)))
+    yield* Effect.forkScoped(peers.run)
+    return peers
+  })

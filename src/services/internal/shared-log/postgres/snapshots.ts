@@ -1,0 +1,75 @@
+/**
+ * The snapshots of a shared log in PostgreSQL.
+ *
+ * Guarantee: the newest snapshot has all its pieces, however many clients save at the same time.
+ *
+ * A client first stages its pieces, under another number than that of the log. Then one transaction locks the table of
+ * snapshots, moves the pieces to the log, publishes the snapshot, and removes the pieces that nobody needs: those of
+ * replaced snapshots, and staged ones whose position is not above the published one.
+ *
+ * Versions 0.1.0 and 0.2.0 write their pieces under the number of the log. They publish and clean with two statements,
+ * without a lock. Their cleaning sees our pieces only together with our snapshot, and so keeps them. Their publishing
+ * waits for our lock, and then counts their pieces. Two clients of these versions can still harm each other.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Random from "effect/Random"
+import * as Stream from "effect/Stream"
+import { bufferOf } from "../../../../codec/slab.js"
+import type { Log } from "../../../SharedLog.js"
+import type { LogError } from "../../../SharedLogError.js"
+import { LogCompacted, LogRefused, LogUnavailable } from "../../../SharedLogError.js"
+import { engine, tooLarge } from "./errors.js"
+import type { Run, Statements } from "./statements.js"
+import { idOf, rowWith } from "./statements.js"
+
+export const pieceBytes = 1_048_576
+
+export const snapshotsOf = (run: Run, statements: Statements, name: string): Log["snapshot"] => {
+  const log = idOf(name)
+  const newest = Effect.map(run(statements.load, log), (rows) => rowWith("id", rows))
+
+  const save: Log["snapshot"]["save"] = ({ pieces, position }) =>
+    Effect.gen(function*() {
+      const before = yield* newest
+      const saved = Number(before?.["position"] ?? -1)
+      if (saved > position || (saved === position && before?.["whole"] === true)) return // nodes that stop together save the same
+      const id = yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER)
+      let count = 0
+      yield* run(statements.announce, log, id, position)
+      const [after] = yield* Stream.runForEach(pieces, (piece) =>
+        piece.length > pieceBytes
+          ? tooLarge(`a piece with ${piece.length} bytes`)
+          : run(statements.stage, log, id, count++, bufferOf(piece))).pipe(
+          Effect.flatMap(() => run(statements.publish, log, id, position, count)),
+          // pieces that this leaves go with a later snapshot
+          Effect.tapError(() => Effect.forkDaemon(Effect.ignore(run(statements.discard, log, id))))
+        )
+      if (Number(after?.["position"] ?? -1) >= position) return
+      return yield* new LogUnavailable({ engine, detail: `pieces of the snapshot at ${position} were removed` })
+    })
+
+  const loadPiece = (id: unknown, position: number, number: number) =>
+    Effect.flatMap(
+      run(statements.loadPiece, log, id, number),
+      ([row]): Effect.Effect<Uint8Array, LogCompacted | LogError> => {
+        if (row?.["data"] instanceof Uint8Array) return Effect.succeed(row["data"])
+        if (row?.["newest"] !== true) return new LogCompacted({ log: name, floor: position })
+        const detail =
+          `the snapshot at position ${position} of the log ${JSON.stringify(name)} (id ${log}) lacks its ` +
+          `piece ${number}; a node that still runs replaces it with its next snapshot, or else restore the database`
+        return new LogRefused({ engine, reason: "Damaged", detail })
+      }
+    )
+
+  const load: Log["snapshot"]["load"] = Effect.map(newest, (row) =>
+    Option.map(Option.fromNullable(row), (found) => {
+      const position = Number(found["position"])
+      const numbers = Stream.take(Stream.iterate(0, (number) => number + 1), Number(found["pieces"]))
+      return { position, pieces: Stream.mapEffect(numbers, (number) => loadPiece(found["id"], position, number)) }
+    }))
+
+  return { save, load }
+}

@@ -1,0 +1,148 @@
+/**
+ * The statements of a shared log in PostgreSQL. Each is one round trip and a transaction of its own, so that no lock
+ * waits for a client, and any pool may carry them.
+ *
+ * Names and data are always values of parameters. Only the names of tables are part of the text.
+ *
+ * @internal
+ */
+import type * as Effect from "effect/Effect"
+import { createHash } from "node:crypto"
+import type { Statement } from "../../../../postgres/runner.js"
+import type { Query, Row, Rows } from "../../../../postgres/sessions.js"
+import { server } from "../../../../postgres/sql.js"
+import type { LogError } from "../../../SharedLogError.js"
+import type { Tables } from "./tables.js"
+
+/**
+ * The id of a name. It is the same in every database, so that a client which continues after a restore does not find
+ * another log.
+ */
+export const idOf = (name: string): string =>
+  createHash("sha256").update(JSON.stringify(name)).digest().readBigInt64BE(0).toString()
+
+/**
+ * A statement that each connection prepares once, because planning it takes the server two to four times as long as
+ * executing it. Its name depends on its text, so that no other program can mean another statement by it.
+ */
+const prepared = (text: string): Query => ({ name: `synod_${idOf(text)}`, text })
+
+/** Bytes of one page, unless one entry has more. */
+const pageBytes = 8_388_608
+
+/** Returns the first row of a read, unless its table had none. */
+export const rowWith = (column: string, [row]: Rows): Row | undefined => row?.[column] === null ? undefined : row
+
+/** Runs a statement, and turns its errors into those of a log. */
+export type Run = (statement: Statement, ...parameters: ReadonlyArray<unknown>) => Effect.Effect<Rows, LogError>
+
+export const statementsOf = (tables: Tables) => ({ ...logStatements(tables), ...snapshotStatements(tables) })
+
+/** Whether the snapshot `kept` has all its pieces. */
+const isWhole = (piece: string): string =>
+  `kept.pieces = (SELECT count(*) FROM ${piece} AS part WHERE part.log = kept.log AND part.id = kept.id)`
+
+const logStatements = ({ entry, lease, log, piece, snapshot }: Tables) => ({
+  find: `SELECT standby, name FROM ${server} LEFT JOIN ${log} ON id = $1`,
+  create: `INSERT INTO ${log} (id, name) VALUES ($1, $2) ON CONFLICT DO NOTHING`,
+
+  /**
+   * $1 log, $2 number of entries, $3 all data, $4 and $5 where each begins and how long it is, $6 mark, $7 position
+   * that was seen. The update locks the head until the entries are committed. A server that confirms before it writes
+   * is told to write first.
+   */
+  append: prepared(`WITH moved AS (
+      UPDATE ${log} SET head = head + $2::int WHERE id = $1 AND head >= $7
+      RETURNING head - $2::int AS previous,
+        set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)
+    ), added AS (
+      INSERT INTO ${entry} (log, position, mark, data)
+      SELECT $1, previous + number, $6, substring($3::bytea FROM start + 1 FOR length)
+      FROM moved, unnest($4::int[], $5::int[]) WITH ORDINALITY AS part(start, length, number)
+    )
+    SELECT previous FROM moved`),
+
+  /**
+   * The same for one entry, which a busy log mostly has: the server plans it in less time. $1 log, $2 data, $3 mark, $4
+   * position that was seen.
+   */
+  appendOne: prepared(`WITH moved AS (
+      UPDATE ${log} SET head = head + 1 WHERE id = $1 AND head >= $4
+      RETURNING head, set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)
+    )
+    INSERT INTO ${entry} (log, position, mark, data) SELECT $1, head, $3, $2 FROM moved RETURNING position - 1 AS previous`),
+
+  head: prepared(`SELECT standby, head FROM ${server} LEFT JOIN ${log} ON id = $1`),
+
+  /** $1 log, $2 after, $3 limit, $4 position that was seen. At least one row, all from one moment. */
+  read: prepared(
+    `SELECT standby, log.head, log.floor, seen.mark AS seen, page.position, page.mark, page.data, page.count
+    FROM ${server}
+    LEFT JOIN ${log} AS log ON log.id = $1
+    LEFT JOIN ${entry} AS seen ON seen.log = log.id AND seen.position = $4
+    LEFT JOIN LATERAL (
+      SELECT * FROM (
+        SELECT position, mark, data, count(*) OVER () AS count,
+          sum(octet_length(data)) OVER (ORDER BY position) - octet_length(data) AS before
+        FROM (SELECT * FROM ${entry} WHERE log = $1 AND position > $2 ORDER BY position LIMIT $3) AS entries
+      ) AS sized WHERE before < ${pageBytes}
+    ) AS page ON true
+    ORDER BY page.position`
+  ),
+
+  /** $1 log, $2 candidate, $3 milliseconds. The time is that of the server. */
+  acquire: `INSERT INTO ${lease} AS held (log, term, candidate, until)
+    VALUES ($1, 1, $2, clock_timestamp() + $3 * interval '1 ms')
+    ON CONFLICT (log) DO UPDATE SET term = held.term + 1, candidate = excluded.candidate, until = excluded.until
+    WHERE held.until < clock_timestamp() RETURNING term`,
+  renew:
+    `UPDATE ${lease} SET until = clock_timestamp() + $3 * interval '1 ms' WHERE log = $1 AND term = $2 RETURNING term`,
+  release: `UPDATE ${lease} SET until = '-infinity' WHERE log = $1 AND term = $2`,
+
+  /** $1 log, $2 position */
+  compact: `UPDATE ${log} SET floor = greatest(floor, $2) WHERE id = $1
+    AND $2 <= coalesce((SELECT position FROM ${snapshot} AS kept WHERE log = $1 AND ${
+    isWhole(piece)
+  }), 0) RETURNING floor`,
+  remove: `DELETE FROM ${entry} WHERE log = $1 AND position <= $2`
+})
+
+/** The column `log` of pieces that are not published yet. */
+const staged = "~($1::bigint)"
+
+/** `snapshots.ts` explains how these work together. */
+const snapshotStatements = ({ piece, snapshot }: Tables) => ({
+  /** $1 log, $2 id of the snapshot, $3 position. The piece with the number -1 has the position. */
+  announce: `INSERT INTO ${piece} (log, id, number, data) VALUES (${staged}, $2, -1, int8send($3::bigint))`,
+  /** $1 log, $2 id, $3 number, $4 data */
+  stage: `INSERT INTO ${piece} (log, id, number, data) VALUES (${staged}, $2, $3, $4)`,
+  /** $1 log, $2 id */
+  discard: `DELETE FROM ${piece} WHERE log = ${staged} AND id = $2`,
+  /**
+   * $1 log, $2 id, $3 position, $4 number of pieces. Nothing is published if there is a newer snapshot, a whole one at
+   * the same position, or if a piece is missing. Answers with the position of the newest snapshot.
+   */
+  publish: [
+    `LOCK TABLE ${snapshot} IN SHARE ROW EXCLUSIVE MODE`,
+    `WITH moved AS (UPDATE ${piece} SET log = $1 WHERE log = ${staged} AND id = $2 AND number >= 0 RETURNING 1)
+      INSERT INTO ${snapshot} AS kept (log, position, id, pieces)
+      SELECT $1, $3, $2, $4::int WHERE (SELECT count(*) FROM moved) = $4::int
+      ON CONFLICT (log) DO UPDATE SET position = excluded.position, id = excluded.id, pieces = excluded.pieces
+      WHERE kept.position < excluded.position OR (kept.position = excluded.position AND NOT ${isWhole(piece)})`,
+    // the winner removes all other published pieces, and a loser its own
+    `DELETE FROM ${piece} WHERE log = $1 AND (id = $2) <> EXISTS (SELECT FROM ${snapshot} WHERE log = $1 AND id = $2)`,
+    `DELETE FROM ${piece} WHERE log = ${staged} AND (id = $2 OR id NOT IN (
+      SELECT id FROM ${piece} WHERE log = ${staged} AND number = -1
+        AND data > int8send(coalesce((SELECT position FROM ${snapshot} WHERE log = $1), 0))
+    ))`,
+    `SELECT (SELECT position FROM ${snapshot} WHERE log = $1),
+      set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)`
+  ],
+  load: `SELECT standby, position, id, pieces, ${isWhole(piece)} AS whole
+    FROM ${server} LEFT JOIN ${snapshot} AS kept ON log = $1`,
+  /** $1 log, $2 id, $3 number */
+  loadPiece: `SELECT standby, data, EXISTS (SELECT FROM ${snapshot} WHERE log = $1 AND id = $2) AS newest
+    FROM ${server} LEFT JOIN ${piece} ON log = $1 AND id = $2 AND number = $3`
+})
+
+export type Statements = ReturnType<typeof statementsOf>
