@@ -41,7 +41,8 @@ const filesOf = (getModuleInfo) => {
     if (!isAbsolute(id) || rest.length === 0) continue
     const packages = [...reached(id, getModuleInfo)].filter((other) => !isAbsolute(other))
     const weight = packages.length === 0 ? "pure" : packages.includes("effect/Schema") ? "schema" : "effect"
-    files.set(id, `${rest[0] === "explorer" ? rest[0] : room}-${weight}`) // the explorer imports the catalogue
+    // the explorer imports the catalogue, and the public modules of the codecs are in `network`
+    files.set(id, `${rest[0] === "explorer" ? rest[0] : room === "codec" ? "network" : room}-${weight}`)
   }
   return files
 }

@@ -6,7 +6,7 @@ import { BaseSequencer, type TestSpecification } from "vitest/node"
 /** Test files that take 20 seconds or more, the longest first. */
 const long = [
   "catalogue/mutants/Mutants.test.ts",
-  "services/Conformance.live.test.ts",
+  "services/replica/Conformance.live.test.ts",
   "catalogue/verified/Verified.test.ts",
   "lab/testing/Laws.test.ts",
   "catalogue/theory/Witnesses.test.ts",
@@ -16,7 +16,7 @@ const long = [
   "cli/OperationsPage.live.test.ts",
   "examples.live.test.ts",
   "lab/explorer/Html.live.test.ts",
-  "services/DiskState.live.test.ts",
+  "services/replica/disk/DiskState.live.test.ts",
   "storage/Damage.live.test.ts",
   "cli/Backup.live.test.ts",
   "storage/Kill.live.test.ts"

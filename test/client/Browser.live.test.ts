@@ -5,8 +5,8 @@ import { build } from "esbuild"
 import * as Http from "node:http"
 import type * as Net from "node:net"
 import { fileURLToPath } from "node:url"
-import { serveStore } from "../cli/realStore.js"
 import { chromium, skipped, visit } from "../lab/explorer/chromium.js"
+import { serveStore } from "../server/realStore.js"
 import { quiet } from "../services/support.js"
 
 const root = fileURLToPath(new URL("../..", import.meta.url))

@@ -2,7 +2,7 @@ import { FetchHttpClient, HttpClient, HttpClientRequest } from "@effect/platform
 import { assert, describe, it } from "@effect/vitest"
 import { Deferred, Effect, Fiber, Option, Stream } from "effect"
 import { Client, ClientError } from "synod/client"
-import { serveStore } from "../cli/realStore.js"
+import { serveStore } from "../server/realStore.js"
 import { quiet } from "../services/support.js"
 
 /** A client of a member that is the only one. */

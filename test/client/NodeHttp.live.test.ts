@@ -8,8 +8,8 @@ import { Client } from "synod/client"
 import * as NodeHttp from "synod/client/NodeHttp"
 import { Tokens } from "synod/server/security/tokens"
 import { freePort } from "../../benchmarks/harness/Ports.js"
-import { serveStore } from "../cli/realStore.js"
 import { authority, loopback, member } from "../network/certificates.js"
+import { serveStore } from "../server/realStore.js"
 import { quiet } from "../services/support.js"
 
 type Derive = (http: HttpClient.HttpClient) => HttpClient.HttpClient

@@ -10,7 +10,7 @@ import type { Command, Result } from "synod/protocols/key-value/KeyValue"
 import * as KeyValue from "synod/protocols/key-value/KeyValue"
 import type { LeaseRequest } from "synod/protocols/key-value/Leases"
 import { definition } from "synod/services/internal/key-value/machine"
-import { MemoryPages } from "../../network/memoryPages.js"
+import { MemoryPages } from "../../codec/memoryPages.js"
 
 /** A store as plainly as possible: a record of each key, and whether it counts. */
 interface Row {

@@ -19,7 +19,7 @@ import { member, names, work } from "./members.js"
 const root = fileURLToPath(new URL("../../../", import.meta.url))
 
 /** The folders of the package that a node needs. */
-const rooms = ["actor", "core", "network", "node", "protocols", "services", "storage", "time"]
+const rooms = ["actor", "core", "codec", "postgres", "network", "node", "protocols", "services", "storage", "time"]
 
 /** The package as plain JavaScript, with this folder next to it. */
 const build = (): string => {

@@ -1,0 +1,223 @@
+/** Workflows and entities on a `ClusterStorage` that is far too small for them. */
+import * as ClusterCron from "@effect/cluster/ClusterCron"
+import { Persisted, Uninterruptible } from "@effect/cluster/ClusterSchema"
+import * as Entity from "@effect/cluster/Entity"
+import { EntityAddress } from "@effect/cluster/EntityAddress"
+import { MessageStorage } from "@effect/cluster/MessageStorage"
+import * as ShardId from "@effect/cluster/ShardId"
+import type { Sharding } from "@effect/cluster/Sharding"
+import * as Rpc from "@effect/rpc/Rpc"
+import { describe, expect, it } from "@effect/vitest"
+import * as Activity from "@effect/workflow/Activity"
+import * as DurableClock from "@effect/workflow/DurableClock"
+import * as DurableDeferred from "@effect/workflow/DurableDeferred"
+import * as Workflow from "@effect/workflow/Workflow"
+import type { WorkflowEngine } from "@effect/workflow/WorkflowEngine"
+import * as Cause from "effect/Cause"
+import * as Cron from "effect/Cron"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import * as ClusterStorage from "synod/services/ClusterStorage"
+import type { ConsensusService } from "synod/services/ReplicatedStateMachine"
+import { Consensus, Unavailable } from "synod/services/ReplicatedStateMachine"
+import { soleConsensus } from "../soleConsensus.js"
+import { going, quiet } from "../support.js"
+import { execute, generate, nodeOf } from "./clusterWorkload.js"
+
+/** A consensus that refuses commands above 1 MiB, as the real ones do. */
+const limitedConsensus = ({ isAvailable = (): boolean => true, stateBytes = 2 ** 31 } = {}): ConsensusService => {
+  const shared = soleConsensus()
+  return {
+    ...shared,
+    replicate: (machine) =>
+      Effect.map(shared.replicate(machine), (replica) => ({
+        ...replica,
+        status: Effect.map(replica.status, (status) => ({
+          ...status,
+          sizes: { state: { bytes: 0, limit: stateBytes }, command: { bytes: 0, limit: 1_048_576 } }
+        })),
+        propose: (command) =>
+          Effect.suspend(() => {
+            if (!isAvailable()) return new Unavailable({ reason: "NoLeader" })
+            const isTooLarge = Buffer.byteLength(JSON.stringify(command)) > 1_048_576
+            return isTooLarge ? new Unavailable({ reason: "TooLarge" }) : replica.propose(command)
+          })
+      }))
+  }
+}
+
+const storageOf = (maxBytes: number, consensus = limitedConsensus()) =>
+  Layer.provide(ClusterStorage.layerMessages({ maxBytes }), Layer.succeed(Consensus, consensus))
+
+type Services = Sharding | WorkflowEngine | MessageStorage
+
+/** A story at a client, with the application at another node. */
+const story = (
+  says: string,
+  setUp: () => readonly [
+    Layer.Layer<never, never, Services>,
+    Effect.Effect<unknown, unknown, Services>,
+    ConsensusService?
+  ]
+) =>
+  it.scoped(says, () =>
+    quiet(going(
+      Effect.scoped(Effect.gen(function*() {
+        const [application, tell, consensus] = setUp()
+        const storage = storageOf(12_000, consensus)
+        yield* Layer.build(Layer.provide(Layer.merge(application, NotesLive), nodeOf(storage, 1, 2_000)))
+        yield* Effect.provide(Effect.timeout(tell, "3 minutes"), yield* Layer.build(nodeOf(storage, undefined, 2_000)))
+      })),
+      2_000
+    )))
+
+const workflow = (name: string) =>
+  Workflow.make({ name, payload: { id: Schema.String }, success: Schema.String, idempotencyKey: ({ id }) => id })
+const [Order, Pay, Shipped] = [workflow("Order"), workflow("Pay"), DurableDeferred.make("Shipped")]
+const ship = (id: string) =>
+  Effect.flatMap(
+    DurableDeferred.tokenFromPayload(Shipped, { workflow: Order, payload: { id } }),
+    (token) => DurableDeferred.succeed(Shipped, { token, value: undefined })
+  )
+
+const Notes = Entity.make("Notes", [Rpc.make("Add", { payload: { text: Schema.String } }).annotate(Persisted, true)])
+const NotesLive = Notes.toLayer({ Add: () => Effect.void })
+const note = Effect.flatMap(Notes.client, (notes) => notes("one").Add({ text: "x".repeat(4_000) }))
+/** Other requests replace all that can be evicted, also in a small reserve. */
+const churn = Effect.repeatN(note, 6)
+const smallReserve = () => limitedConsensus({ stateBytes: 24_000 })
+
+/** Starts orders until one is refused, and returns those that were accepted. */
+const fill = Effect.gen(function*() {
+  const ids: Array<string> = []
+  const next = () => Effect.exit(Order.execute({ id: String(ids.length) }, { discard: true }))
+  while (Exit.isSuccess(yield* next())) ids.push(String(ids.length))
+  expect(ids.length).toBeGreaterThan(5)
+  return ids
+})
+
+const errorOf = (exit: Exit.Exit<unknown, unknown>) => Exit.isFailure(exit) ? Cause.pretty(exit.cause) : "no error"
+
+describe("ClusterStorage", () => {
+  story("keeps the result of a child workflow while any of its parents is suspended", () => {
+    let charges = 0
+    const charge = Activity.make({ name: "charge", success: Schema.String, execute: Effect.sync(() => `${++charges}`) })
+    const order = Order.toLayer(() => Effect.zipLeft(Pay.execute({ id: "both" }), DurableDeferred.await(Shipped)))
+    const tell = Effect.gen(function*() {
+      for (const id of ["1", "2"]) {
+        yield* Effect.zipRight(Order.execute({ id }, { discard: true }), Effect.sleep("10 seconds"))
+      }
+      for (const id of ["1", "2"]) {
+        yield* ship(id)
+        expect(yield* Order.execute({ id })).toBe("1")
+        if (id === "1") yield* churn
+      }
+    })
+    return [Layer.merge(Pay.toLayer(() => charge), order), tell, smallReserve()]
+  })
+
+  story("keeps a signal that comes before its workflow", () => [
+    Order.toLayer(() => Effect.as(DurableDeferred.await(Shipped), "shipped")),
+    Effect.gen(function*() {
+      yield* ship("1")
+      yield* churn
+      expect(yield* Order.execute({ id: "1" })).toBe("shipped")
+    }),
+    smallReserve()
+  ])
+
+  story("accepts the signals, interruptions and activities that drain it, and then new work", () => {
+    const pack = Activity.make({ name: "pack", success: Schema.String, execute: Effect.succeed("x".repeat(2_000)) })
+    const tell = Effect.gen(function*() {
+      const [first, ...others] = yield* fill
+      yield* Order.interrupt(yield* Order.executionId({ id: first! }))
+      yield* Effect.forEach(others, ship)
+      for (const id of others) expect(yield* Order.execute({ id })).toHaveLength(2_000)
+      yield* note
+    })
+    return [Order.toLayer(() => Effect.zipRight(DurableDeferred.await(Shipped), pack)), tell]
+  })
+
+  story("does not fill up with the timeouts of workflows that have ended", () => {
+    const timeout = DurableClock.sleep({ name: "timeout", duration: "30 days" })
+    const effects = [timeout, Effect.delay(DurableDeferred.await(Shipped), 500)] as const
+    const race = DurableDeferred.raceAll({ name: "race", success: Schema.Void, error: Schema.Never, effects })
+    const once = (id: string) => Effect.zipRight(ship(id), Order.execute({ id }))
+    const ids = Array.from({ length: 20 }, (_, id) => String(id))
+    return [Order.toLayer(() => Effect.as(race, "done")), Effect.forEach(ids, once)]
+  })
+
+  story("delivers a request and a reply above the size of a command, and names its limit", () => {
+    const render = (id: string) =>
+      Activity.make({ name: "render", success: Schema.String, execute: Effect.sync(() => "x".repeat(Number(id))) })
+    const tell = Effect.gen(function*() {
+      expect(yield* Order.execute({ id: "1200000" })).toHaveLength(1_200_000)
+      expect(errorOf(yield* Effect.exit(Order.execute({ id: "17000000" })))).toMatch(
+        /cannot store the reply to activity of Workflow\/Order: the message has \d+ bytes, and the limit .* 16777216/
+      )
+    })
+    return [Order.toLayer(({ id }) => render(id)), tell]
+  })
+
+  story("ends a stream whose chunk cannot be stored, and its entity continues", () => {
+    const stream = { success: Schema.Int, stream: true } as const
+    const Counter = Entity.make("Counter", [
+      Rpc.make("Endless", stream),
+      Rpc.make("Guarded", stream).annotate(Uninterruptible, true),
+      Rpc.make("Ping", { success: Schema.Int })
+    ]).annotateRpcs(Persisted, true)
+    const halves = Stream.rechunk(Stream.make(1, 1.5, 2), 1)
+    const tell = Effect.gen(function*() {
+      const counter = (yield* Counter.client)("one")
+      for (const numbers of [counter.Endless(), counter.Guarded()]) {
+        expect(errorOf(yield* Effect.exit(Stream.runDrain(numbers)))).toMatch(/cannot store the reply[^]*1\.5/)
+        expect(yield* counter.Ping()).toBe(1)
+      }
+    })
+    const handlers = { Endless: () => Stream.forever(halves), Guarded: () => halves, Ping: () => Effect.succeed(1) }
+    return [Counter.toLayer(handlers), tell]
+  })
+
+  story("stores a reply after a short outage of the consensus", () => {
+    let isAvailable = true
+    const outage = Effect.suspend(() => {
+      isAvailable = false
+      return Effect.forkDaemon(Effect.delay(Effect.sync(() => isAvailable = true), "15 seconds"))
+    })
+    const tell = Effect.map(Order.execute({ id: "1" }), (result) => expect(result).toBe("done"))
+    return [Order.toLayer(() => Effect.as(outage, "done")), tell, limitedConsensus({ isAvailable: () => isAvailable })]
+  })
+
+  story("keeps the first run of a cron job, which each start of the job repeats", () => {
+    const cron = Cron.unsafeParse("*/20 * * * * *")
+    const address = { shardId: ShardId.make("default", 1), entityType: "ClusterCron/Report", entityId: "initial" }
+    const tell = Effect.gen(function*() {
+      yield* Effect.zipRight(Effect.sleep("30 seconds"), churn)
+      const first = { address: Schema.decodeSync(EntityAddress)(address), tag: "run", id: "" }
+      expect((yield* (yield* MessageStorage).requestIdForPrimaryKey(first))._tag).toBe("Some")
+    })
+    return [
+      ClusterCron.make({ name: "Report", cron, execute: Effect.void, calculateNextRunFromPrevious: true }),
+      tell,
+      smallReserve()
+    ]
+  })
+
+  for (const seed of [3, 4]) {
+    it.scoped(`law: gives the same results and effects with any maxBytes (seed ${seed})`, () =>
+      quiet(going(
+        Effect.gen(function*() {
+          const plan = generate(seed, [0, 100, 3_000, 20_000])
+          const on = (storage: ReturnType<typeof storageOf>) =>
+            Effect.timeout(execute(plan, () => storage), "5 minutes")
+          const [found, expected] = yield* Effect.all([on(storageOf(2_000)), on(storageOf(1e9))], { concurrency: 2 })
+          expect(found).toEqual(expected)
+          expect(new Set(Object.values(found.effects))).toEqual(new Set([1]))
+        }),
+        100
+      )))
+  }
+})
