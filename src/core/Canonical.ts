@@ -33,14 +33,6 @@ export const encode = (value: unknown): string => quickText(value)
  * Returns the canonical encoding, in which `say` writes every string and every key of a record. Symmetry reduction uses
  * it to rename nodes: if `say` exchanges two names, the result is the encoding of the value with these names exchanged.
  *
- * @example
- * ```ts
- * import { Canonical } from "synod"
- *
- * const renamed = (text: string) => text === "a" ? "b" : text
- * Canonical.encodeAs({ leader: "a" }, renamed) // "{leader:b}"
- * ```
- *
  * @since 0.1.0
  * @category encoding
  */
@@ -49,14 +41,6 @@ export const encodeAs = (value: unknown, say: (text: string) => string): string 
 /**
  * A 64-bit running digest, in two 32-bit lanes with different multipliers. It is not cryptographic. The probability
  * that two of n different states get the same digest is about n^2 / 2^65.
- *
- * @example
- * ```ts
- * import { Canonical } from "synod"
- *
- * const digest = new Canonical.Digest().string("a").int(7)
- * digest.toString() === new Canonical.Digest().string("a").int(8).toString() // false
- * ```
  *
  * @since 0.1.0
  * @category hashing
@@ -179,14 +163,6 @@ const lane = (x: number): string => (x >>> 0).toString(16).padStart(8, "0")
 /**
  * Returns the 64-bit fingerprint of a value's canonical encoding as 16 hexadecimal digits. Bytes are digested directly.
  *
- * @example
- * ```ts
- * import { Canonical } from "synod"
- *
- * const visited = new Set([Canonical.fingerprint({ term: 1, leader: "a" })])
- * visited.has(Canonical.fingerprint({ leader: "a", term: 1 })) // true
- * ```
- *
  * @since 0.1.0
  * @category hashing
  */
@@ -198,14 +174,6 @@ export const fingerprint = (value: unknown): string =>
 /**
  * Freezes records and arrays recursively, so that a test detects a handler that changes a state. Map, Set, bytes and
  * Log cannot be frozen: compare their encodings before and after a step.
- *
- * @example
- * ```ts
- * import { Canonical } from "synod"
- *
- * const state = Canonical.deepFreeze({ term: 1, log: [{ term: 1 }] })
- * // a handler that changes this state throws a TypeError
- * ```
  *
  * @since 0.1.0
  * @category testing

@@ -30,13 +30,6 @@ export type Weights = { readonly [label: string]: number }
 /**
  * Returns the path of a forked stream: the path of its parent, a `/` and the label. A `/` in the label is escaped.
  *
- * @example
- * ```ts
- * import { Choice } from "synod"
- *
- * Choice.pathOf("/network", "a/b") // "/network/a~1b"
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -103,14 +96,6 @@ export const random = (seed: number, weights: Weights = {}): Choice => new Rando
  * Returns the line to print for a seed that was drawn because the caller gave no choice. It tells how to repeat the
  * run.
  *
- * @example
- * ```ts
- * import { Choice } from "synod"
- *
- * const seed = 7
- * console.log(Choice.seedLine("the network", seed)) // "the network draws from seed 7; to repeat this run, ..."
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -149,13 +134,6 @@ const resolution = 1_000_000
 /**
  * Returns true with the given probability. False is benign. A probability of 0 or undefined gives false without a draw,
  * and 1 or more always gives true.
- *
- * @example
- * ```ts
- * import { Choice } from "synod"
- *
- * const hasCrashed = Choice.happens(Choice.random(7), 0.01, "crash") // true in one of a hundred calls
- * ```
  *
  * @since 0.1.0
  * @category combinators

@@ -12,16 +12,6 @@
  * Invariants: `durable <= written`. The positions of waiting effects never decrease, and all are greater than
  * `durable`.
  *
- * @example
- * ```ts
- * import { Gate } from "synod"
- *
- * const gate = new Gate.Gate<string>()
- * const frame = gate.write() // a frame is on its way to the disk
- * gate.hold("vote for b") // must not leave before the frame is durable
- * gate.release(frame, (message) => console.log(`send: ${message}`))
- * ```
- *
  * @since 0.1.0
  * @category models
  */

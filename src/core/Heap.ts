@@ -9,16 +9,6 @@
  * A mutable priority queue. `before` must be a strict total order on the elements. The order of pops then depends only
  * on them.
  *
- * @example
- * ```ts
- * import { Heap } from "synod/core/Heap"
- *
- * const events = new Heap<{ readonly at: number; readonly name: string }>((a, b) => a.at < b.at)
- * events.push({ at: 20, name: "heartbeat" })
- * events.push({ at: 5, name: "election" })
- * events.pop() // { at: 5, name: "election" }
- * ```
- *
  * @since 0.1.0
  * @category models
  */

@@ -8,13 +8,6 @@
  * Escapes a separator in a name. Different names stay different. A name without the separator and without `%` does not
  * change.
  *
- * @example
- * ```ts
- * import * as Names from "synod/core/Names"
- *
- * Names.escape("a:b", ":") // "a%3Ab"
- * ```
- *
  * @since 0.1.0
  * @category conversions
  */
@@ -26,13 +19,6 @@ export const escape = (name: string, separator: string): string =>
 /**
  * Reverses `escape`.
  *
- * @example
- * ```ts
- * import * as Names from "synod/core/Names"
- *
- * Names.unescape("a%3Ab", ":") // "a:b"
- * ```
- *
  * @since 0.1.0
  * @category conversions
  */
@@ -42,14 +28,6 @@ export const unescape = (text: string, separator: string): string =>
 /**
  * Joins names with a separator. Different lists of names have different results: `a:b` and `c` become `a%3Ab:c`, and
  * `a` and `b:c` become `a:b%3Ac`.
- *
- * @example
- * ```ts
- * import * as Names from "synod/core/Names"
- *
- * Names.join(":", "a:b", "c") // "a%3Ab:c"
- * Names.join(":", "a", "b:c") // "a:b%3Ac"
- * ```
  *
  * @since 0.1.0
  * @category constructors

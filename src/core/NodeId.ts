@@ -47,13 +47,6 @@ const intern = (id: NodeId): NodeId => {
 /**
  * Returns true if a value is a valid `NodeId`.
  *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- *
- * const nodes = ["a", "", "b"].filter(NodeId.isNodeId) // a and b, as node ids
- * ```
- *
  * @since 0.1.0
  * @category guards
  */
@@ -67,13 +60,6 @@ export const isNodeId = (u: unknown): u is NodeId => {
 
 /**
  * Compares ids by UTF-16 code units. Unlike `localeCompare`, the order is the same on every machine.
- *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- *
- * const nodes = ["b", "a", "B"].map(NodeId.make).toSorted(NodeId.compare) // B, a, b
- * ```
  *
  * @since 0.1.0
  * @category ordering

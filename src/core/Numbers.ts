@@ -27,14 +27,6 @@ export const none: Numbers = { next: 0, beyond: new Set() }
 /**
  * Returns true if the set contains the number.
  *
- * @example
- * ```ts
- * import { Numbers } from "synod"
- *
- * Numbers.has({ next: 3, beyond: new Set([5]) }, 2) // true
- * Numbers.has({ next: 3, beyond: new Set([5]) }, 4) // false
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -42,15 +34,6 @@ export const has = ({ beyond, next }: Numbers, number: number): boolean => numbe
 
 /**
  * Returns the set with one more number. Returns the same set if it already contains the number.
- *
- * @example
- * ```ts
- * import { Numbers } from "synod"
- *
- * const received = [0, 2, 1, 5].reduce(Numbers.including, Numbers.none) // { next: 3, beyond: Set { 5 } }
- * Numbers.has(received, 1) // true: a copy of message 1 is dropped
- * Numbers.has(received, 3) // false
- * ```
  *
  * @since 0.1.0
  * @category combining
@@ -60,14 +43,6 @@ export const including = (numbers: Numbers, number: number): Numbers =>
 
 /**
  * Returns the union of two sets. Returns `one` itself if it contains all numbers.
- *
- * @example
- * ```ts
- * import { Numbers } from "synod"
- *
- * const [first, second] = [[0, 1], [2]].map((numbers) => numbers.reduce(Numbers.including, Numbers.none))
- * Numbers.union(first!, second!) // { next: 3, beyond: Set {} }
- * ```
  *
  * @since 0.1.0
  * @category combining

@@ -61,13 +61,6 @@ export class Prng {
 /**
  * Mixes the bits of a 32-bit integer with the finalizer of splitmix32, which is a bijection.
  *
- * @example
- * ```ts
- * import * as Prng from "synod/core/Prng"
- *
- * const shardOf = (id: number) => Prng.mix(id) % 8 // spreads consecutive ids
- * ```
- *
  * @since 0.1.0
  * @category hashing
  */
@@ -79,13 +72,6 @@ export const mix = (x: number): number => {
 
 /**
  * Hashes a label to 32 bits (FNV-1a over UTF-16 code units), to derive an independent stream from a name.
- *
- * @example
- * ```ts
- * import * as Prng from "synod/core/Prng"
- *
- * const shardOf = (key: string) => Prng.hashLabel(key) % 8 // the same shard on every machine
- * ```
  *
  * @since 0.1.0
  * @category hashing
@@ -103,14 +89,6 @@ export const hashLabel = (label: string): number => {
 /**
  * Creates a generator from a seed, which must be a safe integer, and the path of labels of its stream. Streams with
  * different paths are independent.
- *
- * @example
- * ```ts
- * import { Prng } from "synod"
- *
- * const dice = Prng.make(42, "dice")
- * const rolls = Array.from({ length: 3 }, () => 1 + dice.below(6)) // the same three on every machine
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -71,13 +71,6 @@ export type RequestId = number & { readonly [RequestIdBrand]: "RequestId" }
 /**
  * Creates a request id. Throws a `RangeError` if `incarnation` is above 2^21 - 1 or `sequence` is above 2^32 - 1.
  *
- * @example
- * ```ts
- * import { Protocol } from "synod"
- *
- * Protocol.requestId(2, 7) // the seventh request after the first restart
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -216,14 +209,6 @@ export const make = <P extends Vocabulary>(protocol: Protocol<P>): Protocol<P> =
 
 /**
  * Returns the durable value of a node that has written nothing.
- *
- * @example
- * ```ts
- * import { FailureDetectorProtocol, Protocol } from "synod"
- *
- * const { Heartbeat } = FailureDetectorProtocol
- * Protocol.emptyDurable(Heartbeat.timeout(Heartbeat.usual(1_000)).protocol) // 0: no incarnation yet
- * ```
  *
  * @since 0.1.0
  * @category accessors

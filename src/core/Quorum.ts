@@ -38,13 +38,6 @@ const distinct = (voters: ReadonlyArray<NodeId>): ReadonlyArray<NodeId> => [...n
  * Returns the quorum of more than half of the voters. Without voters it wins every vote and commits infinity, which
  * makes it neutral in a joint quorum.
  *
- * @example
- * ```ts
- * import { NodeId, Quorum } from "synod"
- *
- * const majority = Quorum.majority(["a", "b", "c", "d"].map(NodeId.make)) // any three of the four
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -135,14 +128,6 @@ export const byzantine = (
 
 /**
  * Returns all voters.
- *
- * @example
- * ```ts
- * import { NodeId, Quorum } from "synod"
- *
- * const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
- * Quorum.members(Quorum.joint(Quorum.majority([b, c]), Quorum.majority([a, b]))) // a, b and c
- * ```
  *
  * @since 0.1.0
  * @category accessors

@@ -327,15 +327,6 @@ export interface Decision {
 /**
  * Returns the outcomes that are not 0, stream by stream. They are the differences from a run without faults.
  *
- * @example
- * ```ts
- * import { Choice, Tape } from "synod"
- *
- * const choice = Tape.record(Choice.random(1, { drop: 0.1 }))
- * for (let message = 0; message < 100; message++) Choice.chance(choice, "drop")
- * const dropped = Tape.decisions(choice.tape()).map(({ index }) => index) // about ten messages
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -353,19 +344,6 @@ export const decisions = (tape: Tape): ReadonlyArray<Decision> => {
 /**
  * Returns the tape with other decisions: the choices stay, and every outcome that is not in `kept` becomes 0. The
  * decisions of one stream must be sorted by index.
- *
- * @example
- * ```ts
- * import type { Tape as Run } from "synod"
- * import { Tape } from "synod"
- *
- * // leaves out one fault at a time as long as the run still fails
- * const smaller = (tape: Run.Tape, fails: (tape: Run.Tape) => boolean): Run.Tape => {
- *   const all = Tape.decisions(tape)
- *   const next = all.map((one) => Tape.withDecisions(tape, all.filter((other) => other !== one))).find(fails)
- *   return next === undefined ? tape : smaller(next, fails)
- * }
- * ```
  *
  * @since 0.1.0
  * @category combinators

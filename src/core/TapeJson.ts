@@ -21,16 +21,6 @@ export class MalformedTape extends Error {
 /**
  * Reads the streams of a tape from untrusted JSON. Returns a `MalformedTape` if they are invalid.
  *
- * @example
- * ```ts
- * import { readFileSync } from "node:fs"
- * import { Tape } from "synod"
- * import { decodeStreams } from "synod/core/TapeJson"
- *
- * const tape = decodeStreams(JSON.parse(readFileSync("run.json", "utf8")))
- * if (!(tape instanceof Error)) Tape.replay(tape)
- * ```
- *
  * @since 0.1.0
  * @category decoding
  */

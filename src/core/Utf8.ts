@@ -7,13 +7,6 @@
 /**
  * Returns the UTF-8 bytes of a string.
  *
- * @example
- * ```ts
- * import * as Utf8 from "synod/core/Utf8"
- *
- * Utf8.encode("é") // Uint8Array [0xc3, 0xa9]
- * ```
- *
  * @since 0.1.0
  * @category encoding
  */
@@ -44,13 +37,6 @@ const encodeAny = (text: string): Uint8Array => {
 
 /**
  * Returns the string for bytes that `encode` produced. Throws a `RangeError` that names the offset of an invalid byte.
- *
- * @example
- * ```ts
- * import * as Utf8 from "synod/core/Utf8"
- *
- * Utf8.decode(Uint8Array.of(0xc3, 0xa9)) // "é"
- * ```
  *
  * @since 0.1.0
  * @category encoding

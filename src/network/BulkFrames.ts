@@ -229,13 +229,6 @@ export const join = <H>(options: BulkOptions<H>): Effect.Effect<Bulk<H>, Network
 /**
  * Divides an array into views of at most `bytes`, in order. Defaults to 1 MiB. Returns none for an empty array.
  *
- * @example
- * ```ts
- * import { BulkFrames } from "synod"
- *
- * BulkFrames.pieces(new Float64Array(300_000)).map(({ length }) => length) // [131072, 131072, 37856]
- * ```
- *
  * @since 0.1.0
  * @category combinators
  */

@@ -25,15 +25,6 @@ export const empty: Grudge = new Map()
 /**
  * Whether the receiver does not hear the sender.
  *
- * @example
- * ```ts
- * import { Grudge, NodeId } from "synod"
- *
- * const [a, b] = [NodeId.make("a"), NodeId.make("b")]
- * Grudge.cuts(Grudge.oneWay([a], [b]), a, b) // true: a does not hear b
- * Grudge.cuts(Grudge.oneWay([a], [b]), b, a) // false
- * ```
- *
  * @since 0.1.0
  * @category predicates
  */
@@ -42,15 +33,6 @@ export const cuts = (grudge: Grudge, receiver: NodeId, sender: NodeId): boolean 
 
 /**
  * Returns the union of several grudges.
- *
- * @example
- * ```ts
- * import { Grudge, NodeId } from "synod"
- *
- * const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
- * // a does not hear b, and b does not hear c
- * const broken = Grudge.union(Grudge.oneWay([a], [b]), Grudge.oneWay([b], [c]))
- * ```
  *
  * @since 0.1.0
  * @category combinators

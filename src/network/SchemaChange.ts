@@ -143,17 +143,6 @@ export const describe = <A, I>(shape: Shape<A, I>): Description => description.d
 /**
  * Whether a codec has a description: it or one of its parts was derived from a Schema, or has a `format`.
  *
- * @example
- * ```ts
- * import { Codec, SchemaChange } from "synod"
- *
- * // refuses a codec whose changes nobody could check
- * export const store = <A>(name: string, codec: Codec.Codec<A>) => {
- *   if (!SchemaChange.isDescribed(codec)) throw new Error(`the codec of ${name} needs a format`)
- *   return { name, codec, description: JSON.stringify(SchemaChange.describe(codec)) }
- * }
- * ```
- *
  * @since 0.1.0
  * @category guards
  */

@@ -131,13 +131,6 @@ export const layer = (plan: Plan = {}): Layer.Layer<Storage | DiskFaults, never,
 /**
  * Adds faults to a storage service. Returns the service and its control, without layers.
  *
- * @example
- * ```ts
- * import { DiskFaults, MemoryDisk } from "synod"
- *
- * const { control, decorated } = DiskFaults.make(MemoryDisk.make().storage, { faults: { delay: { min: 5, max: 50 } } })
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

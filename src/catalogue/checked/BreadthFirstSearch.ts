@@ -58,18 +58,6 @@ interface Shape {
 /**
  * Builds the model. `every` is the number of rounds between two checkpoints, and 0 means no checkpoints. `asks` is how
  * often a node may request missing messages. `duplicates` and `asks` have no effect on a network that is a set.
- *
- * @example
- * ```ts
- * import { breadthFirstSearch } from "synod/catalogue/checked/BreadthFirstSearch"
- * import { bugs } from "synod/catalogue/checked/BreadthFirstSearchBugs"
- * import { Checker } from "synod/lab"
- *
- * const bounds = { partitions: 2, every: 0, duplicates: 0, drops: 0, crashes: 0, asks: 0 }
- * const model = breadthFirstSearch({ ...bounds, network: "set", durability: "atomic" }, bugs["unreached-is-zero"])
- * Checker.checkSystem(model).properties.find(({ verdict }) => verdict === "violated")?.name
- * // "distances and parents are those of one machine"
- * ```
  */
 export const breadthFirstSearch = (
   { asks, crashes, drops, duplicates, durability, every, network, partitions: count }: Shape,

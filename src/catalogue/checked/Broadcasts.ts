@@ -34,18 +34,7 @@ interface Options {
   readonly promises: Pick<Broadcast.Observation<unknown, string>, "isUniform" | "orders">
 }
 
-/**
- * Returns an event of a broadcast in the form that the broadcast pack reads.
- *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import { deed } from "synod/catalogue/checked/Broadcasts"
- *
- * deed({ _tag: "Delivered", from: NodeId.make("a"), payload: "hello" })
- * // { _tag: "Deliver", from: "a", message: "hello" }
- * ```
- */
+/** Returns an event of a broadcast in the form that the broadcast pack reads. */
 export const deed = (event: Event): Broadcast.Deed<string> =>
   event._tag === "Broadcast"
     ? { _tag: "Broadcast", message: event.payload }

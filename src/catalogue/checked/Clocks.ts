@@ -123,30 +123,12 @@ const clocked =
 /**
  * Builds the model of Lamport's clock. Its second claim does not hold: an event with a later time may be independent of
  * the earlier one.
- *
- * @example
- * ```ts
- * import { lamport } from "synod/catalogue/checked/Clocks"
- * import { Checker } from "synod/lab"
- *
- * const { properties } = Checker.checkSystem(lamport({ nodes: 3, speakers: 3 }, undefined))
- * properties.map(({ verdict }) => verdict) // ["holds", "violated"]
- * ```
  */
 export const lamport = clocked("lamport-clock", Lamport.clock, (one, other) => one < other)
 
 /**
  * Builds the model of vector clocks. Both claims hold: one time is before another exactly if the first event may have
  * influenced the second.
- *
- * @example
- * ```ts
- * import { vector } from "synod/catalogue/checked/Clocks"
- * import { Checker } from "synod/lab"
- *
- * const { properties } = Checker.checkSystem(vector({ nodes: 3, speakers: 3 }, undefined))
- * properties.map(({ verdict }) => verdict) // ["holds", "holds"]
- * ```
  */
 export const vector = clocked("vector-clock", Vector.clock, (one, other) => Vector.compare(one, other) === "before")
 

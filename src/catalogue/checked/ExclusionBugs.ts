@@ -240,31 +240,12 @@ export const names = [
 
 export type Name = (typeof names)[number]
 
-/**
- * Returns the names of all planted bugs.
- *
- * @example
- * ```ts
- * import { bugNames } from "synod/catalogue/checked/ExclusionBugs"
- *
- * bugNames().includes("never-yield") // true
- * ```
- */
+/** Returns the names of all planted bugs. */
 export const bugNames = (): ReadonlyArray<
   string
 > => [...new Set(names.flatMap((name) => use(name, ({ bugs }) => Object.keys(bugs))))]
 
-/**
- * Passes the algorithm with this name to a function that works for all of them, and returns its result.
- *
- * @example
- * ```ts
- * import { use } from "synod/catalogue/checked/ExclusionBugs"
- *
- * use("maekawa", ({ isOrdered, protocol }) => `${protocol.name} needs ${isOrdered ? "ordered" : "any"} links`)
- * // "maekawa needs any links"
- * ```
- */
+/** Passes the algorithm with this name to a function that works for all of them, and returns its result. */
 export const use = <A>(name: Name, run: <S extends Seat, M>(algorithm: Algorithm<S, M>) => A): A => {
   switch (name) {
     case "lamport-mutex":

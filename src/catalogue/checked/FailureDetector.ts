@@ -37,19 +37,6 @@ export const stable = partiallySynchronous({ delta: 1, tick: 1 })
  * Builds the model of detectors that watch each other, with a planted bug if one is given. It has no claims: add those
  * that the class of the detector makes under this timing. `timeout` is in ticks and defaults to 3. Without `most`, the
  * timeout does not grow.
- *
- * @example
- * ```ts
- * import { Packs } from "synod/catalogue"
- * import { detectors, suspicions } from "synod/catalogue/checked/FailureDetector"
- * import { Checker, TimeModel } from "synod/lab"
- *
- * const model = detectors({ count: 2, time: TimeModel.synchronous, crashes: 1 }, "never-suspects")
- * const properties = Packs.FailureDetector.claims(suspicions(model))
- * const result = Checker.checkSystem({ ...model, properties })
- * result.properties.filter(({ verdict }) => verdict === "violated").map(({ name }) => name)
- * // ["strong completeness", "weak completeness"]
- * ```
  */
 export const detectors = (
   { count, crashes = 0, most, time, timeout = 3 }: Options,
@@ -81,22 +68,7 @@ export const detectors = (
   })
 }
 
-/**
- * Returns what the claims of the failure detector pack observe in this model: which nodes suspect which others.
- *
- * @example
- * ```ts
- * import { Packs } from "synod/catalogue"
- * import { detectors, suspicions } from "synod/catalogue/checked/FailureDetector"
- * import { Checker, TimeModel } from "synod/lab"
- *
- * // in rounds, no live node is suspected
- * const model = detectors({ count: 2, time: TimeModel.synchronous, crashes: 1 }, undefined)
- * const claims = Packs.FailureDetector.claims(suspicions(model))
- * const properties = claims.filter(({ name }) => name === "strong accuracy")
- * Checker.checkSystem({ ...model, properties }).properties.map(({ verdict }) => verdict) // ["holds"]
- * ```
- */
+/** Returns what the claims of the failure detector pack observe in this model: which nodes suspect which others. */
 export const suspicions = (
   { nodes }: SystemModel<Words, undefined>
 ): FailureDetector.Observation<System<Words, undefined>> => ({

@@ -57,33 +57,10 @@ const name = "x"
 const holders = ["a", "b", "a", "b"]
 const nodeOf = (client: number): string => client <= 2 ? "n1" : "n2"
 
-/**
- * Builds the model of the production lock machine, or of one with a planted bug.
- *
- * @example
- * ```ts
- * import { lock } from "synod/catalogue/checked/Lock"
- * import { Checker } from "synod/lab"
- *
- * const model = lock({ clients: 2, rounds: 1, losses: 0, crashes: 0 }, "first-release-frees")
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "exclusion"
- * ```
- */
+/** Builds the model of the production lock machine, or of one with a planted bug. */
 export const lock = (bounds: Bounds, mutant?: Mutant): ActionModel<Variables> => build(bounds, mutant).model
 
-/**
- * Builds the model of `lock`. Also returns those of its claims that belong to the lock pack.
- *
- * @example
- * ```ts
- * import { build } from "synod/catalogue/checked/Lock"
- * import { Checker } from "synod/lab"
- *
- * const { claims, model } = build({ clients: 2, rounds: 1, losses: 0, crashes: 0 })
- * const { properties } = Checker.check({ ...model, properties: claims })
- * properties.filter(({ verdict }) => verdict === "violated") // []
- * ```
- */
+/** Builds the model of `lock`. Also returns those of its claims that belong to the lock pack. */
 export const build = (bounds: Bounds, mutant?: Mutant) => {
   const machine = machineOf(mutant)
   const clients = new Clients(bounds.clients, machine)

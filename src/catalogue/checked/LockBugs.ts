@@ -186,19 +186,5 @@ export const mutants = Object.fromEntries(
   Object.entries(bugs).map(([name, { says }]) => [name, says])
 ) as { readonly [name in Mutant]: string }
 
-/**
- * Returns the production lock machine, or one with a planted bug.
- *
- * @example
- * ```ts
- * import { LockProtocol } from "synod"
- * import { machineOf } from "synod/catalogue/checked/LockBugs"
- *
- * // with this bug, a node that restarts continues its earlier session
- * const machine = machineOf("life-is-node")
- * const open = { _tag: "Open", node: "a", lease: 10_000 } as const
- * const [state] = machine(LockProtocol.initial, open)
- * machine(state, open)[1].answer // { _tag: "Opened", session: 1 }
- * ```
- */
+/** Returns the production lock machine, or one with a planted bug. */
 export const machineOf = (mutant: Mutant | undefined): Machine => mutant === undefined ? apply : bugs[mutant].machine

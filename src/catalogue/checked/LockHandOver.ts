@@ -90,18 +90,7 @@ const known = ({ lock }: Variables): ReadonlyArray<Owner & { readonly at: number
   return [...holds, ...queue]
 }
 
-/**
- * Builds the model, with a planted bug if one is given.
- *
- * @example
- * ```ts
- * import { lockHandOver } from "synod/catalogue/checked/LockHandOver"
- * import { Checker } from "synod/lab"
- *
- * const model = lockHandOver({ clients: 2, rounds: 2, losses: 0, crashes: 0 }, "tells-the-uncommitted")
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "exclusion"
- * ```
- */
+/** Builds the model, with a planted bug if one is given. */
 export const lockHandOver = (bounds: Bounds, mutant?: Mutant): ActionModel<Variables> => {
   const clients = new Clients(bounds.clients, mutant)
   const { all, slots } = clients

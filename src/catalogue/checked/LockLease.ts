@@ -52,16 +52,6 @@ const keepers = [1, 2] as const
 /**
  * Builds the model, with a planted bug if one is given. `lease` is the duration of a lease, and `ticks` the total time,
  * both in ticks.
- *
- * @example
- * ```ts
- * import { lockLease } from "synod/catalogue/checked/LockLease"
- * import { Checker } from "synod/lab"
- *
- * // the client counts its lease from the answer, and not from its question
- * const model = lockLease(2, 4, "counts-from-the-answer")
- * Checker.check(model).properties.map(({ verdict }) => verdict) // ["violated", "holds", "holds"]
- * ```
  */
 export const lockLease = (lease: number, ticks: number, mutant?: Mutant): ActionModel<Variables> => {
   return make<Variables>({

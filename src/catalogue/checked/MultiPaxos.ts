@@ -111,18 +111,6 @@ export interface Options {
 /**
  * Returns the model within these bounds.
  *
- * @example
- * ```ts
- * import { multiPaxos } from "synod/catalogue/checked/MultiPaxos"
- * import { bugs } from "synod/catalogue/checked/MultiPaxosBugs"
- * import { Checker } from "synod/lab"
- *
- * // a follower that reports entries as accepted before they are on its disk
- * const plant = bugs.find(({ name }) => name === "P10-early-accepted")?.plant
- * const model = multiPaxos({ nodes: 2, elections: 1, proposals: 1, plant })
- * Checker.checkSystem(model).properties.find(({ verdict }) => verdict === "violated")?.name // "DecidedIsDurable"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -44,25 +44,6 @@ const parameters = {
 /**
  * Returns the model within these bounds, with a planted bug.
  *
- * @example
- * ```ts
- * import { multiPaxosMembers } from "synod/catalogue/checked/MultiPaxosMembers"
- * import { Checker } from "synod/lab"
- *
- * // a cluster of one node, to which an operator adds a second one
- * const model = multiPaxosMembers({
- *   nodes: 2,
- *   voters: 1,
- *   elections: 2,
- *   proposals: 1,
- *   crashes: 0,
- *   ask: "add",
- *   durability: "atomic",
- *   "snapshot-every": 0
- * })
- * Checker.checkSystem(model).properties.filter(({ verdict }) => verdict === "violated") // []
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

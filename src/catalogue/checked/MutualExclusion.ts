@@ -78,22 +78,7 @@ const client = <S, M, T, R, D>(node: NodeId, entries: number): Workload.Client<S
     onLost: ({ at, left }) => ({ at: at === "inside" ? "leaving" : at, left })
   })
 
-/**
- * Builds the model of an algorithm, with the claims of the lock pack.
- *
- * @example
- * ```ts
- * import { MutualExclusionProtocol } from "synod"
- * import { exclusion } from "synod/catalogue/checked/MutualExclusion"
- * import { Checker, NetworkModel } from "synod/lab"
- *
- * // Lamport's algorithm needs ordered links
- * const { protocol } = MutualExclusionProtocol.Lamport
- * const model = exclusion({ name: "lamport", protocol, nodes: 2, entries: 1, network: NetworkModel.unordered() })
- * Checker.checkSystem(model).properties.filter(({ verdict }) => verdict === "violated").map(({ name }) => name)
- * // ["exclusion"]
- * ```
- */
+/** Builds the model of an algorithm, with the claims of the lock pack. */
 export const exclusion = <S, M, T, R, D>(
   { asked, clients = Infinity, entries, faults, name, network, nodes: count, protocol }: Options<S, M, T, R, D>
 ): SystemModel<Speaks<S, M, T, R, D>, Tokens> => {

@@ -74,16 +74,6 @@ export interface Options {
 /**
  * Builds the model.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { paxos } from "synod/catalogue/checked/Paxos"
- *
- * // proposers that ignore the values in the promises, and propose their own
- * const model = paxos({ nodes: 3, proposers: 2, plant: { rules: { value: (_, own) => own } } })
- * TheoryWitness.system(model, "VotesSafe", { exhaustive: false }).verdict // "Violated"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

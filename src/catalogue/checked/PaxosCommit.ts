@@ -54,18 +54,7 @@ const times = { voteTimeout: 4, voteInterval: 3, leadTimeout: 6 }
  */
 const timeless = { voteTimeout: 1, voteInterval: 1 }
 
-/**
- * Builds the model. `f` is 0 or 1, and there are 1 or 2 participants.
- *
- * @example
- * ```ts
- * import { paxosCommit } from "synod/catalogue/checked/PaxosCommit"
- * import { Checker } from "synod/lab"
- *
- * const model = paxosCommit({ f: 0, participants: 1, mutant: "silence-is-yes" })
- * Checker.checkSystem(model).properties.find(({ verdict }) => verdict === "violated")?.name // "AC1 agreement"
- * ```
- */
+/** Builds the model. `f` is 0 or 1, and there are 1 or 2 participants. */
 export const paxosCommit = (options: Options): SystemModel<Words, Commits.Seen> => {
   const { durability, f, faults, isSettled = false, isTimed = false, mutant, takeovers } = options
   const participants = participantsOf(options.participants)

@@ -21,16 +21,7 @@ export const rare = {
 
 export type Mutant = keyof typeof mutants | keyof typeof rare
 
-/**
- * Whether a value is the name of a planted bug.
- *
- * @example
- * ```ts
- * import { isMutant } from "synod/catalogue/checked/PaxosCommitBugs"
- *
- * isMutant("counts-twice") // true
- * ```
- */
+/** Whether a value is the name of a planted bug. */
 export const isMutant = (name: unknown): name is Mutant =>
   typeof name === "string" && (Object.hasOwn(mutants, name) || Object.hasOwn(rare, name))
 

@@ -57,15 +57,6 @@ export interface Options {
 /**
  * Builds the model.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { pbft } from "synod/catalogue/checked/Pbft"
- *
- * // three replicas do not tolerate a Byzantine primary
- * TheoryWitness.system(pbft({ nodes: 3, liar: "primary", timeouts: 0 }), "PbftAgreement").verdict // "Violated"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -239,17 +239,6 @@ export const bugs: ReadonlyArray<Bug> = [
 /**
  * Returns the bug with this name. Throws a `RangeError` for an unknown name.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { pbft } from "synod/catalogue/checked/Pbft"
- * import { planted } from "synod/catalogue/checked/PbftBugs"
- *
- * const plant = planted("B22-prepared-by-few") // f + 1 votes are enough to prepare
- * const model = pbft({ nodes: 4, liar: "primary", timeouts: 0, plant })
- * TheoryWitness.system(model, "PreparedUnique", { exhaustive: false }).verdict // "Violated"
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -261,13 +250,6 @@ export const planted = (name: string): Plant => {
 
 /**
  * Returns what these bugs break, by name, for the entry of the model that shows them.
- *
- * @example
- * ```ts
- * import { mutantsOf } from "synod/catalogue/checked/PbftBugs"
- *
- * mutantsOf(["B22-prepared-by-few"]) // { "B22-prepared-by-few": "f + 1 votes are enough to prepare" }
- * ```
  *
  * @since 0.1.0
  * @category accessors

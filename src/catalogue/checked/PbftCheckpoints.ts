@@ -62,17 +62,6 @@ const falseState = machine.encode({
 /**
  * Builds the model.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { planted } from "synod/catalogue/checked/PbftBugs"
- * import { pbftCheckpoints } from "synod/catalogue/checked/PbftCheckpoints"
- *
- * const plant = planted("B22-stable-by-few") // f + 1 signatures are enough for a stable checkpoint
- * const claim = "a stable checkpoint has a certificate"
- * TheoryWitness.system(pbftCheckpoints({ crashes: 0, plant }), claim, { exhaustive: false }).verdict // "Violated"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -68,17 +68,6 @@ const [liar, ...correct] = nodes as [NodeId, ...ReadonlyArray<NodeId>]
 /**
  * Builds the model.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { planted } from "synod/catalogue/checked/PbftBugs"
- * import { pbftViews } from "synod/catalogue/checked/PbftViews"
- *
- * const plant = planted("B22-view-by-few") // f + 1 view changes are enough to begin a view
- * const claim = "NewViewPreservesCommitted"
- * TheoryWitness.system(pbftViews({ timeouts: 1, plant }), claim, { exhaustive: false }).verdict // "Violated"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -162,15 +162,6 @@ const nodesOf = (count: number): ReadonlyArray<NodeId> =>
 /**
  * Returns the model within these bounds.
  *
- * @example
- * ```ts
- * import { raft } from "synod/catalogue/checked/Raft"
- * import { Checker } from "synod/lab"
- *
- * const { properties } = Checker.checkSystem(raft({ nodes: 2, elections: 1, proposals: 1 }))
- * properties.filter(({ verdict }) => verdict === "violated") // []
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -52,21 +52,7 @@ export interface Bug {
 type Message = Words["message"]
 type Out = Outbox<Words>
 
-/**
- * Plants a bug in the rules of Raft: the published rules with some of them replaced.
- *
- * @example
- * ```ts
- * import { raft } from "synod/catalogue/checked/Raft"
- * import { rules } from "synod/catalogue/checked/RaftBugs"
- * import { Checker } from "synod/lab"
- *
- * // a candidate wins with its own vote
- * const plant = rules({ tally: () => "Won" })
- * const { properties } = Checker.checkSystem(raft({ nodes: 2, elections: 2, voteLease: false, plant }))
- * properties.find(({ verdict }) => verdict === "violated")?.name // "MoreThanOneLeaderInv"
- * ```
- */
+/** Plants a bug in the rules of Raft: the published rules with some of them replaced. */
 export const rules = (replaced: Partial<Rules>): Plant => ({ rules: { ...published, ...replaced } })
 
 /** An outbox whose messages of one kind do not wait for the durability gate. */

@@ -17,18 +17,6 @@ interface Commanding {
 /**
  * Opens a session and then sends commands. It repeats a command if the answer leaves open whether it was executed.
  *
- * @example
- * ```ts
- * import { raft } from "synod/catalogue/checked/Raft"
- * import { commanding } from "synod/catalogue/checked/RaftClients"
- * import { Checker } from "synod/lab"
- *
- * // a client that sends two commands to a single node, and may repeat one of them
- * const model = raft({ nodes: 1, elections: 1 })
- * const { properties } = Checker.checkSystem({ ...model, clients: [commanding(model.nodes, 2, 3)] })
- * properties.filter(({ verdict }) => verdict === "violated") // []
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -81,15 +81,6 @@ type Given = ValuesOf<typeof parameters>
 /**
  * Builds the model from the values of all its parameters, with a planted bug if one is given. Throws a `RangeError` if
  * `start` has a different number of nodes.
- *
- * @example
- * ```ts
- * import { raftEntry, raftOf } from "synod/catalogue/checked/RaftEntry"
- * import { Checker, ModelEntry } from "synod/lab"
- *
- * const model = raftOf(ModelEntry.valuesOf(raftEntry, { nodes: 2, proposals: 0 }), undefined)
- * Checker.checkSystem(model).properties.filter(({ verdict }) => verdict === "violated") // []
- * ```
  */
 export const raftOf = (values: Values, plant: Plant | undefined): SystemModel<Words, Seen> => {
   const given = values as Given // the catalogue has checked them against the parameters

@@ -59,26 +59,6 @@ const parameters = {
 /**
  * Returns the model within these bounds, with a planted bug.
  *
- * @example
- * ```ts
- * import { raftMembers } from "synod/catalogue/checked/RaftMembers"
- * import { Checker } from "synod/lab"
- *
- * // a cluster of one node, to which an operator adds a second one
- * const model = raftMembers({
- *   nodes: 2,
- *   voters: 1,
- *   elections: 1,
- *   proposals: 1,
- *   crashes: 0,
- *   ask: "add",
- *   durability: "atomic",
- *   "snapshot-every": 0,
- *   start: "empty"
- * })
- * Checker.checkSystem(model).properties.filter(({ verdict }) => verdict === "violated") // []
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -74,17 +74,6 @@ interface Seen {
 /**
  * Builds the model within these bounds.
  *
- * @example
- * ```ts
- * import { bugs, sharedLog } from "synod/catalogue/checked/SharedLog"
- * import { Checker } from "synod/lab"
- *
- * // nodes that read their local state without asking for the head of the log
- * const { rules } = bugs["L1-unconfirmed-read"]!
- * const model = sharedLog({ nodes: 2, proposals: 1, reads: 1, beats: 0, crashes: 0, restarts: 0, rules })
- * Checker.checkSystem(model).properties.find(({ verdict }) => verdict === "violated")?.name // "ReadIndexFresh"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -48,27 +48,6 @@ const bank: Protocol<Bank> = {
  * Builds the model of a protocol in which the nodes of the bank emit sums. `sumOf` returns the sum in an event.
  * `totalOf` returns the total when enough sums are known, and `undefined` before. The claims are that the total is the
  * money of the bank, and that it becomes known.
- *
- * @example
- * ```ts
- * import { Protocol } from "synod"
- * import { conserving, nodes, opening } from "synod/catalogue/checked/Snapshot"
- * import { Checker, NetworkModel } from "synod/lab"
- *
- * // each node reports its initial balance
- * const report: Protocol.Protocol<Protocol.Types<{ state: null; message: never; event: number }>> = {
- *   name: "report",
- *   start: (_, __, out) => {
- *     out.emit(opening)
- *     return null
- *   },
- *   onMessage: (state) => state
- * }
- * const totalOf = (sums: ReadonlyArray<number>) =>
- *   sums.length < nodes.length ? undefined : sums.reduce((a, b) => a + b)
- * const model = conserving(report, NetworkModel.unordered(), (sum) => sum, totalOf)
- * Checker.checkSystem(model).properties.map(({ verdict }) => verdict) // ["holds", "holds"]
- * ```
  */
 export const conserving = <P extends Vocabulary>(
   protocol: Protocol<P>,
@@ -114,16 +93,6 @@ const unrecorded = (protocol: Protocol<Cutting>): Protocol<Cutting> => ({
 /**
  * Builds the model of a snapshot that starts at any moment, with a planted bug if `mutant` is given. The claim is about
  * the sum of all parts.
- *
- * @example
- * ```ts
- * import { cut } from "synod/catalogue/checked/Snapshot"
- * import { Checker, NetworkModel } from "synod/lab"
- *
- * // the snapshot needs ordered links
- * const { properties } = Checker.checkSystem(cut(NetworkModel.unordered()))
- * properties.find(({ verdict }) => verdict === "violated")?.name // "money is conserved"
- * ```
  */
 export const cut = (network: NetworkModel, mutant?: string): SystemModel<Cutting, Told<number>> => {
   const protocol = snapshot(bank, nodes[0]!, 1)

@@ -21,19 +21,6 @@ interface Node {
  * Whether the images on disk and in memory belong to the index of their snapshot: they contain every session that was
  * used by then, and none that was used later.
  *
- * @example
- * ```ts
- * import { raft } from "synod/catalogue/checked/Raft"
- * import { areOfTheirIndex } from "synod/catalogue/checked/Snapshots"
- * import { Checker } from "synod/lab"
- *
- * const { properties } = Checker.checkSystem({
- *   ...raft({ nodes: 1, elections: 1, proposals: 2, snapshotEvery: 1 }),
- *   properties: [{ name: "snapshots fit", kind: "always", holds: ({ nodes }) => nodes.every(areOfTheirIndex) }]
- * })
- * properties[0]?.verdict // "holds"
- * ```
- *
  * @since 0.1.0
  * @category predicates
  */

@@ -48,16 +48,6 @@ const numbers = [2, 3, 2, 0, 1, 5, 4, 5]
 
 /**
  * Builds the model. `keys` is the number of elements, at most 8, and `looks` is how often the coordinator asks again.
- *
- * @example
- * ```ts
- * import { sort } from "synod/catalogue/checked/Sort"
- * import { Checker } from "synod/lab"
- *
- * const calm = { crashes: 0, restarts: 0, duplicates: 0, looks: 0 }
- * const model = sort({ nodes: 2, keys: 4, algorithm: "merge", ...calm, mutant: "seed-merge" })
- * Checker.checkSystem(model).properties.find(({ verdict }) => verdict === "violated")?.name // "no job fails"
- * ```
  */
 export const sort = (options: Options): SystemModel<Miniature.Words, Seen> => {
   const { algorithm, crashes, duplicates, keys, looks, mutant, nodes: count, restarts } = options

@@ -16,28 +16,12 @@ export const mutants = {
 
 export type Mutant = keyof typeof mutants
 
-/**
- * Whether a value is the name of a planted bug.
- *
- * @example
- * ```ts
- * import { isMutant } from "synod/catalogue/checked/SortBugs"
- *
- * isMutant("seed-merge") // true
- * ```
- */
+/** Whether a value is the name of a planted bug. */
 export const isMutant = (name: unknown): name is Mutant => typeof name === "string" && Object.hasOwn(mutants, name)
 
 /**
  * Returns the functions of the application, one of them with the planted bug. A bug of the protocol leaves them as they
  * are.
- *
- * @example
- * ```ts
- * import { partsOf } from "synod/catalogue/checked/SortBugs"
- *
- * partsOf("seed-merge").merge([[1, 3], [2, 4]]) // [1, 3]
- * ```
  */
 export const partsOf = (mutant: Mutant | undefined): Parts => {
   const { parts } = Miniature

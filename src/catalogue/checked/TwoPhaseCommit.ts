@@ -137,16 +137,6 @@ const history: HistoryModel<Words["message"], Told, Event<null>> = {
 /**
  * Builds the model with the claims of atomic commit.
  *
- * @example
- * ```ts
- * import { twoPhaseCommit } from "synod/catalogue/checked/TwoPhaseCommit"
- * import { Checker } from "synod/lab"
- *
- * // participants wait forever for a coordinator that does not restart
- * const model = twoPhaseCommit({ participants: 2, faults: { crashes: 1 } })
- * Checker.checkSystem(model).properties.find(({ verdict }) => verdict === "violated")?.name // "AC5 termination"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

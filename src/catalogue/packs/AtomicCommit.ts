@@ -65,26 +65,6 @@ export const pack = {
 /**
  * Returns the claims of the pack for an observation.
  *
- * @example
- * ```ts
- * import { Packs } from "synod/catalogue"
- * import type { Variables } from "synod/catalogue/published/TransactionCommit"
- * import { transactionCommit } from "synod/catalogue/published/TransactionCommit"
- * import { Checker } from "synod/lab"
- *
- * // resource managers that never ask each other, as in TCommit with a planted bug
- * const at = (v: Variables, participant: string) => v[`rm.${participant}`]
- * const properties = Packs.AtomicCommit.claims<Variables>({
- *   participants: ["r1", "r2"],
- *   isUp: () => true,
- *   vote: (v, one) => at(v, one) === "working" ? undefined : at(v, one) === "aborted" ? "no" : "yes",
- *   decided: (v, one) => at(v, one) === "committed" ? ["commit"] : at(v, one) === "aborted" ? ["abort"] : [],
- *   hasFailed: () => false
- * })
- * const report = Checker.check({ ...transactionCommit(2, "commit-alone"), properties })
- * report.properties.find(({ verdict }) => verdict === "violated")?.name // "AC1 agreement"
- * ```
- *
  * @since 0.1.0
  * @category claims
  */

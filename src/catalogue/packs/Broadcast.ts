@@ -98,36 +98,6 @@ interface Delivery<M> {
  * Returns the claims of the pack for an observation, including the orders and the consistency that the protocol
  * guarantees. With Byzantine nodes, agreement means totality.
  *
- * @example
- * ```ts
- * import { BroadcastProtocol, NodeId } from "synod"
- * import { Packs } from "synod/catalogue"
- * import { deed } from "synod/catalogue/checked/Broadcasts"
- * import { Checker, NetworkModel, SystemModel, TimeModel, Workload } from "synod/lab"
- *
- * type Words = BroadcastProtocol.Broadcast.Words
- * type Told = Packs.Observer.Told<Packs.Broadcast.Deed<string>>
- *
- * // a sender that crashes during a best-effort broadcast has reached only some nodes
- * const nodes = ["a", "b", "c"].map(NodeId.make)
- * const model = SystemModel.make<Words, Told>({
- *   name: "best effort",
- *   nodes,
- *   protocol: BroadcastProtocol.Broadcast.protocol("best"),
- *   network: NetworkModel.unordered(),
- *   time: TimeModel.synchronous,
- *   faults: { crashes: 1 },
- *   clients: [Workload.script<Words>(nodes.slice(0, 1), ["hello"])],
- *   history: Packs.Observer.told(deed),
- *   properties: Packs.Broadcast.claims({
- *     nodes,
- *     isUp: Packs.Observer.isUp(nodes),
- *     deeds: ({ history }, node) => Packs.Observer.by(history, node)
- *   })
- * })
- * Checker.checkSystem(model).properties.find(({ verdict }) => verdict === "violated")?.name // "agreement"
- * ```
- *
  * @since 0.1.0
  * @category claims
  */

@@ -53,30 +53,6 @@ export const pack = {
 /**
  * Returns the claims of the pack for an observation.
  *
- * @example
- * ```ts
- * import { Packs } from "synod/catalogue"
- * import { ActionModel, Checker } from "synod/lab"
- *
- * // two nodes that each lead the first term without a vote
- * type Terms = { readonly a: ReadonlyArray<number>; readonly b: ReadonlyArray<number> }
- * const model = ActionModel.make<Terms>({
- *   name: "no votes",
- *   initial: [{ a: [], b: [] }],
- *   actions: [
- *     { name: "a leads", reads: ["a"], step: ({ a }) => a.length === 0 ? [{ a: [1] }] : [] },
- *     { name: "b leads", reads: ["b"], step: ({ b }) => b.length === 0 ? [{ b: [1] }] : [] }
- *   ],
- *   properties: Packs.Election.claims<Terms>({
- *     nodes: ["a", "b"],
- *     led: ({ a, b }, node) => node === "a" ? a : b,
- *     hasQuorum: () => true,
- *     leader: () => "a"
- *   })
- * })
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "one leader a term"
- * ```
- *
  * @since 0.1.0
  * @category claims
  */

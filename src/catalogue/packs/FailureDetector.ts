@@ -59,29 +59,6 @@ export const pack = {
 /**
  * Returns the claims of the pack for an observation.
  *
- * @example
- * ```ts
- * import { Packs } from "synod/catalogue"
- * import { ActionModel, Checker } from "synod/lab"
- *
- * // a watches b and suspects it at any time, as with a timeout that is too short
- * type Watch = { readonly isUp: boolean; readonly isSuspected: boolean }
- * const model = ActionModel.make<Watch>({
- *   name: "hasty detector",
- *   initial: [{ isUp: true, isSuspected: false }],
- *   actions: [
- *     { name: "b crashes", reads: ["isUp"], step: ({ isUp }) => isUp ? [{ isUp: false }] : [] },
- *     { name: "a suspects b", reads: ["isSuspected"], step: () => [{ isSuspected: true }] }
- *   ],
- *   properties: Packs.FailureDetector.claims<Watch>({
- *     nodes: ["a", "b"],
- *     isUp: ({ isUp }, node) => node === "a" || isUp,
- *     suspects: ({ isSuspected }, observer) => observer === "a" && isSuspected
- *   })
- * })
- * for (const { name, verdict } of Checker.check(model).properties) console.log(name, verdict)
- * ```
- *
  * @since 0.1.0
  * @category claims
  */

@@ -41,25 +41,6 @@ export const pack = {
 /**
  * Returns the claims of the pack for an observation.
  *
- * @example
- * ```ts
- * import { Packs } from "synod/catalogue"
- * import { ActionModel, Checker } from "synod/lab"
- *
- * // two nodes that each name themselves
- * type Names = { readonly a: ReadonlyArray<string>; readonly b: ReadonlyArray<string> }
- * const model = ActionModel.make<Names>({
- *   name: "selfish nodes",
- *   initial: [{ a: [], b: [] }],
- *   actions: [
- *     { name: "a decides", reads: ["a"], step: ({ a }) => a.length === 0 ? [{ a: ["a"] }] : [] },
- *     { name: "b decides", reads: ["b"], step: ({ b }) => b.length === 0 ? [{ b: ["b"] }] : [] }
- *   ],
- *   properties: Packs.Leader.claims<Names>({ nodes: ["a", "b"], named: ({ a, b }, node) => node === "a" ? a : b })
- * })
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "one leader"
- * ```
- *
  * @since 0.1.0
  * @category claims
  */

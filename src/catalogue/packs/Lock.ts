@@ -65,22 +65,6 @@ export const pack = {
 /**
  * Returns the claims of the pack for an observation, as far as the observation supports them.
  *
- * @example
- * ```ts
- * import { Packs } from "synod/catalogue"
- * import type { Variables } from "synod/catalogue/published/Peterson"
- * import { peterson } from "synod/catalogue/published/Peterson"
- * import { Checker } from "synod/lab"
- *
- * // Peterson's algorithm: `a2` and `a3` wait, and `cs` is the critical section
- * const properties = Packs.Lock.claims<Variables>({
- *   clients: ["p1", "p2"],
- *   isWaiting: (v, client) => ["a2", "a3"].includes(v[`process.${client}`]?.at ?? ""),
- *   isHolding: (v, client) => v[`process.${client}`]?.at === "cs"
- * })
- * Checker.check({ ...peterson(), properties }).properties.every(({ verdict }) => verdict === "holds") // true
- * ```
- *
  * @since 0.1.0
  * @category claims
  */

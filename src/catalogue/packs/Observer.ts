@@ -107,18 +107,6 @@ export interface Telling<P extends Vocabulary, E> {
  * Adds events to a protocol that has none. When `shows` returns a new value after a step, it is emitted. A restarted
  * node emits its value again.
  *
- * @example
- * ```ts
- * import { QuorumRegister } from "synod"
- * import { Packs } from "synod/catalogue"
- *
- * // a register that emits its value whenever this changes
- * const protocol = Packs.Observer.telling(
- *   QuorumRegister.quorumRegister(),
- *   ({ version }) => version.value ?? undefined
- * )
- * ```
- *
  * @since 0.1.0
  * @category transformers
  */
@@ -161,29 +149,6 @@ export const telling = <P extends Vocabulary & { readonly event: never }, E>(
 
 /**
  * Returns the model with a protocol that emits what its state shows, and a history that keeps all of it.
- *
- * @example
- * ```ts
- * import { QuorumRegister } from "synod"
- * import { Packs } from "synod/catalogue"
- * import { cluster } from "synod/catalogue/theory/Cap"
- * import { Checker } from "synod/lab"
- *
- * // whether the written value can reach c, which takes no part in the write
- * const model = Packs.Observer.showing(
- *   cluster(QuorumRegister.quorumRegister(), false),
- *   ({ version }) => version.value ?? undefined
- * )
- * const { properties } = Checker.checkSystem({
- *   ...model,
- *   properties: [{
- *     name: "c has it",
- *     kind: "sometimes",
- *     holds: ({ history }) => Packs.Observer.by(history, "c").includes("new")
- *   }]
- * })
- * properties[0]?.verdict // "holds"
- * ```
  *
  * @since 0.1.0
  * @category transformers

@@ -54,30 +54,6 @@ export const pack = {
 /**
  * Returns the claims of the pack for an observation: the consistency that it guarantees.
  *
- * @example
- * ```ts
- * import { Packs } from "synod/catalogue"
- * import type { RegisterHistory, RegisterTypes } from "synod/catalogue/published/RegisterClients"
- * import { initialValue, isLinearizable } from "synod/catalogue/published/RegisterClients"
- * import { singleCopyRegister } from "synod/catalogue/published/SingleCopyRegister"
- * import type { SystemModel } from "synod/lab"
- * import { Checker, NetworkModel } from "synod/lab"
- *
- * // two servers that each answer from their own copy
- * const model = singleCopyRegister({ servers: 2, clients: 2, network: NetworkModel.unordered() })
- * const properties = Packs.Register.claims<SystemModel.System<RegisterTypes<string, never>, RegisterHistory>>({
- *   clients: model.nodes.slice(2),
- *   level: "linearizable",
- *   isConsistent: ({ history }) => isLinearizable(history),
- *   isWaiting: ({ history }, client) => history[client]?.open !== undefined,
- *   hasRead: ({ history }) =>
- *     Object.values(history).some(({ done }) =>
- *       done.some(({ kind, value }) => kind === "get" && value !== initialValue)
- *     )
- * })
- * Checker.checkSystem({ ...model, properties }).properties[0]?.verdict // "violated"
- * ```
- *
  * @since 0.1.0
  * @category claims
  */

@@ -51,31 +51,6 @@ export const system = <P extends Vocabulary, H>(
  * Returns a model of guarded actions with the claims of a pack instead of its own. Its only faults are those among its
  * actions.
  *
- * @example
- * ```ts
- * import { Packs } from "synod/catalogue"
- * import type { Variables } from "synod/catalogue/published/Peterson"
- * import { peterson } from "synod/catalogue/published/Peterson"
- * import { Verifier } from "synod/lab"
- *
- * const row = Packs.Rows.actions(
- *   peterson(),
- *   Packs.Lock.claims<Variables>({
- *     clients: ["p1", "p2"],
- *     isWaiting: (v, client) => ["a2", "a3"].includes(v[`process.${client}`]?.at ?? ""),
- *     isHolding: (v, client) => v[`process.${client}`]?.at === "cs"
- *   })
- * )
- * const subject = {
- *   name: "peterson",
- *   summary: "mutual exclusion of two processes",
- *   pack: Packs.Lock.pack,
- *   mutants: {},
- *   rows: () => [row]
- * }
- * Verifier.isAsDocumented(Verifier.verify(subject)) // true
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -40,34 +40,6 @@ export const pack = {
 /**
  * Returns the claims of the pack for an observation.
  *
- * @example
- * ```ts
- * import { Packs } from "synod/catalogue"
- * import { ActionModel, Checker } from "synod/lab"
- *
- * // a detector that counts working nodes, and forgets the task that is in flight between them
- * type Work = { readonly at: "a" | "flight" | "b" | "done"; readonly isDetected: boolean }
- * const model = ActionModel.make<Work>({
- *   name: "hasty detector",
- *   initial: [{ at: "a", isDetected: false }],
- *   actions: [
- *     { name: "a sends", reads: ["at"], step: ({ at }) => at === "a" ? [{ at: "flight" }] : [] },
- *     { name: "b receives", reads: ["at"], step: ({ at }) => at === "flight" ? [{ at: "b" }] : [] },
- *     { name: "b ends", reads: ["at"], step: ({ at }) => at === "b" ? [{ at: "done" }] : [] },
- *     {
- *       name: "detect",
- *       reads: ["at"],
- *       step: ({ at }) => at === "flight" || at === "done" ? [{ isDetected: true }] : []
- *     }
- *   ],
- *   properties: Packs.TerminationDetection.claims<Work>({
- *     isTerminated: ({ at }) => at === "done",
- *     isDetected: ({ isDetected }) => isDetected
- *   })
- * })
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "no false detection"
- * ```
- *
  * @since 0.1.0
  * @category claims
  */

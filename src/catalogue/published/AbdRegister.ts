@@ -154,19 +154,7 @@ const server = (servers: ReadonlyArray<NodeId>, mutant: Mutant | undefined): Pro
 /** The highest clock that is explored if messages are delivered repeatedly. */
 const maxClock = 3
 
-/**
- * Builds the model. Each client puts once and then gets.
- *
- * @example
- * ```ts
- * import { abdRegister } from "synod/catalogue/published/AbdRegister"
- * import { Checker, NetworkModel } from "synod/lab"
- *
- * // a server that answers at once, without asking the others
- * const model = abdRegister({ servers: 2, clients: 2, network: NetworkModel.unordered(), mutant: "no-majority" })
- * Checker.checkSystem(model).properties.find(({ verdict }) => verdict === "violated")?.name // "linearizable"
- * ```
- */
+/** Builds the model. Each client puts once and then gets. */
 export const abdRegister = (
   options: RegisterSize & { readonly mutant?: Mutant | undefined }
 ): SystemModel<Words, RegisterHistory> =>

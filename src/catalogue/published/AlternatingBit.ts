@@ -38,19 +38,7 @@ export interface Options {
 
 const other = (bit: Bit): Bit => bit === 0 ? 1 : 0
 
-/**
- * Builds the model for this number of values and length of the queues.
- *
- * @example
- * ```ts
- * import { alternatingBit } from "synod/catalogue/published/AlternatingBit"
- * import { Checker } from "synod/lab"
- *
- * // a sender that takes any acknowledgement for that of its value
- * const model = alternatingBit({ values: 2, queue: 2, mutant: "accept-any-ack" })
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "acknowledged was received"
- * ```
- */
+/** Builds the model for this number of values and length of the queues. */
 export const alternatingBit = ({ mutant, queue, values }: Options): ActionModel<Variables> => {
   const data = atoms("d", values)
   const bits: ReadonlyArray<Bit> = [0, 1]

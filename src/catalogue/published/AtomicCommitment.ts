@@ -54,19 +54,7 @@ const put = <K, V>(map: ReadonlyMap<K, V>, key: K, value: V): ReadonlyMap<K, V> 
 const ballots = (count: number): ReadonlyArray<ReadonlyArray<Vote>> =>
   count === 0 ? [[]] : ballots(count - 1).flatMap((rest) => (["yes", "no"] as const).map((vote) => [...rest, vote]))
 
-/**
- * Builds the model for this number of participants.
- *
- * @example
- * ```ts
- * import { atomicCommitment } from "synod/catalogue/published/AtomicCommitment"
- * import { Checker } from "synod/lab"
- *
- * // if the coordinator crashes during a simple broadcast, participants that did not hear it are blocked
- * const model = atomicCommitment(2, "simple")
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "AC5"
- * ```
- */
+/** Builds the model for this number of participants. */
 export const atomicCommitment = (
   participants: number,
   broadcast: "reliable" | "simple",

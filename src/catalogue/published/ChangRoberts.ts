@@ -33,19 +33,7 @@ const mutants = {
 
 export type Mutant = keyof typeof mutants
 
-/**
- * Builds the model for this number of nodes. Node n has the identity n.
- *
- * @example
- * ```ts
- * import { changRoberts } from "synod/catalogue/published/ChangRoberts"
- * import { Checker } from "synod/lab"
- *
- * // a node that believes to have won when it receives any larger identity
- * const model = changRoberts(3, "win-on-any")
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "correct winner"
- * ```
- */
+/** Builds the model for this number of nodes. Node n has the identity n. */
 export const changRoberts = (nodes: number, mutant?: Mutant): ActionModel<Variables> => {
   const all = upTo(nodes).slice(1)
   const successor = (n: number): number => n === nodes ? 1 : n + 1

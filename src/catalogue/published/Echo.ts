@@ -33,19 +33,7 @@ const mutants = {
 
 export type Mutant = keyof typeof mutants
 
-/**
- * Builds the model for a complete graph with this number of nodes. The first one is the initiator.
- *
- * @example
- * ```ts
- * import { echo } from "synod/catalogue/published/Echo"
- * import { Checker } from "synod/lab"
- *
- * // a parent that does not note the child that answers
- * const model = echo(3, "forget-child")
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "parents and children agree"
- * ```
- */
+/** Builds the model for a complete graph with this number of nodes. The first one is the initiator. */
 export const echo = (nodes: number, mutant?: Mutant): ActionModel<Variables> => {
   const all = atoms("n", nodes)
   const initiator = all[0]!

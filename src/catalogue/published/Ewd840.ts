@@ -34,19 +34,7 @@ const mutants = {
 
 export type Mutant = keyof typeof mutants
 
-/**
- * Builds `ewd840` for this number of nodes.
- *
- * @example
- * ```ts
- * import { ewd840 } from "synod/catalogue/published/Ewd840"
- * import { Checker } from "synod/lab"
- *
- * // a node that activates a higher one and stays white
- * const model = ewd840(3, "stay-white")
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "no false detection"
- * ```
- */
+/** Builds `ewd840` for this number of nodes. */
 export const ewd840 = (nodes: number, mutant?: Mutant): ActionModel<Variables> => {
   const all = upTo(nodes - 1)
   const slots = all.map((n) => `node.${n}` as const)
@@ -149,16 +137,6 @@ export type DetectionMutant = keyof typeof detectionMutants
 /**
  * Builds `sync-termination-detection` for this number of nodes. It defines detection, with one step that sees all
  * nodes.
- *
- * @example
- * ```ts
- * import { syncTerminationDetection } from "synod/catalogue/published/Ewd840"
- * import { Checker } from "synod/lab"
- *
- * // termination is claimed whenever a node becomes passive
- * const model = syncTerminationDetection(3, "claim-early")
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "no false detection"
- * ```
  */
 export const syncTerminationDetection = (nodes: number, mutant?: DetectionMutant): ActionModel<DetectionVariables> => {
   const all = upTo(nodes - 1)

@@ -163,19 +163,7 @@ const allows = (promises: ReadonlyArray<Vote | undefined>, value: string): boole
   return highest === 0 || votes.some((vote) => vote.votedIn === highest && vote.value === value)
 }
 
-/**
- * Builds `classic-paxos`, the module Paxos. A promise in ballot 0 means that the replica has not voted.
- *
- * @example
- * ```ts
- * import { classicPaxos } from "synod/catalogue/published/FastPaxos"
- * import { Checker } from "synod/lab"
- *
- * // a leader that ignores what the promises report
- * const model = classicPaxos({ replicas: 3, values: 2, maxBallot: 2, mutant: "propose-anything" })
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "one decision"
- * ```
- */
+/** Builds `classic-paxos`, the module Paxos. A promise in ballot 0 means that the replica has not voted. */
 export const classicPaxos = (options: Options<PaxosMutant>): ActionModel<Variables> => {
   const setting = settingOf(options)
   const { ballots, quorums, replicas } = setting
@@ -186,19 +174,7 @@ export const classicPaxos = (options: Options<PaxosMutant>): ActionModel<Variabl
   ])
 }
 
-/**
- * Builds `fast-paxos`, the module FastPaxos. Odd ballots are fast.
- *
- * @example
- * ```ts
- * import { fastPaxos } from "synod/catalogue/published/FastPaxos"
- * import { Checker } from "synod/lab"
- *
- * // two of four replicas decide in a fast ballot
- * const model = fastPaxos({ replicas: 4, values: 2, maxBallot: 2, mutant: "small-fast-quorum" })
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "one decision"
- * ```
- */
+/** Builds `fast-paxos`, the module FastPaxos. Odd ballots are fast. */
 export const fastPaxos = (options: Options<FastMutant>): ActionModel<Variables> => {
   const setting = settingOf(options)
   const { ballots, quorums, replicas, values } = setting

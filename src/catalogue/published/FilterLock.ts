@@ -38,19 +38,7 @@ const mutants = {
 
 export type Mutant = keyof typeof mutants
 
-/**
- * Builds the model for this number of processes.
- *
- * @example
- * ```ts
- * import { filterLock } from "synod/catalogue/published/FilterLock"
- * import { Checker } from "synod/lab"
- *
- * // a process that checks only the process after it
- * const model = filterLock(3, "look-at-one")
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "mutual exclusion"
- * ```
- */
+/** Builds the model for this number of processes. */
 export const filterLock = (nodes: number, mutant?: Mutant): ActionModel<Variables> => {
   const all = upTo(nodes - 1)
   const levels = upTo(nodes - 1).slice(1)

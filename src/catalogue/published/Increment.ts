@@ -38,35 +38,11 @@ const lockMutants = {
 
 export type LockMutant = keyof typeof lockMutants
 
-/**
- * Builds `increment`: read, then write.
- *
- * @example
- * ```ts
- * import { increment } from "synod/catalogue/published/Increment"
- * import { Checker } from "synod/lab"
- *
- * // two threads that increment a counter without a lock
- * const model = increment(2)
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "no lost update"
- * ```
- */
+/** Builds `increment`: read, then write. */
 export const increment = (threads: number, mutant?: Mutant): ActionModel<Variables> =>
   build("increment", threads, false, mutant)
 
-/**
- * Builds `increment-lock`: lock, read, write, release.
- *
- * @example
- * ```ts
- * import { incrementLock } from "synod/catalogue/published/Increment"
- * import { Checker } from "synod/lab"
- *
- * // the lock is taken without a check whether it is held
- * const model = incrementLock(2, "lock-without-looking")
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "no lost update"
- * ```
- */
+/** Builds `increment-lock`: lock, read, write, release. */
 export const incrementLock = (threads: number, mutant?: LockMutant): ActionModel<Variables> =>
   build("increment-lock", threads, true, mutant)
 

@@ -17,19 +17,7 @@ export interface Options {
   readonly modulus: number
 }
 
-/**
- * Builds the model.
- *
- * @example
- * ```ts
- * import { linearEquation } from "synod/catalogue/published/LinearEquation"
- * import { Checker } from "synod/lab"
- *
- * // 2 x + 10 y = 14 modulo 256
- * const { properties } = Checker.check(linearEquation({ a: 2, b: 10, c: 14, modulus: 256 }), { exhaustive: false })
- * properties[0]?.trace?.at(-1)?.state // { x: 2, y: 1 }
- * ```
- */
+/** Builds the model. */
 export const linearEquation = ({ a, b, c, modulus }: Options): ActionModel<Variables> =>
   make<Variables>({
     name: "linear-equation",

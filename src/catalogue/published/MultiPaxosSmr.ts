@@ -94,19 +94,7 @@ interface Context {
   readonly mutant: Mutant | undefined
 }
 
-/**
- * Builds the model.
- *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { multiPaxosSmr } from "synod/catalogue/published/MultiPaxosSmr"
- *
- * // a leader that commits with its own vote alone
- * const model = multiPaxosSmr({ replicas: 3, writes: 1, reads: 1, maxBallot: 2, mutant: "minority" })
- * TheoryWitness.actions(model, "linearizable", { exhaustive: false }).verdict // "Violated"
- * ```
- */
+/** Builds the model. */
 export const multiPaxosSmr = (options: Options): ActionModel<Variables> => {
   const replicas = atoms("n", options.replicas)
   const writes = atoms("w", options.writes)

@@ -34,19 +34,7 @@ export type Mutant = keyof typeof mutants
 
 const names = ["p1", "p2"] as const
 
-/**
- * Builds the model.
- *
- * @example
- * ```ts
- * import { peterson } from "synod/catalogue/published/Peterson"
- * import { Checker } from "synod/lab"
- *
- * // a process that waits before it announces that it wants to enter
- * const model = peterson("want-late")
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "mutual exclusion"
- * ```
- */
+/** Builds the model. */
 export const peterson = (mutant?: Mutant): ActionModel<Variables> => {
   const actions = names.flatMap((self, i) => {
     const other = names[1 - i]!

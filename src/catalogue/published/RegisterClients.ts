@@ -32,29 +32,11 @@ export type RegisterTypes<S, M> = Types<{ state: ClientState | S; message: Regis
 /** The initial value of a register. */
 export const initialValue = ""
 
-/**
- * Returns the nodes, servers first. The id of a node is its position.
- *
- * @example
- * ```ts
- * import { registerNodes } from "synod/catalogue/published/RegisterClients"
- *
- * registerNodes(1, 2) // ["0", "1", "2"]
- * ```
- */
+/** Returns the nodes, servers first. The id of a node is its position. */
 export const registerNodes = (servers: number, clients: number): ReadonlyArray<NodeId> =>
   Array.from({ length: servers + clients }, (_, i) => NodeIds.make(String(i)))
 
-/**
- * Returns the position of a node among `registerNodes`.
- *
- * @example
- * ```ts
- * import { indexOf, registerNodes } from "synod/catalogue/published/RegisterClients"
- *
- * registerNodes(1, 2).map(indexOf) // [0, 1, 2]
- * ```
- */
+/** Returns the position of a node among `registerNodes`. */
 export const indexOf = (id: NodeId): number => Number(id)
 
 /**
@@ -127,16 +109,6 @@ export const registerHistory: HistoryModel<RegisterMessage<unknown>, RegisterHis
 /**
  * Whether an order of the operations explains all answers, keeps the order of each client, and puts operations that
  * ended before others began first.
- *
- * @example
- * ```ts
- * import { isLinearizable } from "synod/catalogue/published/RegisterClients"
- *
- * // client 2 began to read after client 1 had written, and did not see the value
- * const put = { kind: "put", value: "A", seen: {} } as const
- * const get = { kind: "get", value: "", seen: { 1: 0 } } as const
- * isLinearizable({ 1: { done: [put], open: undefined }, 2: { done: [get], open: undefined } }) // false
- * ```
  */
 export const isLinearizable = (history: RegisterHistory): boolean => {
   const clients = Object.keys(history)
@@ -180,26 +152,6 @@ export interface RegisterSize {
 /**
  * Builds a model of servers, and of clients that each put once and then get. `serverOf` returns the protocol of the
  * servers. States in which `nodeBoundary` is false for a node are not explored.
- *
- * @example
- * ```ts
- * import { registerSystem } from "synod/catalogue/published/RegisterClients"
- * import { Checker, NetworkModel } from "synod/lab"
- *
- * // a server that confirms a Put without keeping the value
- * const size = { servers: 1, clients: 2, network: NetworkModel.unordered() }
- * const model = registerSystem<string, never>("forgetful register", size, () => ({
- *   name: "forgetful server",
- *   start: () => "",
- *   onMessage: (state, from, message, out) => {
- *     if (message._tag === "Put") out.send(from, { _tag: "PutOk", request: message.request })
- *     if (message._tag === "Get") out.send(from, { _tag: "GetOk", request: message.request, value: "" })
- *     return state
- *   }
- * }))
- * Checker.checkSystem(model).properties.map(({ name, verdict }) => `${name}: ${verdict}`)
- * // ["linearizable: violated", "value chosen: violated"]
- * ```
  */
 export const registerSystem = <S, M>(
   name: string,

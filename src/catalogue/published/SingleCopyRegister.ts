@@ -36,19 +36,7 @@ const server = (mutant: Mutant | undefined): Protocol<Words> => ({
   }
 })
 
-/**
- * Builds the model. Each client puts once and then gets.
- *
- * @example
- * ```ts
- * import { singleCopyRegister } from "synod/catalogue/published/SingleCopyRegister"
- * import { Checker, NetworkModel } from "synod/lab"
- *
- * // two servers that each answer from their own copy
- * const model = singleCopyRegister({ servers: 2, clients: 2, network: NetworkModel.unordered() })
- * Checker.checkSystem(model).properties.find(({ verdict }) => verdict === "violated")?.name // "linearizable"
- * ```
- */
+/** Builds the model. Each client puts once and then gets. */
 export const singleCopyRegister = (
   options: RegisterSize & { readonly mutant?: Mutant | undefined }
 ): SystemModel<Words, RegisterHistory> =>

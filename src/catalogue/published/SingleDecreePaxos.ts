@@ -149,19 +149,7 @@ const server = (servers: ReadonlyArray<NodeId>, mutant: Mutant | undefined): Pro
   }
 }
 
-/**
- * Builds the model. Each client puts once and then gets.
- *
- * @example
- * ```ts
- * import { singleDecreePaxos } from "synod/catalogue/published/SingleDecreePaxos"
- * import { Checker, NetworkModel } from "synod/lab"
- *
- * // a leader that ignores what the promises report
- * const model = singleDecreePaxos({ servers: 3, clients: 2, network: NetworkModel.unordered(), mutant: "propose-own" })
- * Checker.checkSystem(model).properties.find(({ verdict }) => verdict === "violated")?.name // "linearizable"
- * ```
- */
+/** Builds the model. Each client puts once and then gets. */
 export const singleDecreePaxos = (
   options: RegisterSize & { readonly mutant?: Mutant | undefined }
 ): SystemModel<Words, RegisterHistory> =>

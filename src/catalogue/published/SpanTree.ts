@@ -33,34 +33,13 @@ export interface Options {
   readonly mutant?: Mutant | undefined
 }
 
-/**
- * Returns edges from each node to the next two. For 5 nodes this is the graph of TLC's model, SpanTree.cfg.
- *
- * @example
- * ```ts
- * import { beside } from "synod/catalogue/published/SpanTree"
- *
- * beside(4) // [[1, 2], [1, 3], [2, 3], [2, 4], [3, 4]]
- * ```
- */
+/** Returns edges from each node to the next two. For 5 nodes this is the graph of TLC's model, SpanTree.cfg. */
 export const beside = (nodes: number): ReadonlyArray<readonly [number, number]> =>
   Array.from({ length: nodes }, (_, i) => i + 1)
     .flatMap((n) => [[n, n + 1] as const, [n, n + 2] as const])
     .filter(([, m]) => m <= nodes)
 
-/**
- * Builds the model.
- *
- * @example
- * ```ts
- * import { beside, spanTree } from "synod/catalogue/published/SpanTree"
- * import { Checker } from "synod/lab"
- *
- * // a node that takes the distance of its mother for its own
- * const model = spanTree({ nodes: 5, edges: beside(5), maxCardinality: 6, mutant: "as-near-as-mother" })
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "a tree when still"
- * ```
- */
+/** Builds the model. */
 export const spanTree = ({ edges, maxCardinality, mutant, nodes }: Options): ActionModel<Variables> => {
   const all = Array.from({ length: nodes }, (_, i) => i + 1)
   const slots = all.map((n) => `node.${n}` as const)

@@ -49,19 +49,7 @@ export interface Options {
   readonly mutant?: Mutant | undefined
 }
 
-/**
- * Builds the model with ballots 0 to `maxBallot` and the smallest majorities as quorums.
- *
- * @example
- * ```ts
- * import { synod } from "synod/catalogue/published/Synod"
- * import { Checker } from "synod/lab"
- *
- * // an acceptor that votes in a ballot below its promise
- * const model = synod({ acceptors: 3, values: 2, maxBallot: 1, mutant: "vote-below-promise" })
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "agreement"
- * ```
- */
+/** Builds the model with ballots 0 to `maxBallot` and the smallest majorities as quorums. */
 export const synod = ({ acceptors, maxBallot, mutant, values }: Options): ActionModel<Variables> => {
   const allAcceptors = atoms("a", acceptors)
   const allValues = atoms("v", values)

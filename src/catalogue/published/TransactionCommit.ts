@@ -21,19 +21,7 @@ const mutants = {
 
 export type Mutant = keyof typeof mutants
 
-/**
- * Builds the model for this number of resource managers.
- *
- * @example
- * ```ts
- * import { transactionCommit } from "synod/catalogue/published/TransactionCommit"
- * import { Checker } from "synod/lab"
- *
- * // a resource manager that commits without asking whether the others are prepared
- * const model = transactionCommit(3, "commit-alone")
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "consistent"
- * ```
- */
+/** Builds the model for this number of resource managers. */
 export const transactionCommit = (resourceManagers: number, mutant?: Mutant): ActionModel<Variables> => {
   const all = atoms("r", resourceManagers)
   const reads = all.map((rm) => `rm.${rm}` as const)

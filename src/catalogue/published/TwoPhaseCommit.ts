@@ -36,19 +36,7 @@ const mutants = {
 
 export type Mutant = keyof typeof mutants
 
-/**
- * Builds the model for this number of resource managers.
- *
- * @example
- * ```ts
- * import { twoPhaseCommit } from "synod/catalogue/published/TwoPhaseCommit"
- * import { Checker } from "synod/lab"
- *
- * // a prepared resource manager that still aborts alone
- * const model = twoPhaseCommit(3, "abort-when-prepared")
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "consistent"
- * ```
- */
+/** Builds the model for this number of resource managers. */
 export const twoPhaseCommit = (resourceManagers: number, mutant?: Mutant): ActionModel<Variables> => {
   const all = atoms("r", resourceManagers)
   const needed = mutant === "commit-at-first" ? 1 : resourceManagers

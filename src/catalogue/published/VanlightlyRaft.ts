@@ -20,19 +20,7 @@ import { atoms } from "./Quorums.js"
 import type { Context, Options, Sent, Server, Variables } from "./VanlightlyRaftActions.js"
 import { isMajority, mutants, pairActions, serverActions } from "./VanlightlyRaftActions.js"
 
-/**
- * Builds the model.
- *
- * @example
- * ```ts
- * import { vanlightlyRaft } from "synod/catalogue/published/VanlightlyRaft"
- * import { Checker } from "synod/lab"
- *
- * // a server that grants every request of its term
- * const model = vanlightlyRaft({ servers: 2, values: 1, maxElections: 2, maxRestarts: 0, mutant: "vote-twice" })
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "one leader a term"
- * ```
- */
+/** Builds the model. */
 export const vanlightlyRaft = (options: Options): ActionModel<Variables> => {
   const servers = atoms("s", options.servers)
   const values = atoms("v", options.values)

@@ -67,34 +67,12 @@ const showsSafeAt: Proofs = (v, quorum, ballot, value) => {
   )
 }
 
-/**
- * Builds `voting`, whose quorums are the smallest majorities.
- *
- * @example
- * ```ts
- * import { voting } from "synod/catalogue/published/Voting"
- * import { Checker } from "synod/lab"
- *
- * // a vote that needs no proof that it is safe
- * const model = voting({ acceptors: 3, values: 2, maxBallot: 2, mutant: "vote-without-proof" })
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "agreement"
- * ```
- */
+/** Builds `voting`, whose quorums are the smallest majorities. */
 export const voting = (options: Options): ActionModel<Variables> =>
   build("voting", options, minimalMajorities, 0, showsSafeAt)
 
 /**
  * Builds `vote-proof`, whose quorums are all majorities, and whose safety at a ballot depends on safety at a lower one.
- *
- * @example
- * ```ts
- * import { voteProof } from "synod/catalogue/published/Voting"
- * import { Checker } from "synod/lab"
- *
- * // acceptors of one ballot that vote for different values
- * const model = voteProof({ acceptors: 3, values: 2, maxBallot: 2, mutant: "split-ballot" })
- * Checker.check(model).properties.find(({ verdict }) => verdict === "violated")?.name // "one value a ballot"
- * ```
  */
 export const voteProof = (options: Options): ActionModel<Variables> => {
   const quorums = majorities(atoms("a", options.acceptors).map((a) => `acceptor.${a}` as const))

@@ -168,17 +168,6 @@ export const names: ReadonlyArray<string> = Object.keys(entries)
  * Returns the scenario with this name and these parameters, which can come from anyone. Returns a line that names the
  * invalid parameter if there is one.
  *
- * @example
- * ```ts
- * import * as Scenarios from "synod/catalogue/scenarios/Catalog"
- * import { Simulation } from "synod/lab"
- *
- * const opened = Scenarios.open("raft", { nodes: 3 })
- * if (typeof opened === "string") throw new Error(opened) // an invalid parameter
- * const options = { seed: 7, faults: "all", duration: 10_000, calm: 10_000 } as const
- * opened.use((scenario) => Simulation.run(scenario, options).violations) // []
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -29,22 +29,6 @@ const value = 7
 /**
  * Returns the scenario `consistent-broadcast`.
  *
- * @example
- * ```ts
- * import * as ConsistentBroadcast from "synod/catalogue/scenarios/ConsistentBroadcast"
- * import { Simulation } from "synod/lab"
- *
- * // three nodes do not tolerate a Byzantine one, and four do
- * const agrees = (nodes: number, seed: number): boolean =>
- *   Simulation.run(
- *     ConsistentBroadcast.make({ nodes }),
- *     { seed, faults: "byzantine", duration: 2_000, calm: 5_000 }
- *   ).violations.length === 0
- * const seeds = Array.from({ length: 100 }, (_, i) => i + 1)
- * seeds.every((seed) => agrees(3, seed)) // false
- * seeds.every((seed) => agrees(4, seed)) // true
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -101,18 +85,6 @@ const session = (sender: NodeIds.NodeId): Session<Words> => {
 /**
  * Returns the scenario for the parameters of a tape, which can come from anyone. Returns a line that names the error if
  * they are invalid.
- *
- * @example
- * ```ts
- * import * as ConsistentBroadcast from "synod/catalogue/scenarios/ConsistentBroadcast"
- * import { Simulation } from "synod/lab"
- *
- * const scenario = ConsistentBroadcast.fromParameters({ nodes: 4, faulty: 1 }) // the parameters of a tape
- * if (typeof scenario !== "string") {
- *   Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * }
- * ConsistentBroadcast.fromParameters({ nodes: 4, faulty: 4 }) // "faulty: must be an integer from 1 to 3, got 4"
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -76,16 +76,6 @@ export interface Shape {
 /**
  * Returns the scenario `failure-detector`, which uses heartbeats.
  *
- * @example
- * ```ts
- * import * as FailureDetector from "synod/catalogue/scenarios/FailureDetector"
- * import { Simulation } from "synod/lab"
- *
- * // whether the phi accrual detector finally suspects exactly the stopped node
- * const scenario = FailureDetector.heartbeat({ nodes: 4, detector: "phi-accrual" })
- * Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -115,15 +105,6 @@ const news = { alive: 0, accused: 1, down: 2 } as const
 /**
  * Returns the scenario `swim`.
  *
- * @example
- * ```ts
- * import * as FailureDetector from "synod/catalogue/scenarios/FailureDetector"
- * import { Simulation } from "synod/lab"
- *
- * const scenario = FailureDetector.swim({ nodes: 5 })
- * Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -141,23 +122,6 @@ export const swim = ({ nodes }: { readonly nodes: number }): Scenario<Mortal<Swi
 
 /**
  * Returns a scenario for any detector.
- *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- * import * as FailureDetector from "synod/catalogue/scenarios/FailureDetector"
- * import { Simulation } from "synod/lab"
- *
- * // SWIM with half as many probes as in the scenario `swim`
- * const scenario = FailureDetector.make(4, {
- *   ...FailureDetectorProtocol.Swim.swim({ interval: 100, ticks: 5 }),
- *   name: "slow-swim",
- *   parameters: { nodes: 4 },
- *   seen: ({ members }, node) => [members.get(node)?.incarnation ?? 0, 0],
- *   digest: ({ round }) => round
- * })
- * Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * ```
  *
  * @since 0.1.0
  * @category constructors
@@ -322,18 +286,6 @@ class Killer<P extends DetectorWords> implements Client<Mortal<P>> {
  * Returns the scenario for the parameters of a tape, which can come from anyone. Returns a line that names the error if
  * they are invalid.
  *
- * @example
- * ```ts
- * import * as FailureDetector from "synod/catalogue/scenarios/FailureDetector"
- * import { Simulation } from "synod/lab"
- *
- * const scenario = FailureDetector.fromParameters({ nodes: 3, detector: "timeout" }) // the parameters of a tape
- * if (typeof scenario !== "string") {
- *   Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * }
- * FailureDetector.fromParameters({ nodes: 3, bug: "asleep" }) // "bug: unknown name \"asleep\""
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -350,18 +302,6 @@ export const fromParameters = (given: Parameters): Scenario<Mortal<Heartbeat.Wor
 
 /**
  * Returns the scenario `swim` for the parameters of a tape, or a line that names the error.
- *
- * @example
- * ```ts
- * import * as FailureDetector from "synod/catalogue/scenarios/FailureDetector"
- * import { Simulation } from "synod/lab"
- *
- * const scenario = FailureDetector.swimFromParameters({ nodes: 3 }) // the parameters of a tape
- * if (typeof scenario !== "string") {
- *   Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * }
- * FailureDetector.swimFromParameters({ nodes: 1 }) // "nodes: must be an integer from 2 to 100, got 1"
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -48,21 +48,6 @@ const all: ReadonlyArray<Task> = [
 /**
  * Returns the scenario `graph`.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- * import * as GraphJobs from "synod/catalogue/scenarios/GraphJobs"
- * import { Simulation } from "synod/lab"
- *
- * // the connected components of a ring, computed by three nodes that crash and lose messages
- * const scenario = GraphJobs.make({
- *   nodes: 3,
- *   graph: GraphProtocol.Generators.cycle(12),
- *   tasks: [{ name: "wcc", parameters: {} }]
- * })
- * Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -177,17 +162,6 @@ const differenceOf = (actual: Data, expected: Data): string | undefined => {
 /**
  * Returns the scenario for the parameters of a tape, which can come from anyone. Returns a line that names the error if
  * they are invalid.
- *
- * @example
- * ```ts
- * import * as GraphJobs from "synod/catalogue/scenarios/GraphJobs"
- * import { Simulation } from "synod/lab"
- *
- * const scenario = GraphJobs.fromParameters({ nodes: 3, bug: "distance-of-sender" })
- * if (typeof scenario === "string") throw new Error(scenario) // it names the invalid parameter
- * const report = Simulation.run(scenario, { seed: 1, faults: "none", duration: 10_000, calm: 10_000 })
- * report.violations[0]?.property // "SameResult"
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -77,27 +77,6 @@ export interface Options<P extends Vocabulary> {
 /**
  * Returns the clients and checks of one run.
  *
- * @example
- * ```ts
- * import { RaftProtocol } from "synod"
- * import * as KeyValueClients from "synod/catalogue/scenarios/KeyValueClients"
- * import * as RaftKeyValue from "synod/catalogue/scenarios/RaftKeyValue"
- * import type { Scenario } from "synod/lab"
- * import { Simulation } from "synod/lab"
- *
- * // Raft, with clients that each stay at one node
- * const scenario: Scenario.Scenario<RaftKeyValue.Vocabulary> = {
- *   ...RaftKeyValue.make({ nodes: 3 }),
- *   session: () =>
- *     KeyValueClients.session({
- *       isAtHome: true,
- *       leads: RaftKeyValue.leads,
- *       monitor: (members) => new RaftProtocol.Monitor(members)
- *     })
- * }
- * Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -183,15 +162,6 @@ export const session = <P extends Replicated>(options: Options<P>): Session<P> =
  * Returns a line that names the first invalid parameter, or `undefined`. Parameters can come from anyone. Each must be
  * a number from `least` to `most`, or the name of a planted bug. `most` defaults to 1,000.
  *
- * @example
- * ```ts
- * import * as KeyValueClients from "synod/catalogue/scenarios/KeyValueClients"
- *
- * const least = { nodes: 1, clients: 0 }
- * KeyValueClients.refusal("raft", { nodes: 3, clients: 2 }, least, []) // undefined
- * KeyValueClients.refusal("raft", { nodes: 0 }, least, []) // "nodes: must be an integer of at least 1, got 0"
- * ```
- *
  * @since 0.1.0
  * @category guards
  */
@@ -216,13 +186,6 @@ export const refusal = (
 
 /**
  * Returns the options that are parameters, for the tape.
- *
- * @example
- * ```ts
- * import * as KeyValueClients from "synod/catalogue/scenarios/KeyValueClients"
- *
- * KeyValueClients.parametersOf({ nodes: 3, rules: {} }, { nodes: 1, clients: 0 }) // { nodes: 3 }
- * ```
  *
  * @since 0.1.0
  * @category accessors

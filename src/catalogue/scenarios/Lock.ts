@@ -73,16 +73,6 @@ const restore = ({ epoch, keeper, locks, revision, sessions }: Saved): Lock.Stat
 /**
  * Returns the scenario `lock`.
  *
- * @example
- * ```ts
- * import * as Lock from "synod/catalogue/scenarios/Lock"
- * import { Simulation } from "synod/lab"
- *
- * // eight users that compete for one lock
- * const scenario = Lock.make({ nodes: 3, users: 8, names: 1 })
- * Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -118,18 +108,6 @@ export const bugs: ReadonlyArray<string> = Object.keys(mutants).filter((name) =>
 /**
  * Returns the scenario for the parameters of a tape, which can come from anyone. Returns a line that names the error if
  * they are invalid.
- *
- * @example
- * ```ts
- * import * as Lock from "synod/catalogue/scenarios/Lock"
- * import { Simulation } from "synod/lab"
- *
- * const scenario = Lock.fromParameters({ nodes: 3, users: 2 }) // the parameters of a tape
- * if (typeof scenario !== "string") {
- *   Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * }
- * Lock.fromParameters({ nodes: 3, users: 0 }) // "users: must be an integer of at least 1, got 0"
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -28,23 +28,6 @@ export interface Mortal<P extends Vocabulary> {
  * Returns the protocol with a request `stop`, which stops a node forever. A stopped node does nothing, also after a
  * restart.
  *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- * import type { Mortal } from "synod/catalogue/scenarios/Mortal"
- * import { mortal } from "synod/catalogue/scenarios/Mortal"
- * import type { Scenario } from "synod/lab"
- *
- * type Words = Mortal<FailureDetectorProtocol.Swim.Words>
- *
- * // the protocol of a scenario, and a client of it that stops the first node forever
- * const protocol = mortal(FailureDetectorProtocol.Swim.protocol({ interval: 50 }))
- * const killer = (api: Scenario.ClientApi<Words>): Scenario.Client<Words> => ({
- *   onWake: () => api.ask(api.nodes[0]!, "stop", 1_000),
- *   onReply: (reply) => reply === undefined ? api.sleep(100) : undefined
- * })
- * ```
- *
  * @since 0.1.0
  * @category transformers
  */

@@ -80,16 +80,6 @@ export interface Options extends Shape, Plant {}
 /**
  * Returns the scenario `multi-paxos`.
  *
- * @example
- * ```ts
- * import * as MultiPaxosKeyValue from "synod/catalogue/scenarios/MultiPaxosKeyValue"
- * import { Simulation } from "synod/lab"
- *
- * // four of five nodes elect a leader, and then two are enough to decide
- * const scenario = MultiPaxosKeyValue.make({ nodes: 5, elect: 4 })
- * Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -164,18 +154,6 @@ const taking = (members: ReadonlyArray<Member<Vocabulary>>): ReadonlyArray<Membe
 /**
  * Returns the scenario for the parameters of a tape, which can come from anyone. Returns a line that names the error if
  * they are invalid.
- *
- * @example
- * ```ts
- * import * as MultiPaxosKeyValue from "synod/catalogue/scenarios/MultiPaxosKeyValue"
- * import { Simulation } from "synod/lab"
- *
- * const scenario = MultiPaxosKeyValue.fromParameters({ nodes: 3, joiners: 2 }) // the parameters of a tape
- * if (typeof scenario !== "string") {
- *   Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * }
- * MultiPaxosKeyValue.fromParameters({ nodes: 3, elect: 4 }) // "elect: must be at most 3, the nodes"
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -53,23 +53,6 @@ export interface Shape {
  * Creates the scenario of an algorithm and passes it to a function that works for all of them. Throws a `RangeError` if
  * the algorithm does not have the given bug.
  *
- * @example
- * ```ts
- * import * as MutualExclusion from "synod/catalogue/scenarios/MutualExclusion"
- * import { Simulation } from "synod/lab"
- *
- * // Lamport's algorithm needs links that lose nothing, and nodes that remember their state
- * const options = { seed: 1, faults: "all", duration: 10_000, calm: 10_000 } as const
- * const violations = (below: "nothing" | "disk"): number =>
- *   MutualExclusion.make(
- *     "lamport-mutex",
- *     { nodes: 3, below },
- *     (scenario) => Simulation.run(scenario, options).violations.length
- *   )
- * violations("disk") // 0
- * violations("nothing") > 0 // true
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -203,17 +186,6 @@ class Visitor<S, M, T, R, D> implements Client<Speaks<S, M, T, R, D>> {
 /**
  * Returns the scenario for the parameters of a tape, which can come from anyone. Returns a line that names the error if
  * they are invalid.
- *
- * @example
- * ```ts
- * import * as MutualExclusion from "synod/catalogue/scenarios/MutualExclusion"
- *
- * MutualExclusion.fromParameters(
- *   "raymond",
- *   { nodes: 3, below: "links" },
- *   (scenario) => typeof scenario === "string" ? scenario : scenario.nodes.length
- * ) // 3, or a line that names the invalid parameter
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -34,18 +34,6 @@ const times = { voteTimeout: 300, voteInterval: 60, leadTimeout: 80 }
 /**
  * Returns the scenario `paxos-commit`.
  *
- * @example
- * ```ts
- * import * as PaxosCommit from "synod/catalogue/scenarios/PaxosCommit"
- * import { Simulation } from "synod/lab"
- *
- * const options = { seed: 1, faults: "all", duration: 10_000, calm: 10_000 } as const
- * Simulation.run(PaxosCommit.make({ nodes: 3 }), options).violations // []
- * // a leader that counts every answer of an acceptor as two
- * const broken = PaxosCommit.make({ nodes: 3, bug: "counts-twice" })
- * Simulation.run(broken, options).violations[0]?.property // "AC1"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -216,18 +204,6 @@ class Customer implements Client<Words> {
 /**
  * Returns the scenario for the parameters of a tape, which can come from anyone. Returns a line that names the error if
  * they are invalid.
- *
- * @example
- * ```ts
- * import * as PaxosCommit from "synod/catalogue/scenarios/PaxosCommit"
- * import { Simulation } from "synod/lab"
- *
- * const scenario = PaxosCommit.fromParameters({ nodes: 5, f: 1 }) // the parameters of a tape
- * if (typeof scenario !== "string") {
- *   Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * }
- * PaxosCommit.fromParameters({ nodes: 5, f: 3 }) // "f: must be an integer from 0 to 2, got 3"
- * ```
  *
  * @since 0.1.0
  * @category constructors

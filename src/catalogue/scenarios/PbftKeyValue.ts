@@ -65,16 +65,6 @@ export interface Options extends Shape, Plant {}
 /**
  * Returns the scenario `pbft`.
  *
- * @example
- * ```ts
- * import * as PbftKeyValue from "synod/catalogue/scenarios/PbftKeyValue"
- * import { Simulation } from "synod/lab"
- *
- * // four replicas, one of which may send anything that it can sign
- * const scenario = PbftKeyValue.make({ nodes: 4 })
- * Simulation.run(scenario, { seed: 7, faults: "byzantine", duration: 10_000, calm: 10_000 }).violations // []
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -209,18 +199,6 @@ const least = {
 /**
  * Returns the scenario for the parameters of a tape, which can come from anyone. Returns a line that names the error if
  * they are invalid.
- *
- * @example
- * ```ts
- * import * as PbftKeyValue from "synod/catalogue/scenarios/PbftKeyValue"
- * import { Simulation } from "synod/lab"
- *
- * const scenario = PbftKeyValue.fromParameters({ nodes: 4, maxBatch: 1 }) // the parameters of a tape
- * if (typeof scenario !== "string") {
- *   Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * }
- * PbftKeyValue.fromParameters({ nodes: 4, maxBatch: 0 }) // "maxBatch: must be an integer of at least 1, got 0"
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -23,18 +23,6 @@ import type { Message, Order, Proposal } from "../../protocols/pbft/Types.js"
 /**
  * Returns a function that changes messages of a cluster with this configuration.
  *
- * @example
- * ```ts
- * import { NodeId, PbftProtocol } from "synod"
- * import { lies } from "synod/catalogue/scenarios/PbftLies"
- * import { machine } from "synod/protocols/key-value/KeyValue"
- *
- * const nodes = ["n1", "n2", "n3", "n4"].map(NodeId.make)
- * const authenticator = PbftProtocol.Authenticator.symbolic(nodes[0]!)
- * const config = PbftProtocol.Config.make({ machine, nodes, authenticator })
- * const liars = { most: 1, alter: lies(config) } // for a scenario with one Byzantine replica
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

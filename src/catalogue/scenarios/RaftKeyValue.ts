@@ -109,18 +109,6 @@ export const scarce = {
 /**
  * Returns the scenario `raft`.
  *
- * @example
- * ```ts
- * import * as RaftKeyValue from "synod/catalogue/scenarios/RaftKeyValue"
- * import { Simulation } from "synod/lab"
- *
- * const options = { seed: 1, faults: "all", duration: 10_000, calm: 10_000 } as const
- * Simulation.run(RaftKeyValue.make({ nodes: 5 }), options).violations // []
- * // a follower that acknowledges entries before they are on its disk
- * const broken = RaftKeyValue.make({ nodes: 5, bug: "R6-early-ack" })
- * Simulation.run(broken, options).violations[0]?.property // "PromisesAreDurable"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -193,24 +181,6 @@ const planted = (name: string): Plant => {
 /**
  * Returns whether a node considers itself the leader.
  *
- * @example
- * ```ts
- * import { raft } from "synod/catalogue/checked/Raft"
- * import { leads } from "synod/catalogue/scenarios/RaftKeyValue"
- * import { Checker } from "synod/lab"
- *
- * // the shortest run in which a node becomes the leader
- * const { properties } = Checker.checkSystem({
- *   ...raft({ nodes: 2, elections: 1 }),
- *   properties: [{
- *     name: "a node leads",
- *     kind: "sometimes",
- *     holds: ({ nodes }) => nodes.some(({ state }) => state !== undefined && leads(state))
- *   }]
- * })
- * properties[0]?.trace?.slice(1).map(({ event }) => event)
- * ```
- *
  * @since 0.1.0
  * @category guards
  */
@@ -243,18 +213,6 @@ const least = {
  * Returns the scenario for the parameters of a tape, which can come from anyone. Returns a line that names the error if
  * they are invalid.
  *
- * @example
- * ```ts
- * import * as RaftKeyValue from "synod/catalogue/scenarios/RaftKeyValue"
- * import { Simulation } from "synod/lab"
- *
- * const scenario = RaftKeyValue.fromParameters({ nodes: 3, drift: 10 }) // the parameters of a tape
- * if (typeof scenario !== "string") {
- *   Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * }
- * RaftKeyValue.fromParameters({ nodes: 3, drift: 100 }) // "drift: must be at most 99, got 100"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -264,26 +222,6 @@ export const fromParameters = (given: Parameters): Scenario<Vocabulary> | string
 
 /**
  * Returns the number of a message for `Scenario.digest`, for any replicated commands.
- *
- * @example
- * ```ts
- * import { NodeId, RaftProtocol } from "synod"
- * import { digest, leads, scarce } from "synod/catalogue/scenarios/RaftKeyValue"
- * import { Simulation } from "synod/lab"
- * import { machine } from "synod/protocols/key-value/KeyValue"
- *
- * // a cluster without clients, which only elects leaders
- * const protocol = RaftProtocol.Raft.protocol(RaftProtocol.Config.make({ ...scarce, machine }))
- * const report = Simulation.run({
- *   name: "idle",
- *   nodes: ["n1", "n2", "n3"].map(NodeId.make),
- *   protocol: () => protocol,
- *   session: () => ({ clients: [], operations: () => 0, always: () => undefined, atEnd: () => [] }),
- *   leads,
- *   digest
- * }, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 })
- * console.log(report.traceHash) // equal for equal runs
- * ```
  *
  * @since 0.1.0
  * @category accessors

@@ -35,16 +35,6 @@ export interface Shape {
 /**
  * Returns the scenario `shared-log`.
  *
- * @example
- * ```ts
- * import * as SharedLogKeyValue from "synod/catalogue/scenarios/SharedLogKeyValue"
- * import { Simulation } from "synod/lab"
- *
- * // two nodes and their log, with a snapshot after every eight entries
- * const scenario = SharedLogKeyValue.make({ nodes: 2, snapshotEvery: 8 })
- * Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -101,18 +91,6 @@ const leads = (state: Words["state"]): boolean => !isKeeper(state) && state.lead
 /**
  * Returns the scenario for the parameters of a tape, which can come from anyone. Returns a line that names the error if
  * they are invalid.
- *
- * @example
- * ```ts
- * import * as SharedLogKeyValue from "synod/catalogue/scenarios/SharedLogKeyValue"
- * import { Simulation } from "synod/lab"
- *
- * const scenario = SharedLogKeyValue.fromParameters({ nodes: 3 }) // the parameters of a tape
- * if (typeof scenario !== "string") {
- *   Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * }
- * SharedLogKeyValue.fromParameters({ nodes: 2, log: 1 }) // "log: is not a parameter of shared-log"
- * ```
  *
  * @since 0.1.0
  * @category constructors

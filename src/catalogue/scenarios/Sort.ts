@@ -34,17 +34,6 @@ const numbersOf = (details: string): ReadonlyArray<number> => details.split(" ")
 /**
  * Returns the scenario `sort`.
  *
- * @example
- * ```ts
- * import * as Sort from "synod/catalogue/scenarios/Sort"
- * import { Simulation } from "synod/lab"
- *
- * const options = { seed: 1, faults: "all", duration: 10_000, calm: 10_000 } as const
- * Simulation.run(Sort.make({ nodes: 3 }), options).violations // []
- * // the merge of algorithm 6.2.1, which loses elements
- * Simulation.run(Sort.make({ nodes: 3, bug: "seed-merge" }), options).violations[0]?.property // "Exchange"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -136,18 +125,6 @@ class Customer implements Client<Words> {
 /**
  * Returns the scenario for the parameters of a tape, which can come from anyone. Returns a line that names the error if
  * they are invalid.
- *
- * @example
- * ```ts
- * import * as Sort from "synod/catalogue/scenarios/Sort"
- * import { Simulation } from "synod/lab"
- *
- * const scenario = Sort.fromParameters({ nodes: 3 }) // the parameters of a tape
- * if (typeof scenario !== "string") {
- *   Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * }
- * Sort.fromParameters({ nodes: 10 }) // "nodes: must be an integer from 1 to 9, got 10"
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -66,18 +66,6 @@ const bank = (accounts: number): Application<Work, Store.Store, Store.Record> =>
 /**
  * Returns the scenario `two-phase-commit`. Throws a `RangeError` for an unknown bug.
  *
- * @example
- * ```ts
- * import * as TwoPhaseCommit from "synod/catalogue/scenarios/TwoPhaseCommit"
- * import { Simulation } from "synod/lab"
- *
- * const options = { seed: 1, faults: "all", duration: 10_000, calm: 10_000 } as const
- * Simulation.run(TwoPhaseCommit.make({ nodes: 3 }), options).violations // []
- * // a participant that aborts alone when the decision is late
- * const broken = TwoPhaseCommit.make({ nodes: 3, bug: "abort-in-doubt" })
- * Simulation.run(broken, options).violations[0]?.property // "AC1"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -240,18 +228,6 @@ class Customer implements Client<Vocabulary> {
 /**
  * Returns the scenario for the parameters of a tape, which can come from anyone. Returns a line that names the error if
  * they are invalid.
- *
- * @example
- * ```ts
- * import * as TwoPhaseCommit from "synod/catalogue/scenarios/TwoPhaseCommit"
- * import { Simulation } from "synod/lab"
- *
- * const scenario = TwoPhaseCommit.fromParameters({ nodes: 3, accounts: 1 }) // the parameters of a tape
- * if (typeof scenario !== "string") {
- *   Simulation.run(scenario, { seed: 7, faults: "all", duration: 10_000, calm: 10_000 }).violations // []
- * }
- * TwoPhaseCommit.fromParameters({ nodes: 3, accounts: 0 }) // "accounts: must be an integer from 1 to 1000, got 0"
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -51,18 +51,6 @@ const reading = (isFrozen: boolean): Protocol<Reading> => ({
 /**
  * Reads all nodes, starting at any moment. With `isFrozen`, no node pays meanwhile.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { reads } from "synod/catalogue/theory/Bank"
- * import { NetworkModel } from "synod/lab"
- *
- * // a sum of balances is wrong if nodes pay while they are read
- * const network = NetworkModel.ordered()
- * TheoryWitness.system(reads(network, false), "money is conserved").verdict // "Violated"
- * TheoryWitness.system(reads(network, true), "money is conserved").verdict // "Holds"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -64,16 +64,6 @@ type Fault = "liar" | "silent"
 /**
  * Consistent broadcast with n nodes. The first one broadcasts 1. `place` is the faulty node.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { broadcast } from "synod/catalogue/theory/Byzantine"
- *
- * // one silent node: with quorums of 3, all correct nodes deliver if there are 4 nodes, but not if there are 3
- * TheoryWitness.system(broadcast(4, 3, 1, "silent"), "termination").verdict // "Holds"
- * TheoryWitness.system(broadcast(3, 3, 1, "silent"), "termination").verdict // "Violated"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

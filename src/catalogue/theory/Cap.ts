@@ -37,17 +37,6 @@ const [a, b, c] = ["a", "b", "c"].map((name) => NodeIds.make(name)) as [NodeIds.
  * Builds the model of a register on the nodes a, b and c. One client writes at a, and another one reads at c. With
  * `isCut`, a partition may separate c from the others forever.
  *
- * @example
- * ```ts
- * import { LocalRegister, QuorumRegister } from "synod"
- * import { TheoryWitness } from "synod/catalogue"
- * import { cluster } from "synod/catalogue/theory/Cap"
- *
- * // during a partition, one register gives up availability, and the other one consistency
- * TheoryWitness.system(cluster(QuorumRegister.quorumRegister(), true), "available").verdict // "Violated"
- * TheoryWitness.system(cluster(LocalRegister.localRegister(), true), "linearizable").verdict // "Violated"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

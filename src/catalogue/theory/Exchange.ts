@@ -57,20 +57,6 @@ export interface Options {
 /**
  * Creates a node with this proposal.
  *
- * @example
- * ```ts
- * import { consensus, protocol } from "synod/catalogue/theory/Exchange"
- * import { Checker } from "synod/lab"
- *
- * // the first node waits for both values, and the second one only for its own
- * const model = consensus({
- *   name: "uneven exchange",
- *   proposals: [0, 1],
- *   protocol: (place) => protocol({ enough: 2 - place }, place)
- * })
- * Checker.checkSystem(model).properties.find(({ name }) => name === "agreement")?.verdict // "violated"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -106,24 +92,6 @@ export const protocol = (
 
 /**
  * Returns a system whose nodes report their decisions, with the claims of the consensus pack.
- *
- * @example
- * ```ts
- * import { FloodSet } from "synod"
- * import { TheoryWitness } from "synod/catalogue"
- * import { consensus } from "synod/catalogue/theory/Exchange"
- * import { TimeModel } from "synod/lab"
- *
- * // one round of FloodSet does not tolerate a crash
- * const model = consensus({
- *   name: "FloodSet",
- *   proposals: [0, 1, 2],
- *   protocol: (place) => FloodSet.floodSet(place, 1),
- *   time: TimeModel.synchronous,
- *   faults: { crashes: 1 }
- * })
- * TheoryWitness.system(model, "agreement").verdict // "Violated"
- * ```
  *
  * @since 0.1.0
  * @category constructors
@@ -162,17 +130,6 @@ export const consensus = <P extends Vocabulary & { readonly event: number }>(of:
 
 /**
  * Returns the exchange with these options.
- *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { exchange } from "synod/catalogue/theory/Exchange"
- *
- * // with a crash, nodes that wait for all are blocked, and nodes that wait for fewer disagree
- * const options = { proposals: [0, 1, 1], faults: { crashes: 1 } }
- * TheoryWitness.system(exchange({ ...options, enough: 3 }), "termination").verdict // "Violated"
- * TheoryWitness.system(exchange({ ...options, enough: 2 }), "agreement").verdict // "Violated"
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -150,14 +150,6 @@ const majority = (proposal: number): Protocol<Poll> => ({
 /**
  * Runs each protocol in the hexagon, or with three correct nodes. The claim holds if nothing is violated.
  *
- * @example
- * ```ts
- * import { inRing } from "synod/catalogue/theory/Hexagon"
- *
- * inRing(false).verdict // "Holds": three correct nodes agree
- * inRing(true).verdict // "Violated": `finding` says what each protocol loses
- * ```
- *
  * @since 0.1.0
  * @category running
  */

@@ -185,19 +185,6 @@ const accept = (world: World, name: string, acceptor: string): World => {
 /**
  * Returns the values that the proposers have decided.
  *
- * @example
- * ```ts
- * import { decisions, outbidding } from "synod/catalogue/theory/Outbidding"
- * import { Checker } from "synod/lab"
- *
- * // the shortest run that decides the value of the second proposer
- * const { properties } = Checker.check({
- *   ...outbidding({ n1: "x", n2: "y" }),
- *   properties: [{ name: "y wins", kind: "sometimes", holds: (world) => decisions(world).includes("y") }]
- * })
- * for (const { event } of properties[0]?.trace?.slice(1) ?? []) console.log(event)
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -209,16 +196,6 @@ export const decisions = ({ proposers }: World): ReadonlyArray<string> => [
  * Creates the model for those of n1, n2 and n3 that propose, with their proposals. After `stability` only the first
  * proposer outbids, as if the timeout of the other one were longer than its round. It may come (`possible`), or always
  * comes (`sure`).
- *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { outbidding } from "synod/catalogue/theory/Outbidding"
- *
- * // two proposers may outbid each other forever, and one proposer decides
- * TheoryWitness.actions(outbidding({ n1: "x", n2: "y" }), "termination").verdict // "Violated"
- * TheoryWitness.actions(outbidding({ n1: "x" }), "termination").verdict // "Holds"
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -39,14 +39,6 @@ const changed: { readonly [part: string]: SystemModel<Words, never> | typeof bas
  * The checker and the plain transitions visit the same states of one system. If one of the four parts is changed, the
  * states differ.
  *
- * @example
- * ```ts
- * import { fourThings } from "synod/catalogue/theory/Outputs"
- *
- * fourThings(false).verdict // "Holds"
- * console.log(fourThings(true).finding) // the number of states with each part changed
- * ```
- *
  * @since 0.1.0
  * @category running
  */
@@ -88,14 +80,6 @@ const seeds = Array.from({ length: 100 }, (_, i) => i + 1)
 /**
  * Every simulated output is also found by the checker, and each seed has one output. Without the schedule the claim
  * would be that all seeds have the same output.
- *
- * @example
- * ```ts
- * import { outputs } from "synod/catalogue/theory/Outputs"
- *
- * outputs(true).verdict // "Holds": a seed determines the output
- * outputs(false).verdict // "Violated": different seeds have different outputs
- * ```
  *
  * @since 0.1.0
  * @category running

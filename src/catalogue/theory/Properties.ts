@@ -26,14 +26,6 @@ const [a, b] = ["a", "b"].map((name) => NodeIds.make(name)) as [NodeId, NodeId]
  * Applies two events of the exchange in both orders. They are at different nodes, or at one node that decides by the
  * first value that it receives.
  *
- * @example
- * ```ts
- * import { inEitherOrder } from "synod/catalogue/theory/Properties"
- *
- * inEitherOrder("two nodes").verdict // "Holds": the events are concurrent
- * inEitherOrder("one node").verdict // "Violated"
- * ```
- *
  * @since 0.1.0
  * @category running
  */
@@ -64,16 +56,6 @@ type Numbered = Types<{ state: { readonly heard: ReadonlyArray<number> }; messag
 /**
  * Builds the model of a node that sends 1 and then 2. The claim `in order` is that 2 is not received before 1.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { speech } from "synod/catalogue/theory/Properties"
- * import { NetworkModel } from "synod/lab"
- *
- * TheoryWitness.system(speech(NetworkModel.ordered()), "in order").verdict // "Holds"
- * TheoryWitness.system(speech(NetworkModel.unordered()), "in order").verdict // "Violated"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -103,15 +85,6 @@ export const speech = (network: NetworkModel): SystemModel<Numbered, undefined> 
  * Builds the model of the exchange in which every node waits for all others. With `isCut`, a partition may separate
  * them forever.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { parted } from "synod/catalogue/theory/Properties"
- *
- * TheoryWitness.system(parted(false), "termination").verdict // "Holds"
- * TheoryWitness.system(parted(true), "termination").verdict // "Violated": no node hears from all others
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -129,17 +102,6 @@ type Lease = Types<{ state: { readonly ticks: number; readonly holds: boolean };
 /**
  * The first node holds a lease for three ticks of its clock. The second one takes it after four ticks of its own. The
  * claim is `exclusion`.
- *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { lease } from "synod/catalogue/theory/Properties"
- * import { TimeModel } from "synod/lab"
- *
- * // a lease needs clocks that advance together
- * TheoryWitness.system(lease(TimeModel.synchronous), "exclusion").verdict // "Holds"
- * TheoryWitness.system(lease(TimeModel.asynchronous), "exclusion").verdict // "Violated"
- * ```
  *
  * @since 0.1.0
  * @category constructors

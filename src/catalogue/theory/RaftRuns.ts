@@ -72,14 +72,6 @@ const sum = (values: ReadonlyArray<number>): number => values.reduce((a, b) => a
  * Returns the time after GST until all clients were served, with every kind of fault except slow links before it,
  * because messages from before GST must arrive within delta of it.
  *
- * @example
- * ```ts
- * import { afterStability } from "synod/catalogue/theory/RaftRuns"
- *
- * const { longestMillis, medianMillis, violations } = afterStability()
- * console.log(`all clients served after ${medianMillis} ms, at most ${longestMillis} ms; ${violations} violations`)
- * ```
- *
  * @since 0.1.0
  * @category measuring
  */
@@ -103,15 +95,6 @@ export const afterStability = (): {
 
 /**
  * Returns what was answered before GST if the adversary loses every message.
- *
- * @example
- * ```ts
- * import { beforeStability } from "synod/catalogue/theory/RaftRuns"
- *
- * const { answered, violations } = beforeStability()
- * answered // 0: Raft makes no progress
- * violations // 0: and remains safe
- * ```
  *
  * @since 0.1.0
  * @category measuring

@@ -57,17 +57,6 @@ const patience = 400
  * Measures a register with several seeds of 20 virtual seconds. There are 3 nodes, and a client at each that reads and
  * writes only there.
  *
- * @example
- * ```ts
- * import { measure } from "synod/catalogue/theory/RegisterRuns"
- *
- * // during partitions, the quorum register does not answer all requests, and the local one returns stale values
- * for (const kind of ["quorum", "local"] as const) {
- *   const { answered, asked, stale } = measure(kind, true)
- *   console.log(`${kind}: ${answered} of ${asked} answered, ${stale} stale`)
- * }
- * ```
- *
  * @since 0.1.0
  * @category measuring
  */

@@ -76,18 +76,6 @@ const noneOnTheWay = "no partition ends while a vertex is on its way to it"
 /**
  * Builds the model of a breadth-first search on three partitions, whose messages may overtake each other.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { bugs } from "synod/catalogue/checked/BreadthFirstSearchBugs"
- * import { partitioned } from "synod/catalogue/theory/Search"
- *
- * const claim = "no partition ends while a vertex is on its way to it"
- * TheoryWitness.system(partitioned(), claim).verdict // "Holds"
- * // a partition that ends when it has no new vertex itself
- * TheoryWitness.system(partitioned(bugs["own-end"]), claim).verdict // "Violated"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

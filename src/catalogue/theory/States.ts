@@ -12,17 +12,6 @@ import * as Transitions from "../../lab/model/Transitions.js"
 /**
  * Returns the states in the order of a breadth-first search. Throws a `RangeError` for more than 20,000.
  *
- * @example
- * ```ts
- * import { exchange } from "synod/catalogue/theory/Exchange"
- * import { statesOf } from "synod/catalogue/theory/States"
- * import { Checker } from "synod/lab"
- *
- * // the checker visits the same states
- * const model = exchange({ proposals: [0, 1], enough: 2 })
- * statesOf(model).length === Checker.checkSystem(model).distinctStates // true
- * ```
- *
  * @since 0.1.0
  * @category running
  */

@@ -24,17 +24,6 @@ const sides = ["a", "b"].map((name) => NodeIds.make(name)) as [NodeId, NodeId]
  * Creates a protocol with this number of messages. The claim `both or none` is that when no message is in flight, both
  * sides attack or neither does.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { generals } from "synod/catalogue/theory/TwoGenerals"
- *
- * // another acknowledgement does not help if messages can be lost
- * TheoryWitness.system(generals(3, true), "both or none").verdict // "Violated"
- * TheoryWitness.system(generals(4, true), "both or none").verdict // "Violated"
- * TheoryWitness.system(generals(3, false), "both or none").verdict // "Holds"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -19,15 +19,6 @@ const subjectOf = (name: string): Subject => {
  * Returns the verdict on these properties of a protocol with the faults of one row: the first one that does not hold,
  * or that all do.
  *
- * @example
- * ```ts
- * import { cells } from "synod/catalogue/theory/Verified"
- *
- * // two-phase commit is blocked if its coordinator crashes forever
- * cells("two-phase-commit", "1 crash", ["AC5 termination"]).verdict // "Violated"
- * cells("two-phase-commit", "1 crash, 1 restart", ["AC5 termination"]).verdict // "Holds"
- * ```
- *
  * @since 0.1.0
  * @category running
  */
@@ -59,14 +50,6 @@ export const cells = (protocol: string, faults: string, properties: ReadonlyArra
 
 /**
  * Whether each cell of a protocol's table is as documented, with a planted bug if one is given.
- *
- * @example
- * ```ts
- * import { table } from "synod/catalogue/theory/Verified"
- *
- * table("peterson").verdict // "Holds": each cell is as documented
- * table("peterson", "want-late").verdict // "Violated"
- * ```
  *
  * @since 0.1.0
  * @category running

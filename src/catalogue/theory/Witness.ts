@@ -106,14 +106,6 @@ export interface Row {
 /**
  * Returns the label of a row: its kind and number, or only its name.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- *
- * TheoryWitness.labelOf({ kind: "Thm", number: "3.2.1" }) // "Thm 3.2.1"
- * TheoryWitness.labelOf({ kind: "Result", number: "FLP" }) // "FLP"
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -124,16 +116,6 @@ const verdicts = { holds: "Holds", violated: "Violated", unknown: "Incomplete" }
 
 /**
  * Checks properties of a system of nodes. Several properties are checked in one search, and hold if each of them does.
- *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { paxos } from "synod/catalogue/checked/Paxos"
- *
- * const { finding, verdict } = TheoryWitness.system(paxos({ nodes: 2, proposers: 2 }), "VotesSafe")
- * verdict // "Holds"
- * finding // "VotesSafe: in every reachable state"
- * ```
  *
  * @since 0.1.0
  * @category running
@@ -149,15 +131,6 @@ export const system = <P extends Vocabulary, H>(
 
 /**
  * Checks properties of a model of guarded actions.
- *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { peterson } from "synod/catalogue/published/Peterson"
- *
- * TheoryWitness.actions(peterson(), "mutual exclusion").verdict // "Holds"
- * TheoryWitness.actions(peterson("want-late"), "mutual exclusion").verdict // "Violated"
- * ```
  *
  * @since 0.1.0
  * @category running
@@ -230,15 +203,6 @@ const said = <S>({ kind, loop, trace, verdict }: Judged<S>, depth: number, end: 
 /**
  * Returns the result of a claim that was evaluated directly.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- *
- * // a claim that needs no search: two majorities of n nodes have a common node
- * const isMet = [3, 4, 5].every((nodes) => 2 * (Math.floor(nodes / 2) + 1) > nodes)
- * TheoryWitness.decided(isMet, "3 to 5 nodes") // { verdict: "Holds", finding: "3 to 5 nodes" }
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -249,16 +213,6 @@ export const decided = (holds: boolean, finding: string): Outcome => ({
 
 /**
  * Returns the result of counted runs: measured if the counts are as claimed, and violated otherwise.
- *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { measure } from "synod/catalogue/theory/RegisterRuns"
- *
- * const register = measure("quorum", true)
- * const { answered, asked, stale } = register
- * TheoryWitness.measured(stale === 0, `${answered} of ${asked} answered`, [register]).verdict // "Measured"
- * ```
  *
  * @since 0.1.0
  * @category constructors
@@ -271,16 +225,6 @@ export const measured = (
 
 /**
  * Combines several results: the first one that does not hold, or the sum of all.
- *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { generals } from "synod/catalogue/theory/TwoGenerals"
- *
- * // without loss, any number of messages is enough
- * const runs = [1, 2, 3].map((messages) => () => TheoryWitness.system(generals(messages, false), "both or none"))
- * TheoryWitness.each(runs).verdict // "Holds"
- * ```
  *
  * @since 0.1.0
  * @category running

@@ -55,13 +55,6 @@ export const rows: ReadonlyArray<Row> = [
 /**
  * Returns the rows for a number or name, such as `3.2.1` or `FLP`. A theorem and its proof have one number.
  *
- * @example
- * ```ts
- * import { Theory } from "synod/catalogue"
- *
- * for (const { statement, witnesses } of Theory.find("FLP")) console.log(statement, witnesses.length)
- * ```
- *
  * @since 0.1.0
  * @category rows
  */
@@ -81,14 +74,6 @@ export interface Waiting extends Pick<Row, "kind" | "number" | "statement"> {
 /**
  * Returns the rows as a Markdown table. Each line has the number, the statement, and the claims of its witnesses with
  * their expected results.
- *
- * @example
- * ```ts
- * import { writeFileSync } from "node:fs"
- * import { Theory } from "synod/catalogue"
- *
- * writeFileSync("theory.md", Theory.table())
- * ```
  *
  * @since 0.1.0
  * @category rendering

@@ -112,15 +112,6 @@ export type FileResult = (Result | Verdict | Eventual) & Partial<ListFindings> &
  * Parses a value as typed on a command line: `5`, `true`, `nil` or `null`; `"5"` is a string, and so is any other text.
  * Returns undefined for a number that cannot be represented without rounding.
  *
- * @example
- * ```ts
- * import { CheckFile } from "synod/lab"
- *
- * CheckFile.parseValue("5") // 5
- * CheckFile.parseValue("nil") // null
- * CheckFile.parseValue("blue") // "blue"
- * ```
- *
  * @since 0.1.0
  * @category importing
  */
@@ -134,18 +125,6 @@ export const parseValue = (text: string): Value | undefined => {
  * Parses a history and checks it. Returns an `ImportError` with the line if the text is malformed, if the model does
  * not have an operation, or if the format cannot be checked at this level. The verdict for a text without entries is
  * `unknown`.
- *
- * @example
- * ```ts
- * import { CheckFile } from "synod/lab"
- *
- * const text = `
- * {"type":"invoke","process":1,"f":"write","value":1}
- * {"type":"ok","process":1,"value":null}
- * {"type":"invoke","process":2,"f":"read"}
- * {"type":"ok","process":2,"value":1}`
- * CheckFile.checkFile(text, { format: "synod", model: "register" }) // { verdict: "consistent", ... }
- * ```
  *
  * @since 0.1.0
  * @category checking

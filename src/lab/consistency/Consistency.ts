@@ -85,14 +85,6 @@ const weaker: { readonly [level in Level]: ReadonlyArray<Level> } = {
 /**
  * Returns true if every history that satisfies `level` also satisfies `other`. A level implies itself.
  *
- * @example
- * ```ts
- * import { Consistency } from "synod/lab"
- *
- * Consistency.implies("sequential", "pram") // true
- * Consistency.implies("causal", "pram") // false
- * ```
- *
  * @since 0.1.0
  * @category models
  */

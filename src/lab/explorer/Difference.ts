@@ -23,15 +23,6 @@ export interface Change {
  * Returns the changes from one tree to another, in the order of the second. Equal items at the beginning and end of
  * lists are skipped.
  *
- * @example
- * ```ts
- * import { TraceDifference, TraceValue } from "synod/lab"
- *
- * const before = TraceValue.of({ term: 1, votes: [] })
- * const after = TraceValue.of({ term: 2, votes: ["a"] })
- * TraceDifference.difference(before, after, "node") // two changes, with the paths "node.term" and "node.votes[0]"
- * ```
- *
  * @since 0.1.0
  * @category comparing
  */
@@ -96,13 +87,6 @@ const lists = (before: ReadonlyArray<Value>, after: ReadonlyArray<Value>, path: 
 
 /**
  * Formats a change on one line.
- *
- * @example
- * ```ts
- * import { TraceDifference } from "synod/lab"
- *
- * TraceDifference.describe({ path: "node.term", before: 1, after: 2 }) // "node.term: 1 -> 2"
- * ```
  *
  * @since 0.1.0
  * @category rendering

@@ -29,19 +29,6 @@ const formats: { readonly [ending in (typeof endings)[number]]: (trace: Trace) =
 /**
  * Returns the function that formats a trace for a file with this name, or undefined if its extension is unknown.
  *
- * @example
- * ```ts
- * import { writeFileSync } from "node:fs"
- * import { TraceFormat } from "synod/lab"
- * import type { Trace } from "synod/lab"
- *
- * const save = (file: string, trace: Trace.Trace) => {
- *   const format = TraceFormat.ofFile(file)
- *   if (format === undefined) throw new Error(`${file}: expected one of ${TraceFormat.endings.join(", ")}`)
- *   writeFileSync(file, format(trace))
- * }
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */

@@ -10,15 +10,6 @@ import type { Value } from "./Value.js"
  * Returns the trace as JSON text. Each part of the state is a variable, and the `#meta` of each state has the event
  * that led to it.
  *
- * @example
- * ```ts
- * import { writeFileSync } from "node:fs"
- * import type { Trace } from "synod/lab"
- * import { TraceItf } from "synod/lab"
- *
- * const save = (trace: Trace.Trace) => writeFileSync("run.itf.json", TraceItf.toItf(trace))
- * ```
- *
  * @since 0.1.0
  * @category rendering
  */

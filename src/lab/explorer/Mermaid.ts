@@ -15,15 +15,6 @@ const limit = 60
  * `-x` is lost, and `-)` is ignored or still in flight. Other events are notes. If no step has a lane, the diagram has
  * a single one.
  *
- * @example
- * ```ts
- * import { writeFileSync } from "node:fs"
- * import type { Trace } from "synod/lab"
- * import { TraceMermaid } from "synod/lab"
- *
- * const save = (trace: Trace.Trace) => writeFileSync("run.mmd", TraceMermaid.toMermaid(trace))
- * ```
- *
  * @since 0.1.0
  * @category rendering
  */

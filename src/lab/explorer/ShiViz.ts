@@ -23,15 +23,6 @@ type Clock = ReadonlyMap<string, number>
 /**
  * Returns the trace as a log that ShiViz can show.
  *
- * @example
- * ```ts
- * import { writeFileSync } from "node:fs"
- * import type { Trace } from "synod/lab"
- * import { TraceShiViz } from "synod/lab"
- *
- * const save = (trace: Trace.Trace) => writeFileSync("run.shiviz", TraceShiViz.toShiViz(trace))
- * ```
- *
  * @since 0.1.0
  * @category rendering
  */

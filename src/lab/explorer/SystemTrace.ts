@@ -143,16 +143,6 @@ const laneOf = <P extends Vocabulary>(event: Event<P>): string | undefined => {
 /**
  * Returns the label of an event that led to this system.
  *
- * @example
- * ```ts
- * import { singleCopyRegister } from "synod/catalogue/published/SingleCopyRegister"
- * import { NetworkModel, SystemTrace, Transitions } from "synod/lab"
- *
- * const model = singleCopyRegister({ servers: 1, clients: 2, network: NetworkModel.unordered() })
- * const next = Transitions.successors(model, Transitions.initial(model)[0]!)
- * for (const { after, event } of next) console.log(SystemTrace.label(event, after))
- * ```
- *
  * @since 0.1.0
  * @category rendering
  */

@@ -171,17 +171,6 @@ export interface Found<S, E = never> {
 /**
  * Returns the changes of the state in a step, by part. Returns none for the initial state.
  *
- * @example
- * ```ts
- * import { Trace, TraceDifference } from "synod/lab"
- *
- * const printChanges = (trace: Trace.Trace) => {
- *   for (const step of trace.steps.keys()) {
- *     for (const change of Trace.changes(trace, step)) console.log(step, TraceDifference.describe(change))
- *   }
- * }
- * ```
- *
  * @since 0.1.0
  * @category inspecting
  */
@@ -195,13 +184,6 @@ export const changes = (trace: Trace, step: number): ReadonlyArray<Change> => {
 
 /**
  * Describes how an infinite run continues after its last step. Returns undefined for a finite run.
- *
- * @example
- * ```ts
- * import { Trace } from "synod/lab"
- *
- * const printEnd = (trace: Trace.Trace) => console.log(Trace.continuation(trace) ?? "the run ends here")
- * ```
  *
  * @since 0.1.0
  * @category rendering

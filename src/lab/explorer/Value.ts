@@ -36,13 +36,6 @@ export type View =
  * absent, as in `Canonical.encode`. A record with a key that starts with `#` becomes a `#map`, so that it cannot be
  * confused with the special records.
  *
- * @example
- * ```ts
- * import { TraceValue } from "synod/lab"
- *
- * TraceValue.of({ term: 2, votes: new Set(["b", "a"]) }) // { term: 2, votes: { "#set": ["a", "b"] } }
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -87,13 +80,6 @@ const sorted = <A>(items: ReadonlyArray<A>, key: (item: A) => Value): ReadonlyAr
 /**
  * Returns the shape of a tree.
  *
- * @example
- * ```ts
- * import { TraceValue } from "synod/lab"
- *
- * TraceValue.view(TraceValue.of(new Set([2, 1]))) // { _tag: "Set", items: [1, 2] }
- * ```
- *
  * @since 0.1.0
  * @category inspecting
  */
@@ -114,13 +100,6 @@ const isList = (value: Value & object): value is ReadonlyArray<Value> => Array.i
 
 /**
  * Returns the text of a tree on one line. In `Prepare{ballot: [1, 0]}`, the `_tag` of the record comes first.
- *
- * @example
- * ```ts
- * import { TraceValue } from "synod/lab"
- *
- * TraceValue.text(TraceValue.of({ _tag: "Vote", granted: true, term: 3 })) // "Vote{granted: true, term: 3}"
- * ```
  *
  * @since 0.1.0
  * @category rendering
@@ -153,13 +132,6 @@ const tagOf = (fields: ReadonlyArray<readonly [string, Value]>): string | undefi
 /**
  * Returns a short text of a message, to show next to an arrow: its tag and its values without their names. Booleans are
  * shown by name: `granted` or `!granted`. A record that only wraps another tagged value is left out.
- *
- * @example
- * ```ts
- * import { TraceValue } from "synod/lab"
- *
- * TraceValue.gist(TraceValue.of({ _tag: "Vote", granted: true, term: 3 })) // "Vote granted 3"
- * ```
  *
  * @since 0.1.0
  * @category rendering

@@ -106,14 +106,6 @@ export const make = <V extends { readonly [name: string]: unknown }>(model: Acti
 /**
  * Returns the assignment of a value to a variable with a computed name, such as `rm.${r}`.
  *
- * @example
- * ```ts
- * import { ActionModel } from "synod/lab"
- *
- * const prepare = (manager: string) => ActionModel.assign(`rm.${manager}`, "prepared")
- * prepare("r1") // { "rm.r1": "prepared" }
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

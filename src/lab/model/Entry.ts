@@ -29,14 +29,6 @@ export interface Word<W extends string> {
 /**
  * Creates a parameter that is a whole number from `min` to `max`.
  *
- * @example
- * ```ts
- * import { ModelEntry } from "synod/lab"
- *
- * // for the `parameters` of an entry: 3 nodes by default, and from 1 to 7
- * const parameters = { nodes: ModelEntry.whole("number of nodes", 3, 1, 7) }
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -50,14 +42,6 @@ export const whole = (description: string, byDefault: number, min: number, max: 
 
 /**
  * Creates a parameter that is one of several words. The first one is the default.
- *
- * @example
- * ```ts
- * import { ModelEntry } from "synod/lab"
- *
- * // for the `parameters` of an entry
- * const parameters = { network: ModelEntry.word("guarantees of the network", ["unordered", "ordered"]) }
- * ```
  *
  * @since 0.1.0
  * @category constructors
@@ -199,16 +183,6 @@ export interface Request {
  * Returns the values of all parameters: the given ones, and the defaults of the others. A planted bug may have its own
  * defaults. Throws a `RangeError` that names the option if the model does not have it, or if the value is invalid.
  *
- * @example
- * ```ts
- * import * as Catalog from "synod/catalogue/Catalog"
- * import { ModelEntry } from "synod/lab"
- *
- * const entry = Catalog.find("two-phase-commit")!
- * ModelEntry.valuesOf(entry) // { "resource-managers": 3 }
- * ModelEntry.valuesOf(entry, { "resource-managers": "4" }) // { "resource-managers": 4 }
- * ```
- *
  * @since 0.1.0
  * @category catalogue
  */
@@ -231,14 +205,6 @@ export const valuesOf = (entry: Entry, given: Request["parameters"] = {}, mutant
 /**
  * Returns the full name of a planted bug. The part before its first hyphen is sufficient if no other bug starts with
  * it. Throws a `RangeError` that lists the planted bugs if none has this name.
- *
- * @example
- * ```ts
- * import * as Catalog from "synod/catalogue/Catalog"
- * import { ModelEntry } from "synod/lab"
- *
- * ModelEntry.mutantOf(Catalog.find("two-phase-commit")!, "commit") // "commit-at-first"
- * ```
  *
  * @since 0.1.0
  * @category catalogue

@@ -52,14 +52,6 @@ export type Event<P extends Vocabulary> =
 /**
  * Returns the name of an event in a trace.
  *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import { SystemEvent } from "synod/lab"
- *
- * SystemEvent.describe({ _tag: "Restart", node: NodeId.make("a"), outcome: 0 }) // "restart a"
- * ```
- *
  * @since 0.1.0
  * @category rendering
  */
@@ -95,15 +87,6 @@ export const describe = <P extends Vocabulary>(event: Event<P>): string => {
 /**
  * Returns the kind of an event: what happens, and the name of the message or timer, such as `deliver Vote`.
  *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import { SystemEvent } from "synod/lab"
- *
- * // counts of kinds show what a run consists of
- * SystemEvent.kindOf({ _tag: "Fire", node: NodeId.make("a"), timer: "election", outcome: 0 }) // "timer election"
- * ```
- *
  * @since 0.1.0
  * @category rendering
  */
@@ -123,13 +106,6 @@ export const kindOf = <P extends Vocabulary>(event: Event<P>): string => {
 
 /**
  * Returns the name of a message or a timer: the text itself, its `_tag`, or the name of the first item of a list.
- *
- * @example
- * ```ts
- * import { SystemEvent } from "synod/lab"
- *
- * SystemEvent.nameOf({ _tag: "Vote", term: 3 }) // "Vote"
- * ```
  *
  * @since 0.1.0
  * @category rendering

@@ -78,14 +78,6 @@ export const step = <S>(holds: (step: Step<S>) => boolean): Formula<S> => ({ _ta
 /**
  * True if `of` is false.
  *
- * @example
- * ```ts
- * import { Formula } from "synod/lab"
- *
- * type Valve = { readonly isOpen: boolean }
- * const isClosed = Formula.not(Formula.state<Valve>(({ isOpen }) => isOpen))
- * ```
- *
  * @since 0.1.0
  * @category connectives
  */
@@ -94,18 +86,6 @@ export const not = <S>(of: Formula<S>): Formula<S> => ({ _tag: "Not", of })
 /**
  * True if both formulas are true.
  *
- * @example
- * ```ts
- * import { Formula } from "synod/lab"
- *
- * type Job = { readonly attempts: number; readonly isDone: boolean }
- * // the job ends, after at most three attempts
- * const ends = Formula.and(
- *   Formula.eventually(Formula.state<Job>(({ isDone }) => isDone)),
- *   Formula.always(Formula.state<Job>(({ attempts }) => attempts <= 3))
- * )
- * ```
- *
  * @since 0.1.0
  * @category connectives
  */
@@ -113,16 +93,6 @@ export const and = <S>(left: Formula<S>, right: Formula<S>): Formula<S> => ({ _t
 
 /**
  * True if at least one of the formulas is true.
- *
- * @example
- * ```ts
- * import { Formula } from "synod/lab"
- *
- * type Transaction = { readonly outcome: "open" | "committed" | "aborted" }
- * const stays = (outcome: Transaction["outcome"]) =>
- *   Formula.eventually(Formula.always(Formula.state<Transaction>((state) => state.outcome === outcome)))
- * const decided = Formula.or(stays("committed"), stays("aborted"))
- * ```
  *
  * @since 0.1.0
  * @category connectives

@@ -129,13 +129,6 @@ export const noPremises: Premises = {
 /**
  * Returns premises in words, such as "none", "1 crash" or "rounds, 2 crashes". "any" means no limit.
  *
- * @example
- * ```ts
- * import * as Pack from "synod/lab/model/Pack"
- *
- * Pack.describe({ ...Pack.noPremises, crashes: 2, restarts: 1 }) // "2 crashes, 1 restart"
- * ```
- *
  * @since 0.1.0
  * @category rendering
  */

@@ -79,17 +79,6 @@ export const halves = (nodes: ReadonlyArray<NodeId>): ReadonlyArray<Cut> => {
 /**
  * Whether the cut stops a message.
  *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import { Partition } from "synod/lab"
- *
- * const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
- * const cut = Partition.between([a], [b, c])
- * Partition.blocks(cut, a, b) // true
- * Partition.blocks(cut, b, c) // false
- * ```
- *
  * @since 0.1.0
  * @category predicates
  */

@@ -126,14 +126,6 @@ export type Liveness<S, R = never> = Recurrence<S, R> | LeadsTo<S, R> | Ltl<S, R
 /**
  * Whether a claim is about whole runs.
  *
- * @example
- * ```ts
- * import { Property } from "synod/lab"
- *
- * Property.isLiveness({ name: "ends", kind: "eventually", holds: () => true }) // true
- * Property.isLiveness({ name: "is safe", kind: "always", holds: () => true }) // false
- * ```
- *
  * @since 0.1.0
  * @category guards
  */
@@ -155,14 +147,6 @@ export const isLiveness = <S, R>(property: Property<S, R>): property is Liveness
 
 /**
  * Returns the predicates on single states in a claim.
- *
- * @example
- * ```ts
- * import { Property } from "synod/lab"
- *
- * const claim: Property.Property<number> = { name: "grows", kind: "leadsTo", from: (n) => n === 0, to: (n) => n > 9 }
- * Property.predicates(claim).map((holds) => holds(10)) // [false, true]
- * ```
  *
  * @since 0.1.0
  * @category inspecting

@@ -141,15 +141,6 @@ type Entry = { readonly term: number }
 /**
  * Whether a value is a `Log`, perhaps of another copy of the package. It is recognised by its fields.
  *
- * @example
- * ```ts
- * import { Log } from "synod"
- * import { Symmetry } from "synod/lab"
- *
- * Symmetry.isLog(Log.Log.empty()) // true
- * Symmetry.isLog([]) // false
- * ```
- *
  * @since 0.1.0
  * @category guards
  */
@@ -157,15 +148,6 @@ export const isLog = (value: object): value is Log<Entry> => "floorTerm" in valu
 
 /**
  * Whether a value is a `PersistentMap`, perhaps of another copy of the package.
- *
- * @example
- * ```ts
- * import { PersistentMap } from "synod/core/PersistentMap"
- * import { Symmetry } from "synod/lab"
- *
- * Symmetry.isPersistentMap(PersistentMap.empty()) // true
- * Symmetry.isPersistentMap(new Map()) // false
- * ```
  *
  * @since 0.1.0
  * @category guards
@@ -184,14 +166,6 @@ const placeOf = (member: unknown, { places }: NodeOrder): number => {
 /**
  * Returns the value without the order of its lists that are in the order of nodes, for encodings. Throws a `RangeError`
  * if such a list is not in this order.
- *
- * @example
- * ```ts
- * import { Symmetry } from "synod/lab"
- *
- * const order = { places: new Map([["a", 0], ["b", 1]]), keys: new Set(["voters"]) }
- * Symmetry.unordered({ voters: ["a", "b"] }, order) // { voters: new Set(["a", "b"]) }
- * ```
  *
  * @since 0.1.0
  * @category permuting
@@ -222,14 +196,6 @@ export const unordered = (value: unknown, order: NodeOrder): unknown => {
  * Returns the text with each atom replaced that occurs in it as a word. This gives the name of an event after a
  * renaming.
  *
- * @example
- * ```ts
- * import { Symmetry } from "synod/lab"
- *
- * const swap = new Map([["r1", "r2"], ["r2", "r1"]])
- * Symmetry.permuteWords("deliver r1 -> r2", swap) // "deliver r2 -> r1"
- * ```
- *
  * @since 0.1.0
  * @category permuting
  */
@@ -239,13 +205,6 @@ export const permuteWords = (text: string, permutation: Permutation): string =>
 /**
  * Returns the name of the variable that has the value of this one after the permutation.
  *
- * @example
- * ```ts
- * import { Symmetry } from "synod/lab"
- *
- * Symmetry.permuteName("rm.r1", new Map([["r1", "r2"], ["r2", "r1"]])) // "rm.r2"
- * ```
- *
  * @since 0.1.0
  * @category permuting
  */
@@ -254,14 +213,6 @@ export const permuteName = (name: string, permutation: Permutation): string =>
 
 /**
  * Returns the state with its atoms replaced, in names and in values.
- *
- * @example
- * ```ts
- * import { Symmetry } from "synod/lab"
- *
- * const swap = new Map([["r1", "r2"], ["r2", "r1"]])
- * Symmetry.permuteState({ "rm.r1": "prepared", "rm.r2": "working" }, swap)["rm.r2"] // "prepared"
- * ```
  *
  * @since 0.1.0
  * @category permuting

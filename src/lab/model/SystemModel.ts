@@ -326,15 +326,6 @@ const conflicts = <P extends Vocabulary, H>(
 /**
  * Returns the protocol of a node.
  *
- * @example
- * ```ts
- * import { singleCopyRegister } from "synod/catalogue/published/SingleCopyRegister"
- * import { NetworkModel, SystemModel } from "synod/lab"
- *
- * const model = singleCopyRegister({ servers: 1, clients: 2, network: NetworkModel.unordered() })
- * model.nodes.map((node) => SystemModel.protocolOf(model, node).name) // the role of each node
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */

@@ -44,15 +44,6 @@ export interface Successor<P extends Vocabulary, H> {
  * Returns the initial systems of a model: each combination of the choices when the nodes start, in the order of the
  * nodes.
  *
- * @example
- * ```ts
- * import { singleCopyRegister } from "synod/catalogue/published/SingleCopyRegister"
- * import { NetworkModel, Transitions } from "synod/lab"
- *
- * const model = singleCopyRegister({ servers: 1, clients: 2, network: NetworkModel.unordered() })
- * Transitions.initial(model)[0]?.network.length // 2: each client has sent a request
- * ```
- *
  * @since 0.1.0
  * @category semantics
  */
@@ -79,16 +70,6 @@ export const initial = <P extends Vocabulary, H>(model: SystemModel<P, H>): Read
 /**
  * Whether a system is inside the model's boundaries.
  *
- * @example
- * ```ts
- * import { singleCopyRegister } from "synod/catalogue/published/SingleCopyRegister"
- * import { NetworkModel, Transitions } from "synod/lab"
- *
- * const model = singleCopyRegister({ servers: 1, clients: 2, network: NetworkModel.unordered() })
- * const bounded: typeof model = { ...model, boundary: ({ network }) => network.length < 2 }
- * Transitions.isInside(bounded, Transitions.initial(model)[0]!) // false: two messages are in flight
- * ```
- *
  * @since 0.1.0
  * @category semantics
  */
@@ -98,16 +79,6 @@ export const isInside = <P extends Vocabulary, H>(model: SystemModel<P, H>, syst
 
 /**
  * Returns every possible event, including those that lead outside the boundaries.
- *
- * @example
- * ```ts
- * import { singleCopyRegister } from "synod/catalogue/published/SingleCopyRegister"
- * import { NetworkModel, SystemEvent, Transitions } from "synod/lab"
- *
- * const model = singleCopyRegister({ servers: 1, clients: 2, network: NetworkModel.unordered() })
- * const [system] = Transitions.initial(model)
- * Transitions.enabled(model, system!).map(SystemEvent.kindOf) // ["deliver Put", "deliver Put"]
- * ```
  *
  * @since 0.1.0
  * @category semantics
@@ -119,21 +90,6 @@ export const enabled = <P extends Vocabulary, H>(
 
 /**
  * Returns the system after an event. Throws a `RangeError` if the event is not possible.
- *
- * @example
- * ```ts
- * import { singleCopyRegister } from "synod/catalogue/published/SingleCopyRegister"
- * import { NetworkModel, Transitions } from "synod/lab"
- *
- * const model = singleCopyRegister({ servers: 1, clients: 2, network: NetworkModel.unordered() })
- * let system = Transitions.initial(model)[0]!
- * // one run to its end: always the first possible event
- * for (;;) {
- *   const [event] = Transitions.enabled(model, system)
- *   if (event === undefined) break
- *   system = Transitions.apply(model, system, event)
- * }
- * ```
  *
  * @since 0.1.0
  * @category semantics
@@ -151,17 +107,6 @@ export const apply = <P extends Vocabulary, H>(
 
 /**
  * Returns every possible event with the system after it.
- *
- * @example
- * ```ts
- * import { singleCopyRegister } from "synod/catalogue/published/SingleCopyRegister"
- * import { NetworkModel, Transitions } from "synod/lab"
- *
- * const model = singleCopyRegister({ servers: 1, clients: 2, network: NetworkModel.unordered() })
- * for (const { after, event } of Transitions.successors(model, Transitions.initial(model)[0]!)) {
- *   console.log(event, after.nodes[0]?.state) // what the server stores after each event
- * }
- * ```
  *
  * @since 0.1.0
  * @category semantics

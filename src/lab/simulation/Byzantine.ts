@@ -255,14 +255,6 @@ class Tongue<P extends Vocabulary> implements Outbox<P> {
  * Returns the message with a small change to one of its numbers, booleans or strings, except tags. A message without
  * any of them is returned unchanged.
  *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import { Byzantine } from "synod/lab"
- *
- * Byzantine.altered({ _tag: "Vote", term: 3 }, () => 0, NodeId.make("a")) // { _tag: "Vote", term: 4 }
- * ```
- *
  * @since 0.1.0
  * @category combinators
  */

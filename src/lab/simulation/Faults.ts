@@ -200,14 +200,6 @@ const union = (...plans: ReadonlyArray<FaultPlan>): FaultPlan => {
  * third; otherwise its rate is halved, kept or doubled. Leaving out kinds finds bugs that other faults would mask. Each
  * kind draws from its own stream, so its rate does not depend on the other kinds in the plan.
  *
- * @example
- * ```ts
- * import { Choice } from "synod"
- * import { Faults } from "synod/lab"
- *
- * Faults.redraw(Faults.ofKind("all"), Choice.random(7)) // the plan of one run, without some kinds of faults
- * ```
- *
  * @since 0.1.0
  * @category combinators
  */
@@ -231,15 +223,6 @@ export const kinds = Object.keys(none) as ReadonlyArray<keyof FaultPlan> // the 
 
 /**
  * Returns the plan as the weights of a random choice.
- *
- * @example
- * ```ts
- * import { Choice } from "synod"
- * import { Faults } from "synod/lab"
- *
- * // for `Simulation.choose`: choices in which faults have the rates of the plan
- * const choice = Choice.random(7, Faults.weights(Faults.ofKind("network")))
- * ```
  *
  * @since 0.1.0
  * @category conversions

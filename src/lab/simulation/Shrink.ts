@@ -109,17 +109,6 @@ export const shrink = <P extends Vocabulary>(
 /**
  * Returns the size of a recording.
  *
- * @example
- * ```ts
- * import type { Recording } from "synod/lab"
- * import { Shrink } from "synod/lab"
- *
- * const describe = (recording: Recording.Recording) => {
- *   const { decisions, events } = Shrink.sizeOf(recording)
- *   return `${decisions} choices in ${events} events`
- * }
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */

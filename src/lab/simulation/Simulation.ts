@@ -163,18 +163,6 @@ export const bend = <P extends Vocabulary>(
 /**
  * Runs a scenario with choices from any source, under exactly the given plan.
  *
- * @example
- * ```ts
- * import { Choice } from "synod"
- * import * as RaftKeyValue from "synod/catalogue/scenarios/RaftKeyValue"
- * import { Faults, Simulation } from "synod/lab"
- *
- * const course = Simulation.courseOf({ seed: 7, faults: "crash", duration: 5_000, calm: 5_000 })
- * // other choices under the same fault rates
- * const choice = Choice.random(8, Faults.weights(course.plan))
- * Simulation.choose(RaftKeyValue.make({ nodes: 3, clients: 2 }), course, choice).violations // []
- * ```
- *
  * @since 0.1.0
  * @category running
  */
@@ -200,14 +188,6 @@ export type Course = Pick<Recording, "seed" | "faults" | "plan" | "duration" | "
 /**
  * Returns the conditions for a seed. The fault plan is a random variation of `faults`, unless the options contain a
  * `plan`.
- *
- * @example
- * ```ts
- * import { Simulation } from "synod/lab"
- *
- * const { plan } = Simulation.courseOf({ seed: 7, faults: "network", duration: 10_000, calm: 10_000 })
- * console.log(plan) // the fault rates of `synod simulate` for seed 7
- * ```
  *
  * @since 0.1.0
  * @category constructors
@@ -279,13 +259,6 @@ const drive = <P extends Vocabulary>(
 export {
   /**
    * Returns the counters of an empty run: all zeros.
-   *
-   * @example
-   * ```ts
-   * import { Simulation } from "synod/lab"
-   *
-   * Simulation.noCounters().delivered // 0
-   * ```
    *
    * @since 0.1.0
    * @category constants

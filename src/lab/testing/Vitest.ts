@@ -45,13 +45,6 @@ const given = (environment: Environment, name: string): number | undefined => {
  * Returns `options` with the seeds from the environment. `SYNOD_SEED=14` runs only seed 14, and `SYNOD_SEEDS=1000` runs
  * 1,000 seeds. Throws a `RangeError` if a value is not an integer.
  *
- * @example
- * ```ts
- * import { fromEnvironment } from "synod/lab/testing/Vitest"
- *
- * fromEnvironment({ seeds: 100 }, { SYNOD_SEED: "14" }) // { from: 14, seeds: 1 }
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -66,13 +59,6 @@ const quoted = (name: string): string => `"${name.replaceAll(/[^\w ,:-]/g, ".")}
 
 /**
  * Returns the shell command that runs a failed test again with the seed that failed.
- *
- * @example
- * ```ts
- * import { replayLine } from "synod/lab/testing/Vitest"
- *
- * replayLine(14, "test/Queue.test.ts", "order") // SYNOD_SEED=14 npx vitest run test/Queue.test.ts -t "order"
- * ```
  *
  * @since 0.1.0
  * @category accessors

@@ -73,14 +73,6 @@ export type Effort = "best" | "eager"
  * Creates the protocol. With "best", only the sender sends a message to the others. With "eager", each node also relays
  * it, so that it reaches all even if its sender crashes.
  *
- * @example
- * ```ts
- * import { BroadcastProtocol } from "synod"
- *
- * const news = BroadcastProtocol.Broadcast.protocol<{ readonly headline: string }>("eager")
- * // a request is a payload, and each node emits { _tag: "Delivered", from, payload }
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -71,14 +71,6 @@ export type Words<A, S, M> = Speaks<A, State<S, A>, M>
 /**
  * Adds an order to a broadcast: "fifo" for the messages of each sender, or "causal".
  *
- * @example
- * ```ts
- * import { BroadcastProtocol } from "synod"
- * const { Broadcast, Ordered } = BroadcastProtocol
- * // an answer is never seen before its question, at any node
- * const chat = Ordered.ordered("causal", Broadcast.protocol<BroadcastProtocol.Ordered.Placed<string>>("eager"))
- * ```
- *
  * @since 0.1.0
  * @category transformers
  */

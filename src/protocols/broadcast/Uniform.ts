@@ -38,14 +38,6 @@ export type Words<A = string> = Speaks<A, State, Message<A>>
 /**
  * Creates the protocol of uniform broadcast for payloads of any type.
  *
- * @example
- * ```ts
- * import { BroadcastProtocol } from "synod"
- *
- * const news = BroadcastProtocol.Uniform.protocol<{ readonly headline: string }>()
- * // a request is a payload, and each node emits { _tag: "Delivered", from, payload }
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

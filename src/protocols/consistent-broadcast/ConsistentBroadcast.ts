@@ -49,14 +49,6 @@ export type Words = Types<{ state: State; message: Message; timer: "say"; event:
  * Creates the protocol. The sender broadcasts `value`. A value is delivered after `quorum` echoes, including the node's
  * own.
  *
- * @example
- * ```ts
- * import { ConsistentBroadcast, NodeId } from "synod"
- *
- * // four nodes, of which one may lie: any two quorums of three share a correct node
- * const broadcast = ConsistentBroadcast.consistentBroadcast({ sender: NodeId.make("a"), value: 7, quorum: 3 })
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

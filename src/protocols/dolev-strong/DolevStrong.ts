@@ -66,14 +66,6 @@ export const signaturesBut = (liar: NodeId) => ({ signers, value }: Message): Re
 /**
  * Creates the protocol with which `sender` broadcasts `value`, although up to `f` nodes are faulty.
  *
- * @example
- * ```ts
- * import { DolevStrong, NodeId } from "synod"
- *
- * // the others deliver the same value after three rounds, even if the sender and another node lie
- * const broadcast = DolevStrong.dolevStrong(NodeId.make("a"), 7, 2)
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -55,14 +55,6 @@ export interface Options {
 /**
  * Creates the protocol.
  *
- * @example
- * ```ts
- * import { EchoProtocol, NodeId } from "synod"
- * const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
- * // a line: only b knows both others
- * const census = EchoProtocol.protocol({ neighbours: (node) => node === b ? [a, c] : [b] })
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -62,12 +62,6 @@ export interface Options {
 /**
  * Creates the protocol. Throws a `RangeError` if `interval` is not positive, or `patience` is less than 3.
  *
- * @example
- * ```ts
- * import { ElectionProtocol } from "synod"
- * const election = ElectionProtocol.Bully.protocol({ interval: 50 }) // its events name the leader
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -46,14 +46,6 @@ export const seat = (self: NodeContext): Seat => ({
 /**
  * Returns the neighbour on one side. 1 is the direction of the ring. A single node is its own neighbour.
  *
- * @example
- * ```ts
- * import { ElectionProtocol, NodeId } from "synod"
- *
- * const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
- * ElectionProtocol.Ring.neighbour({ id: a, nodes: [a, b, c] }, -1) // c
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */

@@ -108,16 +108,6 @@ const promises: { readonly [C in Class]: Promises<C> } = {
 /**
  * Assigns a class to a detector.
  *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Detector, Heartbeat, Patience } = FailureDetectorProtocol
- * const patience = Patience.growing(Patience.fixed(1_900), Infinity) // errs only finitely often
- * const protocol = Heartbeat.protocol({ interval: 1_000, patience })
- * const detector = Detector.make("EventuallyP", { protocol, opinion: Heartbeat.opinion })
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

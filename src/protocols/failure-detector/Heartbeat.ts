@@ -36,14 +36,6 @@ export type { Config, Message, Peer, Sign, State, Words } from "./Beats.js"
  * Creates the protocol. Throws a `RangeError` if the interval is not a positive integer, or the patience is shorter
  * than the interval.
  *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Heartbeat, Patience } = FailureDetectorProtocol
- * const beats = Heartbeat.protocol({ interval: 1_000, patience: Patience.fixed(1_900) })
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -114,16 +106,6 @@ export const protocol = (config: Config): Protocol<Words> => {
 /**
  * Returns the opinion on another node. A node has no opinion on itself.
  *
- * @example
- * ```ts
- * import type { NodeId } from "synod"
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Heartbeat } = FailureDetectorProtocol
- * const suspectsIn = (state: FailureDetectorProtocol.Heartbeat.State): ReadonlyArray<NodeId.NodeId> =>
- *   state.self.nodes.filter((node) => Heartbeat.opinion(state, node) === "suspected")
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -134,15 +116,6 @@ export const opinion = ({ peers }: State, node: NodeId): Opinion => {
 
 /**
  * Returns a detector with a custom patience, for which only completeness is known.
- *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Heartbeat, Patience } = FailureDetectorProtocol
- * const patience = Patience.growing(Patience.accrual(Patience.usual(1_000)), 60_000)
- * const detector = Heartbeat.withPatience({ interval: 1_000, patience })
- * ```
  *
  * @since 0.1.0
  * @category detectors
@@ -163,14 +136,6 @@ export type Options = Omit<Config, "patience">
  * and three others in the last 0.3 of it. One lost beat, or a pause of 0.9 intervals, causes no mistake.
  * `docs/failure-detectors.md` has the measurements.
  *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Heartbeat } = FailureDetectorProtocol
- * const detector = Heartbeat.timeout({ ...Heartbeat.usual(1_000), timeout: 3_000 }) // waits for longer
- * ```
- *
  * @since 0.1.0
  * @category constants
  */
@@ -185,14 +150,6 @@ export const usual = (interval: Millis): Options & { readonly timeout: Millis } 
  * Returns a detector with a fixed timeout in milliseconds. `threshold` is the number of beats that must be missing
  * before a node is suspected. It defaults to 1, and each further beat adds an interval to the timeout. Under partial
  * synchrony the detector is only complete, because the delays are unknown.
- *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Heartbeat } = FailureDetectorProtocol
- * const detector = Heartbeat.timeout(Heartbeat.usual(1_000)) // suspects a node after 1.9 seconds
- * ```
  *
  * @since 0.1.0
  * @category detectors
@@ -213,14 +170,6 @@ export const timeout = (
  * pause. Times are in milliseconds. Throws a `RangeError` if the timeout is shorter than the interval and the delay
  * together.
  *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Heartbeat } = FailureDetectorProtocol
- * const detector = Heartbeat.synchronous({ interval: 100, delay: 20, timeout: 150 })
- * ```
- *
  * @since 0.1.0
  * @category detectors
  */
@@ -240,14 +189,6 @@ export const synchronous = (
  * Returns a detector whose timeout grows by half after each false suspicion, up to `most`. This must be more than the
  * longest interval and delay together. Times are in milliseconds.
  *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Heartbeat } = FailureDetectorProtocol
- * const detector = Heartbeat.adaptive({ ...Heartbeat.usual(1_000), timeout: 1_900, most: 60_000 })
- * ```
- *
  * @since 0.1.0
  * @category detectors
  */
@@ -262,14 +203,6 @@ export const adaptive = (
 /**
  * Returns a phi-accrual detector: its timeout follows the rhythm in which beats arrive. Its accuracy is a matter of
  * probability. Use `adaptive` for a guarantee.
- *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Heartbeat, Patience } = FailureDetectorProtocol
- * const detector = Heartbeat.phiAccrual({ ...Patience.usual(1_000), phi: 12 })
- * ```
  *
  * @since 0.1.0
  * @category detectors

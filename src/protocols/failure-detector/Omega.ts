@@ -17,15 +17,6 @@ import type { Detector, DetectorWords, Opinion } from "./Detector.js"
 /**
  * Returns the smallest trusted id. The node itself counts as trusted.
  *
- * @example
- * ```ts
- * import { FailureDetectorProtocol, NodeId } from "synod"
- *
- * const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
- * const { leaderOf } = FailureDetectorProtocol.Omega
- * leaderOf([a, b, c], (node) => node === a ? "suspected" : "trusted", c) // b
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -35,15 +26,6 @@ export const leaderOf = (nodes: ReadonlyArray<NodeId>, opinion: (node: NodeId) =
 /**
  * Returns the leader in a state of a detector. The type refuses detectors without eventual accuracy, because their
  * leader might change forever.
- *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Heartbeat, Omega } = FailureDetectorProtocol
- * const detector = Heartbeat.adaptive({ ...Heartbeat.usual(1_000), most: 60_000 })
- * const leaderIn = Omega.omega(detector) // takes a state of `detector.protocol`
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -39,14 +39,6 @@ export interface Patience {
 /**
  * Returns the silence in milliseconds after which the peer is suspected.
  *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Patience } = FailureDetectorProtocol
- * Patience.limit(Patience.fixed(1_900).initial) // 1900
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -54,14 +46,6 @@ export const limit = ({ grown, rhythm }: Estimate): Millis => rhythm + grown
 
 /**
  * Returns a patience with a constant limit in milliseconds.
- *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Heartbeat, Patience } = FailureDetectorProtocol
- * const detector = Heartbeat.withPatience({ interval: 1_000, patience: Patience.fixed(1_900) })
- * ```
  *
  * @since 0.1.0
  * @category constructors
@@ -75,15 +59,6 @@ export const fixed = (timeout: Millis): Patience => ({
  * Returns a patience whose limit grows by half after each false suspicion, up to `most` milliseconds. When the network
  * has become stable, it errs at most ceil(log1.5(needed / initial)) more times, where `needed` is the longest silence
  * between two heartbeats. Nothing is guaranteed if `needed` is more than `most`.
- *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Patience } = FailureDetectorProtocol
- * const { heard, initial } = Patience.growing(Patience.fixed(1_000), 60_000)
- * Patience.limit(heard(initial, 1_200, true)) // 1500, after one false suspicion
- * ```
  *
  * @since 0.1.0
  * @category combinators
@@ -123,14 +98,6 @@ export interface Accrual {
 /**
  * Returns recommended settings of the phi-accrual rule for an interval between beats in milliseconds.
  *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Patience } = FailureDetectorProtocol
- * const patience = Patience.accrual({ ...Patience.usual(1_000), pause: 2_000 }) // for nodes that pause for longer
- * ```
- *
  * @since 0.1.0
  * @category constants
  */
@@ -145,15 +112,6 @@ export const usual = (interval: Millis): Accrual => ({
 /**
  * Suspects a node if the probability that a beat still arrives is below 10^-phi. The probability follows from the mean
  * and the standard deviation of the last intervals. The rule does not learn from the interval that ended a suspicion.
- *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Patience } = FailureDetectorProtocol
- * const { heard, initial } = Patience.accrual(Patience.usual(1_000))
- * Patience.limit(heard(initial, 1_000, false)) < Patience.limit(initial) // true: the beat was on time
- * ```
  *
  * @since 0.1.0
  * @category constructors

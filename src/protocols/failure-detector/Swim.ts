@@ -122,13 +122,6 @@ const confirmed: { readonly [k: number]: ReadonlyArray<number> } = {
 /**
  * Creates the protocol. Throws a `RangeError` for an invalid time.
  *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const probes = FailureDetectorProtocol.Swim.protocol({ interval: 1_000, relays: 2 })
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -311,16 +304,6 @@ const shuffled = (nodes: Array<NodeId>, out: Outbox<Words>): ReadonlyArray<NodeI
 /**
  * Returns the opinion on another node. An accused node is trusted until the accusation is confirmed.
  *
- * @example
- * ```ts
- * import type { NodeId } from "synod"
- * import { FailureDetectorProtocol } from "synod"
- *
- * const { Swim } = FailureDetectorProtocol
- * const suspectsIn = (state: FailureDetectorProtocol.Swim.State): ReadonlyArray<NodeId.NodeId> =>
- *   state.self.nodes.filter((node) => Swim.opinion(state, node) === "suspected")
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -331,13 +314,6 @@ export const opinion = ({ members }: State, node: NodeId): Opinion => {
 
 /**
  * Returns SWIM as a detector. Throws a `RangeError` for an invalid time.
- *
- * @example
- * ```ts
- * import { FailureDetectorProtocol } from "synod"
- *
- * const detector = FailureDetectorProtocol.Swim.swim({ interval: 1_000 }) // one probe each second
- * ```
  *
  * @since 0.1.0
  * @category detectors

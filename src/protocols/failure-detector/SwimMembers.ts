@@ -67,13 +67,6 @@ export const hear = (member: Member, rumour: Rumour, most: number, tellings: num
  * Returns how often a change is told in a group of this size: three times the number of binary digits of the size. This
  * reaches all nodes with high probability.
  *
- * @example
- * ```ts
- * import { tellingsIn } from "synod/protocols/failure-detector/SwimMembers"
- *
- * tellingsIn(100) // 21
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */

@@ -37,14 +37,6 @@ export type Words = Types<{ state: State; message: ReadonlyArray<number>; timer:
  * Creates a node that proposes a value, and decides after `rounds` rounds. All correct nodes decide the same value if
  * fewer than `rounds` nodes crash.
  *
- * @example
- * ```ts
- * import { FloodSet } from "synod"
- *
- * // a protocol for each of three nodes, of which one may crash: after two rounds the others decide 3
- * const nodes = [7, 3, 5].map((proposal) => FloodSet.floodSet(proposal, 2))
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -60,12 +60,6 @@ export type Words<A = string> = Types<
 /**
  * Creates the protocol. `interval` is in milliseconds, and defaults to 1,000.
  *
- * @example
- * ```ts
- * import { GossipProtocol } from "synod"
- * const news = GossipProtocol.protocol<string>({ interval: 200 }) // its events are the items, at every node
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

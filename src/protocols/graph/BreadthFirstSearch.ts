@@ -77,16 +77,6 @@ const scratchOf = (partition: Partition): Scratch => {
 /**
  * Creates the search from a vertex, at one partition. `source` is a position in the graph.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { BreadthFirstSearch, Computation, Generators, Partition } = GraphProtocol
- * const parts = Partition.cut(Generators.star(4), 2)
- * const results = Computation.run(parts.map((part) => BreadthFirstSearch.breadthFirstSearch(part, 1)))
- * Computation.joined(results) // { distances: Int32Array [1, 0, 2, 2], parents: Int32Array [1, 1, 0, 0] }
- * ```
- *
  * @since 0.1.0
  * @category computations
  */

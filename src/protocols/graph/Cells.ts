@@ -6,16 +6,7 @@
 /** A character, or any number of blanks. */
 export type Delimiter = "\t" | ";" | "," | "|" | " "
 
-/**
- * Returns the cells without surrounding blanks. Returns `undefined` if a quote does not end on the line.
- *
- * @example
- * ```ts
- * import { cellsOf } from "synod/protocols/graph/Cells"
- *
- * cellsOf("7, \"Paris, Texas\"", ",") // ["7", "Paris, Texas"]
- * ```
- */
+/** Returns the cells without surrounding blanks. Returns `undefined` if a quote does not end on the line. */
 export const cellsOf = (text: string, delimiter: Delimiter): ReadonlyArray<string> | undefined => {
   if (!text.includes("\"")) {
     return delimiter === " " ? text.trim().split(/\s+/) : text.split(delimiter).map((cell) => cell.trim())
@@ -39,13 +30,6 @@ export const cellsOf = (text: string, delimiter: Delimiter): ReadonlyArray<strin
 /**
  * Returns the delimiter of a table from its first line: the first one that gives two numbers, or otherwise the one that
  * gives most cells.
- *
- * @example
- * ```ts
- * import { delimiterOf } from "synod/protocols/graph/Cells"
- *
- * delimiterOf("7;12;0.5") // ";"
- * ```
  */
 export const delimiterOf = (text: string): Delimiter => {
   const tried = (["\t", ";", ",", "|", " "] as const).map((delimiter) => {
@@ -59,31 +43,11 @@ export const delimiterOf = (text: string): Delimiter => {
 
 const isDigits = (cell: string): boolean => /^\d+(\.0*)?$/.test(cell)
 
-/**
- * Returns the delimiter from a first line such as `sep=;`, which Excel reads and writes.
- *
- * @example
- * ```ts
- * import { givenDelimiter } from "synod/protocols/graph/Cells"
- *
- * givenDelimiter("sep=;") // ";"
- * givenDelimiter("source;target") // undefined
- * ```
- */
+/** Returns the delimiter from a first line such as `sep=;`, which Excel reads and writes. */
 export const givenDelimiter = (text: string): Delimiter | undefined =>
   ([";", ",", "\t", "|"] as const).find((delimiter) => text.toLowerCase().replaceAll("\"", "") === `sep=${delimiter}`)
 
-/**
- * Whether a line is a comment. `#N/A` and `#DIV/0!` are not comments: spreadsheets write them in place of a number.
- *
- * @example
- * ```ts
- * import { isComment } from "synod/protocols/graph/Cells"
- *
- * isComment("# Nodes: 4039 Edges: 88234") // true
- * isComment("#N/A;7") // false
- * ```
- */
+/** Whether a line is a comment. `#N/A` and `#DIV/0!` are not comments: spreadsheets write them in place of a number. */
 export const isComment = (text: string): boolean =>
   /^[#%]/.test(text) && !/^#(N\/A|DIV\/0!|REF!|VALUE!|NAME\?|NUM!|NULL!)/.test(text)
 
@@ -140,17 +104,7 @@ export interface Columns {
   readonly type: number
 }
 
-/**
- * Returns the columns of a header, or `undefined` if it names no source and target.
- *
- * @example
- * ```ts
- * import { columnsOf } from "synod/protocols/graph/Cells"
- *
- * columnsOf(["From", "To", "Weight"]) // { source: 0, target: 1, weight: 2, type: -1 }
- * columnsOf(["name", "age"]) // undefined
- * ```
- */
+/** Returns the columns of a header, or `undefined` if it names no source and target. */
 export const columnsOf = (header: ReadonlyArray<string>): Columns | undefined => {
   const names = header.map(nameOf)
   const find = (role: keyof typeof known): number =>
@@ -202,13 +156,6 @@ const secondOf = (name: string): string => name.replace(/1$/, "2").replace(/a$/,
 /**
  * Returns the position of the column with the vertex ids in a table of vertices: the one with such a name, or the only
  * column. Returns -1 if there is no such column.
- *
- * @example
- * ```ts
- * import { idColumnOf } from "synod/protocols/graph/Cells"
- *
- * idColumnOf(["Label", "Id"]) // 1
- * ```
  */
 export const idColumnOf = (header: ReadonlyArray<string>): number => {
   const names = header.map((cell) => cell.toLowerCase().replace(/[^\p{L}\p{N}]/gu, ""))

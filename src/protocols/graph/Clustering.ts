@@ -41,18 +41,6 @@ interface Sides {
 /**
  * Creates the computation of the coefficients at one partition. Throws a `RangeError` for more than 2^31 vertices.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { Clustering, Computation, Graph, Partition } = GraphProtocol
- * // a triangle 0, 1, 2, and a vertex 3 that is connected to 2
- * const edges = { sources: Uint32Array.of(0, 1, 2, 2), targets: Uint32Array.of(1, 2, 0, 3), weights: undefined }
- * const graph = Graph.make({ vertices: 4, isDirected: false, edges })
- * Computation.run(Partition.cut(graph, 1).map(Clustering.clustering))
- * // [{ values: Float64Array [1, 1, 0.3333333333333333, 0] }]
- * ```
- *
  * @since 0.1.0
  * @category computations
  */

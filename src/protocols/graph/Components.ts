@@ -28,17 +28,6 @@ export type Labels = {
 /**
  * Creates the computation of the components at one partition.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { Components, Computation, Graph, Partition } = GraphProtocol
- * const edges = { sources: Uint32Array.of(0, 2), targets: Uint32Array.of(1, 3), weights: undefined }
- * const graph = Graph.make({ vertices: 5, isDirected: false, edges })
- * Computation.joined(Computation.run(Partition.cut(graph, 2).map(Components.components)))
- * // { values: Float64Array [0, 0, 2, 2, 4] }
- * ```
- *
  * @since 0.1.0
  * @category computations
  */

@@ -77,20 +77,6 @@ export type AnyComputation = Computation<Data>
  * Hides the type of the memory, so that computations of different types fit into one list. The caller must give a
  * computation only its own states.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { BreadthFirstSearch, Components, Computation, Generators, Partition } = GraphProtocol
- * const [whole] = Partition.cut(Generators.path(3), 1)
- * const computations = [
- *   Computation.erased(BreadthFirstSearch.breadthFirstSearch(whole!, 0)),
- *   Computation.erased(Components.components(whole!))
- * ]
- * computations.map((computation) => Object.keys(Computation.run([computation])[0]!))
- * // [["distances", "parents"], ["values"]]
- * ```
- *
  * @since 0.1.0
  * @category combinators
  */
@@ -100,14 +86,6 @@ export const erased = <S extends Data>(computation: Computation<S>): AnyComputat
 /**
  * Returns the sum of a count over all partitions. `count` is its position in `counts`.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const said = [{ columns: [], counts: [2, 5] }, { columns: [], counts: [1, 4] }]
- * GraphProtocol.Computation.sumOf(said, 1) // 9
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -116,16 +94,6 @@ export const sumOf = (said: ReadonlyArray<Said>, count: number): number =>
 
 /**
  * Returns a copy with its own columns.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const before = { level: 1, distances: Int32Array.of(0, -1) }
- * const after = GraphProtocol.Computation.copyOf(before)
- * after.distances[1] = 1
- * before.distances // Int32Array [0, -1]
- * ```
  *
  * @since 0.1.0
  * @category combinators
@@ -139,16 +107,6 @@ export const copyOf = <S extends Data>(data: S): S =>
 /**
  * Runs all partitions in this thread, round by round, and returns their results. `onRound` receives what each partition
  * sent.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { BreadthFirstSearch, Computation, Generators, Partition } = GraphProtocol
- * const parts = Partition.cut(Generators.path(6), 2)
- * const results = Computation.run(parts.map((part) => BreadthFirstSearch.breadthFirstSearch(part, 0)))
- * Computation.joined(results) // { distances: Int32Array [0, 1, 2, 3, 4, 5], ... }
- * ```
  *
  * @since 0.1.0
  * @category running
@@ -170,14 +128,6 @@ export const run = <S extends Data>(
 
 /**
  * Joins the results of all partitions. Columns are concatenated, and numbers are those of the first partition.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const parts = [{ ranks: Float64Array.of(0.5), rounds: 3 }, { ranks: Float64Array.of(0.2, 0.3), rounds: 3 }]
- * GraphProtocol.Computation.joined(parts) // { ranks: Float64Array [0.5, 0.2, 0.3], rounds: 3 }
- * ```
  *
  * @since 0.1.0
  * @category combinators

@@ -8,17 +8,7 @@ import { Lines, MalformedLine } from "./Lines.js"
 
 export type DeclaredFormat = "dimacs" | "matrix-market" | "metis"
 
-/**
- * Returns the format that the first line of a file declares, or undefined. METIS files declare none.
- *
- * @example
- * ```ts
- * import { recognised } from "synod/protocols/graph/Declared"
- *
- * recognised("p sp 264346 733846") // "dimacs"
- * recognised("0 1") // undefined
- * ```
- */
+/** Returns the format that the first line of a file declares, or undefined. METIS files declare none. */
 export const recognised = (firstLine: string): DeclaredFormat | undefined =>
   /^%%MatrixMarket\s/i.test(firstLine)
     ? "matrix-market"

@@ -18,13 +18,6 @@ export type Frontier = Uint32Array | Int32Array
 /**
  * Returns the number of words for this number of bits.
  *
- * @example
- * ```ts
- * import { wordsFor } from "synod/protocols/graph/Frontier"
- *
- * wordsFor(100) // 4
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -32,14 +25,6 @@ export const wordsFor = (bits: number): number => (bits + 31) >>> 5
 
 /**
  * Whether a set of `count` out of `size` vertices is shorter as bits than as a list.
- *
- * @example
- * ```ts
- * import { isDense } from "synod/protocols/graph/Frontier"
- *
- * isDense(4, 100) // false
- * isDense(5, 100) // true
- * ```
  *
  * @since 0.1.0
  * @category accessors
@@ -49,13 +34,6 @@ export const isDense = (count: number, size: number): boolean => count > wordsFo
 /**
  * Returns the set of the first `count` vertices of `queue`, for a partition with `size` vertices that starts at
  * `first`. The vertices may be in any order, without duplicates. `queue` can be reused.
- *
- * @example
- * ```ts
- * import { fromQueue } from "synod/protocols/graph/Frontier"
- *
- * fromQueue(Uint32Array.of(107, 102, 0, 0), 2, 100, 64) // Uint32Array [102, 107]
- * ```
  *
  * @since 0.1.0
  * @category constructors
@@ -73,13 +51,6 @@ export const fromQueue = (queue: Uint32Array, count: number, first: number, size
 /**
  * Returns the set for a bitmap with `count` set bits, for a partition with `size` vertices that starts at `first`.
  *
- * @example
- * ```ts
- * import { fromBits } from "synod/protocols/graph/Frontier"
- *
- * fromBits(Int32Array.of(0b101, 0), 2, 100, 64) // Uint32Array [100, 102]
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -89,13 +60,6 @@ export const fromBits = (bits: Int32Array, count: number, first: number, size: n
 /**
  * Returns the vertices of a set in ascending order, for a partition that starts at `first`. The result is the list
  * itself, or a view of `room`.
- *
- * @example
- * ```ts
- * import { listed } from "synod/protocols/graph/Frontier"
- *
- * listed(Int32Array.of(0b101, 0), 100, new Uint32Array(64)) // Uint32Array [100, 102]
- * ```
  *
  * @since 0.1.0
  * @category accessors
@@ -114,16 +78,6 @@ export const listed = (frontier: Frontier, first: number, room: Uint32Array): Ui
 /**
  * Adds a set to `all`, which has a bit for each vertex of the graph. The set is that of a partition that starts at
  * `first`.
- *
- * @example
- * ```ts
- * import { addTo } from "synod/protocols/graph/Frontier"
- *
- * const all = new Int32Array(4)
- * addTo(all, Uint32Array.of(0, 33), 0)
- * addTo(all, Int32Array.of(0b1), 64)
- * all // Int32Array [1, 2, 1, 0]
- * ```
  *
  * @since 0.1.0
  * @category combinators
@@ -145,13 +99,6 @@ export const addTo = (all: Int32Array, frontier: Frontier, first: number): void 
 
 /**
  * Returns a column as a set. Throws a `TypeError` for other columns.
- *
- * @example
- * ```ts
- * import { asFrontier } from "synod/protocols/graph/Frontier"
- *
- * asFrontier(Uint32Array.of(2, 7)) // Uint32Array [2, 7]
- * ```
  *
  * @since 0.1.0
  * @category guards

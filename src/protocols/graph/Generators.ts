@@ -25,14 +25,6 @@ const upTo = <A>(count: number, at: (i: number) => A): ReadonlyArray<A> =>
 /**
  * Creates a graph without edges.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { edges, vertices } = GraphProtocol.Generators.isolated(5)
- * console.assert(vertices === 5 && edges === 0)
- * ```
- *
  * @since 0.1.0
  * @category generators
  */
@@ -40,14 +32,6 @@ export const isolated = (vertices: number): Graph => joining(vertices, [])
 
 /**
  * Creates a path: each vertex is connected to the next one.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const graph = GraphProtocol.Generators.path(4) // 0 - 1 - 2 - 3
- * graph.edges // 3
- * ```
  *
  * @since 0.1.0
  * @category generators
@@ -57,14 +41,6 @@ export const path = (vertices: number): Graph => joining(vertices, upTo(vertices
 /**
  * Creates a cycle: a path whose ends are connected.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const graph = GraphProtocol.Generators.cycle(4) // 0 - 1 - 2 - 3 - 0
- * graph.edges // 4
- * ```
- *
  * @since 0.1.0
  * @category generators
  */
@@ -73,15 +49,6 @@ export const cycle = (vertices: number): Graph => joining(vertices, upTo(vertice
 /**
  * Creates a star: vertex 0 is connected to all others, and there are no other edges.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { leaving } = GraphProtocol.Generators.star(4)
- * GraphProtocol.Rows.degree(leaving, 0) // 3
- * GraphProtocol.Rows.degree(leaving, 1) // 1
- * ```
- *
  * @since 0.1.0
  * @category generators
  */
@@ -89,13 +56,6 @@ export const star = (vertices: number): Graph => joining(vertices, upTo(vertices
 
 /**
  * Creates a complete graph: every vertex is connected to all others.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * GraphProtocol.Generators.complete(4).edges // 6
- * ```
  *
  * @since 0.1.0
  * @category generators
@@ -106,15 +66,6 @@ export const complete = (vertices: number): Graph =>
 /**
  * Creates a grid of `rows` times `columns` vertices. Each vertex is connected to its neighbours in its row and in its
  * column.
- *
- * @example
- * ```ts
- * import { DistributedGraph, GraphProtocol } from "synod"
- *
- * // a city of 100 by 50 crossings
- * const graph = GraphProtocol.Generators.grid(100, 50)
- * const part = DistributedGraph.layer({ node: "a", nodes: ["a", "b"], graph })
- * ```
  *
  * @since 0.1.0
  * @category generators

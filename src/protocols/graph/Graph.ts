@@ -90,17 +90,6 @@ export const make = (options: Options): Graph => {
 /**
  * Returns the id of a vertex by its name, as text. It is the name itself, unless the graph has `ids`.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { Graph, Text } = GraphProtocol
- * const reader = new Text.EdgeReader({ isDirected: true })
- * reader.push(Buffer.from("7 9007199254740993\n"))
- * const graph = reader.finish()
- * Array.from(graph.names, (name) => Graph.idOf(graph, name)) // ["7", "9007199254740993"]
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -108,18 +97,6 @@ export const idOf = ({ ids }: Pick<Graph, "ids">, name: number): string => Strin
 
 /**
  * Returns the name of the vertex with an id, or `undefined` if there is no such vertex.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { Graph, Text } = GraphProtocol
- * const reader = new Text.EdgeReader({ isDirected: true })
- * reader.push(Buffer.from("7 12\n"))
- * const graph = reader.finish()
- * Graph.nameOf(graph, 12n) // 12
- * Graph.nameOf(graph, 8n) // undefined
- * ```
  *
  * @since 0.1.0
  * @category accessors
@@ -131,15 +108,6 @@ export const nameOf = ({ ids, names }: Pick<Graph, "ids" | "names">, id: bigint)
 
 /**
  * Returns the vertex with a name, or -1 if there is no such vertex.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const names = Float64Array.of(7, 12, 40)
- * GraphProtocol.Graph.indexOf({ names }, 12) // 1
- * GraphProtocol.Graph.indexOf({ names }, 8) // -1
- * ```
  *
  * @since 0.1.0
  * @category accessors

@@ -104,18 +104,7 @@ class Places {
 /** Whether a table with an entry for each number up to the largest is as small as the edges. */
 const isCompact = (largest: number, count: number): boolean => largest < 4 * count + 1_024
 
-/**
- * Returns a function from the number of an id to its position in a list, or -1.
- *
- * @example
- * ```ts
- * import { IdReader, placesIn } from "synod/protocols/graph/Ids"
- *
- * const placeOf = placesIn(Float64Array.of(7, 12, 40), new IdReader())
- * placeOf(12) // 1
- * placeOf(8) // -1
- * ```
- */
+/** Returns a function from the number of an id to its position in a list, or -1. */
 export const placesIn = (ids: Ids, { large }: IdReader): (number: number) => number => {
   const safe = ids instanceof Float64Array ? ids : Float64Array.from(ids.subarray(0, safeIn(ids)), Number)
   const places = new Map(
@@ -141,15 +130,6 @@ const safeIn = (ids: BigUint64Array): number => {
 /**
  * Returns the ids of distinct numbers in ascending order. It sorts `numbers` in place if the reader has found no id
  * above 2^53 - 1.
- *
- * @example
- * ```ts
- * import { IdReader, idsOf } from "synod/protocols/graph/Ids"
- *
- * const reader = new IdReader()
- * const numbers = ["18446744073709551615", "7"].map((text) => reader.read(text)!) // [-1, 7]
- * idsOf(Float64Array.from(numbers), reader) // BigUint64Array [7n, 18446744073709551615n]
- * ```
  */
 export const idsOf = (numbers: Float64Array, { large }: IdReader): Ids =>
   large.length === 0
@@ -163,18 +143,7 @@ export interface Numbered {
   readonly targets: Uint32Array
 }
 
-/**
- * Numbers the vertices that edges name, in the order of their ids.
- *
- * @example
- * ```ts
- * import { IdReader, numbered } from "synod/protocols/graph/Ids"
- *
- * // 40 -> 7 -> 12
- * numbered(Float64Array.of(40, 7), Float64Array.of(7, 12), new IdReader())
- * // { ids: Float64Array [7, 12, 40], sources: Uint32Array [2, 0], targets: Uint32Array [0, 1] }
- * ```
- */
+/** Numbers the vertices that edges name, in the order of their ids. */
 export const numbered = (sources: Float64Array, targets: Float64Array, reader: IdReader): Numbered => {
   let largest = -1
   for (let i = 0; i < sources.length; i++) {

@@ -157,16 +157,7 @@ const markOf = (bytes: Uint8Array, begin: number, end: number): number => {
   return 0
 }
 
-/**
- * Returns the text of a range of bytes.
- *
- * @example
- * ```ts
- * import { textOf } from "synod/protocols/graph/Lines"
- *
- * textOf(Buffer.from("p sp 3 2"), 2, 4) // "sp"
- * ```
- */
+/** Returns the text of a range of bytes. */
 export const textOf = (bytes: Uint8Array, begin: number, end: number): string => {
   const range = bytes.subarray(begin, end)
   try {

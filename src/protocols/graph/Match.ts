@@ -41,14 +41,6 @@ const firstWhere = (
 /**
  * Compares two results by equal numbers. Use it for distances in hops and for communities.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * GraphProtocol.Match.exact([0, 1, 2], [0, 1, 2]) // undefined
- * GraphProtocol.Match.exact([0, 1, 2], [0, 1, 3]) // { vertex: 2, actual: 2, expected: 3 }
- * ```
- *
  * @since 0.1.0
  * @category rules
  */
@@ -56,15 +48,6 @@ export const exact: Rule = (actual, expected) => firstWhere(actual, expected, Ob
 
 /**
  * Compares two results by their groups of vertices, whatever the labels of the groups are. Use it for components.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * // two programs found the same two components, and named them differently
- * GraphProtocol.Match.equivalence([0, 0, 2], [7, 7, 5]) // undefined
- * GraphProtocol.Match.equivalence([0, 0, 2], [7, 5, 5]) // { vertex: 1, actual: 0, expected: 5 }
- * ```
  *
  * @since 0.1.0
  * @category rules
@@ -85,15 +68,6 @@ export const equivalence: Rule = (actual, expected) => {
  * Returns a rule for numbers that may differ by `tolerance`, which is a part of the expected value: 0.01 means 1%.
  * Infinity equals only itself. Use it for ranks, coefficients and path lengths.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * declare const [ours, theirs]: [Float64Array, Float64Array] // the ranks of two programs
- * const difference = GraphProtocol.Match.within(1e-6)(ours, theirs)
- * if (difference !== undefined) throw new Error(`vertex ${difference.vertex}: ${difference.actual}`)
- * ```
- *
  * @since 0.1.0
  * @category rules
  */
@@ -102,14 +76,6 @@ export const within = (tolerance: number): Rule => (actual, expected) =>
 
 /**
  * `within` the tolerance of Graphalytics, which is 0.0001.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * GraphProtocol.Match.epsilon([0.25], [0.250001]) // undefined
- * GraphProtocol.Match.epsilon([0.25], [0.2501]) // { vertex: 0, actual: 0.25, expected: 0.2501 }
- * ```
  *
  * @since 0.1.0
  * @category rules

@@ -46,14 +46,6 @@ export interface Partition {
  * Divides a graph into `count` parts with about the same number of vertices and edges. With fewer vertices than parts,
  * some parts are empty. Throws a `RangeError` if the count is not a positive integer.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const parts = GraphProtocol.Partition.cut(GraphProtocol.Generators.path(6), 2)
- * parts.map(({ first, size }) => ({ first, size })) // [{ first: 0, size: 3 }, { first: 3, size: 3 }]
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -64,17 +56,6 @@ export const cut = (graph: Graph, count: number): ReadonlyArray<Partition> => {
 
 /**
  * Returns only part `index` of the parts that begin at `starts`. Its rows are views into those of the graph.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { Generators, Partition } = GraphProtocol
- * // the last of three nodes needs only its own part
- * const graph = Generators.path(9)
- * const own = Partition.part(graph, Partition.startsOf(graph, 3), 2)
- * own.first // 6
- * ```
  *
  * @since 0.1.0
  * @category constructors
@@ -103,13 +84,6 @@ export const part = (graph: Graph, starts: ReadonlyArray<number>, index: number)
 /**
  * Returns the first vertex of each part that `cut` creates, followed by the number of vertices. Throws a `RangeError`
  * if the count is not a positive integer.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * GraphProtocol.Partition.startsOf(GraphProtocol.Generators.path(9), 3) // [0, 4, 6, 9]
- * ```
  *
  * @since 0.1.0
  * @category constructors

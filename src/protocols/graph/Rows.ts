@@ -42,18 +42,6 @@ export const maxEdges = 0xffffffff
  * Returns the rows of edges between `vertices` vertices. By default, edges from a vertex to itself are removed, and of
  * parallel edges only the lightest one stays. Throws a `RangeError` for more than `maxEdges` edges.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const rows = GraphProtocol.Rows.fromEdges(3, {
- *   sources: Uint32Array.of(1, 0, 0, 0),
- *   targets: Uint32Array.of(2, 2, 1, 1),
- *   weights: undefined
- * })
- * rows.targets.subarray(rows.begins[0], rows.ends[0]) // Uint32Array [1, 2]
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -74,17 +62,6 @@ export const fromEdges = (
 /**
  * Returns the same edges in the opposite direction. `vertices` is the number of vertices at which the edges may end.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { Rows } = GraphProtocol
- * // 0 -> 2 and 1 -> 2
- * const edges = { sources: Uint32Array.of(0, 1), targets: Uint32Array.of(2, 2), weights: undefined }
- * const arriving = Rows.transposed(Rows.fromEdges(3, edges), 3)
- * arriving.targets.subarray(arriving.begins[2], arriving.ends[2]) // Uint32Array [0, 1]
- * ```
- *
  * @since 0.1.0
  * @category combinators
  */
@@ -93,14 +70,6 @@ export const transposed = (rows: Rows, vertices: number): Rows =>
 
 /**
  * Returns the edges of rows, ordered by source and then by target.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { sources, targets } = GraphProtocol.Rows.edgesOf(GraphProtocol.Generators.path(3).leaving)
- * Array.from(sources, (source, i) => [source, targets[i]]) // [[0, 1], [1, 0], [1, 2], [2, 1]]
- * ```
  *
  * @since 0.1.0
  * @category accessors
@@ -124,14 +93,6 @@ export const edgesOf = ({ begins, ends, targets, weights }: Rows): Edges => {
 
 /**
  * Returns the number of edges that leave a vertex.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { leaving } = GraphProtocol.Generators.path(3)
- * GraphProtocol.Rows.degree(leaving, 1) // 2
- * ```
  *
  * @since 0.1.0
  * @category accessors

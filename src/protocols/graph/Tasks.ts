@@ -51,17 +51,6 @@ export const library: Library = {
  * Returns what a task computes at a partition: `bfs` (source), `lcc`, a program of `programs`, `wcc`, or a program of
  * the `library`. Returns `undefined` for an unknown name.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { Computation, Generators, Partition, Tasks } = GraphProtocol
- * const parts = Partition.cut(Generators.path(4), 2)
- * const search = parts.flatMap((part) => Tasks.computationOf(part, { name: "bfs", parameters: { source: 0 } }) ?? [])
- * Computation.joined(Computation.run(search))
- * // { distances: Int32Array [0, 1, 2, 3], parents: Int32Array [0, 0, 1, 2] }
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -42,14 +42,6 @@ export type Format = "edges" | DeclaredFormat
 /**
  * Returns the format for a file name, by its extension in upper or lower case. Defaults to `edges`.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * GraphProtocol.Text.formatOf("USA-road-d.NY.gr") // "dimacs"
- * GraphProtocol.Text.formatOf("friends.csv") // "edges"
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -65,15 +57,6 @@ export const formatOf = (file: string): Format =>
 /**
  * Reads the ids of vertices, one in each line, in any order. In a table with a header it reads the column `id`. Call
  * `push` with the bytes, then `finish` or `ids`. All throw `MalformedLine`.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const reader = new GraphProtocol.Text.VertexReader()
- * reader.push(Buffer.from("id,name\n12,Bob\n7,Ada\n"))
- * reader.ids() // Float64Array [7, 12]
- * ```
  *
  * @since 0.1.0
  * @category readers
@@ -165,15 +148,6 @@ export interface ReaderOptions extends Pick<Options, "isDirected" | "keepsLoops"
 /**
  * Reads edges. Call `push` with the bytes, then `finish`. Both throw `MalformedLine`, and a `RangeError` if the file as
  * a whole is invalid.
- *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const reader = new GraphProtocol.Text.EdgeReader({ isDirected: false })
- * reader.push(Buffer.from("source,target,weight\n7,12,0.5\n12,40,2\n"))
- * reader.finish().names // Float64Array [7, 12, 40]
- * ```
  *
  * @since 0.1.0
  * @category readers

@@ -107,22 +107,6 @@ export type Values = {
 /**
  * Creates the computation of a program at one partition.
  *
- * @example
- * ```ts
- * import { GraphProtocol } from "synod"
- *
- * const { Computation, Generators, Partition, VertexProgram } = GraphProtocol
- * // the largest vertex that each vertex can reach
- * const largest: GraphProtocol.VertexProgram.VertexProgram = {
- *   initial: ({ index }) => index,
- *   combine: VertexProgram.max,
- *   apply: (value, heard) => Math.max(value, heard)
- * }
- * const parts = Partition.cut(Generators.path(5), 2)
- * Computation.joined(Computation.run(parts.map((part) => VertexProgram.vertexProgram(part, largest))))
- * // { values: Float64Array [4, 4, 4, 4, 4] }
- * ```
- *
  * @since 0.1.0
  * @category computations
  */

@@ -16,16 +16,6 @@ export type Event =
 /**
  * Returns the changes of a command, in their order.
  *
- * @example
- * ```ts
- * import { eventsOf } from "synod/protocols/key-value/Changes"
- * import * as KeyValue from "synod/protocols/key-value/KeyValue"
- *
- * const command: KeyValue.Command = { _tag: "CompareAndSet", key: "colour", from: undefined, to: "blue" }
- * const [, result] = KeyValue.apply(KeyValue.initial, command)
- * eventsOf(command, result) // [{ _tag: "Put", key: "colour", value: "blue" }]
- * ```
- *
  * @since 0.1.0
  * @category semantics
  */

@@ -19,13 +19,6 @@ export type Claims = PersistentMap<PersistentMap<true>>
 /**
  * Returns the prefix of all claims to a lock.
  *
- * @example
- * ```ts
- * import { claimPrefix } from "synod/protocols/key-value/Claims"
- *
- * claimPrefix("invoices") // "invoices/"
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -33,13 +26,6 @@ export const claimPrefix = (name: string): string => `${name}/`
 
 /**
  * Returns the key of the claim that a lease has to a lock.
- *
- * @example
- * ```ts
- * import { claimKey } from "synod/protocols/key-value/Claims"
- *
- * claimKey("invoices", 7) // "invoices/7"
- * ```
  *
  * @since 0.1.0
  * @category accessors
@@ -63,16 +49,6 @@ export const setClaim = (claims: Draft<PersistentMap<true>>, key: string, lease:
 
 /**
  * Returns the claims among the keys of all leases.
- *
- * @example
- * ```ts
- * import { PersistentMap } from "synod/core/PersistentMap"
- * import { claimsIn } from "synod/protocols/key-value/Claims"
- *
- * const keys = PersistentMap.from<true>([["invoices/7", true], ["colour", true]])
- * const claims = claimsIn([["7", { keys }]])
- * claims.get("invoices")?.has("7") // true
- * ```
  *
  * @since 0.1.0
  * @category accessors

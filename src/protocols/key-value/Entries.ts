@@ -152,17 +152,6 @@ export class CountingStore extends EntryStore {
 /**
  * Returns the ledger of a store in memory, or `undefined` if the store does not count.
  *
- * @example
- * ```ts
- * import { ledgerOf } from "synod/protocols/key-value/Entries"
- * import * as KeyValue from "synod/protocols/key-value/KeyValue"
- *
- * const grant: KeyValue.Command = { _tag: "Lease", key: "", request: { _tag: "Grant", ttl: 10 } }
- * const [store] = KeyValue.apply(KeyValue.initial, grant, 5)
- * ledgerOf(store)?.begun // 5
- * ledgerOf(KeyValue.initial) // undefined
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -171,15 +160,6 @@ export const ledgerOf = (store: PersistentMap<string>): Ledger | undefined =>
 
 /**
  * Returns a key with its value and its details, or `undefined` if the store does not have the key.
- *
- * @example
- * ```ts
- * import { entryOf } from "synod/protocols/key-value/Entries"
- * import * as KeyValue from "synod/protocols/key-value/KeyValue"
- *
- * const [store] = KeyValue.apply(KeyValue.initial, { _tag: "Put", key: "colour", value: "blue" })
- * entryOf(store, "colour") // { key: "colour", value: "blue" }
- * ```
  *
  * @since 0.1.0
  * @category accessors

@@ -65,14 +65,6 @@ const nothing: Result = { previous: undefined, applied: false }
  * Executes one command. Returns the next store, and the result. A comparison that fails is a result, not an error.
  * `revision` is the number of the command, and defaults to 1.
  *
- * @example
- * ```ts
- * import * as KeyValue from "synod/protocols/key-value/KeyValue"
- *
- * const [store] = KeyValue.apply(KeyValue.initial, { _tag: "Put", key: "colour", value: "blue" })
- * store.get("colour") // "blue"
- * ```
- *
  * @since 0.1.0
  * @category semantics
  */
@@ -84,17 +76,6 @@ export const apply = (store: Store, command: Command, revision = 1): readonly [S
 /**
  * Executes several commands in order. `revision` is the number of the first one. Stores that nobody uses between calls
  * can be changed in place, if these calls have the same `series` (`PersistentMap.draft`).
- *
- * @example
- * ```ts
- * import * as KeyValue from "synod/protocols/key-value/KeyValue"
- *
- * const [store, results] = KeyValue.applyAll(KeyValue.initial, [
- *   { _tag: "Put", key: "colour", value: "blue" },
- *   { _tag: "CompareAndSet", key: "colour", from: "red", to: "green" }
- * ])
- * results[1] // { previous: "blue", applied: false }
- * ```
  *
  * @since 0.1.0
  * @category semantics
@@ -127,16 +108,6 @@ export const applyAll = (
  * Executes a command on a store that does not count, and changes the store. Returns `undefined` if the store has to
  * count for it.
  *
- * @example
- * ```ts
- * import { PersistentMap } from "synod/core/PersistentMap"
- * import * as KeyValue from "synod/protocols/key-value/KeyValue"
- *
- * const draft = PersistentMap.draft(KeyValue.initial)
- * KeyValue.execute(draft, { _tag: "Put", key: "colour", value: "blue" })?.applied // true
- * draft.finish().get("colour") // "blue"
- * ```
- *
  * @since 0.1.0
  * @category semantics
  */
@@ -160,17 +131,6 @@ export const execute = (store: Table<string>, command: Command): Result | undefi
 
 /**
  * Executes a command on a store that counts, and changes the store. `revision` is the number of the command.
- *
- * @example
- * ```ts
- * import { CountingDraft } from "synod/protocols/key-value/Entries"
- * import * as KeyValue from "synod/protocols/key-value/KeyValue"
- *
- * const draft = new CountingDraft(KeyValue.initial, 1)
- * KeyValue.count(draft, { _tag: "Put", key: "colour", value: "blue" }, 1)
- * KeyValue.count(draft, { _tag: "Put", key: "colour", value: "green" }, 2)
- * draft.finish().entry("colour")?.version // 2
- * ```
  *
  * @since 0.1.0
  * @category semantics

@@ -36,17 +36,6 @@ export interface Leased {
  * Executes a request for a lease, and changes the store. Returns "LeaseNotFound" if the lease has ended. `revision` is
  * the number of the command, and becomes the id of a granted lease.
  *
- * @example
- * ```ts
- * import { CountingDraft } from "synod/protocols/key-value/Entries"
- * import { initial } from "synod/protocols/key-value/KeyValue"
- * import { lease } from "synod/protocols/key-value/Leases"
- *
- * const draft = new CountingDraft(initial, 7)
- * lease(draft, { _tag: "Grant", ttl: 10 }, 7) // { lease: 7, ttl: 10, ended: [] }
- * lease(draft, { _tag: "Renew", lease: 3 }, 8) // "LeaseNotFound"
- * ```
- *
  * @since 0.1.0
  * @category semantics
  */

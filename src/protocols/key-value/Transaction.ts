@@ -93,19 +93,6 @@ const maxReadCharacters = 2_097_152
  * Executes a transaction, and changes the store. Returns "LeaseNotFound" if an operation names a lease that has ended,
  * and "TooLarge" if the values that it reads or the keys of a lease exceed their limits.
  *
- * @example
- * ```ts
- * import { CountingDraft } from "synod/protocols/key-value/Entries"
- * import { initial } from "synod/protocols/key-value/KeyValue"
- * import { transact } from "synod/protocols/key-value/Transaction"
- *
- * const result = transact(new CountingDraft(initial, 7), {
- *   compare: [{ key: "owner", target: "version", value: 0 }], // nobody has written the key
- *   success: [{ _tag: "Put", key: "owner", value: "a" }]
- * }, 7)
- * result // { revision: 7, succeeded: true, results: [{ _tag: "Put", key: "owner" }] }
- * ```
- *
  * @since 0.1.0
  * @category semantics
  */

@@ -19,13 +19,6 @@ export interface Table {
 /**
  * Whether two values name the same owner.
  *
- * @example
- * ```ts
- * import { isSame } from "synod/protocols/lock/Deadlock"
- *
- * isSame({ session: 1, holder: "import" }, { session: 2, holder: "import" }) // false
- * ```
- *
  * @since 0.1.0
  */
 export const isSame = (a: Owner, b: Owner): boolean => a.session === b.session && a.holder === b.holder
@@ -33,22 +26,6 @@ export const isSame = (a: Owner, b: Owner): boolean => a.session === b.session &
 /**
  * Returns the owners of a shortest cycle that a request at the end of these queues would close, beginning with its own
  * owner. Returns undefined if it would close none.
- *
- * @example
- * ```ts
- * import { LockProtocol } from "synod"
- * import { cycleOf } from "synod/protocols/lock/Deadlock"
- *
- * const mode = LockProtocol.exclusive
- * const [first, second] = [{ session: 1, holder: "first" }, { session: 1, holder: "second" }]
- * // the second owner holds x, and waits for y, which the first owner holds
- * const hold = { ...first, at: 2, requests: [{ seq: 1, mode }] }
- * const y = { holds: [hold], queue: [{ ...second, seq: 3, mode, at: 4 }] }
- * const x = { holds: [{ ...second, at: 3, requests: [{ seq: 2, mode }] }], queue: [] }
- * const requestsOf = () => [{ seq: 3, names: ["y"], waits: 1 }]
- * const cycle = cycleOf({ lockOf: (name) => name === "x" ? x : y, requestsOf }, first, ["x"], mode)
- * cycle?.map(({ holder }) => holder) // ["first", "second"]
- * ```
  *
  * @since 0.1.0
  */
@@ -81,19 +58,6 @@ export const cycleOf = (
 
 /**
  * Returns the owners for which an owner waits.
- *
- * @example
- * ```ts
- * import { LockProtocol } from "synod"
- * import { waitsFor } from "synod/protocols/lock/Deadlock"
- *
- * const mode = LockProtocol.exclusive
- * const reader = { session: 1, holder: "report", at: 2, requests: [{ seq: 1, mode: LockProtocol.shared }] }
- * const writer = { session: 1, holder: "import" }
- * const lock = { holds: [reader], queue: [{ ...writer, seq: 2, mode, at: 3 }] }
- * const table = { lockOf: () => lock, requestsOf: () => [{ seq: 2, names: ["invoices"], waits: 1 }] }
- * waitsFor(table, writer).map(({ holder }) => holder) // ["report"]
- * ```
  *
  * @since 0.1.0
  */

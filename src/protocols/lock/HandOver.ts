@@ -20,19 +20,6 @@ import type { Grant, State, Woken } from "./Types.js"
  * Returns the owner that may enter a name when the grant of its only holder has ended, as the log will grant it.
  * Returns undefined if the log has to decide, or if no owner is known to wait.
  *
- * @example
- * ```ts
- * import { LockProtocol } from "synod"
- *
- * const request = { session: 1, names: ["jobs"], mode: LockProtocol.exclusive, isTry: false, maxHolds: 1, floor: 0 }
- * const [state] = LockProtocol.applyAll(LockProtocol.initial, [
- *   { _tag: "Open", node: "a", lease: 10_000 },
- *   { _tag: "Acquire", holder: "first", seq: 1, ...request },
- *   { _tag: "Acquire", holder: "second", seq: 2, ...request }
- * ])
- * LockProtocol.successorOf(state, { name: "jobs", at: 2, holds: 1 })?.holder // "second"
- * ```
- *
  * @since 0.1.0
  * @category getters
  */

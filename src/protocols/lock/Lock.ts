@@ -66,14 +66,6 @@ export const initial: State = {
  * Executes one command. Returns the next state, and the result. A request that cannot be granted has an answer that
  * says why, and is not an error.
  *
- * @example
- * ```ts
- * import { LockProtocol } from "synod"
- *
- * const [state, { answer }] = LockProtocol.apply(LockProtocol.initial, { _tag: "Open", node: "a", lease: 10_000 })
- * answer // { _tag: "Opened", session: 1 }
- * ```
- *
  * @since 0.1.0
  * @category semantics
  */
@@ -85,19 +77,6 @@ export const apply = (state: State, command: Command): readonly [State, Result] 
 
 /**
  * Executes several commands in order. Returns the last state, and one result for each command.
- *
- * @example
- * ```ts
- * import { LockProtocol } from "synod"
- *
- * const request = { session: 1, names: ["jobs"], mode: LockProtocol.exclusive, isTry: false, maxHolds: 1, floor: 0 }
- * const [, results] = LockProtocol.applyAll(LockProtocol.initial, [
- *   { _tag: "Open", node: "a", lease: 10_000 },
- *   { _tag: "Acquire", holder: "first", seq: 1, ...request },
- *   { _tag: "Acquire", holder: "second", seq: 2, ...request }
- * ])
- * results.map(({ answer }) => answer._tag) // ["Opened", "Granted", "Queued"]
- * ```
  *
  * @since 0.1.0
  * @category semantics
@@ -114,17 +93,6 @@ export const applyAll = (
 /**
  * Returns the grants of a request, or `undefined` if the request waits or does not exist. `seq` is the number of the
  * request.
- *
- * @example
- * ```ts
- * import { LockProtocol } from "synod"
- *
- * const owner = { session: 1, holder: "import" }
- * const request = { names: ["jobs"], mode: LockProtocol.shared, isTry: false, maxHolds: 1, floor: 0 }
- * const [open] = LockProtocol.apply(LockProtocol.initial, { _tag: "Open", node: "a", lease: 10_000 })
- * const [state] = LockProtocol.apply(open, { _tag: "Acquire", seq: 1, ...owner, ...request })
- * LockProtocol.grantsOf(state, owner, 1) // [{ name: "jobs", at: 2, holds: 1 }]
- * ```
  *
  * @since 0.1.0
  * @category getters

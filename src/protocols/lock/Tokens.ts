@@ -34,14 +34,6 @@ export const maxOrdinal = 2 ** 20 - 1
 /**
  * Returns the token of an entry.
  *
- * @example
- * ```ts
- * import { LockProtocol } from "synod"
- *
- * LockProtocol.tokenOf({ at: 7 }) // 7340032n
- * LockProtocol.tokenOf({ at: 7, ordinal: 1 }) // 7340033n
- * ```
- *
  * @since 0.1.0
  * @category conversions
  */
@@ -49,13 +41,6 @@ export const tokenOf = ({ at, ordinal = 0 }: Entry): bigint => (BigInt(at) << lo
 
 /**
  * Returns the entry of a token.
- *
- * @example
- * ```ts
- * import { LockProtocol } from "synod"
- *
- * LockProtocol.entryOf(7340033n) // { at: 7, ordinal: 1 }
- * ```
  *
  * @since 0.1.0
  * @category conversions

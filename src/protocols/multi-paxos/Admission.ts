@@ -48,15 +48,6 @@ export interface Options {
  * Adds the admission of nodes with a blank disk to Multi-Paxos. Such a node neither promises nor accepts until the
  * cluster has admitted it.
  *
- * @example
- * ```ts
- * import { MultiPaxosProtocol } from "synod"
- * import { machine } from "synod/protocols/key-value/KeyValue"
- *
- * const config = MultiPaxosProtocol.Config.make({ machine })
- * const protocol = MultiPaxosProtocol.Admission.admitting(config, MultiPaxosProtocol.MultiPaxos.protocol(config))
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

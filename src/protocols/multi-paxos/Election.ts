@@ -52,14 +52,6 @@ export interface Election {
 /**
  * Returns the election state of a node that starts. The node knows only the ballot that it has promised.
  *
- * @example
- * ```ts
- * import { MultiPaxosProtocol, NodeId, PaxosProtocol } from "synod"
- *
- * const election = MultiPaxosProtocol.Election.make([NodeId.make("b"), NodeId.make("c")], PaxosProtocol.Ballot.none)
- * election.beat // 0
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -92,19 +84,6 @@ export interface Settings {
  * Starts the next beat, and evaluates the answers so far. If the result has a new `own` ballot, the node starts an
  * election in it. If the result has none, the node has given up.
  *
- * @example
- * ```ts
- * import { MultiPaxosProtocol, NodeId, PaxosProtocol, Quorum } from "synod"
- *
- * const { Election, Rules } = MultiPaxosProtocol
- * const self = NodeId.make("a")
- * const quorum = Quorum.majority([self])
- * const settings = { self, place: 0, elect: quorum, commit: quorum, patience: 3, mayStand: Rules.published.mayStand }
- * // a node without peers elects itself
- * const election = Election.next(Election.make([], PaxosProtocol.Ballot.none), settings)
- * election.own > PaxosProtocol.Ballot.none // true
- * ```
- *
  * @since 0.1.0
  * @category transitions
  */
@@ -132,18 +111,6 @@ const isAlive = (beat: number, patience: number) => ({ heard }: Peer): boolean =
 /**
  * Whether a peer answered within the last `patience` beats.
  *
- * @example
- * ```ts
- * import { MultiPaxosProtocol, NodeId } from "synod"
- *
- * const { Election } = MultiPaxosProtocol
- * const peer = NodeId.make("b")
- * const election = { ...Election.make([peer], 0), beat: 5 }
- * const answer = { node: peer, heard: 4, own: 0, leader: 0, isServed: false }
- * Election.hears(election, peer, 3) // false
- * Election.hears(Election.hear(election, answer), peer, 3) // true
- * ```
- *
  * @since 0.1.0
  * @category guards
  */
@@ -152,15 +119,6 @@ export const hears = ({ beat, peers }: Election, node: NodeId, patience: number)
 
 /**
  * Starts an election of the node at `place`, in a ballot after every known one.
- *
- * @example
- * ```ts
- * import { MultiPaxosProtocol, NodeId, PaxosProtocol } from "synod"
- *
- * const { Election } = MultiPaxosProtocol
- * const promised = PaxosProtocol.Ballot.after(PaxosProtocol.Ballot.none, 1)
- * Election.standing(Election.make([NodeId.make("b")], promised), 0).own > promised // true
- * ```
  *
  * @since 0.1.0
  * @category transitions
@@ -176,15 +134,6 @@ export const standing = (election: Election, place: number): Election => {
 /**
  * Gives up an election or the leadership, so that another node may start one.
  *
- * @example
- * ```ts
- * import { MultiPaxosProtocol, NodeId, PaxosProtocol } from "synod"
- *
- * const { Election } = MultiPaxosProtocol
- * const leading = Election.standing(Election.make([NodeId.make("b")], PaxosProtocol.Ballot.none), 0)
- * Election.yielding(leading).own === PaxosProtocol.Ballot.none // true
- * ```
- *
  * @since 0.1.0
  * @category transitions
  */
@@ -193,17 +142,6 @@ export const yielding = (election: Election): Election => ({ ...election, own: B
 /**
  * Returns the election state for the next configuration, which starts with the promise of a ballot. Peers that remain
  * keep the beat of their last answer. There is no leader yet.
- *
- * @example
- * ```ts
- * import { MultiPaxosProtocol, NodeId, PaxosProtocol } from "synod"
- *
- * const { Election } = MultiPaxosProtocol
- * const [b, c] = [NodeId.make("b"), NodeId.make("c")]
- * const before = Election.make([b], PaxosProtocol.Ballot.none)
- * const after = Election.succeeding(before, [b, c], PaxosProtocol.Ballot.first(1))
- * after.peers.length // 2
- * ```
  *
  * @since 0.1.0
  * @category transitions
@@ -224,17 +162,6 @@ export const succeeding = (election: Election, peers: ReadonlyArray<NodeId>, pro
  * Records the answer of a peer to a beat. A message that the peer sends as a leader counts as an answer. An older
  * answer changes nothing.
  *
- * @example
- * ```ts
- * import { MultiPaxosProtocol, NodeId } from "synod"
- *
- * const { Election } = MultiPaxosProtocol
- * const peer = NodeId.make("b")
- * const election = { ...Election.make([peer], 0), beat: 1 }
- * const after = Election.hear(election, { node: peer, heard: 1, own: 65, leader: 65, isServed: true })
- * after.peers[0]?.isServed // true
- * ```
- *
  * @since 0.1.0
  * @category transitions
  */
@@ -249,16 +176,6 @@ export const hear = (election: Election, answer: Peer): Election => {
 
 /**
  * Records the ballot that another node has promised, if it is later than the known ones.
- *
- * @example
- * ```ts
- * import { MultiPaxosProtocol, NodeId, PaxosProtocol } from "synod"
- *
- * const { Election } = MultiPaxosProtocol
- * const ballot = PaxosProtocol.Ballot.after(PaxosProtocol.Ballot.none, 1)
- * const election = Election.make([NodeId.make("b")], PaxosProtocol.Ballot.none)
- * Election.learn(election, ballot).leader === ballot // true
- * ```
  *
  * @since 0.1.0
  * @category transitions

@@ -63,15 +63,6 @@ export const emptyDurable: Durable<never> = {
 /**
  * Returns the protocol of a node: Multi-Paxos over the state machine of the configuration.
  *
- * @example
- * ```ts
- * import { MultiPaxosProtocol } from "synod"
- * import type * as Types from "synod/protocols/replication/Types"
- *
- * declare const machine: Types.StateMachine<number, number, number>
- * const protocol = MultiPaxosProtocol.MultiPaxos.protocol(MultiPaxosProtocol.Config.make({ machine }))
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -14,14 +14,6 @@
 /**
  * Returns the set of a node, beginning with the node itself.
  *
- * @example
- * ```ts
- * import { MutualExclusionProtocol } from "synod"
- *
- * const { coterie } = MutualExclusionProtocol.Coterie
- * const sets = ["a", "b", "c"].map((node, _, nodes) => coterie(nodes, node)) // a b, b c, c a
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

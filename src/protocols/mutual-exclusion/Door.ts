@@ -127,21 +127,6 @@ export const protocol = <S extends Seat, M>(algorithm: Algorithm<S, M>): Protoco
 /**
  * Lets the waiting client in, and gives it a fencing token. Returns the same state if no client waits.
  *
- * @example
- * ```ts
- * import { MutualExclusionProtocol } from "synod"
- *
- * // a lock for the client of a single node: the tokens are 1, 2, 3 ...
- * const { Door } = MutualExclusionProtocol
- * const alone = Door.protocol<MutualExclusionProtocol.Door.Seat & { readonly last: number }, never>({
- *   name: "alone",
- *   start: (seat) => ({ ...seat, last: 0 }),
- *   enter: (state, out) => Door.admit({ ...state, last: state.last + 1 }, state.last + 1, out),
- *   leave: (state) => state,
- *   onMessage: (state) => state
- * })
- * ```
- *
  * @since 0.1.0
  * @category transitions
  */
@@ -155,14 +140,6 @@ export const admit = <S extends Seat, M>(state: S, token: number, out: Outbox<Wo
 /**
  * Returns all other nodes.
  *
- * @example
- * ```ts
- * import { MutualExclusionProtocol, NodeId } from "synod"
- *
- * const nodes = ["a", "b", "c"].map(NodeId.make)
- * MutualExclusionProtocol.Door.peersOf({ id: nodes[1]!, nodes }) // ["a", "c"]
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -170,14 +147,6 @@ export const peersOf = ({ id, nodes }: NodeContext): ReadonlyArray<NodeId> => no
 
 /**
  * Advances the logical clock of a state to the time in a message, if that is later.
- *
- * @example
- * ```ts
- * import { MutualExclusionProtocol } from "synod"
- *
- * MutualExclusionProtocol.Door.hearing({ clock: 3 }, 7) // { clock: 7 }
- * MutualExclusionProtocol.Door.hearing({ clock: 3 }, 2) // { clock: 3 }
- * ```
  *
  * @since 0.1.0
  * @category transitions
@@ -188,15 +157,6 @@ export const hearing = <S extends { readonly clock: number }>(state: S, clock: n
 /**
  * Whether a request precedes another one: the earlier one first, and at equal times the one of the smaller id.
  *
- * @example
- * ```ts
- * import { MutualExclusionProtocol, NodeId } from "synod"
- *
- * const [a, b] = [NodeId.make("a"), NodeId.make("b")]
- * MutualExclusionProtocol.Door.precedes(3, b, 7, a) // true
- * MutualExclusionProtocol.Door.precedes(3, b, 3, a) // false
- * ```
- *
  * @since 0.1.0
  * @category ordering
  */
@@ -206,13 +166,6 @@ export const precedes = (clock: number, node: NodeId, otherClock: number, other:
 /**
  * Returns a copy of the set with a member added.
  *
- * @example
- * ```ts
- * import { MutualExclusionProtocol } from "synod"
- *
- * MutualExclusionProtocol.Door.including(new Set(["a"]), "b") // Set { "a", "b" }
- * ```
- *
  * @since 0.1.0
  * @category sets
  */
@@ -220,13 +173,6 @@ export const including = <A>(set: ReadonlySet<A>, member: A): ReadonlySet<A> => 
 
 /**
  * Returns a copy of the set with a member removed.
- *
- * @example
- * ```ts
- * import { MutualExclusionProtocol } from "synod"
- *
- * MutualExclusionProtocol.Door.excluding(new Set(["a", "b"]), "b") // Set { "a" }
- * ```
  *
  * @since 0.1.0
  * @category sets

@@ -50,14 +50,6 @@ const keyOf = (path: ReadonlyArray<NodeId>): string => path.join(",")
 /**
  * Creates OM(m) for a commander whose order is 0 or 1.
  *
- * @example
- * ```ts
- * import { NodeId, OralMessages } from "synod"
- *
- * // with one traitor among four generals, the loyal lieutenants agree whether to attack
- * const generals = OralMessages.oralMessages(NodeId.make("commander"), 1, 1)
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

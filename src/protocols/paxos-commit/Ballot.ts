@@ -19,16 +19,6 @@ export interface Ballot {
  * Whether `a` is lower than `b`. The higher round is the higher ballot. In one round it is that of the leader with the
  * greater id.
  *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import { isBelow } from "synod/protocols/paxos-commit/Ballot"
- *
- * const [a, b] = [NodeId.make("a"), NodeId.make("b")]
- * isBelow({ round: 1, leader: b }, { round: 2, leader: a }) // true
- * isBelow({ round: 1, leader: b }, { round: 1, leader: a }) // false
- * ```
- *
  * @since 0.1.0
  * @category ordering
  */
@@ -37,14 +27,6 @@ export const isBelow = (a: Ballot, b: Ballot): boolean =>
 
 /**
  * Whether two ballots are equal.
- *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import { isSame } from "synod/protocols/paxos-commit/Ballot"
- *
- * isSame({ round: 1, leader: NodeId.make("a") }, { round: 1, leader: NodeId.make("b") }) // false
- * ```
  *
  * @since 0.1.0
  * @category ordering

@@ -121,15 +121,6 @@ export const remembered = 65_536
 /**
  * Returns the decision on a transaction, or `undefined` if this node does not know or no longer remembers it.
  *
- * @example
- * ```ts
- * import { empty, fold, outcome } from "synod/protocols/paxos-commit/Durable"
- *
- * const durable = fold(empty, { _tag: "Outcome", transaction: "order 7", decision: "commit", isOver: true })
- * outcome(durable, "order 7") // "commit"
- * outcome(durable, "order 8") // undefined
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -138,17 +129,6 @@ export const outcome = ({ older, owed, recent }: Durable, transaction: string): 
 
 /**
  * Applies a record of the journal to the durable state.
- *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import { empty, fold } from "synod/protocols/paxos-commit/Durable"
- *
- * const [a, b] = [NodeId.make("a"), NodeId.make("b")]
- * const roster = { coordinator: a, participants: [a, b] }
- * const durable = fold(empty, { _tag: "Prepared", transaction: "order 7", roster })
- * durable.prepared.has("order 7") // true
- * ```
  *
  * @since 0.1.0
  * @category folding

@@ -200,17 +200,6 @@ export const onPromise = (
  * Returns what a leader may propose after a quorum of promises: the value that was accepted in the highest ballot, or,
  * for round 0, every yes that may have been chosen. A participant without one votes no.
  *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import { proposable } from "synod/protocols/paxos-commit/Leader"
- *
- * const [a, b] = [NodeId.make("a"), NodeId.make("b")]
- * const roster = { coordinator: a, participants: [a, b] }
- * // no acceptor of the quorum knows a yes of b
- * proposable(roster, [{ yes: [a], accepted: undefined }, { yes: [a], accepted: undefined }]) // "abort"
- * ```
- *
  * @since 0.1.0
  * @category rules
  */

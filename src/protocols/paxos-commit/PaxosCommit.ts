@@ -40,14 +40,6 @@ const defaults: Config = {
  * Creates the protocol. Throws a `RangeError` if f is not a whole number, or a limit or a time is not positive. A node
  * throws one at its start if there are fewer than 2f + 1 nodes.
  *
- * @example
- * ```ts
- * import * as PaxosCommit from "synod/protocols/paxos-commit/PaxosCommit"
- *
- * // for five nodes: transactions continue while two of them are down
- * const commit = PaxosCommit.protocol<{ readonly key: string; readonly value: string }>({ f: 2, voteTimeout: 2_000 })
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -278,17 +278,6 @@ export type Out = Outbox<Words>
  * Returns the 2f + 1 acceptors of a transaction: its coordinator, and the nodes after it in the ring. Returns an empty
  * list if the coordinator is not in the ring.
  *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import { acceptorsOf } from "synod/protocols/paxos-commit/Words"
- *
- * const [a, b, c, d] = ["a", "b", "c", "d"].map(NodeId.make)
- * const times = { voteTimeout: 5_000, voteInterval: 500, leadTimeout: 500 }
- * const config = { f: 1, maxTransactions: 1_000, carriesOut: false, ...times }
- * acceptorsOf(config, { id: a!, nodes: [a!, b!, c!, d!] }, c!) // ["c", "d", "a"]
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */

@@ -50,16 +50,6 @@ export const none: Ballot = 0
  * Returns the smallest ballot of the node at a place whose round is later than that of `seen`. Throws a `RangeError`
  * for a place beyond 63.
  *
- * @example
- * ```ts
- * import { PaxosProtocol } from "synod"
- *
- * const { Ballot } = PaxosProtocol
- * const ballot = Ballot.after(Ballot.none, 2)
- * Ballot.roundOf(ballot) // 1
- * Ballot.after(ballot, 0) > ballot // true
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -71,14 +61,6 @@ export const after = (seen: Ballot, place: number): Ballot => {
 /**
  * Returns the first ballot of a configuration. It is after all ballots of earlier configurations, and no node owns it.
  *
- * @example
- * ```ts
- * import { PaxosProtocol } from "synod"
- *
- * const { Ballot } = PaxosProtocol
- * Ballot.first(2) > Ballot.after(Ballot.first(1), 0) // true
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -86,14 +68,6 @@ export const first = (configuration: number): Ballot => configuration * rounds *
 
 /**
  * Returns the configuration of a ballot.
- *
- * @example
- * ```ts
- * import { PaxosProtocol } from "synod"
- *
- * const { Ballot } = PaxosProtocol
- * Ballot.configurationOf(Ballot.after(Ballot.first(2), 0)) // 2
- * ```
  *
  * @since 0.1.0
  * @category accessors
@@ -103,15 +77,6 @@ export const configurationOf = (ballot: Ballot): number => Math.floor(ballot / (
 /**
  * Returns the round, counted across configurations: a later ballot never has a lower round.
  *
- * @example
- * ```ts
- * import { PaxosProtocol } from "synod"
- *
- * const { Ballot } = PaxosProtocol
- * const ballot = Ballot.after(Ballot.none, 0)
- * Ballot.roundOf(Ballot.after(ballot, 1)) // 2
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -120,15 +85,6 @@ export const roundOf = (ballot: Ballot): number => Math.floor(ballot / places)
 /**
  * Returns the place of the node that may use the ballot, or `undefined` if no node may. `none`, and the first ballot of
  * every other configuration, have no owner.
- *
- * @example
- * ```ts
- * import { PaxosProtocol } from "synod"
- *
- * const { Ballot } = PaxosProtocol
- * Ballot.placeOf(Ballot.after(Ballot.none, 2)) // 2
- * Ballot.placeOf(Ballot.none) // undefined
- * ```
  *
  * @since 0.1.0
  * @category accessors

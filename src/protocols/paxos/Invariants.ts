@@ -45,18 +45,6 @@ export const nothingCast: Cast = { ballots: [], broken: undefined }
 /**
  * Records a message that leaves a node. `durable` is the content of the disk of that node.
  *
- * @example
- * ```ts
- * import { NodeId, PaxosProtocol } from "synod"
- *
- * const { Ballot, Invariants } = PaxosProtocol
- * const ballot = Ballot.after(Ballot.none, 0)
- * const promise = { _tag: "Promise", ballot, accepted: undefined } as const
- * const disk = { begun: ballot, promised: Ballot.none, accepted: undefined, decided: undefined }
- * const cast = Invariants.note(Invariants.nothingCast, NodeId.make("a"), promise, disk)
- * cast.broken // "a gave a promise that is not on its disk"
- * ```
- *
  * @since 0.1.0
  * @category transitions
  */

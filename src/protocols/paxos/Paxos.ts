@@ -86,14 +86,6 @@ export const emptyDurable: Durable<never> = {
 /**
  * Creates the protocol for values of any type. Throws a `RangeError` if two quorums might not intersect.
  *
- * @example
- * ```ts
- * import { NodeId, PaxosProtocol } from "synod"
- *
- * const nodes = ["a", "b", "c"].map(NodeId.make)
- * const protocol = PaxosProtocol.Paxos.protocol<string>({ nodes })
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -34,15 +34,6 @@ export interface Authenticator {
  * Returns symbolic signatures for the checker and the simulator. They give no protection: anyone could write them, but
  * a simulated liar signs only in its own name.
  *
- * @example
- * ```ts
- * import { NodeId, PbftProtocol } from "synod"
- *
- * const [a, b] = [NodeId.make("a"), NodeId.make("b")]
- * const signature = PbftProtocol.Authenticator.symbolic(a).sign("order 1")
- * PbftProtocol.Authenticator.symbolic(b).verify(a, "order 1", signature) // true
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

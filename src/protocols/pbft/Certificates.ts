@@ -45,14 +45,6 @@ const digestOf = ({ authenticator, digests }: Digesting, value: object, content:
 /**
  * Returns the primary of a view. The voters take turns, in their order.
  *
- * @example
- * ```ts
- * import { NodeId, PbftProtocol } from "synod"
- *
- * const voters = ["a", "b", "c", "d"].map(NodeId.make)
- * PbftProtocol.Certificates.primaryOf({ voters }, 5) // "b"
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -60,13 +52,6 @@ export const primaryOf = ({ voters }: Pick<Cluster, "voters">, view: number): No
 
 /**
  * Returns the text that is signed for a statement.
- *
- * @example
- * ```ts
- * import { PbftProtocol } from "synod"
- *
- * PbftProtocol.Certificates.textOf({ kind: "Prepare", view: 0, sequence: 7, digest: "3f2a" }) // "Prepare 0 7 3f2a"
- * ```
  *
  * @since 0.1.0
  * @category encoding
@@ -76,14 +61,6 @@ export const textOf = ({ digest, kind, sequence, view }: Omit<Statement, "signat
 
 /**
  * Returns the signature of this replica under a statement.
- *
- * @example
- * ```ts
- * import { NodeId, PbftProtocol } from "synod"
- *
- * const authenticator = PbftProtocol.Authenticator.symbolic(NodeId.make("a"))
- * PbftProtocol.Certificates.sign({ authenticator }, "Prepare", 0, 7, "3f2a") // "a:Prepare 0 7 3f2a"
- * ```
  *
  * @since 0.1.0
  * @category constructors
@@ -99,15 +76,6 @@ export const sign = (
 /**
  * Whether a replica of the cluster signed this statement.
  *
- * @example
- * ```ts
- * import { NodeId, PbftProtocol } from "synod"
- *
- * declare const cluster: PbftProtocol.Certificates.Cluster // of a, b, c and d, with symbolic signatures
- * const statement = { kind: "Prepare", view: 0, sequence: 7, digest: "3f2a", signature: "a:Prepare 0 7 3f2a" } as const
- * PbftProtocol.Certificates.isSigned(cluster, NodeId.make("b"), statement) // false
- * ```
- *
  * @since 0.1.0
  * @category predicates
  */
@@ -116,15 +84,6 @@ export const isSigned = (cluster: Cluster, signer: NodeId, statement: Statement)
 
 /**
  * Returns the text that the origin of an order signs.
- *
- * @example
- * ```ts
- * import { NodeId, PbftProtocol, Protocol } from "synod"
- *
- * declare const config: PbftProtocol.Config.Config<number, number, number>
- * const order = { id: Protocol.requestId(0, 7), origin: NodeId.make("a"), operation: { _tag: "OpenSession" } } as const
- * PbftProtocol.Certificates.orderText(config, order) // "Order a 7 OpenSession"
- * ```
  *
  * @since 0.1.0
  * @category encoding
@@ -143,14 +102,6 @@ export const orderText = <S, C, R>(
  * Returns the digest of a batch. It covers the texts that the origins of the orders signed, and their signatures. An
  * empty batch has the digest of the null request.
  *
- * @example
- * ```ts
- * import { PbftProtocol } from "synod"
- *
- * declare const config: PbftProtocol.Config.Config<number, number, number>
- * PbftProtocol.Certificates.batchDigest(config, []) === config.nullDigest // true
- * ```
- *
  * @since 0.1.0
  * @category encoding
  */
@@ -168,15 +119,6 @@ const orderTextOf = <S, C, R>(config: Config<S, C, R>, order: Order<C>): string 
 /**
  * Whether the origin of an order signed it, and the cluster accepts its command (`Options.isValid`).
  *
- * @example
- * ```ts
- * import { PbftProtocol } from "synod"
- *
- * declare const config: PbftProtocol.Config.Config<number, number, number>
- * declare const batch: PbftProtocol.Types.Batch<number>
- * const forged = batch.filter((order) => !PbftProtocol.Certificates.isGenuine(config, order))
- * ```
- *
  * @since 0.1.0
  * @category predicates
  */
@@ -187,16 +129,6 @@ export const isGenuine = <S, C, R>(config: Config<S, C, R>, order: Order<C>): bo
 
 /**
  * Returns the digest of an answer. Equal answers have equal digests.
- *
- * @example
- * ```ts
- * import { PbftProtocol } from "synod"
- *
- * declare const config: PbftProtocol.Config.Config<number, number, number>
- * const digestOf = (result: number) =>
- *   PbftProtocol.Certificates.replyDigest(config, { _tag: "Applied", index: 1, result })
- * digestOf(3) === digestOf(4) // false
- * ```
  *
  * @since 0.1.0
  * @category encoding
@@ -222,14 +154,6 @@ const votes = (vouchers: ReadonlyArray<Voucher>, digest: string) => vouchers.map
 /**
  * Whether a quorum signed this checkpoint. The initial checkpoint needs no signatures.
  *
- * @example
- * ```ts
- * import { PbftProtocol } from "synod"
- *
- * declare const cluster: PbftProtocol.Certificates.Cluster
- * PbftProtocol.Certificates.isStable(cluster, { sequence: 128, digest: "3f2a", vouchers: [] }) // false
- * ```
- *
  * @since 0.1.0
  * @category predicates
  */
@@ -241,15 +165,6 @@ export const isStable = (cluster: Cluster, { digest, sequence, vouchers }: Check
 
 /**
  * Whether the primary signed this proposal, and a quorum supports it.
- *
- * @example
- * ```ts
- * import { PbftProtocol } from "synod"
- *
- * declare const cluster: PbftProtocol.Certificates.Cluster // of a, b, c and d, with symbolic signatures
- * const proposal = { view: 0, sequence: 7, digest: "3f2a", signature: "a:PrePrepare 0 7 3f2a" }
- * PbftProtocol.Certificates.isPrepared(cluster, { ...proposal, prepares: [] }) // false
- * ```
  *
  * @since 0.1.0
  * @category predicates
@@ -349,16 +264,6 @@ export const isProposed = (cluster: Cluster, { digest, sequence, signature, view
 /**
  * Whether evidence proves that a replica did what no correct replica does. Both statements must be signed by the
  * accused replica.
- *
- * @example
- * ```ts
- * import { PbftProtocol } from "synod"
- *
- * declare const cluster: PbftProtocol.Certificates.Cluster
- * declare const reports: ReadonlyArray<PbftProtocol.Types.Evidence>
- * // the replicas that provably lied, whoever reported them
- * const liars = reports.filter((one) => PbftProtocol.Certificates.isSound(cluster, one)).map(({ signer }) => signer)
- * ```
  *
  * @since 0.1.0
  * @category predicates

@@ -17,19 +17,6 @@ import type { Pbft } from "./Types.js"
 /**
  * Adds digests to the images that the application makes and restores.
  *
- * @example
- * ```ts
- * import { NodeId, PbftProtocol } from "synod"
- * import { machine } from "synod/protocols/key-value/KeyValue"
- * import { digesting } from "synod/protocols/pbft/Digesting"
- * import { imaging } from "synod/protocols/replication/Imaging"
- *
- * const nodes = ["a", "b", "c", "d"].map(NodeId.make)
- * const authenticator = PbftProtocol.Authenticator.symbolic(nodes[0]!)
- * const config = PbftProtocol.Config.make({ machine, authenticator, nodes, snapshotsBy: "application" })
- * const protocol = imaging(digesting(PbftProtocol.Pbft.protocol(config), machine, authenticator), machine, 50)
- * ```
- *
  * @since 0.1.0
  * @category transformers
  */

@@ -24,13 +24,6 @@ const prefix = "tree:"
 /**
  * Returns the digest of a checkpoint from a hash over the tree of its state.
  *
- * @example
- * ```ts
- * import { ofTree } from "synod/protocols/pbft/Digests"
- *
- * ofTree("3f2a") // "tree:3f2a"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -39,14 +32,6 @@ export const ofTree = (hash: string): string => prefix + hash
 /**
  * Returns the kind of a digest.
  *
- * @example
- * ```ts
- * import { kindOf } from "synod/protocols/pbft/Digests"
- *
- * kindOf("tree:3f2a") // "Tree"
- * kindOf("3f2a") // "Whole"
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -54,13 +39,6 @@ export const kindOf = (digest: string): Kind => digest.startsWith(prefix) ? "Tre
 
 /**
  * Returns the statement that a replica makes when it signs a checkpoint.
- *
- * @example
- * ```ts
- * import { statementOf } from "synod/protocols/pbft/Digests"
- *
- * statementOf({ sequence: 128, digest: "3f2a" }) // { sequence: 128, digest: "3f2a", kind: "Checkpoint", view: 0 }
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -61,14 +61,6 @@ const withBatch = <C>(slot: Slot<C>, digest: string, batch: Batch<C>): Slot<C>["
 /**
  * Applies a record to the durable state, by the published rule.
  *
- * @example
- * ```ts
- * import { emptyDurable, fold } from "synod/protocols/pbft/Durable"
- *
- * const durable = fold(emptyDurable, { _tag: "Executed", sequence: 1, digest: "3f2a" })
- * durable.slots[0]?.executed // "3f2a"
- * ```
- *
  * @since 0.1.0
  * @category folding
  */

@@ -49,17 +49,6 @@ import { onNewView, onProgressTimer, onViewChange } from "./Views.js"
 /**
  * Returns the protocol of a replica: PBFT over the state machine of the configuration.
  *
- * @example
- * ```ts
- * import { NodeId, PbftProtocol } from "synod"
- * import type * as Types from "synod/protocols/replication/Types"
- *
- * declare const machine: Types.StateMachine<number, number, number>
- * const nodes = ["a", "b", "c", "d"].map(NodeId.make)
- * const authenticator = PbftProtocol.Authenticator.symbolic(NodeId.make("a")) // for models and simulations
- * const protocol = PbftProtocol.Pbft.protocol(PbftProtocol.Config.make({ machine, nodes, authenticator }))
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -56,16 +56,6 @@ export interface Options {
  * Adds the admission of nodes with a blank disk to Raft. Such a node neither votes nor acknowledges until the cluster
  * has admitted it.
  *
- * @example
- * ```ts
- * import { RaftProtocol } from "synod"
- * import { machine } from "synod/protocols/key-value/KeyValue"
- *
- * const config = RaftProtocol.Config.make({ machine })
- * // a new node asks to be added, without an operator
- * const protocol = RaftProtocol.Admission.admitting(config, RaftProtocol.Raft.protocol(config), { joins: true })
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

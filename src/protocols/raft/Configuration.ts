@@ -63,15 +63,6 @@ export type Result =
 /**
  * Returns the configuration of a new cluster. A node in both lists is a voter.
  *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import * as Configuration from "synod/protocols/raft/Configuration"
- *
- * const configuration = Configuration.make(["a", "b", "c"].map(NodeId.make), [NodeId.make("d")])
- * configuration.learners // ["d"]
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -87,15 +78,6 @@ export const make = (voters: ReadonlyArray<NodeId>, learners: ReadonlyArray<Node
 /**
  * Whether the configuration is joint, so that majorities of both halves must agree.
  *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import * as Configuration from "synod/protocols/raft/Configuration"
- *
- * const configuration = Configuration.make(["a", "b", "c"].map(NodeId.make))
- * Configuration.isJoint(configuration) // false
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -103,15 +85,6 @@ export const isJoint = (configuration: Configuration): boolean => configuration.
 
 /**
  * Whether a node votes in either half.
- *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import * as Configuration from "synod/protocols/raft/Configuration"
- *
- * const configuration = Configuration.make(["a", "b", "c"].map(NodeId.make), [NodeId.make("d")])
- * Configuration.isVoter(configuration, NodeId.make("d")) // false
- * ```
  *
  * @since 0.1.0
  * @category accessors
@@ -122,15 +95,6 @@ export const isVoter = ({ outgoing, voters }: Configuration, id: NodeId): boolea
 /**
  * Returns the quorum of a configuration: a majority of the voters, and in a joint configuration also a majority of the
  * old ones. Elections, commits, reads and check-quorum all use it.
- *
- * @example
- * ```ts
- * import { NodeId, Quorum } from "synod"
- * import * as Configuration from "synod/protocols/raft/Configuration"
- *
- * const quorum = Configuration.quorum(Configuration.make(["a", "b", "c"].map(NodeId.make)))
- * Quorum.vote(quorum, (id) => id === "a" || id === "b") // "Won"
- * ```
  *
  * @since 0.1.0
  * @category accessors
@@ -143,15 +107,6 @@ export const quorum = (configuration: Configuration): Quorum.Quorum =>
 /**
  * Returns all nodes that receive the log, sorted.
  *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import * as Configuration from "synod/protocols/raft/Configuration"
- *
- * const configuration = Configuration.make([NodeId.make("b"), NodeId.make("c")], [NodeId.make("a")])
- * Configuration.members(configuration) // ["a", "b", "c"]
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -161,17 +116,6 @@ export const members = ({ learners, outgoing, voters }: Configuration): Readonly
 /**
  * Changes at most one voter, and any number of learners, without a joint configuration. Refuses a change of several
  * voters.
- *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import * as Configuration from "synod/protocols/raft/Configuration"
- *
- * const [a, b, c] = ["a", "b", "c"].map(NodeId.make)
- * const before = Configuration.make([a!])
- * Configuration.simple(before, [{ _tag: "AddVoter", id: b! }])._tag // "Changed"
- * Configuration.simple(before, [{ _tag: "AddVoter", id: b! }, { _tag: "AddVoter", id: c! }])._tag // "Refused"
- * ```
  *
  * @since 0.1.0
  * @category changes
@@ -187,20 +131,6 @@ export const simple = (configuration: Configuration, changes: ReadonlyArray<Chan
 /**
  * Enters the joint configuration of the current voters and the voters after the changes. `autoLeave` says that the
  * leader leaves it as soon as it is committed. Refuses a configuration that is joint already.
- *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import * as Configuration from "synod/protocols/raft/Configuration"
- *
- * const [a, b, c] = ["a", "b", "c"].map(NodeId.make)
- * // replaces two voters in one change
- * const result = Configuration.enterJoint(Configuration.make([a!, b!]), [
- *   { _tag: "AddVoter", id: c! },
- *   { _tag: "Remove", id: a! }
- * ], true)
- * result._tag === "Changed" && result.configuration.voters // ["b", "c"]
- * ```
  *
  * @since 0.1.0
  * @category changes
@@ -218,17 +148,6 @@ export const enterJoint = (
 /**
  * Removes the old half of a joint configuration. Refuses any other configuration. Voters that the change demoted become
  * learners.
- *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import * as Configuration from "synod/protocols/raft/Configuration"
- *
- * const [a, b] = ["a", "b"].map(NodeId.make)
- * const joint = Configuration.enterJoint(Configuration.make([a!]), [{ _tag: "AddVoter", id: b! }], false)
- * const left = joint._tag === "Changed" ? Configuration.leaveJoint(joint.configuration) : joint
- * left._tag === "Changed" && left.configuration.outgoing // []
- * ```
  *
  * @since 0.1.0
  * @category changes

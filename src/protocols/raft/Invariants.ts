@@ -351,15 +351,6 @@ export const all: ReadonlyArray<Invariant> = [
  * Returns the first invariant that a set of nodes violates, or `undefined` if all hold. `told` has the answers that
  * clients have received, and defaults to none.
  *
- * @example
- * ```ts
- * import { RaftProtocol } from "synod"
- *
- * declare const members: ReadonlyArray<RaftProtocol.Members.Member> // all nodes after a step of a simulation
- * const violation = RaftProtocol.Invariants.check(members)
- * if (violation !== undefined) throw new Error(`${violation.property}: ${violation.detail}`)
- * ```
- *
  * @since 0.1.0
  * @category invariants
  */

@@ -68,16 +68,6 @@ export const emptyDurable: Durable<never> = {
 /**
  * Returns the protocol of a node: Raft over the state machine of the configuration.
  *
- * @example
- * ```ts
- * import { RaftProtocol } from "synod"
- * import type * as Types from "synod/protocols/replication/Types"
- *
- * declare const machine: Types.StateMachine<number, number, number>
- * const config = RaftProtocol.Config.make({ machine, electionTimeout: 300, heartbeatInterval: 60 })
- * const protocol = RaftProtocol.Raft.protocol(config)
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

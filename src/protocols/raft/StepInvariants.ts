@@ -158,15 +158,6 @@ export const all: ReadonlyArray<StepInvariant> = [
 /**
  * Returns the first invariant that a step of a node violates, or `undefined` if all hold.
  *
- * @example
- * ```ts
- * import { RaftProtocol } from "synod"
- *
- * declare const before: RaftProtocol.Members.Member
- * declare const after: RaftProtocol.Members.Member // the same node after a step of a simulation
- * RaftProtocol.StepInvariants.check(before, after)?.property // for example "MonotonicTerm"
- * ```
- *
  * @since 0.1.0
  * @category invariants
  */

@@ -33,13 +33,6 @@ export type Words = Types<{ state: State; message: Version; timer: "gossip"; req
  * Creates the protocol. With `gossip`, a node sends its version to the others at this interval in milliseconds, which
  * repairs lost messages. Defaults to never.
  *
- * @example
- * ```ts
- * import { LocalRegister } from "synod"
- *
- * const register = LocalRegister.localRegister({ gossip: 1_000 }) // repairs lost messages each second
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

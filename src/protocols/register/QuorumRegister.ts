@@ -72,13 +72,6 @@ const maxWaiting = 64
  * Creates the protocol. `quorum` defaults to a majority; with a smaller one the register is not linearizable. `repeat`
  * is the interval in milliseconds at which an operation asks again. Defaults to never.
  *
- * @example
- * ```ts
- * import { QuorumRegister } from "synod"
- *
- * const register = QuorumRegister.quorumRegister({ repeat: 500 }) // repeats lost messages after half a second
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

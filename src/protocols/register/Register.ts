@@ -34,14 +34,6 @@ export interface Version {
 /**
  * Returns the version of a register before the first write, at a node.
  *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import { unwritten } from "synod/protocols/register/Register"
- *
- * unwritten(NodeId.make("a")).value // null
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -49,15 +41,6 @@ export const unwritten = (node: NodeId): Version => ({ clock: 0, node, value: nu
 
 /**
  * Returns whether the first version replaces the second.
- *
- * @example
- * ```ts
- * import { NodeId } from "synod"
- * import { isNewer } from "synod/protocols/register/Register"
- *
- * const [a, b] = [NodeId.make("a"), NodeId.make("b")]
- * isNewer({ clock: 1, node: b, value: "blue" }, { clock: 1, node: a, value: "red" }) // true
- * ```
  *
  * @since 0.1.0
  * @category predicates

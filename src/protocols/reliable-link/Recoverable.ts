@@ -36,16 +36,6 @@ export interface Recovering<P extends Vocabulary> {
 /**
  * Writes the states of a protocol to disk. `resume` sets the timers that a state needs, because a crash cancels them.
  *
- * @example
- * ```ts
- * import { MutualExclusionProtocol, ReliableLinkProtocol } from "synod"
- *
- * const { Recoverable, ReliableLink } = ReliableLinkProtocol
- * // a lock for nodes that crash, over a network that loses messages
- * const linked = ReliableLink.reliable(MutualExclusionProtocol.RicartAgrawala.protocol)
- * const lock = Recoverable.recoverable(linked, Recoverable.resume)
- * ```
- *
  * @since 0.1.0
  * @category transformers
  */
@@ -89,15 +79,6 @@ export const recoverable = <P extends Vocabulary & { readonly record: never; rea
 /**
  * Sends everything again that was not acknowledged before a restart. Give it to `recoverable` for a protocol on
  * reliable links.
- *
- * @example
- * ```ts
- * import { BroadcastProtocol, ReliableLinkProtocol } from "synod"
- *
- * const { Recoverable, ReliableLink } = ReliableLinkProtocol
- * const linked = ReliableLink.reliable(BroadcastProtocol.Uniform.protocol())
- * const broadcast = Recoverable.recoverable(linked, Recoverable.resume)
- * ```
  *
  * @since 0.1.0
  * @category transformers

@@ -98,14 +98,6 @@ const defaultWindow = 64
 /**
  * Puts a protocol on reliable links. Throws a `RangeError` if an option is not positive.
  *
- * @example
- * ```ts
- * import { BroadcastProtocol, ReliableLinkProtocol } from "synod"
- *
- * const { reliable } = ReliableLinkProtocol.ReliableLink
- * const broadcast = reliable(BroadcastProtocol.Uniform.protocol(), { resendInterval: 50 })
- * ```
- *
  * @since 0.1.0
  * @category transformers
  */

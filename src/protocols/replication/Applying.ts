@@ -90,15 +90,6 @@ export const entryOverhead = 24
  * Returns the function that measures an entry in bytes, for the limits of messages, windows and logs. An entry has 24
  * bytes besides its command.
  *
- * @example
- * ```ts
- * import { Replication } from "synod"
- * import { sizeOf } from "synod/protocols/replication/Applying"
- *
- * const size = sizeOf({ ...Replication.Limits.defaults, sizeOf: (text: string) => text.length })
- * size({ _tag: "Command", term: 1, session: 1, sequence: 1, lowest: 1, command: "hello" }) // 29
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */

@@ -25,14 +25,6 @@ const digests = new WeakMap<Uint8Array, string>()
 /**
  * Returns the digest of an image, which every chunk carries. It is cached with the bytes, which must not change.
  *
- * @example
- * ```ts
- * import { Replication } from "synod"
- *
- * const [one, other] = [Uint8Array.of(1, 2, 3), Uint8Array.of(1, 2, 3)]
- * Replication.Images.digestOf(one) === Replication.Images.digestOf(other) // true
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -49,16 +41,6 @@ const partBytes = 65_536
  * Computes the digest of an image before it is needed, and yields often, so that the caller can pause. `digestOf` then
  * takes no time.
  *
- * @example
- * ```ts
- * import { Replication } from "synod"
- *
- * const image = new Uint8Array(200_000)
- * let pauses = 0
- * for (const _ of Replication.Images.digesting(image)) pauses++ // other work can run here
- * pauses // 4
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -74,13 +56,6 @@ export function* digesting(bytes: Uint8Array): Generator<void, void> {
 
 /**
  * Joins chunks into one image. `size` is the number of bytes of all chunks.
- *
- * @example
- * ```ts
- * import { Replication } from "synod"
- *
- * Replication.Images.join([Uint8Array.of(1, 2), Uint8Array.of(3)], 3) // Uint8Array(3) [1, 2, 3]
- * ```
  *
  * @since 0.1.0
  * @category constructors

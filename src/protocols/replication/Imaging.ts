@@ -48,16 +48,6 @@ const own: RequestId = requestId(0, 0xffffffff)
  * Combines the protocol with an application that makes and restores its images. The application answers within `within`
  * milliseconds.
  *
- * @example
- * ```ts
- * import { RaftProtocol } from "synod"
- * import { machine } from "synod/protocols/key-value/KeyValue"
- * import { imaging } from "synod/protocols/replication/Imaging"
- *
- * const config = RaftProtocol.Config.make({ machine, snapshotsBy: "application" })
- * const protocol = imaging(RaftProtocol.Raft.protocol(config), machine, 50)
- * ```
- *
  * @since 0.1.0
  * @category transformers
  */

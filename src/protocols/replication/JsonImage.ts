@@ -25,18 +25,6 @@ export interface Definition<S, C, R, Saved> {
  * Returns the state machine in the form that a consensus algorithm needs. JSON must be able to represent the states and
  * results.
  *
- * @example
- * ```ts
- * import { inJson } from "synod/protocols/replication/JsonImage"
- *
- * const counter = inJson({
- *   initial: 0,
- *   apply: (total: number, by: number) => [total + by, total + by],
- *   restore: (total: number) => total
- * })
- * counter.apply(2, 3) // { state: 5, result: 5 }
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -93,15 +93,6 @@ export const defaults: Limits<unknown> = {
  * Throws a `RangeError` that names the option if a limit is invalid. `further` contains additional limits of an
  * algorithm, which must also be at least 1.
  *
- * @example
- * ```ts
- * import { Replication } from "synod"
- *
- * const { check, defaults } = Replication.Limits
- * check("my log", defaults, { patience: 5 })
- * check("my log", { ...defaults, maxReads: 0 }, {}) // throws a RangeError: my log: maxReads must be at least 1, got 0
- * ```
- *
  * @since 0.1.0
  * @category guards
  */

@@ -54,14 +54,6 @@ export interface Remembering<P extends Vocabulary> extends Vocabulary {
 /**
  * Whether a record of the journal is that of the origin.
  *
- * @example
- * ```ts
- * import { isOrigin } from "synod/protocols/replication/Origin"
- *
- * isOrigin({ _tag: "Origin", algorithm: "raft", nodes: [], layout: undefined, layouts: [] }) // true
- * isOrigin({ _tag: "Term", term: 1, votedFor: undefined }) // false
- * ```
- *
  * @since 0.1.0
  * @category guards
  */
@@ -72,16 +64,6 @@ export const isOrigin = (record: unknown): record is Origin =>
  * Adds the memory of the origin to a protocol. `algorithm` is the name that is written. `first` finds the first members
  * in data without an origin, if they are still there. If `layout` differs from the layout in the data, the origin is
  * written again before anything else.
- *
- * @example
- * ```ts
- * import { RaftProtocol } from "synod"
- * import { machine } from "synod/protocols/key-value/KeyValue"
- * import { remembering } from "synod/protocols/replication/Origin"
- *
- * const raft = RaftProtocol.Raft.protocol(RaftProtocol.Config.make({ machine }))
- * const protocol = remembering(raft, "raft") // each node writes its origin before its first vote
- * ```
  *
  * @since 0.1.0
  * @category transformers

@@ -70,14 +70,6 @@ export type Whole<S, C, R> = Types<
 /**
  * Whether a state is that of the log, and not that of another node.
  *
- * @example
- * ```ts
- * import { isKeeper } from "synod/protocols/shared-log/Keeper"
- *
- * declare const states: ReadonlyArray<object> // of all nodes in a simulation
- * const others = states.filter((state) => !isKeeper(state))
- * ```
- *
  * @since 0.1.0
  * @category guards
  */
@@ -195,18 +187,6 @@ const pageOf = <C>(
 /**
  * Returns the protocol of each node in a simulated system: the node `config.log` is the log, and the others run `node`.
  * `elects` says whether the log also names the leader, and tells all nodes when it has grown.
- *
- * @example
- * ```ts
- * import { NodeId, SharedLogProtocol } from "synod"
- * import { machine } from "synod/protocols/key-value/KeyValue"
- * import { together } from "synod/protocols/shared-log/Keeper"
- *
- * const config = SharedLogProtocol.SharedLog.config({ machine, log: NodeId.make("log") })
- * const protocolOf = together(config, SharedLogProtocol.SharedLog.protocol(config), true)
- * protocolOf(NodeId.make("log")).name // "the log"
- * protocolOf(NodeId.make("a")).name // "shared-log"
- * ```
  *
  * @since 0.1.0
  * @category constructors

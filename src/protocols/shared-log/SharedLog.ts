@@ -40,15 +40,6 @@ export const published: Rules = {
 /**
  * Adds the defaults to a configuration. Throws a `RangeError` that names an invalid option.
  *
- * @example
- * ```ts
- * import { NodeId, SharedLogProtocol } from "synod"
- * import { machine } from "synod/protocols/key-value/KeyValue"
- *
- * const config = SharedLogProtocol.SharedLog.config({ machine, log: NodeId.make("log"), beatInterval: 200 })
- * config.maxEntries // 512
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -89,15 +80,6 @@ const positive = [
 
 /**
  * Returns the protocol of a node. The node `config.log` must keep the log.
- *
- * @example
- * ```ts
- * import { NodeId, SharedLogProtocol } from "synod"
- * import { machine } from "synod/protocols/key-value/KeyValue"
- *
- * const { config, protocol } = SharedLogProtocol.SharedLog
- * const node = protocol(config({ machine, log: NodeId.make("log") }))
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -67,16 +67,6 @@ export interface Words<P extends Vocabulary> extends Vocabulary {
 /**
  * Adds snapshots to a protocol. `initiator` begins one snapshot, `when` milliseconds after it starts.
  *
- * @example
- * ```ts
- * import { NodeId, Protocol, SnapshotProtocol } from "synod"
- *
- * type Bank = Protocol.Types<{ state: number; message: number; timer: "pay" }>
- * declare const bank: Protocol.Protocol<Bank> // passes money between its nodes
- * // after a second, each node emits its balance and the payments that were on their way to it
- * const audited = SnapshotProtocol.snapshot(bank, NodeId.make("a"), 1_000)
- * ```
- *
  * @since 0.1.0
  * @category transformers
  */

@@ -100,14 +100,6 @@ export type RecordName = `record${number}:${number}`
 /**
  * Returns the kind with this name, or `undefined` for an invalid name. Names are those of `kinds`, and `RecordName`.
  *
- * @example
- * ```ts
- * import * as Kinds from "synod/protocols/sort/Kinds"
- *
- * Kinds.find("record32:8")?.width // 32
- * Kinds.find("record30:8") // undefined: the width must be a multiple of 4
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -121,15 +113,6 @@ export const find = (name: string): Kind | undefined => {
 
 /**
  * Merges sorted runs of elements of one kind. Equal elements keep the order of the runs.
- *
- * @example
- * ```ts
- * import * as Kinds from "synod/protocols/sort/Kinds"
- *
- * const run = (...numbers: ReadonlyArray<number>) => new Uint8Array(Float64Array.from(numbers).buffer)
- * const { bytes } = Kinds.merge(Kinds.kinds.float64, [run(1, 3), run(2)])
- * new Float64Array(bytes.buffer) // Float64Array [1, 2, 3]
- * ```
  *
  * @since 0.1.0
  * @category merging

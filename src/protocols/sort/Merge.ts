@@ -12,19 +12,6 @@ import type { Order } from "./Splitters.js"
  * A tournament of `count` runs. `beats(a, b)`, for a < b, says whether the first value of run a comes before that of
  * run b. A finished run loses to all others.
  *
- * @example
- * ```ts
- * import { LoserTree } from "synod/protocols/sort/Merge"
- *
- * // the first values of three runs; the second run wins, and is finished when its value is taken
- * const heads = [5, 2, 7]
- * const tree = new LoserTree(3, (a, b) => heads[a]! <= heads[b]!)
- * const first = tree.winner // 1
- * heads[first] = Infinity
- * tree.advance()
- * tree.winner // 0
- * ```
- *
  * @since 0.1.0
  * @category models
  */
@@ -69,13 +56,6 @@ export class LoserTree {
 
 /**
  * Returns all values of sorted runs in order. Equal values keep the order of the runs.
- *
- * @example
- * ```ts
- * import { merge } from "synod/protocols/sort/Merge"
- *
- * merge([["Ada", "Eve"], ["Bob"]], (a, b) => a < b ? -1 : a > b ? 1 : 0) // ["Ada", "Bob", "Eve"]
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -123,18 +123,6 @@ const own = requestId(0, 0)
  * Creates the protocol with its application. `inputOf` returns the input of a job from its details, and must return the
  * same at every node.
  *
- * @example
- * ```ts
- * import * as Miniature from "synod/protocols/sort/Miniature"
- * import * as Sort from "synod/protocols/sort/Sort"
- * import { ascending } from "synod/protocols/sort/Splitters"
- *
- * // the details of a job are its input: a client sends { _tag: "Sort", details: "3 1 2", ... }
- * const control = Sort.protocol<number>({ order: ascending })
- * const protocol = Miniature.withNumbers(control, (details) => details.split(" ").map(Number))
- * protocol.name // "sort of numbers"
- * ```
- *
  * @since 0.1.0
  * @category transformers
  */

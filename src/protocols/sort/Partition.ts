@@ -52,19 +52,6 @@ export const mostPartitions = 65_536
 /**
  * Partitions 64-bit numbers into at most `mostPartitions` partitions.
  *
- * @example
- * ```ts
- * import * as Partition from "synod/protocols/sort/Partition"
- *
- * const { sizes } = Partition.numbers(Float64Array.of(5, 1, 4, 2, 6), {
- *   cuts: [{ key: 3, split: 0, index: 0 }], // smaller numbers go to the first partition
- *   parts: 1,
- *   first: { split: 0, index: 0 },
- *   room: (bytes) => new Uint8Array(bytes)
- * })
- * sizes // [2, 3]
- * ```
- *
  * @since 0.1.0
  * @category partitioning
  */

@@ -35,14 +35,6 @@ const anything = 0x7fffffffffffffffn
 /**
  * Returns how the elements of an array become keys.
  *
- * @example
- * ```ts
- * import * as Radix from "synod/protocols/sort/Radix"
- *
- * // an unsigned number is its own key
- * Radix.keyOf(Radix.formOf(BigUint64Array.of()), 7n) // 7n
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -54,15 +46,6 @@ export const formOf = (numbers: Numbers): Form =>
 /**
  * Returns the key of an element from its 64 bits, as `prepare` of the kernel does. Keys are compared as unsigned
  * numbers.
- *
- * @example
- * ```ts
- * import * as Radix from "synod/protocols/sort/Radix"
- *
- * const form = Radix.formOf(BigInt64Array.of())
- * const keyOf = (number: bigint) => Radix.keyOf(form, BigInt.asUintN(64, number))
- * keyOf(-2n) < keyOf(-1n) && keyOf(-1n) < keyOf(0n) // true
- * ```
  *
  * @since 0.1.0
  * @category accessors
@@ -195,15 +178,6 @@ const pieceBytes = 256 * 1024
  * Sorts in place, and returns the `sumOf` the elements. `ordered` is the number of low bytes to ignore, by which the
  * input must already be sorted. Defaults to 0.
  *
- * @example
- * ```ts
- * import * as Radix from "synod/protocols/sort/Radix"
- *
- * const numbers = Float64Array.of(2.5, -1, 10)
- * Radix.sort(numbers)
- * numbers // Float64Array [-1, 2.5, 10]
- * ```
- *
  * @since 0.1.0
  * @category sorting
  */
@@ -213,15 +187,6 @@ export const sort = (numbers: Numbers, ordered = 0): number => sortRuns([numbers
  * Sorts the elements of several arrays into the array `into`, and returns their `sumOf`. All arrays have the same
  * class, and `into` has the length of all others together. The elements may already be in it. `ordered` is that of
  * `sort`.
- *
- * @example
- * ```ts
- * import * as Radix from "synod/protocols/sort/Radix"
- *
- * const sorted = new BigInt64Array(3)
- * Radix.sortRuns([BigInt64Array.of(7n, -3n), BigInt64Array.of(5n)], sorted)
- * sorted // BigInt64Array [-3n, 5n, 7n]
- * ```
  *
  * @since 0.1.0
  * @category sorting
@@ -286,13 +251,6 @@ const fill = (target: BigUint64Array, runs: ReadonlyArray<Numbers>): void => {
 /**
  * Returns a checksum that does not depend on the order of the elements: the sum of their upper and lower halves,
  * combined by xor, modulo 2^32.
- *
- * @example
- * ```ts
- * import * as Radix from "synod/protocols/sort/Radix"
- *
- * Radix.sumOf(Float64Array.of(1, 2, 3)) === Radix.sumOf(Float64Array.of(3, 1, 2)) // true
- * ```
  *
  * @since 0.1.0
  * @category accessors

@@ -10,15 +10,6 @@ import { formOf, keyOf } from "./Radix.js"
 /**
  * Sorts in place, like `Radix.sort`.
  *
- * @example
- * ```ts
- * import * as RadixTwin from "synod/protocols/sort/RadixTwin"
- *
- * const numbers = Float64Array.of(0, NaN, -0, -Infinity)
- * RadixTwin.sort(numbers)
- * numbers // Float64Array [-Infinity, -0, 0, NaN]
- * ```
- *
  * @since 0.1.0
  * @category sorting
  */

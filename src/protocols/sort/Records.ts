@@ -24,14 +24,6 @@ export interface Shape {
 /**
  * Compares the records at the positions `a` and `b` by their keys. Returns a negative number, 0, or a positive number.
  *
- * @example
- * ```ts
- * import * as Records from "synod/protocols/sort/Records"
- *
- * const records = Buffer.from("bananas.apples..")
- * Records.compare(records, { width: 8, key: 8 }, 0, 1) > 0 // true
- * ```
- *
  * @since 0.1.0
  * @category ordering
  */
@@ -45,14 +37,6 @@ export const compare = (records: Uint8Array, { key, width }: Shape, a: number, b
 
 /**
  * Returns the records in order, as a new array. The maximum is 2^32 records.
- *
- * @example
- * ```ts
- * import * as Records from "synod/protocols/sort/Records"
- *
- * const sorted = Records.sort(Buffer.from("bananas.apples..cherries"), { width: 8, key: 8 })
- * Buffer.from(sorted).toString() // "apples..bananas.cherries"
- * ```
  *
  * @since 0.1.0
  * @category sorting
@@ -127,14 +111,6 @@ const gather = (records: Uint8Array, width: number, order: Uint32Array): Uint8Ar
  * Returns a checksum that does not depend on the order of the records: the sum of all 32-bit words, modulo 2^32. The
  * array must start at a multiple of 4 in its buffer.
  *
- * @example
- * ```ts
- * import * as Records from "synod/protocols/sort/Records"
- *
- * const text = new TextEncoder()
- * Records.sumOf(text.encode("bananas.apples..")) === Records.sumOf(text.encode("apples..bananas.")) // true
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -147,20 +123,6 @@ export const sumOf = (records: Uint8Array): number => {
 /**
  * Partitions records into at most `Partition.mostPartitions` partitions. The keys of the splitters are strings with a
  * character for each byte.
- *
- * @example
- * ```ts
- * import * as Records from "synod/protocols/sort/Records"
- *
- * const records = new TextEncoder().encode("bananas.apples..cherries")
- * const { owned } = Records.partition(records, { width: 8, key: 8 }, {
- *   cuts: [{ key: "b       ", split: 0, index: 0 }],
- *   parts: 1,
- *   first: { split: 0, index: 0 },
- *   room: (bytes) => new Uint8Array(bytes)
- * })
- * owned.map((part) => new TextDecoder().decode(part)) // ["apples..", "bananas.cherries"]
- * ```
  *
  * @since 0.1.0
  * @category partitioning

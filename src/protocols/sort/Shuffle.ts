@@ -56,15 +56,6 @@ export interface Stream<out D> {
  * Returns the frames of a round when it begins. Frames of this round that arrived early are kept, and those of older
  * rounds are dropped.
  *
- * @example
- * ```ts
- * import * as Shuffle from "synod/protocols/sort/Shuffle"
- *
- * const early = Shuffle.take(undefined, { job: 1, attempt: 2, split: 0, sequence: 0, last: true }, "abc")
- * Shuffle.begin(early, { job: 1, attempt: 2 }).streams.size // 1
- * Shuffle.begin(early, { job: 1, attempt: 3 }).streams.size // 0
- * ```
- *
  * @since 0.1.0
  * @category transitions
  */
@@ -73,15 +64,6 @@ export const begin = <D>(shuffle: Shuffle<D> | undefined, { attempt, job }: Roun
 
 /**
  * Adds a frame. Returns the same value if the frame has already arrived, or belongs to an older round.
- *
- * @example
- * ```ts
- * import * as Shuffle from "synod/protocols/sort/Shuffle"
- *
- * const label = { job: 1, attempt: 1, split: 0, sequence: 0, last: true }
- * const once = Shuffle.take(undefined, label, "abc")
- * Shuffle.take(once, label, "abc") === once // true
- * ```
  *
  * @since 0.1.0
  * @category transitions
@@ -101,18 +83,6 @@ const compare = (a: Round, b: Round): number => a.job - b.job || a.attempt - b.a
 /**
  * Whether all frames of `splits` splits have arrived.
  *
- * @example
- * ```ts
- * import * as Shuffle from "synod/protocols/sort/Shuffle"
- *
- * const label = { job: 1, attempt: 1, split: 0 }
- * // the last frame overtakes the first one
- * const one = Shuffle.take(undefined, { ...label, sequence: 1, last: true }, "def")
- * const both = Shuffle.take(one, { ...label, sequence: 0, last: false }, "abc")
- * Shuffle.isComplete(one, 1) // false
- * Shuffle.isComplete(both, 1) // true
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -122,15 +92,6 @@ export const isComplete = (shuffle: Shuffle<unknown>, splits: number): boolean =
 
 /**
  * Returns all frames, ordered by split and then by sequence number. If a stable sort follows, the whole sort is stable.
- *
- * @example
- * ```ts
- * import * as Shuffle from "synod/protocols/sort/Shuffle"
- *
- * const label = { job: 1, attempt: 1, split: 0 }
- * const one = Shuffle.take(undefined, { ...label, sequence: 1, last: true }, "def")
- * Shuffle.frames(Shuffle.take(one, { ...label, sequence: 0, last: false }, "abc")) // [["abc", "def"]]
- * ```
  *
  * @since 0.1.0
  * @category accessors

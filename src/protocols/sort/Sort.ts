@@ -39,14 +39,6 @@ export interface Config<K> {
 /**
  * Creates the protocol. Every node can coordinate one job, and works for all coordinators.
  *
- * @example
- * ```ts
- * import * as Sort from "synod/protocols/sort/Sort"
- *
- * // sorts names; a worker that leaves five questions unanswered is replaced after a second
- * const sort = Sort.protocol<string>({ order: (a, b) => a < b ? -1 : a > b ? 1 : 0, interval: 200, patience: 5 })
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

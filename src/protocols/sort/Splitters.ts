@@ -40,13 +40,6 @@ export type Plain = number | bigint | string
  * The order of `TypedArray.prototype.sort`, and of strings by code units: -0 before 0, NaN last. All keys must have the
  * same type.
  *
- * @example
- * ```ts
- * import { ascending } from "synod/protocols/sort/Splitters"
- *
- * [3, NaN, 0, -0].sort(ascending) // [-0, 0, 3, NaN]
- * ```
- *
  * @since 0.1.0
  * @category ordering
  */
@@ -60,14 +53,6 @@ export const ascending: Order<Plain> = (a, b) => {
 /**
  * Returns the order of elements by key, split and index, for an order of their keys.
  *
- * @example
- * ```ts
- * import { ascending, byPlace } from "synod/protocols/sort/Splitters"
- *
- * // the keys are equal, so the split decides
- * byPlace(ascending)({ key: 5, split: 0, index: 9 }, { key: 5, split: 1, index: 0 }) < 0 // true
- * ```
- *
  * @since 0.1.0
  * @category ordering
  */
@@ -77,14 +62,6 @@ export const byPlace = <K>(order: Order<K>): Order<Cut<K>> => (a, b) =>
 /**
  * Returns the splitters for `parts` partitions, at equal distances in the sample. There are at most `parts` - 1, and
  * fewer for a small sample.
- *
- * @example
- * ```ts
- * import { ascending, choose } from "synod/protocols/sort/Splitters"
- *
- * const sample = [40, 10, 30, 20].map((key, index) => ({ key, split: 0, index }))
- * choose(sample, 2, ascending) // [{ key: 30, split: 0, index: 2 }]
- * ```
  *
  * @since 0.1.0
  * @category constructors
@@ -101,15 +78,6 @@ export const choose = <K>(
 
 /**
  * Returns the partition of an element, which is the number of splitters at or before it.
- *
- * @example
- * ```ts
- * import { ascending, partOf } from "synod/protocols/sort/Splitters"
- *
- * const cuts = [{ key: 10, split: 0, index: 0 }, { key: 20, split: 0, index: 5 }]
- * partOf(cuts, { key: 20, split: 0, index: 4 }, ascending) // 1
- * partOf(cuts, { key: 20, split: 0, index: 5 }, ascending) // 2
- * ```
  *
  * @since 0.1.0
  * @category accessors

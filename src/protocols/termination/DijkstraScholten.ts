@@ -49,16 +49,6 @@ export type Words<S, M, R, E> = Types<
  * Adds termination detection to a computation. The request that starts the computation is answered when everything that
  * it caused has ended.
  *
- * @example
- * ```ts
- * import { type Protocol, TerminationProtocol } from "synod"
- *
- * type Crawl = TerminationProtocol.Working.Words<ReadonlySet<string>, string, string, never>
- * declare const crawl: Protocol.Protocol<Crawl> // a request names the first page, and each message a page to read
- * // the request is answered with "terminated" when all pages are read
- * const ending = TerminationProtocol.DijkstraScholten.detecting(crawl)
- * ```
- *
  * @since 0.1.0
  * @category transformers
  */

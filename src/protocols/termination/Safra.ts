@@ -52,16 +52,6 @@ export type Words<S, M, E> = Types<{ state: State<S>; message: Message<M>; timer
  * Adds termination detection to a computation. The first node reports the end. `interval` is the time between two
  * rounds of the token in milliseconds, and defaults to 100.
  *
- * @example
- * ```ts
- * import { type Protocol, TerminationProtocol } from "synod"
- *
- * type Crawl = TerminationProtocol.Working.Words<ReadonlySet<string>, string, never, never>
- * declare const crawl: Protocol.Protocol<Crawl> // each message is a page to read
- * // the first node emits `Terminated` when all pages are read
- * const ending = TerminationProtocol.Safra.detecting(crawl, { interval: 1_000 })
- * ```
- *
  * @since 0.1.0
  * @category transformers
  */

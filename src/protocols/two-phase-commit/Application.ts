@@ -78,27 +78,6 @@ const patience = { min: 1, max: 20 }
 /**
  * Combines the protocol with an application at each node.
  *
- * @example
- * ```ts
- * import { TwoPhaseCommitProtocol } from "synod"
- * import { hosted } from "synod/protocols/two-phase-commit/Application"
- * import * as Store from "synod/protocols/two-phase-commit/Store"
- *
- * const commit = TwoPhaseCommitProtocol.TwoPhaseCommit.protocol<ReadonlyArray<Store.Operation>>()
- * const store = hosted<ReadonlyArray<Store.Operation>, Store.Store, Store.Record>(commit, {
- *   empty: Store.empty,
- *   fold: Store.fold,
- *   prepare: (store, transaction, operations) => {
- *     if (Store.holder(store, transaction, operations) !== undefined) return undefined // waits for a lock
- *     const writes = Store.evaluate(store, operations)
- *     return typeof writes === "string"
- *       ? { vote: "no", refusal: { detail: writes } }
- *       : { vote: "yes", record: { _tag: "Held", transaction, writes } }
- *   },
- *   decide: (_, transaction, decision) => ({ _tag: "Released", transaction, decision })
- * })
- * ```
- *
  * @since 0.1.0
  * @category transformers
  */

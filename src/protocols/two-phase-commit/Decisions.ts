@@ -65,18 +65,6 @@ const aborted: Result = { decision: "abort", participants: [] }
 /**
  * Executes one command. Returns the next state, and the decision, which is that of the first request.
  *
- * @example
- * ```ts
- * import { NodeId, TwoPhaseCommitProtocol } from "synod"
- * import { apply, initial } from "synod/protocols/two-phase-commit/Decisions"
- *
- * const transaction = TwoPhaseCommitProtocol.TxId.make(NodeId.make("a"), 1, 1)
- * const ask = { _tag: "Decide", transaction, participants: [NodeId.make("b")] } as const
- * const [state] = apply(initial, { ...ask, decision: "abort" }) // a participant was first
- * const [, { decision }] = apply(state, { ...ask, decision: "commit" })
- * decision // "abort"
- * ```
- *
  * @since 0.1.0
  * @category semantics
  */

@@ -100,16 +100,6 @@ const keptCommits = 256
 /**
  * Applies a record of the journal to the durable state.
  *
- * @example
- * ```ts
- * import { NodeId, TwoPhaseCommitProtocol } from "synod"
- *
- * const { Durable, TxId } = TwoPhaseCommitProtocol
- * const transaction = TxId.make(NodeId.make("a"), 1, 1)
- * const durable = Durable.fold(Durable.empty, { _tag: "Outcome", transaction, decision: "commit" })
- * durable.outcomes.get(transaction) // "commit"
- * ```
- *
  * @since 0.1.0
  * @category folding
  */

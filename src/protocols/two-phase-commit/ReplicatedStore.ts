@@ -57,13 +57,6 @@ export const initial: State = { revision: 0, store: { store: empty, waiting: [] 
 /**
  * Returns the request id for a command with this revision.
  *
- * @example
- * ```ts
- * import { idOf } from "synod/protocols/two-phase-commit/ReplicatedStore"
- *
- * idOf(7) // 7
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -75,19 +68,6 @@ const isOpen = ({ store, waiting }: Words["state"], transaction: TxId): boolean 
 
 /**
  * Executes one command. Returns the next state, and the requests that it has answered.
- *
- * @example
- * ```ts
- * import { NodeId, TwoPhaseCommitProtocol } from "synod"
- * import { apply, initial } from "synod/protocols/two-phase-commit/ReplicatedStore"
- *
- * const by = NodeId.make("a")
- * const transaction = TwoPhaseCommitProtocol.TxId.make(by, 1, 1)
- * const operations = [{ _tag: "Put", key: "stock", value: "5" }] as const
- * const [state, { replies }] = apply(initial, { by, request: { _tag: "Write", transaction, operations } })
- * replies // [[1, { _tag: "Done" }]]
- * state.store.store.values.get("stock") // "5"
- * ```
  *
  * @since 0.1.0
  * @category semantics

@@ -63,14 +63,6 @@ export const empty: Store = { values: PersistentMap.empty(), held: new Map(), lo
 /**
  * Returns the writes of these operations in order, or the reason why they are refused.
  *
- * @example
- * ```ts
- * import { empty, evaluate } from "synod/protocols/two-phase-commit/Store"
- *
- * evaluate(empty, [{ _tag: "Add", key: "stock", amount: 5 }]) // [["stock", "5"]]
- * evaluate(empty, [{ _tag: "Add", key: "stock", amount: -5, least: 0 }]) // "stock would be -5"
- * ```
- *
  * @since 0.1.0
  * @category semantics
  */
@@ -105,16 +97,6 @@ export const evaluate = ({ values }: Store, operations: ReadonlyArray<Operation>
 /**
  * Returns another transaction that has locked one of these keys, or `undefined` if none has.
  *
- * @example
- * ```ts
- * import { NodeId, TwoPhaseCommitProtocol } from "synod"
- * import { empty, fold, holder } from "synod/protocols/two-phase-commit/Store"
- *
- * const [first, second] = [1, 2].map((n) => TwoPhaseCommitProtocol.TxId.make(NodeId.make("a"), 1, n))
- * const store = fold(empty, { _tag: "Held", transaction: first!, writes: [["stock", "5"]] })
- * holder(store, second!, [{ _tag: "Delete", key: "stock" }]) // "a:1:1"
- * ```
- *
  * @since 0.1.0
  * @category semantics
  */
@@ -132,17 +114,6 @@ export const holder = (
 
 /**
  * Applies a record. `Held` locks the keys of a transaction, and `Released` unlocks them and carries out the decision.
- *
- * @example
- * ```ts
- * import { NodeId, TwoPhaseCommitProtocol } from "synod"
- * import { empty, fold } from "synod/protocols/two-phase-commit/Store"
- *
- * const transaction = TwoPhaseCommitProtocol.TxId.make(NodeId.make("a"), 1, 1)
- * const held = fold(empty, { _tag: "Held", transaction, writes: [["stock", "5"]] })
- * const { values } = fold(held, { _tag: "Released", transaction, decision: "commit" })
- * values.get("stock") // "5"
- * ```
  *
  * @since 0.1.0
  * @category folding

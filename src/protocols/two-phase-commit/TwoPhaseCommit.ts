@@ -49,14 +49,6 @@ const maxAsking = 1_024
 /**
  * Creates the protocol. Throws a `RangeError` if a limit or a time is not positive.
  *
- * @example
- * ```ts
- * import { TwoPhaseCommitProtocol } from "synod"
- *
- * // a coordinator aborts after a second without a vote; participants then ask it every 100 ms
- * const commit = TwoPhaseCommitProtocol.TwoPhaseCommit.protocol<string>({ voteTimeout: 1_000, inquireInterval: 100 })
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -40,13 +40,6 @@ export interface Parts extends Position {
 /**
  * Returns the id of a transaction.
  *
- * @example
- * ```ts
- * import { NodeId, TwoPhaseCommitProtocol } from "synod"
- *
- * TwoPhaseCommitProtocol.TxId.make(NodeId.make("a"), 3, 17) // "a:3:17"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */
@@ -65,14 +58,6 @@ export const firstAlone = 1e14
 /**
  * Returns the parts of an id, or `undefined` for an invalid one.
  *
- * @example
- * ```ts
- * import { TwoPhaseCommitProtocol } from "synod"
- *
- * TwoPhaseCommitProtocol.TxId.parse("a:3:17") // { coordinator: "a", epoch: 3, sequence: 17 }
- * TwoPhaseCommitProtocol.TxId.parse("a:3") // undefined
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -87,14 +72,6 @@ const pattern = /^(.+):(0|[1-9]\d{0,14}):(0|[1-9]\d{0,14})$/
 /**
  * Whether a value is a valid `TxId`.
  *
- * @example
- * ```ts
- * import { TwoPhaseCommitProtocol } from "synod"
- *
- * TwoPhaseCommitProtocol.TxId.isTxId("a:3:17") // true
- * TwoPhaseCommitProtocol.TxId.isTxId("a:3") // false
- * ```
- *
  * @since 0.1.0
  * @category guards
  */
@@ -102,14 +79,6 @@ export const isTxId = (u: unknown): u is TxId => typeof u === "string" && parse(
 
 /**
  * Returns the parts of a valid id. For text from outside use `parse`.
- *
- * @example
- * ```ts
- * import { NodeId, TwoPhaseCommitProtocol } from "synod"
- *
- * const transaction = TwoPhaseCommitProtocol.TxId.make(NodeId.make("a"), 3, 17)
- * TwoPhaseCommitProtocol.TxId.partsOf(transaction).sequence // 17
- * ```
  *
  * @since 0.1.0
  * @category accessors
@@ -119,14 +88,6 @@ export const partsOf = (tx: TxId): Parts => parse(tx)!
 /**
  * Returns the node that decides the transaction.
  *
- * @example
- * ```ts
- * import { NodeId, TwoPhaseCommitProtocol } from "synod"
- *
- * const transaction = TwoPhaseCommitProtocol.TxId.make(NodeId.make("a"), 3, 17)
- * TwoPhaseCommitProtocol.TxId.coordinatorOf(transaction) // "a"
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -134,13 +95,6 @@ export const coordinatorOf = (tx: TxId): NodeId => partsOf(tx).coordinator
 
 /**
  * Whether a position is before another one of the same coordinator.
- *
- * @example
- * ```ts
- * import { TwoPhaseCommitProtocol } from "synod"
- *
- * TwoPhaseCommitProtocol.TxId.isBefore({ epoch: 2, sequence: 90 }, { epoch: 3, sequence: 1 }) // true
- * ```
  *
  * @since 0.1.0
  * @category ordering

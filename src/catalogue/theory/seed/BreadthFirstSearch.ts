@@ -101,16 +101,6 @@ const vertex = ({ firstHop, improvement }: Rules, place: number): Protocol<Words
 /**
  * Builds the model with four vertices, and the claim that the distances are correct when the search has ended.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { asWritten, corrected, search } from "synod/catalogue/theory/seed/BreadthFirstSearch"
- *
- * const claim = "the distances are right when the search is over"
- * TheoryWitness.system(search(asWritten), claim).verdict // "Violated"
- * TheoryWitness.system(search(corrected), claim).verdict // "Holds"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -80,15 +80,6 @@ const node = (proposal: number | undefined, isOneValue: boolean): Protocol<Words
  * Builds the model with four nodes, the first of which propose. With `isOneValue` a node prepares only the first value
  * of the round. As written, it prepares every one.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { agreement } from "synod/catalogue/theory/seed/Byzantine"
- *
- * // two proposers, and no Byzantine node
- * TheoryWitness.system(agreement(2, false), "agreement").verdict // "Violated"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -67,16 +67,6 @@ const fibers = ["fiber.a1", "fiber.a2", "fiber.b1"] as const
 /**
  * Builds the lock with these rules. A fiber enters once more while it is inside.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { asWritten, corrected, lock } from "synod/catalogue/theory/seed/Lock"
- *
- * TheoryWitness.actions(lock(asWritten), "exclusion").verdict // "Violated"
- * TheoryWitness.actions(lock(corrected), "exclusion").verdict // "Holds"
- * TheoryWitness.actions(lock({ ...corrected, count: false }), "exclusion").verdict // "Violated"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

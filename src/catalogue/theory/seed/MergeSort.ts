@@ -11,14 +11,6 @@
 /**
  * Sorts values on this number of nodes, at least one, as `sort` of the pseudo-code does.
  *
- * @example
- * ```ts
- * import { mergeSort } from "synod/catalogue/theory/seed/MergeSort"
- *
- * mergeSort(1, [3, 1, 2]) // [1, 2, 3]
- * mergeSort(2, [3, 1, 4, 2]) // [1, 3]: two values are lost
- * ```
- *
  * @since 0.1.0
  * @category algorithms
  */
@@ -36,13 +28,6 @@ const distribute = (nodes: number, values: ReadonlyArray<number>): ReadonlyArray
 
 /**
  * Merges sorted parts, as `distributed_merge` of the pseudo-code does.
- *
- * @example
- * ```ts
- * import { merge } from "synod/catalogue/theory/seed/MergeSort"
- *
- * merge([[1, 3], [2, 4]]) // [1, 3]: the smallest value of each round
- * ```
  *
  * @since 0.1.0
  * @category algorithms

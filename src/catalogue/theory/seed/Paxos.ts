@@ -209,19 +209,6 @@ const highest = (all: Iterable<Accepted | undefined>): Accepted | undefined => {
 /**
  * Returns the values that the proposers returned.
  *
- * @example
- * ```ts
- * import { corrected, paxos, returned } from "synod/catalogue/theory/seed/Paxos"
- * import { Checker } from "synod/lab"
- *
- * // the shortest run in which a proposer returns y
- * const { properties } = Checker.checkSystem({
- *   ...paxos({ rules: corrected }),
- *   properties: [{ name: "y is returned", kind: "sometimes", holds: (system) => returned(system).includes("y") }]
- * }, { exhaustive: false })
- * for (const { event } of properties[0]?.trace?.slice(1) ?? []) console.log(event)
- * ```
- *
  * @since 0.1.0
  * @category accessors
  */
@@ -233,15 +220,6 @@ export const returned = ({ nodes }: System<Words, unknown>): ReadonlyArray<strin
 
 /**
  * Builds the model with proposers p1, p2, ... and their values, and acceptors a1, a2, ...
- *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { asWritten, corrected, paxos } from "synod/catalogue/theory/seed/Paxos"
- *
- * TheoryWitness.system(paxos({ rules: asWritten }), "agreement", { exhaustive: false }).verdict // "Violated"
- * TheoryWitness.system(paxos({ rules: corrected }), "agreement").verdict // "Holds"
- * ```
  *
  * @since 0.1.0
  * @category constructors

@@ -131,15 +131,6 @@ const nodes = ["c", "p", "q"].map(NodeIds.make)
 /**
  * Builds the model with a coordinator c and two other nodes in synchronous rounds. All of them vote.
  *
- * @example
- * ```ts
- * import { TheoryWitness } from "synod/catalogue"
- * import { threePhaseCommit } from "synod/catalogue/theory/seed/ThreePhaseCommit"
- *
- * // two crashes do not block the remaining node
- * TheoryWitness.system(threePhaseCommit(2), ["AC1 agreement", "AC5 termination"]).verdict // "Holds"
- * ```
- *
  * @since 0.1.0
  * @category constructors
  */

@@ -61,17 +61,7 @@ export interface Imported<I extends Input = Input> {
   readonly ignored?: number
 }
 
-/**
- * Quotes a text for an error message, shortened to 80 characters.
- *
- * @example
- * ```ts
- * import { excerpt } from "synod/lab/consistency/importers/Source"
- *
- * excerpt("  put x 1  ") // the text in quotes: "put x 1"
- * excerpt("") // "nothing"
- * ```
- */
+/** Quotes a text for an error message, shortened to 80 characters. */
 export const excerpt = (text: string): string => {
   const trimmed = text.trim()
   return trimmed === "" ? "nothing" : trimmed.length > 80 ? `"${trimmed.slice(0, 77)}..."` : `"${trimmed}"`
@@ -80,21 +70,6 @@ export const excerpt = (text: string): string => {
 /**
  * Runs a parser and returns the history of its events, or its `ImportError`. The parser calls `emit` for each event,
  * with its line. Objects start with the value `initial`.
- *
- * @example
- * ```ts
- * import { collect, forEachLine } from "synod/lab/consistency/importers/Source"
- *
- * // lines such as `w1 write 7` or `w1 ok`
- * const text = "w1 write 7\nw1 ok"
- * const imported = collect(null, (emit) =>
- *   forEachLine(text, () => {}, (source, line) => {
- *     const [process = "", word, value] = source.split(" ")
- *     if (word === "ok") emit(line, { type: "ok", process, output: null })
- *     else emit(line, { type: "invoke", process, input: { _tag: "Write", value: Number(value) } })
- *   }))
- * if (!(imported instanceof Error)) console.log(imported.history.operations.length) // 1
- * ```
  */
 export const collect = <I extends Input>(
   initial: Value,
@@ -126,18 +101,7 @@ export const collect = <I extends Input>(
 /** Called for each line or entry. Throws to stop the import. */
 export type Poll = () => void
 
-/**
- * Calls `visit` for each line, without its newline, and `poll` before it. Lines are counted from 1.
- *
- * @example
- * ```ts
- * import { forEachLine } from "synod/lab/consistency/importers/Source"
- *
- * const lines: Array<string> = []
- * forEachLine("put x 1\nget x", () => {}, (source, line) => lines.push(`${line}: ${source}`))
- * lines // ["1: put x 1", "2: get x"]
- * ```
- */
+/** Calls `visit` for each line, without its newline, and `poll` before it. Lines are counted from 1. */
 export const forEachLine = (text: string, poll: Poll, visit: (source: string, line: number) => void): void => {
   for (let start = 0, line = 1; start <= text.length; line++) {
     const newline = text.indexOf("\n", start)

@@ -19,14 +19,6 @@ export interface EdnMap {
 /**
  * Returns the entries of a file: maps, bare or in one vector or list, or the lines of `history.txt`. Throws
  * `ImportError`.
- *
- * @example
- * ```ts
- * import { ednMaps } from "synod/lab/consistency/importers/edn"
- *
- * const [entry] = ednMaps("{:process 0, :type :invoke, :f :write, :value 7}")
- * entry?.get("value") // 7
- * ```
  */
 export const ednMaps = (text: string): ReadonlyArray<EdnMap> => {
   const maps: Array<EdnMap> = []
@@ -37,15 +29,6 @@ export const ednMaps = (text: string): ReadonlyArray<EdnMap> => {
 /**
  * Calls `visit` for each entry of a file, and `poll` before it. The entries are those of `ednMaps`. Throws
  * `ImportError`.
- *
- * @example
- * ```ts
- * import { forEachEntry } from "synod/lab/consistency/importers/edn"
- *
- * const lines: Array<number> = []
- * forEachEntry("{:value 1}\n{:value 2}", () => {}, ({ line }) => lines.push(line))
- * lines // [1, 2]
- * ```
  */
 export const forEachEntry = (text: string, poll: Poll, visit: (entry: EdnMap) => void): void =>
   LOGGED.test(text)
@@ -105,13 +88,6 @@ const KINDS = ["invoke", "ok", "fail", "info"] as const
 /**
  * Reads the fields of an entry. Returns `null` if its process is a keyword, such as `:nemesis`, which is not a client.
  * An entry without a process belongs to a single unnamed client. Throws `ImportError` for an invalid field.
- *
- * @example
- * ```ts
- * import { ednMaps, readEntry } from "synod/lab/consistency/importers/edn"
- *
- * ednMaps("{:process 0, :type :ok, :f :read, :value 7}").map(readEntry) // [{ process: 0, type: "ok", f: "read" }]
- * ```
  */
 export const readEntry = (map: EdnMap) => {
   const process = map.get("process") ?? null

@@ -17,22 +17,6 @@ export interface EdnFormat<I extends Input> {
 /**
  * Builds a history from the entries of an EDN file. Entries whose process is a keyword are skipped. Returns an
  * `ImportError` for an invalid entry.
- *
- * @example
- * ```ts
- * import { parseEdn } from "synod/lab/consistency/importers/ednHistory"
- * import type { RegisterInput } from "synod/lab/consistency/Specification"
- *
- * // a register with the functions :put and :get, whose values are numbers
- * const text = "{:process 0, :type :invoke, :f :put, :value 7}\n{:process 0, :type :ok, :f :put, :value 7}"
- * const imported = parseEdn<RegisterInput>(text, {
- *   initial: 0,
- *   inputOf: (f, map) => f === "put" ? { _tag: "Write", value: Number(map.get("value")) } : { _tag: "Read" },
- *   misfit: () => undefined,
- *   outputOf: (f, map) => f === "put" ? null : Number(map.get("value"))
- * })
- * if (!(imported instanceof Error)) console.log(imported.history.operations.length) // 1
- * ```
  */
 export const parseEdn = <I extends Input>(
   text: string,
