@@ -2,8 +2,6 @@
  * `synod admin ACTION` operates a cluster of `synod node` processes.
  *
  * Each action has its own arguments and options, so the command is created for the action in the given words.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -174,7 +172,6 @@ const unknown = (word: string) => {
 /**
  * The command for these words.
  *
- * @since 0.1.0
  * @category commands
  */
 export const adminOf = (words: ReadonlyArray<string>) => {

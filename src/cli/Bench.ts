@@ -1,8 +1,4 @@
-/**
- * `synod bench [SUITE...]` runs the benchmarks of a checkout, alternating between this package and its peers.
- *
- * @since 0.1.0
- */
+/** `synod bench [SUITE...]` runs the benchmarks of a checkout, alternating between this package and its peers. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { existsSync } from "node:fs"
@@ -53,7 +49,6 @@ const runner = new URL("../../benchmarks/run.mjs", import.meta.url)
 /**
  * The command.
  *
- * @since 0.1.0
  * @category commands
  */
 export const benchCommand = Command.make(

@@ -1,8 +1,4 @@
-/**
- * `synod check MODEL` visits every reachable state of a model, and checks its properties.
- *
- * @since 0.1.0
- */
+/** `synod check MODEL` visits every reachable state of a model, and checks its properties. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import process from "node:process"
@@ -146,7 +142,6 @@ const unreachedOf = ({ own }: Models, { predicates }: Subject): Effect.Effect<Re
 /**
  * Returns the command for these models.
  *
- * @since 0.1.0
  * @category commands
  */
 export const checkOf = (models: Models) =>

@@ -1,8 +1,4 @@
-/**
- * `synod check-history FILE...` judges recorded histories.
- *
- * @since 0.1.0
- */
+/** `synod check-history FILE...` judges recorded histories. */
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Option from "effect/Option"
@@ -73,7 +69,6 @@ const summary =
 /**
  * The command.
  *
- * @since 0.1.0
  * @category commands
  */
 export const checkHistory = Command.make("check-history", summary, options, (given) =>

@@ -1,8 +1,6 @@
 /**
  * `synod demo` shows the main job in seconds: three nodes over TCP with files, clients at work, a crash, a partition,
  * and a verdict on what the clients saw.
- *
- * @since 0.1.0
  */
 import * as NodeContext from "@effect/platform-node/NodeContext"
 import * as FileSystem from "@effect/platform/FileSystem"
@@ -50,7 +48,6 @@ const clients = 8
  * The command. The exit status is 1 if the history is not linearizable, an acknowledged write was lost, or something
  * did not happen in time.
  *
- * @since 0.1.0
  * @category commands
  */
 export const demo = Command.make(

@@ -1,14 +1,9 @@
-/**
- * The errors with which a command ends.
- *
- * @since 0.1.0
- */
+/** The errors with which a command ends. */
 import * as Data from "effect/Data"
 
 /**
  * A property, a verdict or a run failed: exit status 1. The report is on standard output.
  *
- * @since 0.1.0
  * @category errors
  */
 export class CheckFailed extends Data.TaggedError("CheckFailed")<{ readonly message: string }> {}
@@ -19,7 +14,6 @@ export { BadInput } from "../input/BadInput.js"
 /**
  * Nothing failed, but something could not be judged: exit status 3. The report is on standard output.
  *
- * @since 0.1.0
  * @category errors
  */
 export class Undecided extends Data.TaggedError("Undecided")<{ readonly message: string }> {}

@@ -1,8 +1,4 @@
-/**
- * `synod explore MODEL` serves the state space of a model on loopback, with a page for each state.
- *
- * @since 0.1.0
- */
+/** `synod explore MODEL` serves the state space of a model on loopback, with a page for each state. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { Explorer } from "../lab/explorer/Explorer.js"
@@ -30,7 +26,6 @@ const exploring: Reader<Explorer> = { actions: ofActions, system: ofSystem }
 /**
  * Returns the command for these models.
  *
- * @since 0.1.0
  * @category commands
  */
 export const exploreOf = (models: Models) =>

@@ -1,8 +1,6 @@
 /**
  * `synod graph ALGORITHM` runs the algorithms of Graphalytics on its files, over actor nodes that hold parts of the
  * graph.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
@@ -148,7 +146,6 @@ const compute = (
 /**
  * The command.
  *
- * @since 0.1.0
  * @category commands
  */
 export const graph = Command.make(

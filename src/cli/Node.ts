@@ -1,8 +1,4 @@
-/**
- * `synod node` runs one member of a replicated key-value store in its own process.
- *
- * @since 0.1.0
- */
+/** `synod node` runs one member of a replicated key-value store in its own process. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import process from "node:process"
@@ -49,7 +45,6 @@ const options = {
  * The command. SIGTERM and SIGINT drain and stop it with status 0. The shared secret of the members comes from
  * SYNOD_SECRET or the configuration file, and the tokens of clients from SYNOD_TOKENS or a file.
  *
- * @since 0.1.0
  * @category commands
  */
 export const node = Command.make(

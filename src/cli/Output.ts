@@ -1,8 +1,4 @@
-/**
- * The output of the command line: reports go to standard output, and progress to standard error.
- *
- * @since 0.1.0
- */
+/** The output of the command line: reports go to standard output, and progress to standard error. */
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
@@ -11,7 +7,6 @@ import process from "node:process"
 /**
  * Prints one JSON object as a line of standard output.
  *
- * @since 0.1.0
  * @category output
  */
 export const printJson = (value: unknown): void => printLine(JSON.stringify(value))
@@ -19,7 +14,6 @@ export const printJson = (value: unknown): void => printLine(JSON.stringify(valu
 /**
  * Prints a line of a report on standard output.
  *
- * @since 0.1.0
  * @category output
  */
 export const printLine = (line: string): void => {
@@ -32,7 +26,6 @@ let isReserved = false
 /**
  * Reserves standard output for a result, for example with `--trace -`. Reports then go to standard error.
  *
- * @since 0.1.0
  * @category output
  */
 export const reserveStandardOutput = (): void => {
@@ -42,7 +35,6 @@ export const reserveStandardOutput = (): void => {
 /**
  * Prints texts of any length, as fast as the reader takes them.
  *
- * @since 0.1.0
  * @category output
  */
 export const printAll = (texts: Iterable<string>): Effect.Effect<void> =>
@@ -58,7 +50,6 @@ const isWatched = (): boolean => process.stderr.isTTY && process.stdout.isTTY
 /**
  * Shows a counter on standard error if the output is a terminal and there is something to count.
  *
- * @since 0.1.0
  * @category output
  */
 export const progress = (what: string, total: number): { readonly tick: () => void; readonly done: () => void } => {
@@ -82,7 +73,6 @@ export const progress = (what: string, total: number): { readonly tick: () => vo
 /**
  * Shows a line on standard error that replaces the last one, if the output is a terminal.
  *
- * @since 0.1.0
  * @category output
  */
 export const status = (): { readonly show: (line: string) => void; readonly done: () => void } => {
@@ -103,7 +93,6 @@ export const status = (): { readonly show: (line: string) => void; readonly done
 /**
  * Prints a line for people on standard error, such as progress.
  *
- * @since 0.1.0
  * @category output
  */
 export const printNote = (line: string): void => {
@@ -113,7 +102,6 @@ export const printNote = (line: string): void => {
 /**
  * Returns text without the escape sequences that colour it.
  *
- * @since 0.1.0
  * @category output
  */
 // oxlint-disable-next-line no-control-regex -- these are what is removed
@@ -123,7 +111,6 @@ export const plain = (text: string): string => text.replace(/\u001b\[[0-9;]*m/g,
  * Returns text as one line without control characters, so that user input can neither fake lines nor colour the
  * terminal.
  *
- * @since 0.1.0
  * @category output
  */
 export const oneLine = (text: string): string =>
@@ -133,7 +120,6 @@ export const oneLine = (text: string): string =>
 /**
  * Sends logs to standard error, so that standard output has only reports.
  *
- * @since 0.1.0
  * @category output
  */
 export const loggerLayer: Layer.Layer<never> = Logger.replace(

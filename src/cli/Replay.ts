@@ -1,8 +1,4 @@
-/**
- * `synod replay TAPE` repeats a recorded run.
- *
- * @since 0.1.0
- */
+/** `synod replay TAPE` repeats a recorded run. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { toHtml } from "../lab/explorer/Html.js"
@@ -40,7 +36,6 @@ const options = {
 /**
  * The command.
  *
- * @since 0.1.0
  * @category commands
  */
 export const replay = Command.make(

@@ -1,8 +1,4 @@
-/**
- * `synod shrink TAPE` finds a smaller form of a recorded failure, and writes it next to the tape.
- *
- * @since 0.1.0
- */
+/** `synod shrink TAPE` finds a smaller form of a recorded failure, and writes it next to the tape. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import process from "node:process"
@@ -41,7 +37,6 @@ const options = {
 /**
  * The command.
  *
- * @since 0.1.0
  * @category commands
  */
 export const shrink = Command.make(

@@ -1,8 +1,4 @@
-/**
- * `synod simulate PROTOCOL` runs a protocol in the simulator.
- *
- * @since 0.1.0
- */
+/** `synod simulate PROTOCOL` runs a protocol in the simulator. */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -70,7 +66,6 @@ const options = {
 /**
  * Returns the command for these scenarios.
  *
- * @since 0.1.0
  * @category commands
  */
 export const simulateOf = ({ entries, own }: Scenarios) =>

@@ -1,8 +1,4 @@
-/**
- * `synod sort` sorts a file on several nodes.
- *
- * @since 0.1.0
- */
+/** `synod sort` sorts a file on several nodes. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
@@ -73,7 +69,6 @@ const options = {
 /**
  * The command.
  *
- * @since 0.1.0
  * @category commands
  */
 export const sort = Command.make(

@@ -1,8 +1,4 @@
-/**
- * `synod theory [NUMBER]` runs the witnesses of the numbered theorems.
- *
- * @since 0.1.0
- */
+/** `synod theory [NUMBER]` runs the witnesses of the numbered theorems. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import process from "node:process"
@@ -69,7 +65,6 @@ const runAll = (chosen: ReadonlyArray<Row>): Effect.Effect<ReadonlyArray<Line>> 
 /**
  * The command.
  *
- * @since 0.1.0
  * @category commands
  */
 export const theory = Command.make(

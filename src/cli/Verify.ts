@@ -1,8 +1,4 @@
-/**
- * `synod verify PROTOCOL` checks a property pack under increasing faults, and prints a table.
- *
- * @since 0.1.0
- */
+/** `synod verify PROTOCOL` checks a property pack under increasing faults, and prints a table. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import process from "node:process"
@@ -94,7 +90,6 @@ const verifying = (subject: Subject, mutant: string | undefined, limits: Limits,
 /**
  * Returns the command for these protocols.
  *
- * @since 0.1.0
  * @category commands
  */
 export const verifyOf = ({ own, subjects }: Subjects) =>

@@ -6,8 +6,6 @@
  *
  * `npm run synod` uses a large young generation. The objects of the simulator live as long as a seed: two interleaved
  * runs had 0.85 and 0.90 M events a CPU second, and 0.66 and 0.82 M without it.
- *
- * @since 0.1.0
  */
 import { version } from "./internal/version.js"
 

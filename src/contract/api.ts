@@ -4,8 +4,6 @@
  * To record a history, a client uses the status. 2xx, and 404 with `_tag` KeyNotFound, mean `ok`. 503 and every other
  * 4xx mean `fail`: nothing was executed, and nothing will be. 500, 504, a lost connection and the client's own deadline
  * mean `info`: the request may have been executed, or may still be. A failed read never has an effect.
- *
- * @since 0.1.0
  */
 import * as HttpApi from "@effect/platform/HttpApi"
 import * as HttpApiEndpoint from "@effect/platform/HttpApiEndpoint"

@@ -1,8 +1,4 @@
-/**
- * The route for many small operations of one client in one request.
- *
- * @since 0.1.0
- */
+/** The route for many small operations of one client in one request. */
 import * as HttpApiEndpoint from "@effect/platform/HttpApiEndpoint"
 import * as HttpApiGroup from "@effect/platform/HttpApiGroup"
 import * as OpenApi from "@effect/platform/OpenApi"

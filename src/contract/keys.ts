@@ -1,8 +1,4 @@
-/**
- * The routes that concern many keys: listing and watching.
- *
- * @since 0.1.0
- */
+/** The routes that concern many keys: listing and watching. */
 import * as HttpApiEndpoint from "@effect/platform/HttpApiEndpoint"
 import * as HttpApiGroup from "@effect/platform/HttpApiGroup"
 import * as HttpApiSchema from "@effect/platform/HttpApiSchema"

@@ -1,8 +1,4 @@
-/**
- * The routes for locks and for elections, which are locks with a value that others can read.
- *
- * @since 0.1.0
- */
+/** The routes for locks and for elections, which are locks with a value that others can read. */
 import * as HttpApiEndpoint from "@effect/platform/HttpApiEndpoint"
 import * as HttpApiGroup from "@effect/platform/HttpApiGroup"
 import * as HttpApiSchema from "@effect/platform/HttpApiSchema"

@@ -1,8 +1,4 @@
-/**
- * The routes of an operator: the members, the leadership and the backup.
- *
- * @since 0.1.0
- */
+/** The routes of an operator: the members, the leadership and the backup. */
 import * as HttpApiEndpoint from "@effect/platform/HttpApiEndpoint"
 import * as HttpApiGroup from "@effect/platform/HttpApiGroup"
 import * as HttpApiSchema from "@effect/platform/HttpApiSchema"

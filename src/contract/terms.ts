@@ -1,8 +1,4 @@
-/**
- * What the routes of the HTTP API share: keys, deadlines, levels and refusals.
- *
- * @since 0.1.0
- */
+/** What the routes of the HTTP API share: keys, deadlines, levels and refusals. */
 import * as HttpApiSchema from "@effect/platform/HttpApiSchema"
 import type * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"

@@ -1,8 +1,6 @@
 /**
  * Converts text files to plain UTF-8 with LF line ends. Accepts a byte order mark, UTF-16, and lines that end with CRLF
  * or CR.
- *
- * @since 0.1.0
  */
 import { TextDecoder } from "node:util"
 

@@ -1,8 +1,4 @@
-/**
- * Addresses as people write them: `host:port`, `[::1]:port`, `[fe80::1%eth0]:port`.
- *
- * @since 0.1.0
- */
+/** Addresses as people write them: `host:port`, `[::1]:port`, `[fe80::1%eth0]:port`. */
 import type { Address } from "../network/Network.js"
 
 /** Returns the address, or undefined for an invalid text. Port 0 is valid, and means any free port. */

@@ -3,8 +3,6 @@
  * order mark, with lines that end in LF, CRLF or CR.
  *
  * Every command reads its text here. An error is one line that names the file, and the line if there is one.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"

@@ -1,8 +1,4 @@
-/**
- * The errors of the system in words.
- *
- * @since 0.1.0
- */
+/** The errors of the system in words. */
 
 /** Returns in a few words why the system refused a file. */
 export const reasonOf = (error: unknown): string => {

@@ -9,8 +9,6 @@
  * {"sha256":"...","keys":2}
  * ```
  * The last line has the hash of all lines before it. Readers ignore fields that they do not know.
- *
- * @since 0.1.0
  */
 import * as Either from "effect/Either"
 import * as Schema from "effect/Schema"

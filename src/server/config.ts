@@ -1,8 +1,6 @@
 /**
  * The configuration of a node. The command line overrides the configuration file, which overrides the defaults. Every
  * error names the option, or the file and the field.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"

@@ -1,8 +1,4 @@
-/**
- * One member of a replicated key-value store: the store with its algorithm, TCP network and files.
- *
- * @since 0.1.0
- */
+/** One member of a replicated key-value store: the store with its algorithm, TCP network and files. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

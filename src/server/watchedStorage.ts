@@ -1,8 +1,4 @@
-/**
- * A storage that remembers why it failed. The node that uses it ends, and its operator needs the reason.
- *
- * @since 0.1.0
- */
+/** A storage that remembers why it failed. The node that uses it ends, and its operator needs the reason. */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { Journal, StorageService } from "../storage/Storage.js"

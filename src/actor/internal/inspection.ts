@@ -10,7 +10,6 @@ import type { Address } from "../DeathWatch.js"
  * A start, restart, resumption or termination of an actor. Each crash gives exactly one event with a cause, and one log
  * line.
  *
- * @since 0.1.0
  * @category models
  */
 export interface LifecycleEvent {
@@ -24,7 +23,6 @@ export interface LifecycleEvent {
 /**
  * Counters from the start of the system, and the current number of ready actors.
  *
- * @since 0.1.0
  * @category models
  */
 export interface Stats {
@@ -42,7 +40,6 @@ export interface Stats {
 /**
  * A snapshot of one actor and its children.
  *
- * @since 0.1.0
  * @category models
  */
 export interface TreeNode {

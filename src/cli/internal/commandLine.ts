@@ -1,8 +1,4 @@
-/**
- * The commands of `synod`, and how a run of one ends.
- *
- * @since 0.1.0
- */
+/** The commands of `synod`, and how a run of one ends. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"

@@ -2,8 +2,6 @@
  * Starts `synod check` or `synod node` from one file, with the code that V8 has compiled for it during the build.
  * Finding, reading and compiling the modules would take more processor time than a short check. Another version of
  * Node.js ignores the compiled code, and compiles the file itself.
- *
- * @since 0.1.0
  */
 import { createRequire } from "node:module"
 import type { Script } from "node:vm"

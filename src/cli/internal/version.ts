@@ -1,6 +1,2 @@
-/**
- * The version of the package.
- *
- * @since 0.1.0
- */
+/** The version of the package. */
 export const version = "0.1.0"

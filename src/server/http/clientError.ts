@@ -1,8 +1,4 @@
-/**
- * Responds to data that Node cannot read as an HTTP request. Node's own response has a status without a reason.
- *
- * @since 0.1.0
- */
+/** Responds to data that Node cannot read as an HTTP request. Node's own response has a status without a reason. */
 import { Buffer } from "node:buffer"
 import * as Http from "node:http"
 

@@ -1,8 +1,6 @@
 /**
  * The connections of an HTTP server. Their number is limited, and the end of each response is reported, whatever ends
  * it.
- *
- * @since 0.1.0
  */
 import { readFileSync } from "node:fs"
 import * as Http from "node:http"

@@ -1,8 +1,4 @@
-/**
- * The refusals of the store's routes.
- *
- * @since 0.1.0
- */
+/** The refusals of the store's routes. */
 import * as Either from "effect/Either"
 import * as ParseResult from "effect/ParseResult"
 import * as Predicate from "effect/Predicate"

@@ -1,8 +1,4 @@
-/**
- * Reads the body of a request, with a maximum size.
- *
- * @since 0.1.0
- */
+/** Reads the body of a request, with a maximum size. */
 import { Buffer, isUtf8 } from "node:buffer"
 import type * as Http from "node:http"
 

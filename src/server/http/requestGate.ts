@@ -3,8 +3,6 @@
  *
  * A request is in flight until its response was sent or its connection is lost. Health checks and metrics are served
  * even if the limit is reached, because a busy node is not a broken one.
- *
- * @since 0.1.0
  */
 import * as NodeHttpServerRequest from "@effect/platform-node/NodeHttpServerRequest"
 import type * as HttpApp from "@effect/platform/HttpApp"

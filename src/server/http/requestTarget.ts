@@ -3,8 +3,6 @@
  *
  * The router normalises paths: it cuts them at `;`, merges slashes and converts letters to lower case. A key is data,
  * so it is read here as the client sent it, and passed to the router in an encoding that the router does not change.
- *
- * @since 0.1.0
  */
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import { api } from "../../contract/api.js"

@@ -1,8 +1,4 @@
-/**
- * The body of a request, for the routes of the platform.
- *
- * @since 0.1.0
- */
+/** The body of a request, for the routes of the platform. */
 import * as NodeHttpServerRequest from "@effect/platform-node/NodeHttpServerRequest"
 import type * as HttpServerRequest from "@effect/platform/HttpServerRequest"
 import * as Effect from "effect/Effect"

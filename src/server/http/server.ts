@@ -1,8 +1,4 @@
-/**
- * The HTTP server of a node: the routes of `api.ts` over the store and its replica.
- *
- * @since 0.1.0
- */
+/** The HTTP server of a node: the routes of `api.ts` over the store and its replica. */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import type * as HttpApp from "@effect/platform/HttpApp"

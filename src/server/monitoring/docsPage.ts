@@ -1,8 +1,6 @@
 /**
  * The API as a page for browsers, at `/docs`. Its script takes 10 MB of memory, so it is loaded when the page is first
  * opened.
- *
- * @since 0.1.0
  */
 import * as HttpApi from "@effect/platform/HttpApi"
 import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"

@@ -1,8 +1,4 @@
-/**
- * The last events of a member, for people: who leads, and who takes part.
- *
- * @since 0.1.0
- */
+/** The last events of a member, for people: who leads, and who takes part. */
 import type { Status } from "../../services/ReplicatedStateMachine.js"
 
 export interface Event {

@@ -1,8 +1,4 @@
-/**
- * The metrics of a node for Prometheus.
- *
- * @since 0.1.0
- */
+/** The metrics of a node for Prometheus. */
 import process from "node:process"
 import type { NetworkStats } from "../../network/Network.js"
 import { networkFamilies, replicaFamilies } from "../../services/internal/replica/status/metrics.js"

@@ -1,8 +1,4 @@
-/**
- * Metrics as text in Prometheus' exposition format 0.0.4.
- *
- * @since 0.1.0
- */
+/** Metrics as text in Prometheus' exposition format 0.0.4. */
 import * as Metric from "effect/Metric"
 import * as MetricState from "effect/MetricState"
 import * as Option from "effect/Option"

@@ -3,8 +3,6 @@
  *
  * The page holds no data, so it needs no token. Its script reads `/status` and `/metrics`, asks for a token if they
  * need one, and keeps it in memory. It loads nothing from elsewhere, and shows everything as text.
- *
- * @since 0.1.0
  */
 import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"

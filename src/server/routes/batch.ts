@@ -1,8 +1,6 @@
 /**
  * Many small operations in one request. They are proposed in one turn of the event loop, so that the replica makes one
  * log entry of them.
- *
- * @since 0.1.0
  */
 import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"

@@ -5,8 +5,6 @@
  * Paths, queries and statuses come from the API. Unusual requests are left to the routes of `../http/server.ts`, which give the
  * reason for a refusal. Both give the same bytes for requests that both can serve
  * (`test/server/ServerTwins.live.test.ts`).
- *
- * @since 0.1.0
  */
 import * as HttpApiSchema from "@effect/platform/HttpApiSchema"
 import * as Cause from "effect/Cause"

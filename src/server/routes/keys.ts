@@ -1,8 +1,4 @@
-/**
- * The routes for many keys of the store.
- *
- * @since 0.1.0
- */
+/** The routes for many keys of the store. */
 import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"

@@ -8,8 +8,6 @@
  * A claim waits for the one before it, and not for the holder. So the end of a claim wakes a single other one.
  *
  * Source: `concurrency.Mutex` of etcd.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

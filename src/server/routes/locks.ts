@@ -1,8 +1,4 @@
-/**
- * The routes for locks and elections.
- *
- * @since 0.1.0
- */
+/** The routes for locks and elections. */
 import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import type * as HttpServerRequest from "@effect/platform/HttpServerRequest"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"

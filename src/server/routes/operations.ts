@@ -1,8 +1,4 @@
-/**
- * The routes of an operator.
- *
- * @since 0.1.0
- */
+/** The routes of an operator. */
 import * as NodeHttpServerRequest from "@effect/platform-node/NodeHttpServerRequest"
 import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"

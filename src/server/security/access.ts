@@ -1,8 +1,6 @@
 /**
  * Decides which HTTP requests a token permits. The target of a request says what it needs. A route that is not named
  * here needs the role `admin`, so a new route is closed until somebody opens it.
- *
- * @since 0.1.0
  */
 import type * as Http from "node:http"
 import type * as Api from "../../contract/api.js"

@@ -2,8 +2,6 @@
  * The secrets of a node: tokens, and certificates for clients and members. They come from files or from the
  * environment. A changed file is read again within a second. If its content is invalid, the present secrets stay in
  * use.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"

@@ -1,8 +1,4 @@
-/**
- * The tokens of clients, and what each of them permits.
- *
- * @since 0.1.0
- */
+/** The tokens of clients, and what each of them permits. */
 import * as Either from "effect/Either"
 import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"

@@ -1,8 +1,4 @@
-/**
- * `synod admin backup FILE` copies the whole store into a file.
- *
- * @since 0.1.0
- */
+/** `synod admin backup FILE` copies the whole store into a file. */
 import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"

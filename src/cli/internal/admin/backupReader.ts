@@ -1,8 +1,4 @@
-/**
- * Reads a backup, and checks all of it.
- *
- * @since 0.1.0
- */
+/** Reads a backup, and checks all of it. */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { createHash } from "node:crypto"

@@ -1,8 +1,6 @@
 /**
  * `synod admin check DIR` says whether a member could start from a data folder, and what the folder holds. It changes
  * nothing.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"

@@ -1,8 +1,4 @@
-/**
- * The actions of `synod admin` on a running cluster.
- *
- * @since 0.1.0
- */
+/** The actions of `synod admin` on a running cluster. */
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import type * as Api from "../../../contract/api.js"

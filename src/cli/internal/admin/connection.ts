@@ -1,8 +1,4 @@
-/**
- * How `synod admin` reaches the members of a cluster: their endpoints, the token and the certificates.
- *
- * @since 0.1.0
- */
+/** How `synod admin` reaches the members of a cluster: their endpoints, the token and the certificates. */
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import * as HttpApiClient from "@effect/platform/HttpApiClient"
 import * as HttpClient from "@effect/platform/HttpClient"

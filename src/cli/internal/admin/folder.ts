@@ -1,8 +1,4 @@
-/**
- * The data folder of a member of `synod node`.
- *
- * @since 0.1.0
- */
+/** The data folder of a member of `synod node`. */
 import * as Effect from "effect/Effect"
 import { existsSync } from "node:fs"
 import { join } from "node:path"

@@ -3,8 +3,6 @@
  *
  * The new cluster has a name of its own. Members of different clusters do not connect, and none opens the data of the
  * other, so the new one cannot join the old one by accident.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import { join } from "node:path"

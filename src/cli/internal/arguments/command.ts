@@ -1,8 +1,4 @@
-/**
- * A command of `synod`: what it takes, and what it does. Options and arguments may be in any order.
- *
- * @since 0.1.0
- */
+/** A command of `synod`: what it takes, and what it does. Options and arguments may be in any order. */
 import type * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import type { Described, Given, Input, Problem, Values } from "./inputs.js"

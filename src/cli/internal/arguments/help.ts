@@ -1,8 +1,6 @@
 /**
  * The help of the commands, in at most 80 columns: a list of the commands, and for each command its arguments and
  * options, one after the other.
- *
- * @since 0.1.0
  */
 import { version } from "../version.js"
 import type { Command } from "./command.js"

@@ -3,8 +3,6 @@
  *
  * An input is data for the help and a function that reads it. Loading a library for this took most of the time of a
  * short command. `wizard.ts` describes the same inputs to @effect/cli, for completions and questions.
- *
- * @since 0.1.0
  */
 import * as Either from "effect/Either"
 import * as Option from "effect/Option"

@@ -1,8 +1,4 @@
-/**
- * Suggestions for misspelt names.
- *
- * @since 0.1.0
- */
+/** Suggestions for misspelt names. */
 
 /** Returns the number of characters to insert, delete or replace, without regard to case. */
 const distance = (a: string, b: string): number => {

@@ -1,8 +1,4 @@
-/**
- * Options whose errors are one line with the name of the option and the given value.
- *
- * @since 0.1.0
- */
+/** Options whose errors are one line with the name of the option and the given value. */
 import * as Either from "effect/Either"
 import type { Input } from "./inputs.js"
 import { parse, refuse, text, withValue } from "./inputs.js"

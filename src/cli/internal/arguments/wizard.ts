@@ -1,8 +1,6 @@
 /**
  * `--completions` and `--wizard`: @effect/cli writes completions for a shell, and asks for each option of a command. It
  * is loaded only for these two.
- *
- * @since 0.1.0
  */
 import * as Args from "@effect/cli/Args"
 import * as Cli from "@effect/cli/Command"

@@ -2,8 +2,6 @@
  * Finds the code of a model that a check never reached, such as a branch of a claim or of a handler.
  *
  * V8 counts the blocks that it runs, from `begin` on. This makes a check slower.
- *
- * @since 0.1.0
  */
 import { readFileSync } from "node:fs"
 import type { Profiler } from "node:inspector"

@@ -1,8 +1,4 @@
-/**
- * The entry of a worker thread that checks its part of a model.
- *
- * @since 0.1.0
- */
+/** The entry of a worker thread that checks its part of a model. */
 import * as Effect from "effect/Effect"
 import { parentPort, workerData } from "node:worker_threads"
 import { start, startSystem } from "../../../lab/checker/Checker.js"

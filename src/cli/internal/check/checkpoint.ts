@@ -3,8 +3,6 @@
  *
  * It starts with a line that names the format. A length and a head follow, and then the typed arrays of the search, which
  * are most of the file. They are written one by one, without a copy in memory.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import type { FileHandle } from "node:fs/promises"

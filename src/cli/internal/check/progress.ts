@@ -1,8 +1,4 @@
-/**
- * The line that shows how far a check is, on a terminal.
- *
- * @since 0.1.0
- */
+/** The line that shows how far a check is, on a terminal. */
 import type { Progress } from "../../../lab/checker/Checker.js"
 import { status } from "../../Output.js"
 

@@ -1,8 +1,4 @@
-/**
- * The report of `synod check`: for people, and as a file of traces.
- *
- * @since 0.1.0
- */
+/** The report of `synod check`: for people, and as a file of traces. */
 import type { Coverage, Report } from "../../../lab/checker/Checker.js"
 import * as Format from "../../../lab/explorer/Format.js"
 import { toText } from "../../../lab/explorer/Text.js"

@@ -1,8 +1,4 @@
-/**
- * Runs the search of `synod check` in parts, between which signals are handled and the state is kept in a file.
- *
- * @since 0.1.0
- */
+/** Runs the search of `synod check` in parts, between which signals are handled and the state is kept in a file. */
 import * as Effect from "effect/Effect"
 import type { Limits, Report } from "../../../lab/checker/Checker.js"
 import { Refusal } from "../../../lab/checker/Checker.js"

@@ -1,8 +1,4 @@
-/**
- * A model that is being checked, whatever the type of its states.
- *
- * @since 0.1.0
- */
+/** A model that is being checked, whatever the type of its states. */
 import type { Exploration, Limits, Progress, Report, Settings } from "../../../lab/checker/Checker.js"
 import { start, startSystem } from "../../../lab/checker/Checker.js"
 import type { Checkpoint } from "../../../lab/checker/Checkpoint.js"

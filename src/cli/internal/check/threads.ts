@@ -1,8 +1,4 @@
-/**
- * Checks a model on several threads. Each thread builds the same model.
- *
- * @since 0.1.0
- */
+/** Checks a model on several threads. Each thread builds the same model. */
 import * as Effect from "effect/Effect"
 import { Worker } from "node:worker_threads"
 import type { Report, Settings } from "../../../lab/checker/Checker.js"

@@ -1,8 +1,4 @@
-/**
- * Random walks instead of a complete search: the options of `synod check --walks`, and their report.
- *
- * @since 0.1.0
- */
+/** Random walks instead of a complete search: the options of `synod check --walks`, and their report. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { Report } from "../../../lab/checker/Checker.js"

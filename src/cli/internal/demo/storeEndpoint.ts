@@ -1,8 +1,4 @@
-/**
- * A store as the clients of the workload use it. Every failure is an outcome.
- *
- * @since 0.1.0
- */
+/** A store as the clients of the workload use it. Every failure is an outcome. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type { KeyValueInput, Value } from "../../../lab/consistency/Specification.js"

@@ -1,8 +1,6 @@
 /**
  * The events of the demo: clients at work, a leader that crashes, and a node that is cut off and returns. All counts
  * were observed at the members.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"

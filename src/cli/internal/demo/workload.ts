@@ -5,8 +5,6 @@
  * 1, 2, 3 ... to its own key. The result is recorded as `ok`, `fail` or `info`. After `info` the client continues under
  * a new process id, and after `fail` or `info` at another node. The keys with one writer provide a second check without
  * a history: the last acknowledged value, or a later one, must be there at the end.
- *
- * @since 0.1.0
  */
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"

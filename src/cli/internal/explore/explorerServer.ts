@@ -1,8 +1,4 @@
-/**
- * The HTTP server of `synod explore`: a page for each state, at the path that names it.
- *
- * @since 0.1.0
- */
+/** The HTTP server of `synod explore`: a page for each state, at the path that names it. */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import type * as HttpApp from "@effect/platform/HttpApp"
 import * as HttpServer from "@effect/platform/HttpServer"

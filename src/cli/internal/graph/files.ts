@@ -1,8 +1,6 @@
 /**
  * Graph files: `.v`, `.e` and `.properties` of Graphalytics, and the other formats of `protocols/graph/Text`. An error
  * is one line that names the file and the line.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"

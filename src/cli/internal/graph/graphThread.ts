@@ -1,8 +1,4 @@
-/**
- * The entry of a thread that is one node of `synod graph`, until it is ended.
- *
- * @since 0.1.0
- */
+/** The entry of a thread that is one node of `synod graph`, until it is ended. */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { workerData } from "node:worker_threads"

@@ -1,8 +1,6 @@
 /**
  * The nodes of `synod graph`: in this thread with one network in memory, in their own threads, or with their own TCP
  * networks on loopback.
- *
- * @since 0.1.0
  */
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"

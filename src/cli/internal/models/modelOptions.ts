@@ -1,8 +1,6 @@
 /**
  * How the command line selects a model, by its name in the catalogue or by a file of the user, with its parameters and
  * a planted bug.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"

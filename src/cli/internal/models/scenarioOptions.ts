@@ -1,8 +1,6 @@
 /**
  * How the command line selects a scenario: by its name in the catalogue, or by a file of the user that exports a
  * `Scenario` or a model of nodes.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import type { Entry, Opened } from "../../../catalogue/scenarios/Catalog.js"

@@ -1,8 +1,6 @@
 /**
  * How the command line selects a protocol to verify: by its name in the catalogue, or by a file of the user. A model
  * without a property pack is checked against its own claims, under more and more of its faults.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import type { Vocabulary } from "../../../core/Protocol.js"

@@ -1,8 +1,6 @@
 /**
  * Shortens an index of this package, such as `synod/lab`, to the modules that a file of the user imports. esbuild would
  * otherwise read every module of the package, only to leave most of them out.
- *
- * @since 0.1.0
  */
 
 /**

@@ -2,8 +2,6 @@
  * What a module of the user offers to a command: models, scenarios, or protocols with a property pack.
  *
  * A value is recognised by its fields. So it can come from another copy of the package, or from plain JavaScript.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import type { Vocabulary } from "../../../core/Protocol.js"

@@ -4,8 +4,6 @@
  * esbuild joins the file with those that it imports by a relative path or an alias, and with what it uses of `synod`,
  * which is that of this command if the folder has none. Other packages are imported from where the file would find
  * them. The result is a text, so that other threads can run it too.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import type { BuildFailure, Message, OnResolveArgs, OnResolveResult, Plugin } from "esbuild"

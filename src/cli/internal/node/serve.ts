@@ -1,8 +1,4 @@
-/**
- * Runs a member with its HTTP server, from its start to the signal that stops it.
- *
- * @since 0.1.0
- */
+/** Runs a member with its HTTP server, from its start to the signal that stops it. */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"

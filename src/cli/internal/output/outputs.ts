@@ -4,8 +4,6 @@
  * The content is first written to a folder next to the file, and then takes the file's name. So a run that fails or is
  * stopped leaves the old file unchanged. `services/internal/sort/replaceFile.ts` describes what is kept of the old file. `-`
  * and `/dev/stdout` are standard output.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import { constants } from "node:fs"

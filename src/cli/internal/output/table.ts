@@ -1,8 +1,4 @@
-/**
- * Tables for people, in at most 80 columns.
- *
- * @since 0.1.0
- */
+/** Tables for people, in at most 80 columns. */
 import { oneLine } from "../../Output.js"
 
 const columns = 80

@@ -3,8 +3,6 @@
  * a thread that died, or an uncaught error.
  *
  * The command is interrupted, so that it removes its temporary files, and prints at most one line.
- *
- * @since 0.1.0
  */
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"

@@ -1,8 +1,6 @@
 /**
  * A thread that runs a node, connected to the others by a mesh of ports. It ends with the Scope. If it dies earlier,
  * the command ends.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"

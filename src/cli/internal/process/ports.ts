@@ -1,8 +1,4 @@
-/**
- * Free ports on loopback. Another process may take one before it is used, so callers must be ready to try again.
- *
- * @since 0.1.0
- */
+/** Free ports on loopback. Another process may take one before it is used, so callers must be ready to try again. */
 import * as Effect from "effect/Effect"
 import * as Net from "node:net"
 

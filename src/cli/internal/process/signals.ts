@@ -1,8 +1,4 @@
-/**
- * Signals that ask a process to stop.
- *
- * @since 0.1.0
- */
+/** Signals that ask a process to stop. */
 import * as Effect from "effect/Effect"
 import process from "node:process"
 

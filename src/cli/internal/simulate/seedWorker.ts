@@ -1,8 +1,4 @@
-/**
- * The entry of a worker thread that runs chunks of seeds on request.
- *
- * @since 0.1.0
- */
+/** The entry of a worker thread that runs chunks of seeds on request. */
 import * as Effect from "effect/Effect"
 import { parentPort, workerData } from "node:worker_threads"
 import { scenariosAgain } from "../models/scenarioOptions.js"

@@ -2,8 +2,6 @@
  * Runs a range of simulation seeds on one or several threads. The result does not depend on their number, because seeds
  * are combined in order. Threads take chunks of seeds, and none runs far ahead of the others, so memory does not grow
  * with the range. A stopped run ends with the chunks that were started.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import { setFlagsFromString } from "node:v8"

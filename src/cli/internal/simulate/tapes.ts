@@ -1,8 +1,4 @@
-/**
- * Recorded runs as files. An invalid tape is refused with one line that names the file and the place.
- *
- * @since 0.1.0
- */
+/** Recorded runs as files. An invalid tape is refused with one line that names the file and the place. */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Catalog from "../../../catalogue/scenarios/Catalog.js"

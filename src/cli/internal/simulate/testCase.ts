@@ -1,8 +1,4 @@
-/**
- * Writes a recorded failure as a complete vitest test in one file.
- *
- * @since 0.1.0
- */
+/** Writes a recorded failure as a complete vitest test in one file. */
 import * as Recording from "../../../lab/simulation/Recording.js"
 
 /** What the test asserts: that the property still fails on exactly this run, or that it now holds on it. */

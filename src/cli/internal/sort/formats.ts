@@ -1,8 +1,6 @@
 /**
  * The input formats of `synod sort`: packed elements, text with a number in each line, and `.npy`. Each becomes a file
  * of elements that the nodes sort, and is converted back.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"

@@ -1,8 +1,4 @@
-/**
- * The nodes of `synod sort`: in this thread, in their own threads, or over TCP on loopback.
- *
- * @since 0.1.0
- */
+/** The nodes of `synod sort`: in this thread, in their own threads, or over TCP on loopback. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"

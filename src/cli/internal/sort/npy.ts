@@ -3,8 +3,6 @@
  * text.
  *
  * Source: numpy.lib.format.
- *
- * @since 0.1.0
  */
 
 /** The description of the array in a file. `bytes` is the length of the header, which the elements follow. */

@@ -1,8 +1,6 @@
 /**
  * Text with a number in each line, as records that sort like the numbers: a key of 8 bytes, then the original text of
  * the number.
- *
- * @since 0.1.0
  */
 
 /** The type of the numbers. */

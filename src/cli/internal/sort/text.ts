@@ -1,8 +1,6 @@
 /**
  * The text files of `synod sort`. Lines become records, and sorted records become lines again, with the encoding and
  * the line ends of the file.
- *
- * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"

@@ -1,8 +1,4 @@
-/**
- * The error for a check that cannot be made because of the model or the options.
- *
- * @since 0.1.0
- */
+/** The error for a check that cannot be made because of the model or the options. */
 
 /**
  * A check cannot be made. `place` names the part of the model or the option that causes it. `reason` is one of:
@@ -13,7 +9,6 @@
  * - `unsupported`: this combination of options and properties cannot be run.
  * - `limit`: a limit is not valid, or the model exceeds what the checker supports.
  *
- * @since 0.1.0
  * @category errors
  */
 export class Refusal extends Error {

@@ -31,7 +31,6 @@ import { codecs } from "./codec.js"
 /**
  * The graph has no vertex with this name.
  *
- * @since 0.1.0
  * @category errors
  */
 export class UnknownVertex extends Data.TaggedError("UnknownVertex")<{ readonly vertex: number }> {
@@ -43,7 +42,6 @@ export class UnknownVertex extends Data.TaggedError("UnknownVertex")<{ readonly 
 /**
  * This node has no vertex program with this name.
  *
- * @since 0.1.0
  * @category errors
  */
 export class UnknownProgram extends Data.TaggedError("UnknownProgram")<{ readonly program: string }> {
@@ -55,7 +53,6 @@ export class UnknownProgram extends Data.TaggedError("UnknownProgram")<{ readonl
 /**
  * No round ended for `millis` milliseconds, and these nodes had not answered. The job has ended at all nodes.
  *
- * @since 0.1.0
  * @category errors
  */
 export class NodesSilent extends Data.TaggedError("NodesSilent")<{

@@ -1,8 +1,4 @@
-/**
- * The report of a check: its verdicts, traces, counts and coverage.
- *
- * @since 0.1.0
- */
+/** The report of a check: its verdicts, traces, counts and coverage. */
 import type { Property } from "../../../model/Property.js"
 import type { Coverage } from "./coverage.js"
 import type { End as SearchEnd } from "./SearchOptions.js"
@@ -17,7 +13,6 @@ import type { End as SearchEnd } from "./SearchOptions.js"
  * - `failed`: a function of the model threw.
  * - `walks`: all requested random walks are done.
  *
- * @since 0.1.0
  * @category models
  */
 export type End = SearchEnd | "walks"
@@ -25,7 +20,6 @@ export type End = SearchEnd | "walks"
 /**
  * One step of a trace: the event and the state after it. The initial state has no event.
  *
- * @since 0.1.0
  * @category models
  */
 export interface Step<S> {
@@ -36,7 +30,6 @@ export interface Step<S> {
 /**
  * The verdict on a property. `unknown` means that the check ended before the property was decided.
  *
- * @since 0.1.0
  * @category models
  */
 export interface Verdict<S> {
@@ -58,7 +51,6 @@ export interface Verdict<S> {
  * A function of the model threw: an action, a handler, a history hook or a boundary. The model is then wrong, whatever
  * the verdicts on its properties are.
  *
- * @since 0.1.0
  * @category models
  */
 export interface Failure<S> {
@@ -72,7 +64,6 @@ export interface Failure<S> {
 /**
  * The result of a check.
  *
- * @since 0.1.0
  * @category models
  */
 export interface Report<S> {
