@@ -115,7 +115,7 @@ export const checkHistory = Command.make("check-history", summary, options, (giv
       else {
         printLine(
           `${file}: ${report.verdict}${
-            inWords(result)
+            sentenceOf(result)
           }, ${report.operations} ${result.over}, ${report.cpuMillis} ms of CPU${note === undefined ? "" : `: ${note}`}`
         )
       }
@@ -156,7 +156,7 @@ const evidence = (result: FileResult): object => {
   return { longestPrefix: result.longestPrefix, ...(result.core === undefined ? {} : { core: result.core }) }
 }
 
-const inWords = (result: FileResult): string => {
+const sentenceOf = (result: FileResult): string => {
   if (result.verdict === "consistent") return ""
   if (result.verdict === "unknown") return ` (${result.reason})`
   if (!("violation" in result)) {

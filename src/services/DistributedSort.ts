@@ -32,26 +32,27 @@ import * as Data from "effect/Data"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Random from "effect/Random"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as os from "node:os"
+import * as path from "node:path"
+import process from "node:process"
 import * as ActorSystem from "../actor/ActorSystem.js"
 import * as NodeId from "../core/NodeId.js"
 import { configured } from "../network/internal/config.js"
 import type { Network } from "../network/Network.js"
 import * as ProtocolNode from "../node/ProtocolNode.js"
-import type { KindName, RecordName } from "../protocols/sort/Kinds.js"
 import * as Kinds from "../protocols/sort/Kinds.js"
+import type { KindName, RecordName } from "../protocols/sort/Kinds.js"
 import * as Sort from "../protocols/sort/Sort.js"
-import type { Plain } from "../protocols/sort/Splitters.js"
-import { ascending } from "../protocols/sort/Splitters.js"
+import { ascending, type Plain } from "../protocols/sort/Splitters.js"
 import type { Algorithm, Words } from "../protocols/sort/Words.js"
 import * as Storage from "../storage/Storage.js"
 import type { DatasetError, Datasets } from "./Datasets.js"
 import { codecs, Details } from "./internal/sort/codec.js"
-import { streamed } from "./internal/sort/stream.js"
-import * as Duties from "./internal/sort/tasks.js"
+import * as Tasks from "./internal/sort/tasks.js"
 import type { StartError } from "./ReplicatedStateMachine.js"
 
 /**
@@ -301,7 +302,7 @@ const make = (
       node: undefined,
       onProgress: undefined
     }
-    const onEvent = yield* Duties.make({
+    const onEvent = yield* Tasks.make({
       node,
       datasets,
       folder,
@@ -365,7 +366,7 @@ const sortInto = (
     }
     const own = algorithm === "merge" ? bytes : bytes / nodes
     const isExternal = own * copies > memory || own > largestHeld
-    if (isExternal && Duties.runBytes(memory) < fewestInRun * width) {
+    if (isExternal && Tasks.runBytes(memory) < fewestInRun * width) {
       return yield* fail(`${memory} bytes of memory are too few for ${bytes} bytes on ${nodes} nodes`)
     }
     const details = Schema.encodeSync(Details)({ isExternal, kind, input, output: written, length: bytes / width })
@@ -377,3 +378,31 @@ const sortInto = (
     yield* datasets.rename(written, output)
     return { elements: bytes / width, attempts: reply.attempts, counts: reply.counts }
   })
+
+/** The size of the chunks of the sorted stream. */
+const pieceBytes = 1024 * 1024
+
+/** Sorts a stream by way of a dataset, which is removed in the end. */
+const streamed = <E, R>(
+  datasets: Datasets,
+  folder: string,
+  run: DistributedSortService["run"],
+  kind: Job["kind"],
+  input: Stream.Stream<Uint8Array, E, R>
+): Stream.Stream<Uint8Array, E | SortFailed | DatasetError, R> =>
+  Stream.unwrapScoped(Effect.gen(function*() {
+    // other programs use the folder too, and may have a node with the same name
+    const unique = (yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER)).toString(36)
+    const name = path.join(folder, `synod-stream-${process.pid}-${unique}`)
+    yield* Effect.addFinalizer(() => datasets.remove(name))
+    const size = yield* Stream.runFoldEffect(input, 0, (at, chunk) =>
+      datasets.allocate(name, at + chunk.length).pipe(
+        Effect.zipRight(datasets.write(name, at, chunk)),
+        Effect.as(at + chunk.length)
+      ))
+    yield* datasets.allocate(name, size)
+    yield* run({ kind, input: name, output: name })
+    return Stream.range(0, Math.ceil(size / pieceBytes) - 1).pipe(
+      Stream.mapEffect((i) => datasets.read(name, i * pieceBytes, Math.min(pieceBytes, size - i * pieceBytes)))
+    )
+  }))

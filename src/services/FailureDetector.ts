@@ -31,56 +31,17 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
-import type * as NodeId from "../core/NodeId.js"
 import { configured } from "../network/internal/config.js"
 import type { Network } from "../network/Network.js"
-import type { Event, Opinion } from "../protocols/failure-detector/Detector.js"
 import * as Heartbeat from "../protocols/failure-detector/Heartbeat.js"
 import * as Patience from "../protocols/failure-detector/Patience.js"
 import * as Swim from "../protocols/failure-detector/Swim.js"
 import { heartbeatCodecs, swimCodecs } from "./internal/detector/codec.js"
 import { decide, detect } from "./internal/detector/node.js"
+import type { FailureDetectorService, Options, TimeoutOptions } from "./internal/detector/types.js"
 import type { StartError } from "./ReplicatedStateMachine.js"
 
-/**
- * The nodes that this node watches, including itself, and those among them that it suspects.
- *
- * @since 0.1.0
- * @category models
- */
-export interface View {
-  readonly nodes: ReadonlyArray<NodeId.NodeId>
-  readonly suspected: ReadonlySet<NodeId.NodeId>
-}
-
-/**
- * The failure detector of this node.
- *
- * @since 0.1.0
- * @category models
- */
-export interface FailureDetectorService {
-  readonly algorithm: string
-  readonly node: NodeId.NodeId
-  readonly view: Effect.Effect<View>
-  /** The present view, and each new one. A slow consumer misses some of them. */
-  readonly views: Stream.Stream<View>
-  readonly suspected: Effect.Effect<ReadonlySet<NodeId.NodeId>>
-  /** Returns the opinion about a node. It is `unknown` for this node itself, and for nodes that are not watched. */
-  readonly opinion: (node: NodeId.NodeId) => Effect.Effect<Opinion>
-  /**
-   * Starts with a `Suspect` for each suspected node, and continues with the changes. `Suspect` and `Trust` of a node
-   * alternate while it is watched. After a restart of the detector, all nodes are trusted until they are silent again.
-   */
-  readonly changes: Stream.Stream<Event>
-  /**
-   * Watches another node. The detector of that node must also watch this one, because a detector sends messages only to
-   * watched nodes.
-   */
-  readonly watch: (node: NodeId.NodeId) => Effect.Effect<void>
-  /** Stops watching a node that has left permanently. */
-  readonly forget: (node: NodeId.NodeId) => Effect.Effect<void>
-}
+export type { FailureDetectorService, Options, TimeoutOptions, View } from "./internal/detector/types.js"
 
 /**
  * A detector of any class.
@@ -99,34 +60,6 @@ export class FailureDetector extends Context.Tag("synod/FailureDetector")<Failur
 export class EventuallyPerfect
   extends Context.Tag("synod/FailureDetector/EventuallyPerfect")<EventuallyPerfect, FailureDetectorService>()
 {}
-
-/**
- * The options of all detectors. All nodes should have the same ones, except for `node` and `seed`.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Options {
-  readonly node: string
-  /** The nodes that are watched from the start, including this one. */
-  readonly nodes: ReadonlyArray<string>
-  /** The time between two heartbeats, or between two probes of SWIM. Defaults to 1 second. */
-  readonly interval?: Duration.DurationInput | undefined
-  /** The seed of random choices. Defaults to a seed from Effect's Random. */
-  readonly seed?: number | undefined
-}
-
-/**
- * @since 0.1.0
- * @category models
- */
-export interface TimeoutOptions extends Options {
-  /**
-   * How long a node may be silent before it is suspected. Defaults to 1.9 intervals. During the last 0.3 intervals, the
-   * detector asks this node and three others.
-   */
-  readonly timeout?: Duration.DurationInput | undefined
-}
 
 /**
  * A detector with a fixed timeout. It is complete, and makes no mistakes if the messages arrive within the timeout.

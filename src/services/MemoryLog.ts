@@ -14,7 +14,7 @@ import * as Stream from "effect/Stream"
 import * as Choice from "../core/Choice.js"
 import { campaign } from "./internal/shared-log/lease.js"
 import { Ledger } from "./internal/shared-log/memory.js"
-import type { Limits, Log, SharedLogService } from "./SharedLog.js"
+import type { Limits, Log, SharedLogService } from "./internal/shared-log/types.js"
 import { LogOutcomeUnknown, LogUnavailable } from "./SharedLogError.js"
 
 /**

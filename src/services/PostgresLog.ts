@@ -43,7 +43,7 @@ import { Runner } from "../postgres/runner.js"
 import { sessionsOf } from "../postgres/sessions.js"
 import { engine, failure } from "./internal/shared-log/postgres/errors.js"
 import { open } from "./internal/shared-log/postgres/log.js"
-import * as News from "./internal/shared-log/postgres/notifications.js"
+import * as Notifications from "./internal/shared-log/postgres/notifications.js"
 import { idOf, statementsOf } from "./internal/shared-log/postgres/statements.js"
 import type { Tables } from "./internal/shared-log/postgres/tables.js"
 import { prepare, tablesOf } from "./internal/shared-log/postgres/tables.js"
@@ -104,7 +104,10 @@ export const layer = (options: Options = {}): Layer.Layer<SharedLog, LogError, P
       if (Either.isLeft(found)) yield* Effect.logWarning(`shared log: ${sharing(found.left)}`)
       const driver = Either.getOrUndefined(found)
       const runner = new Runner(yield* sessionsOf(client, driver), timeoutMillis)
-      const news = yield* News.make({ run: runner.run, listen: listenerOf(client, driver) }, `synod ${idOf(schema)}`)
+      const news = yield* Notifications.make(
+        { run: runner.run, listen: listenerOf(client, driver) },
+        `synod ${idOf(schema)}`
+      )
       const database = { runner, statements: statementsOf(tables), news, leaseMillis }
       return { engine, open: (name) => open(database, name) }
     })

@@ -3,37 +3,14 @@
  *
  * @since 0.1.0
  */
-import type * as Schema from "effect/Schema"
-import type { Codec } from "../network/Codec.js"
-import { fromSchema } from "../network/Codec.js"
-import type { Disk } from "./internal/replica/disk/host.js"
-import type { Step, Untyped } from "./internal/replica/upgrade/stages.js"
+import { type Codec, fromSchema } from "../network/Codec.js"
+import type { Later, Machine, Step, Untyped } from "./internal/replica/machine.js"
+import type { Shape } from "./internal/replica/shape.js"
 import { assertSound } from "./internal/replica/upgrade/stages.js"
 
-/**
- * The type of values, as a Schema or as a codec that was written by hand.
- *
- * @since 0.1.0
- * @category models
- */
-export type Shape<A, I> = Schema.Schema<A, I> | Codec<A>
+export type { Later, Machine } from "./internal/replica/machine.js"
 
-/**
- * The commands and states that the first release of Synod cannot read. Only for codecs that were written by hand, which
- * nodes cannot compare as they compare Schemas.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Later<in S, in C> {
-  /**
-   * Returns true if the first release cannot read the command. Such a command is refused with `Unsupported` while a
-   * member runs that release.
-   */
-  readonly command: (state: S, command: C) => boolean
-  /** Returns why the first release refuses the state, or `undefined` if it can read it. */
-  readonly state: (state: S) => string | undefined
-}
+export type { Shape } from "./internal/replica/shape.js"
 
 /**
  * Converts the data of an earlier machine, for a change that Schemas cannot express. The replicas are that machine
@@ -156,46 +133,6 @@ export interface Definition<S, C, R, SI, CI, RI, S0 = never, C0 = never, R0 = ne
    */
   readonly isGrowthVague?: boolean | undefined
   readonly later?: Later<NoInfer<S>, NoInfer<C>> | undefined
-}
-
-/**
- * A definition with its codecs and its name, which is the name of its channel on the network.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Machine<S, C, R> {
-  readonly name: string
-  readonly initial: S
-  /** @internal */
-  readonly isInitialFixed?: boolean | undefined
-  /** Defaults to 1. */
-  readonly version?: number | undefined
-  /** @internal */
-  readonly migration?: Step | undefined
-  /** `version` defaults to the latest one. */
-  readonly apply: (state: S, command: C, version?: number, revision?: number) => readonly [S, R]
-  readonly applyAll?:
-    | ((
-      state: S,
-      commands: ReadonlyArray<C>,
-      version?: number,
-      revision?: number,
-      series?: object
-    ) => readonly [S, ReadonlyArray<R>])
-    | undefined
-  readonly growth?: ((state: S, command: C) => number) | undefined
-  readonly isGrowthVague?: boolean | undefined
-  readonly later?: Later<S, C> | undefined
-  readonly command: Codec<C>
-  readonly result: Codec<R>
-  readonly state: Codec<S>
-  /**
-   * Set if the state is on disk (`DiskState`).
-   *
-   * @internal
-   */
-  readonly disk?: Disk<S> | undefined
 }
 
 /**

@@ -282,14 +282,17 @@ describe("the end of the service", () => {
     "law: waiting clients learn that it is closed (%j)",
     (fairness) =>
       going(Effect.gen(function*() {
-        const life = yield* Scope.make()
-        const locks = Context.get(yield* Layer.buildWithScope(DistributedLock.layerMemory, life), DistributedLock)
-        yield* Scope.extend(locks.acquire("x", { owner: "holder" }), life)
+        const lockSession = yield* Scope.make()
+        const locks = Context.get(
+          yield* Layer.buildWithScope(DistributedLock.layerMemory, lockSession),
+          DistributedLock
+        )
+        yield* Scope.extend(locks.acquire("x", { owner: "holder" }), lockSession)
         const waiter = yield* Effect.fork(
           Effect.flip(locks.withLock("x", { fairness, owner: "waiter" })(() => Effect.void))
         )
         yield* queued(locks, "x", 1)
-        yield* Scope.close(life, Exit.void)
+        yield* Scope.close(lockSession, Exit.void)
         expect(yield* Fiber.join(waiter)).toMatchObject({ _tag: "LockUnavailable", reason: "Closed" })
       }))
   )

@@ -2,7 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import * as Exit from "effect/Exit"
 import { LockClient } from "../../../src/services/internal/lock/client.js"
-import type { Life, Port } from "../../../src/services/internal/lock/session.js"
+import type { LockSession, Port } from "../../../src/services/internal/lock/session.js"
 
 /** Opens a session with a lease of two seconds, on a log whose answers take these times. */
 const opened = (...delays: ReadonlyArray<number>) => {
@@ -13,9 +13,9 @@ const opened = (...delays: ReadonlyArray<number>) => {
       onDone(Exit.succeed({ answer: { _tag: "Opened", session: sessions }, woken: [] }))
     }
   } as unknown as Port["machine"]
-  const lives: Array<Life> = []
+  const lives: Array<LockSession> = []
   new LockClient({ machine, now: () => now, later: () => {}, handOver: () => false }, "a", 2_000)
-    .open((life) => lives.push(life as Life))
+    .open((lockSession) => lives.push(lockSession as LockSession))
   return lives.map(({ id, left }) => ({ id, left }))
 }
 

@@ -9,7 +9,7 @@ import type { Command, State } from "synod/protocols/lock/index"
 import { apply, exclusive, initial, shared, successorOf, tokenOf } from "synod/protocols/lock/index"
 import { OutcomeUnknown } from "synod/services/ReplicatedStateMachine"
 import type { Port, Request } from "../../../src/services/internal/lock/session.js"
-import { Life } from "../../../src/services/internal/lock/session.js"
+import { LockSession } from "../../../src/services/internal/lock/session.js"
 
 const sessions = 3
 
@@ -54,7 +54,7 @@ const run = (seed: number) => {
   }
   const lives = Array.from({ length: sessions }, (_, i) => {
     commit({ _tag: "Open", node: `n${i}`, lease: 1 })
-    return new Life(i + 1, port, Infinity)
+    return new LockSession(i + 1, port, Infinity)
   })
 
   /** The holders by name, with their requests. */
@@ -84,7 +84,7 @@ const run = (seed: number) => {
       newest.set(grant.name, { token, who })
     }
   }
-  const leave = (life: Life, who: string, request: Request) => {
+  const leave = (lockSession: LockSession, who: string, request: Request) => {
     for (const name of request.wish.names) {
       const all = inside.get(name)
       const own = all?.get(who)
@@ -92,25 +92,25 @@ const run = (seed: number) => {
       if (own?.size === 0) all?.delete(who)
     }
     wanted.get(who)?.delete(request)
-    life.release(request, () => {})
+    lockSession.release(request, () => {})
   }
   const use = () => {
     const session = below(sessions)
-    const life = lives[session]!
+    const lockSession = lives[session]!
     const holder = ["a", "b"][below(2)]!
     const who = `${session + 1} ${holder}`
     const names = below(6) === 0 ? ["x", "y"] : [["x", "y"][below(4) === 0 ? 1 : 0]!]
     const mode = below(6) === 0 ? shared : exclusive
-    const request = life.acquire({ holder, names, mode, isTry: below(8) === 0, maxHolds: 9 })
+    const request = lockSession.acquire({ holder, names, mode, isTry: below(8) === 0, maxHolds: 9 })
     const own = wanted.get(who) ?? new Set()
     wanted.set(who, own.add(request))
     if (own.size > 1) { for (const one of own) accompanied.add(one) }
     request.listen(() => {
       enter(who, request)
-      if (request.outcome?._tag === "Granted") underWay.push(() => leave(life, who, request))
+      if (request.outcome?._tag === "Granted") underWay.push(() => leave(lockSession, who, request))
       else own.delete(request)
     })
-    if (below(4) === 0) underWay.push(() => life.cancel(request))
+    if (below(4) === 0) underWay.push(() => lockSession.cancel(request))
   }
   for (let step = 0; step < 300; step++) {
     if (underWay.length === 0 || (step < 200 && below(4) === 0)) use()

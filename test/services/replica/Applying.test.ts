@@ -9,11 +9,11 @@ import { defaults } from "synod/protocols/replication/Limits"
 import { begin } from "synod/protocols/replication/Snapshots"
 import type { SnapshotDue } from "synod/protocols/replication/Types"
 import { definition } from "synod/services/internal/key-value/machine"
-import { Batch, commandsOf, Results, Thrown } from "synod/services/internal/replica/batch"
 import type { Marked } from "synod/services/internal/replica/batchMachine"
 import { batched, imageCodec } from "synod/services/internal/replica/batchMachine"
 import { controlBatch } from "synod/services/internal/replica/controlEntries"
 import * as StateMachine from "synod/services/StateMachine"
+import { Batch, commandsOf, Results, Thrown } from "../../../src/services/internal/replica/batch.js"
 import { MemoryPages } from "../../codec/memoryPages.js"
 
 const machine = StateMachine.machine("store", definition)

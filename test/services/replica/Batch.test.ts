@@ -6,9 +6,15 @@ import * as Codec from "synod/network/Codec"
 import { Reader, Writer } from "synod/network/Codec"
 import type { Command } from "synod/protocols/key-value/KeyValue"
 import { apply, applyAll, initial } from "synod/protocols/key-value/KeyValue"
-import { Batch, batchCodec, commandsOf, maxBatchCommands, Thrown } from "synod/services/internal/replica/batch"
 import { batched } from "synod/services/internal/replica/batchMachine"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
+import {
+  Batch,
+  batchCodec,
+  commandsOf,
+  maxBatchCommands,
+  Thrown
+} from "../../../src/services/internal/replica/batch.js"
 
 const key = FastCheck.constantFrom("a", "b", "c", "d")
 const value = FastCheck.constantFrom("1", "2")

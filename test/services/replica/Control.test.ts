@@ -2,10 +2,10 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
 import { decodeSync, encodeSync, fromSchema } from "synod/network/Codec"
-import { Batch, batchCodec, commandsOf } from "synod/services/internal/replica/batch"
 import { batched, Marked } from "synod/services/internal/replica/batchMachine"
 import { controlBatch, controlOf } from "synod/services/internal/replica/controlEntries"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
+import { Batch, batchCodec, commandsOf } from "../../../src/services/internal/replica/batch.js"
 
 const command = fromSchema(Schema.Int)
 const codec = batchCodec(command)

@@ -14,7 +14,7 @@ import * as KeyValue from "synod/services/KeyValue"
 import * as Raft from "synod/services/Raft"
 import type { Status } from "synod/services/ReplicatedStateMachine"
 import * as Storage from "synod/storage/Storage"
-import { Logbook } from "../../../src/services/internal/replica/status/logMessages.js"
+import { StatusLog } from "../../../src/services/internal/replica/status/logMessages.js"
 import { going } from "../support.js"
 
 /** Members that are started by name, and the lines that they log. */
@@ -60,10 +60,10 @@ const written = (statuses: ReadonlyArray<Pick<Status, "members" | "role">>): Eff
       incarnation: 1,
       ...statuses[second - 1]!
     })
-    const logbook = new Logbook(yield* Effect.runtime<never>(), { node: d, machine: "m" }, status, () => second, 1)
+    const statusLog = new StatusLog(yield* Effect.runtime<never>(), { node: d, machine: "m" }, status, () => second, 1)
     for (const _ of statuses) {
       second++
-      logbook.see(status())
+      statusLog.see(status())
     }
     return lines
   }).pipe(Effect.provide(Logger.add(logger)))

@@ -4,7 +4,7 @@ import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Logger from "effect/Logger"
 import * as TestClock from "effect/TestClock"
-import * as News from "synod/services/internal/shared-log/postgres/notifications"
+import * as Notifications from "synod/services/internal/shared-log/postgres/notifications"
 
 it.scoped("a client that cannot listen warns once, and tries again", () =>
   Effect.gen(function*() {
@@ -12,7 +12,7 @@ it.scoped("a client that cannot listen warns once, and tries again", () =>
     const listen = () => Effect.suspend(() => new SqlError({ cause: new Error(`refusal ${++attempts}`) }))
     const lines: Array<string> = []
     const logger = Logger.make(({ logLevel, message }) => lines.push(`${logLevel.label} ${String(message)}`))
-    yield* Effect.provide(News.make({ listen, run: () => Effect.succeed([]) }, "news"), Logger.add(logger))
+    yield* Effect.provide(Notifications.make({ listen, run: () => Effect.succeed([]) }, "news"), Logger.add(logger))
     yield* TestClock.adjust("10 seconds")
     expect(attempts).toBeGreaterThan(3)
     expect(lines).toEqual([expect.stringMatching(/^WARN shared log: no notifications from PostgreSQL \(refusal 1\)/)])

@@ -10,8 +10,8 @@ import { isNodeId } from "../../../core/NodeId.js"
 import { isStandardInput } from "../../../input/files.js"
 import { reasonOf } from "../../../input/systemErrors.js"
 import { checkCluster } from "../../../server/config.js"
-import type { Founding } from "../../../services/internal/key-value/bootstrap.js"
-import { foundStore } from "../../../services/internal/key-value/bootstrap.js"
+import type { Bootstrap } from "../../../services/internal/key-value/bootstrap.js"
+import { bootstrapStore } from "../../../services/internal/key-value/bootstrap.js"
 import { nodeFileSystem, removeAll, removeEmpty, syncDirectory } from "../../../storage/internal/FileSystem.js"
 import * as Storage from "../../../storage/Storage.js"
 import type { StorageError } from "../../../storage/StorageError.js"
@@ -21,7 +21,7 @@ import { stopSignal } from "../process/signals.js"
 import { ignored, readBackup } from "./backupReader.js"
 import { journal, unfinished } from "./folder.js"
 
-interface Options extends Founding {
+interface Options extends Bootstrap {
   readonly data: string
   readonly json: boolean
 }
@@ -44,7 +44,7 @@ export const restore = (file: string, options: Options): Effect.Effect<void, Bad
           "their members cannot meet"
       )
     }
-    yield* fillFolder(data, foundStore(options, (sink) => readBackup(file, sink)))
+    yield* fillFolder(data, bootstrapStore(options, (sink) => readBackup(file, sink)))
     const { keys, revision } = head
     if (json) return printJson({ data, node, cluster, nodes, keys, revision })
     printLine(`${data}: ${keys} keys at revision ${revision}, for ${node} of the new cluster ${cluster}`)

@@ -11,7 +11,7 @@
 /** For smaller arrays, new memory is as fast. */
 const fewest = 65_536
 
-export class Rooms {
+export class BufferPool {
   private free: Array<ArrayBufferLike> = []
   private held = 0
 

@@ -24,32 +24,32 @@ import type { Refusal } from "../../../protocols/two-phase-commit/Types.js"
 import type { Outcome, Participant, RunOptions } from "../../AtomicCommit.js"
 import { Aborted, InDoubt, Transient, VoteNo } from "../../AtomicCommit.js"
 import type { Limit } from "../replica/limits.js"
-import { roomOf } from "../replica/limits.js"
+import { contentLimitOf } from "../replica/limits.js"
 import type { Part } from "./codec.js"
 import { readOptional, readPart, readRefusal, readTx, writeOptional, writePart, writeRefusal } from "./codec.js"
 import type { CommitNode } from "./node.js"
-import type { Fate } from "./outcome.js"
+import type { Completion } from "./outcome.js"
 import { committed } from "./outcome.js"
 import type { Participants } from "./participants.js"
 import { declare } from "./payloads.js"
 
-const lost = (participant: Participant<unknown>, tx: TxId): Fate =>
+const lost = (participant: Participant<unknown>, tx: TxId): Completion =>
   participant.outcome === undefined
     ? Effect.fail(new InDoubt({ tx }))
     : participant.outcome(tx).pipe(
       Effect.mapError(() => new InDoubt({ tx })),
-      Effect.flatMap((decision): Fate =>
+      Effect.flatMap((decision): Completion =>
         decision === "commit" ? committed(tx) : Effect.succeed(new Aborted({ tx, reason: "VotedNo" }))
       )
     )
 
 /** A transaction at this node. */
-export const onePhase = (participant: Participant<unknown>, node: NodeId, tx: TxId, payload: unknown): Fate =>
+export const onePhase = (participant: Participant<unknown>, node: NodeId, tx: TxId, payload: unknown): Completion =>
   Effect.suspend(() => participant.commitOnePhase!(tx, payload)).pipe(
     Effect.catchAllDefect((cause) => Effect.fail(new Transient({ reason: "it threw", cause }))),
     Effect.matchEffect({
       onSuccess: () => committed(tx),
-      onFailure: (error): Fate => {
+      onFailure: (error): Completion => {
         if (error._tag === "Transient") return lost(participant, tx)
         const reason = error.deadlock === true ? "Deadlock" : "VotedNo"
         const culprit = { node, participant: participant.id, detail: error.reason }
@@ -60,8 +60,8 @@ export const onePhase = (participant: Participant<unknown>, node: NodeId, tx: Tx
   )
 
 /** A transaction at this node for another one. */
-const given = (participants: Participants, node: NodeId, tx: TxId, part: Part): Fate => {
-  const refused = (detail: string): Fate =>
+const given = (participants: Participants, node: NodeId, tx: TxId, part: Part): Completion => {
+  const refused = (detail: string): Completion =>
     Effect.succeed(new Aborted({ tx, reason: "VotedNo", culprit: { node, participant: part.participant, detail } }))
   return Effect.suspend(() => {
     const given = participants.given(part)
@@ -131,7 +131,7 @@ export interface Elsewhere {
   readonly declared: (node: NodeId) => string | undefined
   /** The work that a message can carry to the participants of a node. */
   readonly largestWork: Limit
-  readonly run: (node: NodeId, tx: TxId, part: Part, options: RunOptions) => Fate
+  readonly run: (node: NodeId, tx: TxId, part: Part, options: RunOptions) => Completion
 }
 
 /** The number of answers that a node remembers. */
@@ -148,10 +148,10 @@ export const join = (
     /** `undefined` means that it is in progress. */
     const answers = new Map<TxId, Result | undefined>()
 
-    const answer = (to: NodeId, tx: TxId, fate: Fate): void => {
+    const answer = (to: NodeId, tx: TxId, completion: Completion): void => {
       if (answers.size >= maxAnswers) answers.delete(answers.keys().next().value!)
       answers.set(tx, undefined)
-      const told = Effect.match(fate, { onFailure: () => undefined, onSuccess: resultOf })
+      const told = Effect.match(completion, { onFailure: () => undefined, onSuccess: resultOf })
       fork(Effect.map(told, (result) => {
         if (result === undefined) answers.delete(tx)
         else answers.set(tx, result)
@@ -185,7 +185,7 @@ export const join = (
     return {
       isReachable: endpoint.reachable,
       declared: (node) => endpoint.peer?.(node)?.declaration,
-      largestWork: roomOf(network),
+      largestWork: contentLimitOf(network),
       run: (node, tx, part, { prepareTimeout = voteTimeout }) =>
         Effect.gen(function*() {
           const said = yield* Deferred.make<Result | undefined>()

@@ -14,7 +14,7 @@ import type { CommitNode, Missed } from "./node.js"
 import { ask, pause } from "./node.js"
 
 /** How a transaction ends for its caller. */
-export type Fate = Effect.Effect<Outcome, InDoubt | CoordinatorUnavailable>
+export type Completion = Effect.Effect<Outcome, InDoubt | CoordinatorUnavailable>
 
 /** The transaction is committed now. */
 export const committed = (tx: TxId): Effect.Effect<Outcome> =>
@@ -24,12 +24,12 @@ export const committed = (tx: TxId): Effect.Effect<Outcome> =>
  * Returns how a transaction ends, from the reply to its `Begin`. `undefined` means that the epoch of the id had ended,
  * and nothing was started.
  */
-export const fateOf = (
+export const completionOf = (
   node: CommitNode,
   tx: TxId,
   reply: Reply | Missed,
   participants: ReadonlyArray<NodeId>
-): Fate | undefined => {
+): Completion | undefined => {
   if (reply === "lost") return followUp(node, tx, participants)
   if (reply === "overloaded") return Effect.fail(new CoordinatorUnavailable({ reason: "Overloaded" }))
   if (reply === "stopped") return Effect.fail(new CoordinatorUnavailable({ reason: "Stopped" }))
@@ -46,9 +46,9 @@ export const fateOf = (
 }
 
 /** The node crashed. The restarted node knows the outcome, or the log does. */
-const followUp = (node: CommitNode, tx: TxId, participants: ReadonlyArray<NodeId> = []): Fate => {
+const followUp = (node: CommitNode, tx: TxId, participants: ReadonlyArray<NodeId> = []): Completion => {
   const aborted = new Aborted({ tx, reason: "CoordinatorRecovered" })
-  const again = (missed: Missed): Fate =>
+  const again = (missed: Missed): Completion =>
     missed === "stopped" ? Effect.fail(new InDoubt({ tx })) : Effect.zipRight(pause, followUp(node, tx, participants))
   if (node.settle !== undefined) {
     return Effect.matchEffect(node.settle(tx, participants), {
@@ -57,7 +57,7 @@ const followUp = (node: CommitNode, tx: TxId, participants: ReadonlyArray<NodeId
     })
   }
   const remembered = Effect.matchEffect(ask(node, { _tag: "Ask", transaction: tx }), {
-    onSuccess: (reply): Fate => {
+    onSuccess: (reply): Completion => {
       if (reply._tag !== "Status" || reply.status === "aborted") return Effect.succeed(aborted)
       return reply.status === "committed" ? committed(tx) : Effect.fail(new InDoubt({ tx }))
     },

@@ -17,8 +17,8 @@ import type { CommitNode } from "./node.js"
 import { pause } from "./node.js"
 import type { Elsewhere } from "./onePhase.js"
 import { onePhase } from "./onePhase.js"
-import type { Fate } from "./outcome.js"
-import { fateOf } from "./outcome.js"
+import type { Completion } from "./outcome.js"
+import { completionOf } from "./outcome.js"
 import { Unfit, writePayload } from "./payloads.js"
 
 /**
@@ -45,7 +45,7 @@ export class Runs {
     })
   }
 
-  run(work: ReadonlyArray<Enlisted>, options: RunOptions = {}): Fate {
+  run(work: ReadonlyArray<Enlisted>, options: RunOptions = {}): Completion {
     return Effect.suspend(() => {
       const parts = partsOf(this.node, work, this.elsewhere)
       if (parts instanceof Unfit) {
@@ -93,7 +93,7 @@ export class Runs {
   }
 
   /** Starts a transaction when all its nodes are reachable, and waits for its end. */
-  private begin(work: ReadonlyArray<{ node: NodeId; work: Work }>, options: RunOptions): Fate {
+  private begin(work: ReadonlyArray<{ node: NodeId; work: Work }>, options: RunOptions): Completion {
     return Effect.uninterruptibleMask((restore) =>
       Effect.flatMap(
         Effect.all([
@@ -102,7 +102,7 @@ export class Runs {
           Deferred.make<Outcome | undefined, InDoubt | CoordinatorUnavailable>(), // `undefined` as in `fateOf`
           Deferred.make<void>()
         ]),
-        ([gone, epoch, fate, ended]) => {
+        ([gone, epoch, completion, ended]) => {
           const tx = this.nextId(epoch, false)
           if (gone !== undefined) {
             this.node.unsafeAsk({ _tag: "Leave", transaction: tx }, () => undefined) // so that its outcome is known
@@ -116,12 +116,12 @@ export class Runs {
             : Duration.toMillis(options.prepareTimeout)
           this.node.unsafeAsk({ _tag: "Begin", transaction: tx, work, voteTimeout }, (reply) => {
             Deferred.unsafeDone(
-              fate,
-              fateOf(this.node, tx, reply, work.map(({ node }) => node)) ?? Effect.succeed(undefined)
+              completion,
+              completionOf(this.node, tx, reply, work.map(({ node }) => node)) ?? Effect.succeed(undefined)
             )
           })
-          const concluded = Effect.flatMap(Effect.exit(restore(Deferred.await(fate))), (first): Fate => {
-            if (Exit.isInterrupted(first)) return this.leave(tx, Deferred.await(fate))
+          const concluded = Effect.flatMap(Effect.exit(restore(Deferred.await(completion))), (first): Completion => {
+            if (Exit.isInterrupted(first)) return this.leave(tx, Deferred.await(completion))
             return Effect.flatMap(first, (outcome) => {
               if (outcome === undefined) return restore(this.begin(work, options))
               // it is committed, even if the caller leaves now
@@ -137,9 +137,15 @@ export class Runs {
   }
 
   /** The caller was interrupted. It leaves when it is known whether the transaction is committed. */
-  private leave(tx: TxId, fate: Effect.Effect<Outcome | undefined, InDoubt | CoordinatorUnavailable>): Fate {
+  private leave(
+    tx: TxId,
+    completion: Effect.Effect<Outcome | undefined, InDoubt | CoordinatorUnavailable>
+  ): Completion {
     this.node.unsafeAsk({ _tag: "Leave", transaction: tx }, () => undefined)
-    return Effect.flatMap(fate, (outcome) => outcome?._tag === "Committed" ? Effect.succeed(outcome) : Effect.interrupt)
+    return Effect.flatMap(
+      completion,
+      (outcome) => outcome?._tag === "Committed" ? Effect.succeed(outcome) : Effect.interrupt
+    )
   }
 }
 

@@ -16,8 +16,8 @@ import * as Node from "../../../node/ProtocolNode.js"
 import type { Detector, DetectorWords, Event, Request } from "../../../protocols/failure-detector/Detector.js"
 import * as Heartbeat from "../../../protocols/failure-detector/Heartbeat.js"
 import * as Storage from "../../../storage/Storage.js"
-import type { FailureDetectorService, TimeoutOptions, View } from "../../FailureDetector.js"
 import type { StartError } from "../../ReplicatedStateMachine.js"
+import type { FailureDetectorService, TimeoutOptions, View } from "./types.js"
 
 /** Where the detector runs. */
 export interface Place {

@@ -3,7 +3,6 @@
  *
  * @internal
  */
-import * as Data from "effect/Data"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -13,56 +12,26 @@ import * as ActorSystem from "../../../actor/ActorSystem.js"
 import * as NodeId from "../../../core/NodeId.js"
 import { Network } from "../../../network/Network.js"
 import * as ProtocolNode from "../../../node/ProtocolNode.js"
-import type { AnyComputation, Column } from "../../../protocols/graph/Computation.js"
-import { joined } from "../../../protocols/graph/Computation.js"
+import { type AnyComputation, type Column, joined } from "../../../protocols/graph/Computation.js"
 import { indexOf } from "../../../protocols/graph/Graph.js"
 import { part, startsOf } from "../../../protocols/graph/Partition.js"
 import { protocol } from "../../../protocols/graph/Supersteps.js"
-import type { Parameters } from "../../../protocols/graph/Tasks.js"
-import { computationOf } from "../../../protocols/graph/Tasks.js"
+import { computationOf, type Parameters } from "../../../protocols/graph/Tasks.js"
 import type { Event, Reply, Task, Words } from "../../../protocols/graph/Words.js"
 import type { Storage } from "../../../storage/Storage.js"
 import * as Durations from "../../../time/Durations.js"
-import type { DistributedGraphService, JobError, JobOptions, Options } from "../../DistributedGraph.js"
 import type { StartError } from "../../ReplicatedStateMachine.js"
 import * as BulkNetwork from "../bulk/network.js"
 import { codecs } from "./codec.js"
-
-/**
- * The graph has no vertex with this name.
- *
- * @category errors
- */
-export class UnknownVertex extends Data.TaggedError("UnknownVertex")<{ readonly vertex: number }> {
-  override get message(): string {
-    return `the graph has no vertex ${this.vertex}`
-  }
-}
-
-/**
- * This node has no vertex program with this name.
- *
- * @category errors
- */
-export class UnknownProgram extends Data.TaggedError("UnknownProgram")<{ readonly program: string }> {
-  override get message(): string {
-    return `unknown vertex program: ${JSON.stringify(this.program)}`
-  }
-}
-
-/**
- * No round ended for `millis` milliseconds, and these nodes had not answered. The job has ended at all nodes.
- *
- * @category errors
- */
-export class NodesSilent extends Data.TaggedError("NodesSilent")<{
-  readonly nodes: ReadonlyArray<NodeId.NodeId>
-  readonly millis: number
-}> {
-  override get message(): string {
-    return `${this.nodes.join(", ")} did not answer for ${this.millis} ms`
-  }
-}
+import {
+  type DistributedGraphService,
+  type JobError,
+  type JobOptions,
+  NodesSilent,
+  type Options,
+  UnknownProgram,
+  UnknownVertex
+} from "./types.js"
 
 /** Starts this node's part of the graph. */
 export const make = (

@@ -11,11 +11,11 @@ import type { Storage } from "../../../storage/Storage.js"
 import type { StorageError } from "../../../storage/StorageError.js"
 import { KeyValue } from "../../KeyValue.js"
 import { decide } from "../../ReplicaOptions.js"
-import type { Machine } from "../../StateMachine.js"
 import type { Settings } from "../replica/algorithm.js"
 import { multiPaxosAtRest, raftAtRest } from "../replica/algorithms/storedData.js"
 import { found } from "../replica/bootstrap.js"
 import { diskMachine } from "../replica/disk/machine.js"
+import type { Machine } from "../replica/machine.js"
 import { definitionOnDisk } from "./diskMachine.js"
 import type { Tables } from "./diskStore.js"
 import { tablesOf } from "./diskStore.js"
@@ -33,7 +33,7 @@ export interface Sink {
   readonly entry: (entry: Entry) => void
 }
 
-export interface Founding {
+export interface Bootstrap {
   readonly node: string
   /** The first members. */
   readonly nodes: ReadonlyArray<string>
@@ -45,9 +45,12 @@ export interface Founding {
 /** Passes the content to a sink, and returns its head. */
 export type Read<E> = (sink: Sink) => Effect.Effect<Head, E>
 
-export const foundStore = <E>(founding: Founding, read: Read<E>): Effect.Effect<void, E | StorageError, Storage> => {
-  const settings = decide(founding.algorithm, founding, 1_000)
-  if (founding.store === "memory") {
+export const bootstrapStore = <E>(
+  bootstrap: Bootstrap,
+  read: Read<E>
+): Effect.Effect<void, E | StorageError, Storage> => {
+  const settings = decide(bootstrap.algorithm, bootstrap, 1_000)
+  if (bootstrap.store === "memory") {
     const fill = Effect.suspend(() => {
       const begun = new Map<string, string>()
       const tables = {
@@ -64,7 +67,7 @@ export const foundStore = <E>(founding: Founding, read: Read<E>): Effect.Effect<
         return { state: begun === undefined ? values : new CountingStore(values, ledger), revision }
       })
     })
-    return write(founding, settings, KeyValue.machine, fill)
+    return write(bootstrap, settings, KeyValue.machine, fill)
   }
   const machine = diskMachine(KeyValue.machine.name, definitionOnDisk)
   const { initial: state } = machine
@@ -80,11 +83,11 @@ export const foundStore = <E>(founding: Founding, read: Read<E>): Effect.Effect<
       return { state, revision }
     })
   })
-  return write(founding, settings, machine, fill)
+  return write(bootstrap, settings, machine, fill)
 }
 
 const write = <S, C, R, E>(
-  { algorithm }: Founding,
+  { algorithm }: Bootstrap,
   settings: Settings & { readonly pagedImageBytes: number; readonly snapshotEvery: number },
   machine: Machine<S, C, R>,
   fill: Effect.Effect<{ readonly state: S; readonly revision: number }, E>

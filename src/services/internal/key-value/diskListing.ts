@@ -7,9 +7,9 @@
  */
 import * as Effect from "effect/Effect"
 import type { Entry } from "../../../protocols/key-value/Entries.js"
-import type { DiskMapVersion } from "../../DiskMap.js"
 import type { ReadOptions, Unavailable } from "../../ReplicatedStateMachine.js"
 import { Compacted } from "../../ReplicatedStateMachine.js"
+import type { DiskMapVersion } from "../replica/disk/mapTypes.js"
 import { rereading } from "../replica/repair/retry.js"
 import { type DiskStore, entriesIn } from "./diskStore.js"
 import type { ListOptions, Page } from "./listing.js"

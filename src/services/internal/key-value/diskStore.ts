@@ -10,7 +10,7 @@ import type { Details, Entry, Lease, Table, Terms } from "../../../protocols/key
 import { Counting, EntryStore } from "../../../protocols/key-value/Entries.js"
 import type { Command, Result } from "../../../protocols/key-value/KeyValue.js"
 import { count, execute } from "../../../protocols/key-value/KeyValue.js"
-import type { DiskMap, ReadonlyDiskMap } from "../../DiskMap.js"
+import type { DiskMap, ReadonlyDiskMap } from "../replica/disk/mapTypes.js"
 import type { Row } from "./diskRows.js"
 import { Buffered, detailsIn, detailsOf, encodeRow, valueIn, valuesOf } from "./diskRows.js"
 

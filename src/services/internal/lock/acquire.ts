@@ -13,7 +13,7 @@ import { Visit } from "./metrics.js"
 import type { Holding } from "./reentry.js"
 import type { Ask, Refused, Restore } from "./request.js"
 import { maxHoldsOf, refusal } from "./request.js"
-import type { Life, Outcome, Request } from "./session.js"
+import type { LockSession, Outcome, Request } from "./session.js"
 
 /** The milliseconds that a caller will still wait. Undefined if it waits without a limit. */
 type Left = (() => number) | undefined
@@ -27,12 +27,12 @@ export const acquireInCluster = (client: LockClient, restore: Restore, ask: Ask,
     const left = timeout === undefined
       ? undefined
       : () => Math.max(0, Duration.toMillis(timeout) - visit.elapsed)
-    const attempt: Holding = Effect.flatMap(sessionOf(client, restore, visit, left), (life) => {
-      if ("_tag" in life) return refuse(life)
-      const request = life.acquire({ holder, names, mode, isTry: ask.isTry === true, maxHolds: maxHoldsOf(ask) })
-      const release = (onDone: () => void) => life.release(request, onDone)
-      watch(client.port, life, request)
-      return Effect.matchCauseEffect(restore(answerTo(life, request, left)), {
+    const attempt: Holding = Effect.flatMap(sessionOf(client, restore, visit, left), (lockSession) => {
+      if ("_tag" in lockSession) return refuse(lockSession)
+      const request = lockSession.acquire({ holder, names, mode, isTry: ask.isTry === true, maxHolds: maxHoldsOf(ask) })
+      const release = (onDone: () => void) => lockSession.release(request, onDone)
+      watch(client.port, lockSession, request)
+      return Effect.matchCauseEffect(restore(answerTo(lockSession, request, left)), {
         onFailure: (cause) => { // the caller has left
           visit.answered(false)
           release(() => {})
@@ -44,7 +44,7 @@ export const acquireInCluster = (client: LockClient, restore: Restore, ask: Ask,
           if (outcome._tag === "Over") return attempt
           if (outcome._tag !== "Granted") return refuse(outcome)
           visit.answered(true)
-          return Effect.succeed({ life, holder, grants: outcome.grants, visit, release, isLocal: false })
+          return Effect.succeed({ lockSession, holder, grants: outcome.grants, visit, release, isLocal: false })
         }
       })
     })
@@ -57,7 +57,7 @@ const sessionOf = (
   restore: Restore,
   visit: Visit,
   left: Left
-): Effect.Effect<Life | Refused> =>
+): Effect.Effect<LockSession | Refused> =>
   Effect.suspend(() =>
     client.current === undefined
       ? Effect.onInterrupt(
@@ -67,15 +67,17 @@ const sessionOf = (
       : Effect.succeed(client.current)
   )
 
-const opened = (client: LockClient, left: Left): Effect.Effect<Life | Refused> => {
-  const opened = Effect.async<Life | Refused>((resume) =>
-    client.open((life) =>
-      resume(Effect.succeed(typeof life === "string" ? { _tag: "Unavailable", reason: life } : life))
+const opened = (client: LockClient, left: Left): Effect.Effect<LockSession | Refused> => {
+  const opened = Effect.async<LockSession | Refused>((resume) =>
+    client.open((lockSession) =>
+      resume(
+        Effect.succeed(typeof lockSession === "string" ? { _tag: "Unavailable", reason: lockSession } : lockSession)
+      )
     )
   )
   return left === undefined ? opened : Durations.patiently(Effect.timeoutTo(opened, {
     duration: left(),
-    onSuccess: (life): Life | Refused => life,
+    onSuccess: (lockSession): LockSession | Refused => lockSession,
     onTimeout: (): Refused => ({ _tag: "Unavailable", reason: "NoLeader" })
   }))
 }
@@ -83,14 +85,14 @@ const opened = (client: LockClient, left: Left): Effect.Effect<Life | Refused> =
 /**
  * Waits for the outcome of a request. It is cancelled when the time has passed, and may still be granted before that.
  */
-const answerTo = (life: Life, request: Request, left: Left): Effect.Effect<Outcome> => {
+const answerTo = (lockSession: LockSession, request: Request, left: Left): Effect.Effect<Outcome> => {
   const ended = Effect.async<Outcome>((resume) => request.listen((outcome) => resume(Effect.succeed(outcome))))
   return left === undefined ? ended : Effect.flatMap(
     Durations.patiently(Effect.timeoutOption(ended, left())),
     Option.match({
       onSome: Effect.succeed,
       onNone: () => {
-        life.cancel(request)
+        lockSession.cancel(request)
         return ended
       }
     })

@@ -1,5 +1,5 @@
 /**
- * The locks at one node: its session, the news of the log, and, if this node leads, the leases of all sessions.
+ * The locks at one node: its session, the grants in the log, and, if this node leads, the leases of all sessions.
  *
  * @internal
  */
@@ -22,12 +22,12 @@ import type { LocalReplica } from "../replica/soleReplica.js"
 import { Keeper } from "./leaseKeeper.js"
 import { woken } from "./machine.js"
 import type { Port } from "./session.js"
-import { Life } from "./session.js"
+import { LockSession } from "./session.js"
 
 const { Array, Boolean, Number, TaggedStruct, Union } = Schema
 
 /**
- * The messages outside of the log: keep-alives, their answers, and grants that are reported before the log's own news
+ * The messages outside of the log: keep-alives, their answers, and grants that are reported before the log reports them
  * arrive, or even before the log has them.
  */
 const message = fromSchema(Union(
@@ -50,11 +50,11 @@ const looksPerLease = 20
 /** The pause before the state is read again, if the replica was overloaded or had none. */
 const rereadMillis = 50
 
-type Opened = (life: Life | Unavailable["reason"]) => void
+type Opened = (lockSession: LockSession | Unavailable["reason"]) => void
 
 /** @internal */
 export class LockClient {
-  private life: Life | undefined
+  private lockSession: LockSession | undefined
   private opening: Array<Opened> | undefined
   private isClosed = false
 
@@ -68,7 +68,7 @@ export class LockClient {
   /** Returns the session of this node, and opens one if needed. */
   open(onOpened: Opened): void {
     if (this.isClosed) return onOpened("Stopped")
-    if (this.life !== undefined && !this.life.isOver()) return onOpened(this.life)
+    if (this.lockSession !== undefined && !this.lockSession.isOver()) return onOpened(this.lockSession)
     if (this.opening !== undefined) return void this.opening.push(onOpened)
     this.opening = [onOpened]
     this.attempt()
@@ -87,8 +87,8 @@ export class LockClient {
       const waiting = this.opening ?? []
       this.opening = undefined
       if (answer?._tag === "Opened") {
-        this.life = new Life(answer.session, this.port, this.until(sentAt))
-        for (const onOpened of waiting) onOpened(this.life)
+        this.lockSession = new LockSession(answer.session, this.port, this.until(sentAt))
+        for (const onOpened of waiting) onOpened(this.lockSession)
         return
       }
       // if a session was opened nevertheless, it ends with its lease
@@ -103,13 +103,13 @@ export class LockClient {
   }
 
   /** Opens no more sessions, and returns the one to end. */
-  close(): Life | undefined {
+  close(): LockSession | undefined {
     this.isClosed = true
     return this.current
   }
 
-  get current(): Life | undefined {
-    return this.life?.isOver() === false ? this.life : undefined
+  get current(): LockSession | undefined {
+    return this.lockSession?.isOver() === false ? this.lockSession : undefined
   }
 
   /** Calls back when the log has the releases of a name that this node has begun. */
@@ -121,18 +121,20 @@ export class LockClient {
   kept(
     { isOpen, sentAt, session }: { readonly session: number; readonly sentAt: number; readonly isOpen: boolean }
   ): void {
-    if (this.life?.id !== session) return
-    if (isOpen) this.life.confirmed(this.until(sentAt))
-    else this.life.end()
+    if (this.lockSession?.id !== session) return
+    if (isOpen) this.lockSession.confirmed(this.until(sentAt))
+    else this.lockSession.end()
   }
 
-  granted(news: ReadonlyArray<Woken>): void {
-    for (const { grants, seq, session } of news) if (this.life?.id === session) this.life.woken(seq, grants)
+  granted(woken: ReadonlyArray<Woken>): void {
+    for (const { grants, seq, session } of woken) {
+      if (this.lockSession?.id === session) this.lockSession.woken(seq, grants)
+    }
   }
 
   review(state: State): void {
-    const { life } = this
-    life?.review(state, (seq, holder) => grantsOf(state, { session: life.id, holder }, seq))
+    const { lockSession } = this
+    lockSession?.review(state, (seq, holder) => grantsOf(state, { session: lockSession.id, holder }, seq))
   }
 }
 
@@ -153,11 +155,11 @@ const portOf = (machine: Port["machine"], handOver: Port["handOver"]): Effect.Ef
 const follow = (
   client: LockClient,
   machine: LocalReplica<State, Command, Result>,
-  onNews: (news: ReadonlyArray<Woken>) => void
+  onGrants: (woken: ReadonlyArray<Woken>) => void
 ): Effect.Effect<void, never, Scope.Scope> =>
   Effect.gen(function*() {
     const tell = (applied: ReadonlyArray<Applied<Command, Result>>): void => {
-      for (const { result } of applied) if (result.woken.length > 0) onNews(result.woken)
+      for (const { result } of applied) if (result.woken.length > 0) onGrants(result.woken)
     }
     const read = (from: number) =>
       Effect.async<void, Compacted>((resume) => {
@@ -185,7 +187,7 @@ const follow = (
 export const local = (machine: LocalReplica<State, Command, Result>): Effect.Effect<LockClient, never, Scope.Scope> =>
   Effect.gen(function*() {
     const client = new LockClient(yield* portOf(machine, () => false), "local", Infinity)
-    yield* follow(client, machine, (news) => client.granted(news))
+    yield* follow(client, machine, (woken) => client.granted(woken))
     return client
   })
 
@@ -237,12 +239,12 @@ export const replicated = (
      * The leader applies commands first. Followers would learn of a grant with its next message, which may be a
      * heartbeat away.
      */
-    const spread = (news: ReadonlyArray<Woken>): void => {
-      client.granted(news)
+    const spread = (woken: ReadonlyArray<Woken>): void => {
+      client.granted(woken)
       if (!keeper.isKeeping) return
       replica.unsafeRead(
         (state) => {
-          for (const one of news) {
+          for (const one of woken) {
             const to = state.sessions.get(String(one.session))?.node
             if (to !== undefined && to !== node) send(NodeId.make(to), { _tag: "Granted", woken: [one] })
           }
@@ -264,9 +266,9 @@ export const replicated = (
     )
     yield* Effect.forkScoped(Stream.runDrain(keeping))
     const beat = Effect.map(replica.status, ({ leader }) => {
-      const life = client.current
-      if (life === undefined || leader === undefined) return
-      send(leader, { _tag: "Beat", session: life.id, sentAt: port.now() })
+      const lockSession = client.current
+      if (lockSession === undefined || leader === undefined) return
+      send(leader, { _tag: "Beat", session: lockSession.id, sentAt: port.now() })
     })
     const pause = Effect.suspend(() =>
       Durations.sleep(Math.max(1, Math.min(lease / beatsPerLease, client.current?.left ?? Infinity)))

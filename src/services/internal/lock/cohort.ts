@@ -11,14 +11,14 @@
 import type { Entry, Grant } from "../../../protocols/lock/index.js"
 import { exclusive, maxOrdinal } from "../../../protocols/lock/index.js"
 import type { LockClient } from "./client.js"
-import type { Life, Outcome, Request } from "./session.js"
+import type { LockSession, Outcome, Request } from "./session.js"
 
 /** How long a node keeps a lock that none of its fibers wants. */
 const lingerMillis = 1
 
 /** The time of a fiber inside. @internal */
 export interface Turn {
-  readonly life: Life
+  readonly lockSession: LockSession
   readonly holder: string
   readonly grant: Grant & Entry
 }
@@ -33,7 +33,7 @@ export interface Waiter {
 }
 
 interface Hold {
-  readonly life: Life
+  readonly lockSession: LockSession
   readonly request: Request
   readonly grant: Grant
   /** The number of fibers that were let in under this hold, which is the number of the next one. */
@@ -43,7 +43,7 @@ interface Hold {
 /** @internal */
 export class Cohort {
   private readonly waiting = new Set<Waiter>()
-  private asking: { life: Life | undefined; request: Request | undefined } | undefined
+  private asking: { lockSession: LockSession | undefined; request: Request | undefined } | undefined
   private hold: Hold | undefined
   private holder: string | undefined
   private holds = 0
@@ -63,7 +63,7 @@ export class Cohort {
 
   enter(waiter: Waiter, maxHolds: number): void {
     const { hold } = this
-    if (hold !== undefined && this.holder === waiter.holder && !hold.life.isOver()) {
+    if (hold !== undefined && this.holder === waiter.holder && !hold.lockSession.isOver()) {
       if (this.holds >= maxHolds) return waiter.onEnd({ _tag: "HoldLimit" })
       this.holds++
       return waiter.onEnd(this.turn(hold, waiter.holder, hold.next - 1))
@@ -78,7 +78,7 @@ export class Cohort {
     const { asking } = this
     if (this.waiting.size === 0 && asking !== undefined) {
       this.asking = undefined
-      if (asking.request !== undefined) asking.life?.release(asking.request, () => {})
+      if (asking.request !== undefined) asking.lockSession?.release(asking.request, () => {})
       if (this.holder === undefined) this.onIdle()
     }
     return true
@@ -91,7 +91,7 @@ export class Cohort {
   }
 
   private pass(): void {
-    if (this.hold?.life.isOver() === true) this.hold = undefined
+    if (this.hold?.lockSession.isOver() === true) this.hold = undefined
     if (this.hold !== undefined && this.hold.next > this.handOvers) this.giveBack()
     if (this.waiting.size === 0) return this.hold === undefined ? this.onIdle() : this.linger()
     if (this.hold === undefined) return this.ask()
@@ -106,7 +106,7 @@ export class Cohort {
   private giveBack(): void {
     const { hold } = this
     this.hold = undefined
-    hold?.life.release(hold.request, () => {})
+    hold?.lockSession.release(hold.request, () => {})
   }
 
   /** A fiber that returns within a moment finds the lock still here. One timer serves any number of fibers. */
@@ -121,26 +121,26 @@ export class Cohort {
     })
   }
 
-  private turn({ grant, life }: Hold, holder: string, ordinal: number): Turn {
-    return { life, holder, grant: { name: this.name, at: grant.at, ordinal, holds: this.holds } }
+  private turn({ grant, lockSession }: Hold, holder: string, ordinal: number): Turn {
+    return { lockSession, holder, grant: { name: this.name, at: grant.at, ordinal, holds: this.holds } }
   }
 
   private ask(): void {
-    const asking: NonNullable<Cohort["asking"]> = { life: undefined, request: undefined }
+    const asking: NonNullable<Cohort["asking"]> = { lockSession: undefined, request: undefined }
     this.asking = asking
-    this.client.open((life) => {
+    this.client.open((lockSession) => {
       if (this.asking !== asking) return
-      if (typeof life === "string") return this.fail({ _tag: "Unavailable", reason: life })
+      if (typeof lockSession === "string") return this.fail({ _tag: "Unavailable", reason: lockSession })
       const holder = `cohort ${this.handOvers} ${this.name}`
-      const request = life.acquire({ holder, names: [this.name], mode: exclusive, isTry: false, maxHolds: 1 })
-      asking.life = life
+      const request = lockSession.acquire({ holder, names: [this.name], mode: exclusive, isTry: false, maxHolds: 1 })
+      asking.lockSession = lockSession
       asking.request = request
       request.listen((outcome) => {
         if (this.asking !== asking) return
         if (outcome._tag === "Over") return this.ask()
         if (outcome._tag !== "Granted") return this.fail(outcome)
         this.asking = undefined
-        this.hold = { life, request, grant: outcome.grants[0]!, next: 0 }
+        this.hold = { lockSession, request, grant: outcome.grants[0]!, next: 0 }
         this.pass()
       })
     })

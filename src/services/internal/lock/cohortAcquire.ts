@@ -81,7 +81,7 @@ class Place implements Waiter {
     }
     this.result = "_tag" in ended
       ? ended
-      : { life: ended.life, holder, grants: [ended.grant], visit, release, isLocal: true }
+      : { lockSession: ended.lockSession, holder, grants: [ended.grant], visit, release, isLocal: true }
     this.onResult?.(this.result)
   }
 

@@ -11,14 +11,14 @@ import * as Exit from "effect/Exit"
 import { waitsFor } from "../../../protocols/lock/Deadlock.js"
 import type { Owner, State } from "../../../protocols/lock/index.js"
 import { idOf, parentOf } from "./owner.js"
-import type { Life, Port, Request } from "./session.js"
+import type { LockSession, Port, Request } from "./session.js"
 
 /** The interval between two checks of a waiting request. */
 const lookMillis = 1_000
 
 /** Ends the request with a deadlock if it is part of one. @internal */
-export const watch = (port: Port, life: Life, request: Request): void => {
-  const own = { session: life.id, holder: request.wish.holder }
+export const watch = (port: Port, lockSession: LockSession, request: Request): void => {
+  const own = { session: lockSession.id, holder: request.wish.holder }
   if (parentOf(own.holder) === undefined) return
   const look = (): void => {
     if (request.outcome !== undefined) return
@@ -26,7 +26,7 @@ export const watch = (port: Port, life: Life, request: Request): void => {
       if (request.outcome !== undefined) return
       const cycle = Exit.isSuccess(found) ? found.value : undefined
       if (cycle === undefined) return port.later(lookMillis, look)
-      life.release(request, () => {})
+      lockSession.release(request, () => {})
       request.end({ _tag: "Deadlock", cycle })
     })
   }

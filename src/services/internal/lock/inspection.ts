@@ -5,8 +5,8 @@
  */
 import type { Command, Owner, Result, State } from "../../../protocols/lock/index.js"
 import { tokenOf } from "../../../protocols/lock/index.js"
-import type { LockEvent, LockInfo } from "../../DistributedLock.js"
 import type { Applied } from "../../ReplicatedStateMachine.js"
+import type { LockEvent, LockInfo } from "./types.js"
 
 /** @internal */
 export const infoOf = (state: State, name: string): LockInfo => {

@@ -62,7 +62,7 @@ const lock: Schema.Schema<Lock.Lock> = Struct({
 
 const requests: Codec<ReadonlyArray<Lock.Request>> = fromSchema(Array(Struct({ seq: Number, names, waits: Number })))
 const owners = persistentMap(requests)
-const life = fromSchema(Struct({
+const lockSession = fromSchema(Struct({
   node: String,
   lease: Number,
   floor: Number,
@@ -70,12 +70,12 @@ const life = fromSchema(Struct({
 }))
 const sessions = persistentMap<Lock.Session>({
   encode: (session, writer) => {
-    life.encode(session, writer)
+    lockSession.encode(session, writer)
     owners.encode(session.owners, writer)
   },
-  decode: (reader) => ({ ...life.decode(reader), owners: owners.decode(reader) }),
+  decode: (reader) => ({ ...lockSession.decode(reader), owners: owners.decode(reader) }),
   *digest(session, into) {
-    into.bytes(encodeSync(life, session))
+    into.bytes(encodeSync(lockSession, session))
     yield* owners.digest(session.owners, into)
   }
 })

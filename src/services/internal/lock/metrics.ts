@@ -11,7 +11,7 @@ import * as MetricBoundaries from "effect/MetricBoundaries"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
-import type { LockGrant } from "../../DistributedLock.js"
+import type { LockGrant } from "./types.js"
 
 /** From 0.1 ms to about 7 minutes. */
 const seconds = MetricBoundaries.exponential({ start: 0.0001, factor: 4, count: 12 })

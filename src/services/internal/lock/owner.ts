@@ -4,7 +4,7 @@
  * Each fiber is an owner. The body of `withLock` has the same owner as the fiber that called it. A fiber that a body
  * forks is a different owner, whose name ends with the id of the body's owner: `#7/#5`. It may re-enter the locks in
  * whose bodies it runs, and no others. The log does not know of this: a lock is released when all fibers have left its
- * room.
+ * section.
  *
  * @internal
  */
@@ -16,28 +16,28 @@ import { join } from "../../../core/Names.js"
 import type { Entry, Grant, Mode } from "../../../protocols/lock/index.js"
 import { isReentrant } from "../../../protocols/lock/index.js"
 import type { Visit } from "./metrics.js"
-import type { Life } from "./session.js"
+import type { LockSession } from "./session.js"
 
 /** What one request was granted. @internal */
 export interface Held {
-  readonly life: Life
+  readonly lockSession: LockSession
   readonly holder: string
   readonly grants: ReadonlyArray<Grant & Entry>
   readonly visit: Visit
   readonly release: (onDone: () => void) => void
   /** Whether the release is complete when it returns. */
   readonly isLocal: boolean
-  /** The room, for a fiber that re-entered. */
-  readonly room?: Room
+  /** The section, for a fiber that re-entered. */
+  readonly section?: Section
 }
 
 /** A lock under which bodies run. @internal */
-export class Room {
+export class Section {
   private inside = 1
 
   /**
-   * `leaving` has the rooms that an owner has left while others stayed. When this owner returns, it must wait until the
-   * room is empty.
+   * `leaving` has the sections that an owner has left while others stayed. When this owner returns, it must wait until the
+   * section is empty.
    */
   constructor(
     readonly name: string,
@@ -53,7 +53,7 @@ export class Room {
   enter(visit: Visit): Held {
     const [grant] = this.held.grants
     const grants = [{ ...grant!, holds: grant!.holds + this.inside++ }]
-    return { ...this.held, grants, visit, room: this, release: (onDone) => this.leave(onDone) }
+    return { ...this.held, grants, visit, section: this, release: (onDone) => this.leave(onDone) }
   }
 
   leave(onDone: () => void): void {
@@ -80,7 +80,7 @@ interface Place {
   readonly holder: string
   /** The owner that was named for this body, or for one around it. */
   readonly named: string | undefined
-  readonly room: Room
+  readonly section: Section
   around: Place | undefined
   isOver: boolean
 }
@@ -121,27 +121,27 @@ const around = (at: { around: Place | undefined }): Place | undefined => {
 }
 
 /**
- * Returns the outermost room with this name in which the asking owner runs. `leaving` identifies the service. A caller
- * that names an owner is only in rooms of this owner.
+ * Returns the outermost section with this name in which the asking owner runs. `leaving` identifies the service. A caller
+ * that names an owner is only in sections of this owner.
  *
  * @internal
  */
-export const roomOf = (leaving: Room["leaving"], { holder, place }: Asker, name: string): Room | undefined => {
-  let found: Room | undefined
+export const sectionOf = (leaving: Section["leaving"], { holder, place }: Asker, name: string): Section | undefined => {
+  let found: Section | undefined
   for (let at = around({ around: place }); at !== undefined; at = around(at)) {
-    const { named, room } = at
-    const isIt = room.name === name && room.leaving === leaving && isReentrant(room.mode)
-    if (isIt && (!isNamed(holder) || named === holder) && !room.held.life.isOver()) found = room
+    const { named, section } = at
+    const isIt = section.name === name && section.leaving === leaving && isReentrant(section.mode)
+    if (isIt && (!isNamed(holder) || named === holder) && !section.held.lockSession.isOver()) found = section
   }
   return found
 }
 
 /**
- * Runs a body in a room. Its owner is the asking fiber. If the fiber named an owner, others may have the same name, so
+ * Runs a body in a section. Its owner is the asking fiber. If the fiber named an owner, others may have the same name, so
  * the body gets its own owner. The caller must be uninterruptible. @internal
  */
 export const runIn = <A, E, R>(
-  room: Room,
+  section: Section,
   { holder, place }: Asker,
   body: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
@@ -151,7 +151,7 @@ export const runIn = <A, E, R>(
       fiber: id,
       holder: isNamed(holder) ? `#${id}/${holder}` : holder,
       named: isNamed(holder) ? holder : place?.named,
-      room,
+      section,
       around: place,
       isOver: false
     }

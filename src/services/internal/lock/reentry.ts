@@ -11,8 +11,8 @@ import { isReentrant } from "../../../protocols/lock/index.js"
 import type { LockError } from "../../LockError.js"
 import type { LockClient } from "./client.js"
 import { Visit } from "./metrics.js"
-import type { Asker, Held, Room } from "./owner.js"
-import { roomOf } from "./owner.js"
+import type { Asker, Held, Section } from "./owner.js"
+import { sectionOf } from "./owner.js"
 import type { Ask, Restore } from "./request.js"
 import { cohortOf, maxHoldsOf, refusal } from "./request.js"
 
@@ -22,10 +22,10 @@ export type Holding = Effect.Effect<Held, LockError | "Busy">
 /** @internal */
 export type Hold = (restore: Restore, ask: Ask, who: Asker) => Holding
 
-/** Enters the rooms in which the asking fiber runs, and acquires the other names with `acquire`. @internal */
+/** Enters the sections in which the asking fiber runs, and acquires the other names with `acquire`. @internal */
 export const entering = (
   client: LockClient,
-  leaving: Room["leaving"],
+  leaving: Section["leaving"],
   acquire: (restore: Restore, ask: Ask, holder: string) => Holding
 ): Hold => {
   const hold: Hold = (restore, ask, who) =>
@@ -33,11 +33,11 @@ export const entering = (
       const { mode, names, options } = ask
       if (who.place === undefined && leaving.size === 0) return acquire(restore, ask, who.holder)
       const isCohort = cohortOf(ask) !== undefined
-      const rooms = isReentrant(mode) ? names.flatMap((name) => roomOf(leaving, who, name) ?? []) : []
+      const sections = isReentrant(mode) ? names.flatMap((name) => sectionOf(leaving, who, name) ?? []) : []
       // the owner's own holds are re-entered in the log; there a cohort is a different owner
-      const shared = rooms.filter(({ held }) => held.holder !== who.holder || held.isLocal || isCohort)
+      const shared = sections.filter(({ held }) => held.holder !== who.holder || held.isLocal || isCohort)
       if (shared.length > 0) return again(restore, ask, who, shared)
-      const others = names.filter((name) => !rooms.some((room) => room.name === name))
+      const others = names.filter((name) => !sections.some((section) => section.name === name))
       const full = options.owner === undefined
         ? others.find((name) => leaving.has(join(" ", who.holder, name)))
         : undefined
@@ -46,22 +46,22 @@ export const entering = (
         : afterwards(restore, ask, who, leaving.get(join(" ", who.holder, full))!)
     })
 
-  const again = (restore: Restore, ask: Ask, who: Asker, rooms: ReadonlyArray<Room>): Holding => {
+  const again = (restore: Restore, ask: Ask, who: Asker, sections: ReadonlyArray<Section>): Holding => {
     const visit = new Visit(client.port.now)
     const refuse = refusal(ask, visit)
-    const upgrade = rooms.find(({ mode }) => mode.units < ask.mode.units)
+    const upgrade = sections.find(({ mode }) => mode.units < ask.mode.units)
     if (upgrade !== undefined) {
-      const { holder, life } = upgrade.held
-      return refuse({ _tag: "Deadlock", cycle: [{ session: life.id, holder }] })
+      const { holder, lockSession } = upgrade.held
+      return refuse({ _tag: "Deadlock", cycle: [{ session: lockSession.id, holder }] })
     }
-    const entered = rooms.map((room) => room.enter(visit))
+    const entered = sections.map((section) => section.enter(visit))
     const leave = () => entered.forEach(({ release }) => release(() => {}))
     if (entered.some(({ grants: [grant] }) => grant!.holds > maxHoldsOf(ask))) {
       leave()
       return refuse({ _tag: "HoldLimit" })
     }
     visit.answered(true)
-    const names = ask.names.filter((name) => !rooms.some((room) => room.name === name))
+    const names = ask.names.filter((name) => !sections.some((section) => section.name === name))
     if (names.length === 0 && entered.length === 1) return Effect.succeed(entered[0]!)
     const more = names.length === 0 ? Effect.succeed(undefined) : hold(restore, { ...ask, names }, who)
     return Effect.map(Effect.onError(more, () => Effect.sync(leave)), (more): Held => {

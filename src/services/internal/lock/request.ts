@@ -6,11 +6,11 @@
 import * as Effect from "effect/Effect"
 import type { Mode } from "../../../protocols/lock/index.js"
 import { exclusive } from "../../../protocols/lock/index.js"
-import type { LockOptions } from "../../DistributedLock.js"
 import type { LockError } from "../../LockError.js"
 import { HoldLimitExceeded, LockDeadlock, LockTimeout, LockUnavailable } from "../../LockError.js"
 import type { Visit } from "./metrics.js"
 import type { Outcome } from "./session.js"
+import type { LockOptions } from "./types.js"
 
 /** @internal */
 export interface Ask {

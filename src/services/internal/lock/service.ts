@@ -13,7 +13,6 @@ import type { LifeFiber } from "../../../actor/internal/fiber.js"
 import { ended, interrupt, withFiber } from "../../../actor/internal/fiber.js"
 import type { Mode } from "../../../protocols/lock/index.js"
 import { exclusive, permits, shared, tokenOf } from "../../../protocols/lock/index.js"
-import type { DistributedLockService, HoldOrUnavailable, LockGrant, LockOptions } from "../../DistributedLock.js"
 import type { LockError } from "../../LockError.js"
 import { SessionLost } from "../../LockError.js"
 import { acquireInCluster } from "./acquire.js"
@@ -22,11 +21,12 @@ import { Cohorts } from "./cohortAcquire.js"
 import { eventsOf, infoOf } from "./inspection.js"
 import { heldScoped, inSpan } from "./metrics.js"
 import type { Asker, Held } from "./owner.js"
-import { askerOf, Room, runIn } from "./owner.js"
+import { askerOf, runIn, Section } from "./owner.js"
 import type { Hold } from "./reentry.js"
 import { entering } from "./reentry.js"
 import type { Ask, Restore } from "./request.js"
 import { cohortOf } from "./request.js"
+import type { DistributedLockService, HoldOrUnavailable, LockGrant, LockOptions } from "./types.js"
 
 /** How long a stopping node waits for the release of its locks. After that its lease ends them. */
 const closeMillis = 1_000
@@ -34,7 +34,7 @@ const closeMillis = 1_000
 /** @internal */
 export const make = (client: LockClient): Effect.Effect<DistributedLockService, never, Scope.Scope> => {
   const cohorts = new Cohorts(client)
-  const leaving: Room["leaving"] = new Map()
+  const leaving: Section["leaving"] = new Map()
   const hold = entering(client, leaving, (restore, ask, holder) => {
     const fairness = cohortOf(ask)
     return fairness === undefined
@@ -102,7 +102,7 @@ const untilScopeCloses = (hold: Hold) => (ask: Ask) =>
 
 /** Holds the lock while a body runs. */
 const aroundBody =
-  (hold: Hold, leaving: Room["leaving"]) =>
+  (hold: Hold, leaving: Section["leaving"]) =>
   (ask: Ask) =>
   <A, E, R>(body: (grant: LockGrant) => Effect.Effect<A, E, R>) =>
     asking<A, E | LockError | SessionLost, R>(
@@ -113,12 +113,12 @@ const aroundBody =
           onSuccess: (held) => {
             const grants = grantsTo(held)
             const grant = grants[0]!
-            const room = held.room ?? new Room(ask.names[0]!, ask.mode, held, leaving)
-            const run = runIn(room, who, restore(Effect.suspend(() => body(grant))))
+            const section = held.section ?? new Section(ask.names[0]!, ask.mode, held, leaving)
+            const run = runIn(section, who, restore(Effect.suspend(() => body(grant))))
             // the next request of this owner follows its release, so that both wait for the disk together
             const leave = (): void => {
               held.visit.left()
-              room.leave(() => {})
+              section.leave(() => {})
             }
             const guarded = ask.options.onSessionLost === "signal"
               ? Effect.ensuring(run, Effect.sync(leave))
@@ -141,27 +141,27 @@ const released = ({ isLocal, release, visit }: Held): Effect.Effect<void> => {
 /** Ends the session of a stopping node, and with it all its locks. */
 const closing = (client: LockClient): Effect.Effect<void> =>
   Effect.async((resume) => {
-    const life = client.close()
-    if (life === undefined) return resume(Effect.void)
+    const lockSession = client.close()
+    if (lockSession === undefined) return resume(Effect.void)
     client.port.machine.unsafePropose(
-      { _tag: "Close", session: life.id },
+      { _tag: "Close", session: lockSession.id },
       () => resume(Effect.void),
       closeMillis
     )
-    life.end()
+    lockSession.end()
   })
 
 /** Runs a body that ends with the session, and then leaves. It has its own fiber, which costs half of a race. */
 const whileOpen = <A, E, R>(
   restore: Restore,
-  { life }: Held,
+  { lockSession }: Held,
   { name, token }: LockGrant,
   body: Effect.Effect<A, E, R>,
   leave: () => void
 ): Effect.Effect<A, E | SessionLost, R> =>
   Effect.flatMap(Effect.fork(body), (child) => {
     let isLost = false
-    const forget = life.onOver(() => {
+    const forget = lockSession.onOver(() => {
       isLost = true
       interrupt(child)
     })
@@ -195,17 +195,17 @@ const refused = (error: LockError | "Busy"): Effect.Effect<never, LockError> =>
 const waiting = <A, R>(held: Effect.Effect<A, LockError | "Busy", R>): Effect.Effect<A, LockError, R> =>
   Effect.catchAll(held, refused)
 
-const grantsTo = ({ grants, holder, life }: Held): ReadonlyArray<LockGrant> =>
+const grantsTo = ({ grants, holder, lockSession }: Held): ReadonlyArray<LockGrant> =>
   grants.map((grant) => {
     const { holds, name } = grant
     const token = tokenOf(grant)
     return {
       name,
       token,
-      owner: { session: life.id, holder },
+      owner: { session: lockSession.id, holder },
       holds,
       lost: Effect.async<SessionLost>((resume) => {
-        const forget = life.onOver(() => resume(Effect.succeed(new SessionLost({ name, token }))))
+        const forget = lockSession.onOver(() => resume(Effect.succeed(new SessionLost({ name, token }))))
         return Effect.sync(forget)
       })
     }

@@ -5,7 +5,7 @@
  * Every command is proposed until its answer is known, and the machine recognises repetitions. A release and the next
  * request of its owner are proposed together. If the log sees the request first, it is withdrawn and repeated.
  *
- * For its caller, a request ends with the answer, with news of a later grant, or with the session. The session ends at
+ * For its caller, a request ends with the answer, with the report of a later grant, or with the session. The session ends at
  * (the time at which the last confirmed keep-alive was sent) + lease - drift. This is before its keeper can consider it
  * ended, whatever the network does.
  *
@@ -94,7 +94,7 @@ export class Request {
 
 /**
  * Whether a request may be sent before the log has the release of a former one. If the log sees it first, the owner
- * enters again what it has left, or is refused. `Life` notices both, and no other owner is affected.
+ * enters again what it has left, or is refused. `LockSession` notices both, and no other owner is affected.
  */
 const mayFollow = ({ outcome, wish }: Request, next: Wish): boolean =>
   outcome?._tag === "Granted" && wish.names.length === 1 && next.names.length === 1 &&
@@ -113,7 +113,7 @@ const lastOf = ({ outcome }: Request): number =>
   outcome?._tag === "Granted" ? Math.max(...outcome.grants.map(({ at }) => at)) : 0
 
 /** @internal */
-export class Life {
+export class LockSession {
   private seq = 0
   /** Requests whose Acquire was not answered yet, the oldest first. */
   private readonly unanswered = new Set<number>()
@@ -250,7 +250,7 @@ export class Life {
     }
   }
 
-  /** News of a grant: from the log, from the node that applied it first, or from the previous owner. */
+  /** The report of a grant: from the log, from the node that applied it first, or from the previous owner. */
   woken(seq: number, grants: ReadonlyArray<Grant>): void {
     if (this.waiting.get(seq)?.isGivingUp === false) this.settle(seq, { _tag: "Granted", grants })
   }
@@ -368,7 +368,7 @@ export class Life {
     return this.seq + 1
   }
 
-  /** After news were missed, reads from the state what happened to waiting requests. */
+  /** After reports were missed, reads from the state what happened to waiting requests. */
   review(state: State, grantsOf: (seq: number, holder: string) => ReadonlyArray<Grant> | undefined): void {
     if (!state.sessions.has(String(this.id))) return this.end()
     for (const { seq, wish } of this.waiting.values()) {

@@ -4,38 +4,24 @@
  * @internal
  */
 import { PageLost } from "../../../core/Pages.js"
-import type { Codec, Writer } from "../../../network/Codec.js"
-import { combine, Reader } from "../../../network/Codec.js"
+import { type Codec, combine, Reader, type Writer } from "../../../network/Codec.js"
 import { NodeHalted } from "../../../node/NodeError.js"
 import type { Kept, Session, Sessions } from "../../../protocols/replication/Sessions.js"
 import type { Image, StateMachine } from "../../../protocols/replication/Types.js"
 import { StorageCorrupt, StorageFailed } from "../../../storage/StorageError.js"
 import type { Machine } from "../../ReplicatedStateMachine.js"
-import type { Batch } from "./batch.js"
-import { executable, Results, resultsCodec, Thrown } from "./batch.js"
-import type { Control } from "./controlEntries.js"
-import { controlOf } from "./controlEntries.js"
-import type { PagedImages, ReadUnder } from "./snapshot/pagedImages.js"
-import { costOf } from "./snapshot/pagedImages.js"
+import { type Batch, executable, Results, resultsCodec, Thrown } from "./batch.js"
+import { type Control, controlOf } from "./controlEntries.js"
+import { costOf, type PagedImages, type ReadUnder } from "./snapshot/pagedImages.js"
 import type { StateSize } from "./snapshot/StateSize.js"
 import { storedState } from "./snapshot/storedState.js"
 import { allOf } from "./snapshot/writer.js"
 import { migrated } from "./upgrade/migration.js"
-import type { Chronicle } from "./upgrade/schemaHistory.js"
-import { chronicleCodec } from "./upgrade/schemaHistory.js"
+import { type SchemaHistory, schemaHistoryCodec } from "./upgrade/schemaHistory.js"
 import { imagesOfStages } from "./upgrade/stagedCodecs.js"
 import { machineAt } from "./upgrade/stages.js"
+import type { Versioned } from "./upgrade/versioned.js"
 import { checking, isCheckedAt } from "./values/check.js"
-
-/**
- * A state, the number of commands that produced it (without those that threw), and the version of the machine that
- * applies the next one.
- */
-export interface Versioned<S> {
-  readonly state: S
-  readonly revision: number
-  readonly version: number
-}
 
 /**
  * The answer to a mark. The first reader can take the state at its position. Afterwards it keeps no state in memory.
@@ -196,20 +182,25 @@ const sessionsCodec = <R>(result: Codec<Results<R>>): Codec<Sessions<Results<R>>
 
 /**
  * The codec of images: a state with its sessions. It writes the state in steps or into pages, if the codec of the state
- * can. The `chronicle` follows, if there is one.
+ * can. The `schemaHistory` follows, if there is one.
  */
-export const imageCodec = <S, C, R>(machine: Machine<S, C, R>, chronicle?: Chronicle) =>
+export const imageCodec = <S, C, R>(machine: Machine<S, C, R>, schemaHistory?: SchemaHistory) =>
   machine.migration === undefined
-    ? imageOfStage(machine, chronicle)
-    : imagesOfStages(machine, headCodec(machine), (stage) => imageOfStage(stage, chronicle))
+    ? imageOfStage(machine, schemaHistory)
+    : imagesOfStages(machine, headCodec(machine), (stage) => imageOfStage(stage, schemaHistory))
 
-const imageOfStage = <S, C, R>(machine: Machine<S, C, R>, chronicle: Chronicle | undefined) =>
+const imageOfStage = <S, C, R>(machine: Machine<S, C, R>, schemaHistory: SchemaHistory | undefined) =>
   combine<
     Image<Versioned<S>, Results<R>>,
-    readonly [Omit<Versioned<S>, "state">, S, Sessions<Results<R>>, Chronicle | undefined]
+    readonly [Omit<Versioned<S>, "state">, S, Sessions<Results<R>>, SchemaHistory | undefined]
   >(
-    [headCodec(machine), storedState(machine), sessionsCodec(resultsCodec(machine.result)), chronicleCodec(chronicle)],
-    ({ sessions, state }) => [state, state.state, sessions, chronicle],
+    [
+      headCodec(machine),
+      storedState(machine),
+      sessionsCodec(resultsCodec(machine.result)),
+      schemaHistoryCodec(schemaHistory)
+    ],
+    ({ sessions, state }) => [state, state.state, sessions, schemaHistory],
     ({ revision, version }, state, sessions) => ({ state: { state, revision, version }, sessions })
   )
 
@@ -221,15 +212,15 @@ export interface Paging<S, R> {
 
 /**
  * The machine whose commands are batches. `size` follows the single state of a replica. Its images contain the
- * `chronicle`.
+ * `schemaHistory`.
  */
 export const batched = <S, C, R>(
   machine: Machine<S, C, R>,
   size?: StateSize,
-  chronicle?: Chronicle,
+  schemaHistory?: SchemaHistory,
   paging?: Paging<S, R>
 ): StateMachine<Versioned<S>, Batch<C>, Results<R>> => {
-  const codec = imageCodec(machine, chronicle)
+  const codec = imageCodec(machine, schemaHistory)
   const checked = checking(machine)
   let series = {}
   let marked: object | undefined

@@ -14,7 +14,6 @@
 import type { NetworkService } from "../../../network/Network.js"
 import { limitsOf as diskLimitsOf } from "../../../storage/internal/limits.js"
 import type { StorageService } from "../../../storage/Storage.js"
-import { Unavailable } from "../../ReplicatedStateMachine.js"
 
 /** A size, and the option that determines it. */
 export interface Limit {
@@ -53,7 +52,7 @@ export interface Limits {
 }
 
 /** The values in the options. */
-export interface Wished {
+export interface LimitOptions {
   readonly maxCommandBytes: number
   readonly maxStateBytes: number
   /** What a log of another engine accepts. */
@@ -66,7 +65,7 @@ const least = (one: Limit, other: Limit): Limit => other.bytes < one.bytes ? oth
 const overheadOf = (messageBytes: number): number => Math.min(1_048_576, messageBytes / 8)
 
 /** The largest content of a message, without names, signatures and Schemas. */
-export const roomOf = (
+export const contentLimitOf = (
   { maxMessageBytes = Number.MAX_SAFE_INTEGER }: Pick<NetworkService, "maxMessageBytes">
 ): Limit => ({
   bytes: Math.floor(maxMessageBytes - overheadOf(maxMessageBytes)),
@@ -74,14 +73,14 @@ export const roomOf = (
 })
 
 /** @internal */
-export const defaults: Wished = { maxCommandBytes: 1_048_576, maxStateBytes: 1_073_741_824 }
+export const defaults: LimitOptions = { maxCommandBytes: 1_048_576, maxStateBytes: 1_073_741_824 }
 
 export const limitsOf = (
-  { largestEntry, maxCommandBytes, maxStateBytes }: Wished = defaults,
+  { largestEntry, maxCommandBytes, maxStateBytes }: LimitOptions = defaults,
   network: Pick<NetworkService, "maxMessageBytes"> = {},
   { limits: disk = diskLimitsOf({}) }: Pick<StorageService, "limits"> = {}
 ): Limits => {
-  const largest = largestEntry === undefined ? roomOf(network) : least(largestEntry, roomOf(network))
+  const largest = largestEntry === undefined ? contentLimitOf(network) : least(largestEntry, contentLimitOf(network))
   const room = largest.bytes
   const third = Math.floor(disk.maxCheckpointBytes / 3)
   return {
@@ -104,10 +103,3 @@ export const limitsOf = (
     heldBytes: Math.min(67_108_864, third)
   }
 }
-
-/** Refuses a command because of its size. */
-export const tooLarge = (bytes: number, { bytes: limit, option }: Limit): Unavailable =>
-  new Unavailable({
-    reason: "TooLarge",
-    detail: `the command has ${bytes} bytes, and the limit is ${limit} (${option})`
-  })

@@ -14,32 +14,32 @@ import type { Algorithm, Replicating, Settings } from "./algorithm.js"
 import type { Batch, Results } from "./batch.js"
 import type { Feed } from "./client/Feed.js"
 import { withPieces } from "./disk/messages.js"
-import type { Oversight } from "./divergence/divergenceCheck.js"
+import type { DivergenceCheck } from "./divergence/divergenceCheck.js"
 import { Report, withReports } from "./divergence/messages.js"
 import { refuseCondemned } from "./divergence/verdict.js"
 import { withOrigin } from "./origin.js"
 import { withRepairs } from "./repair/messages.js"
 import type { Repair } from "./repair/Repair.js"
 import { withPages } from "./snapshot/pageMessages.js"
-import type { Keeping } from "./snapshot/snapshots.js"
+import type { SnapshotKeeper } from "./snapshot/snapshots.js"
 import type { Readiness } from "./status/Readiness.js"
 
 interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly feed: Feed<C, R>
-  readonly keeping: Keeping
+  readonly keeper: SnapshotKeeper
   /** `undefined` if the protocol compares the states itself. */
-  readonly oversight: Oversight<S, C, R> | undefined
+  readonly divergence: DivergenceCheck<S, C, R> | undefined
   readonly readiness: Pick<Readiness, "heard">
   readonly repair: Repair<S, C, R, P> | undefined
   readonly onBatch: (state: P["state"]) => void
-  readonly onLifeEnd: () => void
+  readonly onIncarnationEnd: () => void
 }
 
 export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   settings: Settings,
   machine: Machine<S, C, R>,
   algorithm: Algorithm<P>,
-  { feed, keeping, onBatch, onLifeEnd, oversight, readiness, repair }: Parts<S, C, R, P>
+  { feed, keeper, onBatch, onIncarnationEnd, divergence, readiness, repair }: Parts<S, C, R, P>
 ): NodeOptions<Remembering<P>> => {
   const { images, onEvent } = algorithm
   const hosted = withOrigin(algorithm, settings)
@@ -48,11 +48,11 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   return {
     ...hosted,
     // the members of an algorithm that checks itself send no reports, but declare and send pages
-    ...(oversight === undefined && {
+    ...(divergence === undefined && {
       codecs: { ...codecs, message: withPages(withReports(codecs.message, 1, hasPages)) },
-      aside: (from, message) => message instanceof Report || keeping.received(from, message)
+      aside: (from, message) => message instanceof Report || keeper.received(from, message)
     }),
-    ...(oversight !== undefined && {
+    ...(divergence !== undefined && {
       codecs: {
         ...codecs,
         message: withRepairs(withPieces(withPages(withReports(codecs.message, machine.version ?? 1, hasPages)))),
@@ -64,9 +64,9 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
       aside: (from, message) => {
         if (!(message instanceof Report)) {
           readiness.heard(message)
-          return repair?.received(from, message) === true || keeping.received(from, message)
+          return repair?.received(from, message) === true || keeper.received(from, message)
         }
-        oversight.received(from, message)
+        divergence.received(from, message)
         return true
       }
     }),
@@ -83,16 +83,16 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
     measuresSilence: algorithm.measuresSilence,
     onEvent: (event) => {
       if (!isApplied(event)) {
-        keeping.heard(event)
+        keeper.heard(event)
         repair?.heard(event)
         onEvent?.(event)
       } else if (event.command.size > 0) {
-        keeping.applied(event.index, event.command)
+        keeper.applied(event.index, event.command)
         feed.push(event)
-      } else oversight?.applied(event.index, event.result)
+      } else divergence?.applied(event.index, event.result)
     },
     onBatch,
-    onLifeEnd,
+    onLifeEnd: onIncarnationEnd,
     seed: settings.seed,
     checkpointBytes: settings.checkpointBytes,
     restarts: settings.restarts

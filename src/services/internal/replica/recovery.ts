@@ -6,8 +6,7 @@
  */
 import type { Log } from "../../../core/Log.js"
 import { CodecError } from "../../../network/Codec.js"
-import type { Batch } from "./batch.js"
-import { orMigration } from "./batch.js"
+import { type Batch, orMigration } from "./batch.js"
 
 type Entry = { readonly _tag: string; readonly term: number; readonly command?: Batch<unknown> }
 

@@ -6,10 +6,10 @@
  * | `Host` | the node that runs the protocol |
  * | `Client` | proposes commands, and reads |
  * | `Feed` | the executed commands, for watchers |
- * | `Keeping` | the images of the state |
- * | `Oversight` | compares the states of the members |
+ * | `SnapshotKeeper` | the images of the state |
+ * | `DivergenceCheck` | compares the states of the members |
  * | `Repair` | replaces a damaged state by that of another member |
- * | `Standing`, `Logbook`, `Changes` | the status, also as log messages and as a stream |
+ * | `StatusSource`, `StatusLog`, `Changes` | the status, also as log messages and as a stream |
  *
  * @internal
  */
@@ -38,13 +38,13 @@ import { clusterOf, nodeOptionsOf } from "./nodeOptions.js"
 import type { Repair } from "./repair/Repair.js"
 import { make as makeRepair, refusingJournal } from "./repair/Repair.js"
 import { leave } from "./shutdown.js"
-import type { Keeping } from "./snapshot/snapshots.js"
-import { make as makeKeeping } from "./snapshot/snapshots.js"
+import type { SnapshotKeeper } from "./snapshot/snapshots.js"
+import { make as makeKeeper } from "./snapshot/snapshots.js"
 import { Changes } from "./status/changes.js"
-import { Logbook } from "./status/logMessages.js"
+import { StatusLog } from "./status/logMessages.js"
 import { haltOf } from "./status/obstacle.js"
 import { Readiness } from "./status/Readiness.js"
-import { Standing } from "./status/status.js"
+import { StatusSource } from "./status/status.js"
 import { guarded } from "./upgrade/callGate.js"
 import { rollbackObstacles } from "./upgrade/status.js"
 import { declaredOnly } from "./upgrade/undeclaredMembers.js"
@@ -66,32 +66,32 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const client = clientOf(settings, machine, algorithm, capacity, host, {
       alarm,
       now,
-      onDoubt: () => keeping.measure()
+      onDoubt: () => keeper.measure()
     })
     const readiness = new Readiness(algorithm.isAdministrable === true)
-    const standing = new Standing(
+    const statusSource = new StatusSource(
       settings,
       algorithm,
       host,
       (whole) => ({
         rollbackObstacles: obstaclesOf(machine, algorithm, whole),
         version: whole.machine.version,
-        catchUp: keeping.progress(),
-        versionChange: oversight?.versionChange(whole.machine.version),
-        divergence: oversight?.divergence,
+        catchUp: keeper.progress(),
+        versionChange: divergence?.versionChange(whole.machine.version),
+        divergence: divergence?.divergence,
         sizes: { ...capacity.sizes(client.counters.largestCommandBytes), ...machine.disk?.sizes() }
       }),
-      () => ({ repair: repair?.status, problem: repair?.problem(keeping.progress()?.problem) }),
+      () => ({ repair: repair?.status, problem: repair?.problem(keeper.progress()?.problem) }),
       readiness
     )
-    const { status } = standing
+    const { status } = statusSource
     const runtime = yield* Effect.runtime<never>()
     const named = { node: settings.node, machine: machine.name }
-    const logbook: Logbook = new Logbook(runtime, named, status, now, settings.attemptMillis)
-    const port = { node: settings.node, disk: machine.disk, limits: capacity.limits, logbook, now }
+    const statusLog: StatusLog = new StatusLog(runtime, named, status, now, settings.attemptMillis)
+    const port = { node: settings.node, disk: machine.disk, limits: capacity.limits, statusLog, now }
     const repair: Repair<S, C, R, P> | undefined = yield* makeRepair<S, C, R, P>(algorithm, host, port)
     const changes = new Changes(status, () => client.kick())
-    const oversight = algorithm.isSelfChecking ? undefined : yield* oversee(machine, {
+    const divergence = algorithm.isSelfChecking ? undefined : yield* oversee(machine, {
       node: settings.node,
       members: host.members,
       isLeader: host.isLeader,
@@ -99,64 +99,64 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       links: host.links,
       order: (entry) => client.order(entry),
       halt: host.crash,
-      alarm: (text) => logbook.alarm(text),
+      alarm: (text) => statusLog.alarm(text),
       now
     })
-    const keeping: Keeping = yield* makeKeeping(machine, algorithm, capacity, host, { ...port, status, client })
+    const keeper: SnapshotKeeper = yield* makeKeeper(machine, algorithm, capacity, host, { ...port, status, client })
     const node = yield* Effect.provideService(
       Node.make(nodeOptionsOf(settings, machine, algorithm, {
         feed,
-        keeping,
-        oversight,
+        keeper,
+        divergence,
         readiness,
         repair,
         onBatch: (state) => {
           repair?.see()
           if (repair?.isDamaged() !== true) client.reads.advanced(state.applied)
-          keeping.see(state)
+          keeper.see(state)
           readiness.see(state.applied, state.arrived?.snapshot.index, algorithm.waiting?.(state))
           machine.disk?.see(state.machine.state)
-          const leadership = standing.relied(algorithm.leadership(state))
+          const leadership = statusSource.relied(algorithm.leadership(state))
           changes.see(leadership)
-          logbook.see(leadership)
-          capacity.see(client.counters.largestCommandBytes, (text) => logbook.warn(text), keeping.measure)
+          statusLog.see(leadership)
+          capacity.see(client.counters.largestCommandBytes, (text) => statusLog.warn(text), keeper.measure)
         },
-        onLifeEnd: () => {
-          keeping.forget()
+        onIncarnationEnd: () => {
+          keeper.forget()
           repair?.forget()
           changes.publish()
         }
       })),
       Network,
-      declaredOnly(yield* Network, algorithm.layout, (text) => logbook.alarm(text))
+      declaredOnly(yield* Network, algorithm.layout, (text) => statusLog.alarm(text))
     ).pipe(Effect.catchTag("StorageCorrupt", (error) => repair === undefined ? error : refusingJournal(error)))
     host.runs(node, now())
     yield* repair?.started ?? machine.disk?.check(node.unsafeState()?.machine.state) ?? Effect.void
     feed.begin(node.unsafeState()?.machine.revision ?? 0)
     yield* warnOfUnknown(settings, status().members.map((member) => member.node))
     const stop = Effect.sync(() => {
-      standing.isStopped = true
+      statusSource.isStopped = true
       client.stop()
       feed.close()
       changes.publish()
     })
-    yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeping), stop))
+    yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeper), stop))
     // a stop waits until the data have the verdict
-    yield* afterEnd(node.await, standing, () => Effect.zipRight(condemned(settings, machine, oversight), stop))
+    yield* afterEnd(node.await, statusSource, () => Effect.zipRight(condemned(settings, machine, divergence), stop))
     yield* Effect.forkScoped(ticking(alarm, client))
     const replica = replicaOf(settings, algorithm, { changes, client, feed, node, status })
-    return yield* guarded(replica, machine, settings, { isSaving: keeping.isSaving, host, status, now })
+    return yield* guarded(replica, machine, settings, { isSaving: keeper.isSaving, host, status, now })
   })
 
 /** When the node has ended, notes why, and runs `finish` without interruption. */
 const afterEnd = <R>(
   end: Effect.Effect<{ readonly reason: Reason }>,
-  standing: { halt: string | undefined },
+  statusSource: { halt: string | undefined },
   finish: () => Effect.Effect<void, never, R>
 ) =>
   Effect.forkScoped(Effect.uninterruptibleMask((restore) =>
     Effect.flatMap(restore(end), ({ reason }) => {
-      standing.halt = haltOf(reason)
+      statusSource.halt = haltOf(reason)
       return finish()
     })
   ))
@@ -203,7 +203,7 @@ const warnOfUnknown = (
 const leaving = <S, C, R, P extends Replicating<S, C, R>>(
   { isBehind }: Pick<Algorithm<P>, "isBehind">,
   host: Host<P>,
-  { last }: Keeping
+  { last }: SnapshotKeeper
 ): Effect.Effect<void> =>
   isBehind === undefined ? Effect.void : leave({
     ask: host.request,
@@ -213,19 +213,19 @@ const leaving = <S, C, R, P extends Replicating<S, C, R>>(
       return state !== undefined && isBehind(state)
     },
     applied: () => host.state()?.applied ?? 0,
-    imaging: last
+    imageWriter: last
   })
 
 /** Writes the verdict about the state of this node into its data, if there is one. */
 const condemned = (
   settings: Settings,
   machine: { readonly name: string },
-  oversight: { readonly verdict: string | undefined } | undefined
+  divergence: { readonly verdict: string | undefined } | undefined
 ): Effect.Effect<void, never, Storage> => {
-  if (oversight?.verdict === undefined) return Effect.void
+  if (divergence?.verdict === undefined) return Effect.void
   const { node } = settings
   return Effect.catchAll(
-    condemn({ node, cluster: clusterOf(settings, machine), journal: machine.name }, oversight.verdict),
+    condemn({ node, cluster: clusterOf(settings, machine), journal: machine.name }, divergence.verdict),
     (error) =>
       Effect.logError(`${node}: could not mark its data as unusable, so it may start from them again: ${error.message}`)
   )

@@ -7,7 +7,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { Administration, Answered, Request, TakeSnapshot } from "../../../protocols/replication/Types.js"
-import type { Imaging } from "./snapshot/writer.js"
+import type { ImageWriter } from "./snapshot/writer.js"
 
 /** Sends a request to the local protocol. If the protocol refuses it, `onReply` is never called. */
 type Ask = (
@@ -100,11 +100,11 @@ const catchUpFully = (ask: Ask, applied: () => number): Effect.Effect<void> =>
 /** Takes a snapshot of everything that was applied, unless the latest one contains all commands. */
 const takeSnapshot = (
   ask: Ask,
-  imaging: Pick<Imaging<never, never, unknown>, "hurry" | "isComplete">
+  imageWriter: Pick<ImageWriter<never, never, unknown>, "hurry" | "isComplete">
 ): Effect.Effect<void> =>
   Effect.suspend(() =>
-    imaging.isComplete ? Effect.void : within(snapshotMillis, (end) => {
-      imaging.hurry(end)
+    imageWriter.isComplete ? Effect.void : within(snapshotMillis, (end) => {
+      imageWriter.hurry(end)
       const isAsked = ask({ _tag: "TakeSnapshot" }, (reply) => {
         if (reply?._tag !== "SnapshotAwaited") end()
       })
@@ -113,21 +113,21 @@ const takeSnapshot = (
   )
 
 /** The functions of its node that a stop uses. */
-interface Leaving {
+interface Shutdown {
   readonly ask: Ask
   readonly leads: () => boolean
   /** Whether there are commands that the node has not applied. */
   readonly isBehind: () => boolean
   /** The index of the last command that it has applied. */
   readonly applied: () => number
-  readonly imaging: Pick<Imaging<never, never, unknown>, "hurry" | "isComplete">
+  readonly imageWriter: Pick<ImageWriter<never, never, unknown>, "hurry" | "isComplete">
 }
 
 /** All steps of a replica before its node stops, in this order. */
-export const leave = ({ applied, ask, imaging, isBehind, leads }: Leaving): Effect.Effect<void> =>
+export const leave = ({ applied, ask, imageWriter, isBehind, leads }: Shutdown): Effect.Effect<void> =>
   Effect.gen(function*() {
     const hasLed = leads()
     if (hasLed) yield* handOver(ask)
     if (isBehind() || (hasLed && !leads())) yield* catchUpFully(ask, applied)
-    yield* takeSnapshot(ask, imaging)
+    yield* takeSnapshot(ask, imageWriter)
   })

@@ -8,8 +8,8 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
-import type { Appended, Log } from "../../SharedLog.js"
 import type { LogError, LogOutcomeUnknown } from "../../SharedLogError.js"
+import type { Appended, Log } from "./types.js"
 
 /** Calls back once. Returns a function for a caller that no longer waits. */
 export type DirectAppend = (

@@ -13,12 +13,11 @@ import { Reader, Writer } from "../../../network/Codec.js"
 import { join } from "../../../protocols/replication/Images.js"
 import type { Operation } from "../../../protocols/replication/Types.js"
 import type { Entry as Written } from "../../../protocols/shared-log/Types.js"
-import type { Entry, Snapshot } from "../../SharedLog.js"
 import { operationCodec } from "../replica/algorithms/clientCodec.js"
-import type { Batch } from "../replica/batch.js"
-import { executable } from "../replica/batch.js"
+import { type Batch, executable } from "../replica/batch.js"
 import type { Written as Layout } from "../replica/upgrade/schemaReader.js"
 import type { Read, Schemas } from "./schemas.js"
+import type { Entry, Snapshot } from "./types.js"
 
 /** The first byte of entries and snapshots: their format. */
 const format = 1

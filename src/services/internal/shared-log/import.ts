@@ -8,12 +8,12 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import type { Entry, Log } from "../../SharedLog.js"
 import type { LogError } from "../../SharedLogError.js"
 import { LogRefused } from "../../SharedLogError.js"
-import type { Machine } from "../../StateMachine.js"
 import { batched } from "../replica/batchMachine.js"
+import type { Machine } from "../replica/machine.js"
 import type { Entries } from "./entries.js"
+import type { Entry, Log } from "./types.js"
 
 /** The format of this entry. Operations have another one. */
 const IMPORT = 2

@@ -5,7 +5,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Durations from "../../../time/Durations.js"
-import type { Log } from "../../SharedLog.js"
+import type { Log } from "./types.js"
 
 /** The pause after a refused campaign. */
 const pauseMillis = 1_000

@@ -12,8 +12,8 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Durations from "../../../time/Durations.js"
-import type { Leadership } from "../../SharedLog.js"
 import type { LogError, LogRefused } from "../../SharedLogError.js"
+import type { Leadership } from "./types.js"
 
 /** The lease at the engine. */
 interface Lease {

@@ -14,7 +14,6 @@ import * as Stream from "effect/Stream"
 import type { NodeId } from "../../../core/NodeId.js"
 import { NodeHalted } from "../../../node/NodeError.js"
 import type { Message, Ticket } from "../../../protocols/shared-log/Types.js"
-import type { Appended, Entry, Log } from "../../SharedLog.js"
 import type { LogCompacted, LogError, LogOutcomeUnknown, LogRefused } from "../../SharedLogError.js"
 import { LogUnavailable } from "../../SharedLogError.js"
 import type { Batch } from "../replica/batch.js"
@@ -22,6 +21,7 @@ import { directAppendOf } from "./directAppend.js"
 import type { Entries } from "./entries.js"
 import { isImport } from "./import.js"
 import { keepCampaigning } from "./leadership.js"
+import type { Appended, Entry, Log } from "./types.js"
 
 /** The node must stop, and must not start again from the same log. */
 interface Halt {

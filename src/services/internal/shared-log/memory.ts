@@ -6,8 +6,8 @@
 import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import type { Choice } from "../../../core/Choice.js"
-import type { Appended, Entry, Limits, Page } from "../../SharedLog.js"
 import { LogCompacted, LogRefused, LogWentBack } from "../../SharedLogError.js"
+import type { Appended, Entry, Limits, Page } from "./types.js"
 
 interface Saved {
   readonly position: number

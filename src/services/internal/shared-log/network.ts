@@ -10,12 +10,12 @@ import type { NodeId } from "../../../core/NodeId.js"
 import { encodeSync, Reader } from "../../../network/Codec.js"
 import { ownVersion } from "../../../network/internal/tcp/handshake.js"
 import type { Endpoint, JoinOptions, NetworkService } from "../../../network/Network.js"
-import type { Log } from "../../SharedLog.js"
 import type { Entries } from "./entries.js"
 import type { Contact, Received } from "./link.js"
 import { link } from "./link.js"
 import * as Peers from "./peers.js"
 import { logId } from "./replica.js"
+import type { Log } from "./types.js"
 
 /** The logs of a machine. */
 interface Logs {

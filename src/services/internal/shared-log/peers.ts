@@ -17,10 +17,10 @@ import * as Stream from "effect/Stream"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { PeerSpeech } from "../../../network/Network.js"
 import * as Durations from "../../../time/Durations.js"
-import type { Log } from "../../SharedLog.js"
 import type { LogCompacted, LogError } from "../../SharedLogError.js"
 import type { Greeting, Note } from "./notes.js"
 import { decodeNote, encodeNote } from "./notes.js"
+import type { Log } from "./types.js"
 
 /** How often a node reads notes without being notified, and how often it sends a greeting. */
 const lookMillis = 5_000

@@ -7,9 +7,9 @@
 import * as Effect from "effect/Effect"
 import type { Reader } from "../../../network/Codec.js"
 import { NodeHalted } from "../../../node/NodeError.js"
-import type { Log } from "../../SharedLog.js"
 import type { LogCompacted, LogError, LogOutcomeUnknown } from "../../SharedLogError.js"
 import type { Layout } from "../replica/upgrade/schemaReader.js"
+import type { Log } from "./types.js"
 
 /** Reads a value that this node or another one wrote. */
 export type Read<A> = (reader: Reader) => A

@@ -17,7 +17,7 @@ import * as Sort from "../../../protocols/sort/Sort.js"
 import type { Plain } from "../../../protocols/sort/Splitters.js"
 import type { Event, Order, Request, Result } from "../../../protocols/sort/Words.js"
 import type { DatasetError, Datasets } from "../../Datasets.js"
-import { Rooms } from "../bulk/bufferPool.js"
+import { BufferPool } from "../bulk/bufferPool.js"
 import type { Header } from "./codec.js"
 import { Details, header } from "./codec.js"
 import * as Scratch from "./scratchFile.js"
@@ -59,9 +59,9 @@ export const make = (
   options: Options
 ): Effect.Effect<(event: Event<Plain>) => void, NetworkJoinError, Network | Scope.Scope> =>
   Effect.gen(function*() {
-    const duties = new Duties(options)
+    const tasks = new Tasks(options)
     // runs after the end of the fibers, because they may still open files
-    yield* Effect.addFinalizer(() => duties.releaseAll)
+    yield* Effect.addFinalizer(() => tasks.releaseAll)
     const run = yield* FiberMap.makeRuntime<never, string>()
     const { datasets, memory, node, patience } = options
     const bulk = yield* BulkFrames.join({
@@ -70,13 +70,13 @@ export const make = (
       patience: Math.max(leastPatience, patience),
       windowBytes: Math.min(largestWindow, Math.ceil(memory / 8)),
       header,
-      receive: (_, about, data) => duties.take(place, about, data)
+      receive: (_, about, data) => tasks.take(place, about, data)
     })
     const place: Worker.Place = {
       node,
       datasets,
       bulk,
-      rooms: new Rooms(Math.min(memory / 2, mostKept)),
+      pool: new BufferPool(Math.min(memory / 2, mostKept)),
       chunk: Math.min(largestChunk, Math.ceil(memory / 8)),
       run: runBytes(memory)
     }
@@ -84,13 +84,13 @@ export const make = (
       const { coordinator } = event
       run(
         coordinator,
-        event._tag === "Over" ? duties.release(coordinator) : duties.carryOut(place, coordinator, event.order)
+        event._tag === "Over" ? tasks.release(coordinator) : tasks.carryOut(place, coordinator, event.order)
       )
     }
   })
 
 /** The tasks in progress. */
-class Duties {
+class Tasks {
   private readonly works = new Map<string, Worker.Work>()
 
   constructor(private readonly options: Pick<Options, "folder" | "tell">) {}

@@ -16,7 +16,7 @@ import * as Shuffle from "../../../protocols/sort/Shuffle.js"
 import type { Cut, Plain } from "../../../protocols/sort/Splitters.js"
 import type { Order, Result, Tally } from "../../../protocols/sort/Words.js"
 import type { DatasetError, Datasets } from "../../Datasets.js"
-import type { Rooms } from "../bulk/bufferPool.js"
+import type { BufferPool } from "../bulk/bufferPool.js"
 import type { Header } from "./codec.js"
 import * as Runs from "./runs.js"
 import type { Scratch } from "./scratchFile.js"
@@ -61,7 +61,7 @@ export interface Place {
   readonly node: NodeId
   readonly datasets: Datasets
   readonly bulk: Bulk<Header>
-  readonly rooms: Rooms
+  readonly pool: BufferPool
   /** The number of bytes that are read and partitioned at a time. */
   readonly chunk: number
   /** The number of bytes that are sorted at a time if not everything fits into memory. */
@@ -101,8 +101,8 @@ export const shuffle = (
   cuts: ReadonlyArray<Cut<Plain>>
 ): Effect.Effect<Result<Plain>, DatasetError | PeerSilent> =>
   Effect.gen(function*() {
-    const { datasets, node, rooms } = place
-    const room = (bytes: number) => rooms.take(bytes)
+    const { datasets, node, pool } = place
+    const room = (bytes: number) => pool.take(bytes)
     const { files, input, kind, order: { algorithm, attempt, job, parts, workers } } = work
     work.isCopied = cuts.length > 0
     const split = workers.indexOf(node)
@@ -127,7 +127,7 @@ export const shuffle = (
       sum = (sum + cut.sum) % 0x100000000
       for (const [owner, bytes] of cut.owned.entries()) if (bytes.length > 0) yield* send(owner, bytes, false)
     }
-    if (chunk !== undefined) rooms.give(chunk)
+    if (chunk !== undefined) pool.give(chunk)
     for (const owner of workers.keys()) yield* send(owner, new Uint8Array(0), true)
     yield* arrived(work)
     const sorted = yield* files === undefined ? sortHeld(place, work) : sortRuns(place, work, files)
@@ -136,7 +136,7 @@ export const shuffle = (
 
 /** Adds a frame of this round, which counts once. The caller drops frames of other rounds. */
 export const take = (
-  { rooms }: Place,
+  { pool }: Place,
   work: Work,
   header: Header,
   bytes: Uint8Array
@@ -151,7 +151,7 @@ export const take = (
   work.used += length
   return Effect.map(work.files[0].write(at, bytes), () => {
     keep(at, undefined)
-    if (work.isCopied) rooms.give(bytes)
+    if (work.isCopied) pool.give(bytes)
   })
 }
 
@@ -179,16 +179,16 @@ const piecesOf = (work: Work): ReadonlyArray<Piece> => {
   return pieces
 }
 
-const sortHeld = ({ rooms }: Place, work: Work): Effect.Effect<Summary> =>
+const sortHeld = ({ pool }: Place, work: Work): Effect.Effect<Summary> =>
   Effect.sync(() => {
     const { kind, order: { algorithm } } = work
     const runs = piecesOf(work).flatMap(({ bytes }) => bytes === undefined || bytes.length === 0 ? [] : [bytes])
     const length = runs.reduce((all, run) => all + run.length, 0)
     if (length === 0) return { sorted: { count: 0, sum: 0 }, ends: undefined }
-    const room = rooms.take(length)
+    const room = pool.take(length)
     const { bytes, sum } = algorithm === "merge" ? Kinds.merge(kind, runs) : kind.sort(runs, room)
-    if (bytes !== room) rooms.give(room)
-    if (work.isCopied) { for (const run of runs) rooms.give(run) }
+    if (bytes !== room) pool.give(room)
+    if (work.isCopied) { for (const run of runs) pool.give(run) }
     work.sorted = { _tag: "Held", bytes }
     const count = length / kind.width
     return { sorted: { count, sum }, ends: [kind.keyAt(bytes, 0), kind.keyAt(bytes, count - 1)] }
@@ -234,16 +234,16 @@ const sortRuns = (
 
 /** Provides two arrays. The radix sort allocates the same amount again. */
 const withBuffers = <A, E>(
-  { rooms, run }: Place,
+  { pool, run }: Place,
   body: (buffers: Runs.Buffers) => Effect.Effect<A, E>
 ): Effect.Effect<A, E> =>
   Effect.acquireUseRelease(
-    Effect.sync(() => ({ loaded: rooms.take(run), sorted: rooms.take(run) })),
+    Effect.sync(() => ({ loaded: pool.take(run), sorted: pool.take(run) })),
     body,
     ({ loaded, sorted }) =>
       Effect.sync(() => {
-        rooms.give(loaded)
-        rooms.give(sorted)
+        pool.give(loaded)
+        pool.give(sorted)
       })
   )
 
@@ -257,13 +257,13 @@ export const write = (
   counts: ReadonlyArray<number>
 ): Effect.Effect<Result<Plain>, DatasetError> =>
   Effect.gen(function*() {
-    const { datasets, node, rooms } = place
+    const { datasets, node, pool } = place
     const { kind, order: { workers }, output, sorted } = work
     const before = counts.slice(0, workers.indexOf(node)).reduce((all, count) => all + count, 0)
     let at = before * kind.width
     if (sorted?._tag === "Held") {
       yield* datasets.write(output, at, sorted.bytes)
-      rooms.give(sorted.bytes) // only after everything was written, because an interrupted write may still be running
+      pool.give(sorted.bytes) // only after everything was written, because an interrupted write may still be running
     }
     if (sorted?._tag === "Runs") {
       yield* withBuffers(place, (buffers) =>

@@ -29,7 +29,7 @@ const start = (
     const made: Array<SnapshotMade> = []
     const failures: Array<unknown> = []
     const bytes = ({ state }: Image<PersistentMap<string>, never>) => bytesOf((writer) => steps(state, writer))
-    const imaging = yield* make(bytes, {
+    const imageWriter = yield* make(bytes, {
       ask: (index, data) => {
         made.push({ _tag: "SnapshotMade", index, data: data! })
         return answers.shift() ?? "accepted"
@@ -39,8 +39,8 @@ const start = (
       now: () => looks++
     })
     const due = (index: number, state: PersistentMap<string>) =>
-      imaging.heard({ _tag: "SnapshotDue", index, image: { state, sessions: [] } })
-    return { due, failures, imaging, made }
+      imageWriter.heard({ _tag: "SnapshotDue", index, image: { state, sessions: [] } })
+    return { due, failures, imageWriter, made }
   })
 
 /** Compares without printing a difference, which would take minutes. */
@@ -74,11 +74,11 @@ describe("the image of a snapshot", () => {
     Effect.gen(function*() {
       const millisOf = (isBusy: boolean, isLate: boolean) =>
         Effect.gen(function*() {
-          const { due, imaging, made } = yield* start([], codec.steps, () => isLate)
+          const { due, imageWriter, made } = yield* start([], codec.steps, () => isLate)
           due(7, medium)
           let millis = 0
           for (; made.length === 0; millis += 8) {
-            if (isBusy) imaging.applied++
+            if (isBusy) imageWriter.applied++
             yield* TestClock.adjust(8)
           }
           return millis
@@ -98,8 +98,8 @@ describe("the image of a snapshot", () => {
             for (;;) yield void now++
           }
           const port = { ask: () => "accepted" as const, fail: () => {}, isBehind: () => isBehind, now: () => now }
-          const imaging = yield* make(endless, port)
-          imaging.heard({ _tag: "SnapshotDue", index: 1, image: { state: 0, sessions: [] } })
+          const imageWriter = yield* make(endless, port)
+          imageWriter.heard({ _tag: "SnapshotDue", index: 1, image: { state: 0, sessions: [] } })
           const before = now += pause
           yield* TestClock.adjust(8)
           return now - before
@@ -110,12 +110,12 @@ describe("the image of a snapshot", () => {
 
   it.scoped("is abandoned if the incarnation that requested it has ended, or if a later image was installed", () =>
     Effect.gen(function*() {
-      const { due, imaging, made } = yield* start()
+      const { due, imageWriter, made } = yield* start()
       due(7, large)
-      imaging.forget()
+      imageWriter.forget()
       yield* TestClock.adjust(10_000)
       due(8, large)
-      imaging.heard({ _tag: "SnapshotInstalled" })
+      imageWriter.heard({ _tag: "SnapshotInstalled" })
       yield* TestClock.adjust(10_000)
       assert.strictEqual(made.length, 0)
       due(9, small)

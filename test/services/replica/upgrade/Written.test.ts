@@ -7,8 +7,7 @@ import * as Codec from "synod/network/Codec"
 import type { Message, Record } from "synod/protocols/raft/Types"
 import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import { raft } from "../../../../src/services/internal/replica/algorithms/raftReplica.js"
-import type { Results } from "../../../../src/services/internal/replica/batch.js"
-import { Batch, commandsOf } from "../../../../src/services/internal/replica/batch.js"
+import { Batch, commandsOf, type Results } from "../../../../src/services/internal/replica/batch.js"
 import { type Edit, edit } from "../../../codec/schemaEdits.js"
 
 const settings = {

@@ -14,17 +14,16 @@ import * as Protocol from "../../../../protocols/pbft/Pbft.js"
 import type { Evidence, Message, Pbft } from "../../../../protocols/pbft/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import type { Algorithm } from "../algorithm.js"
-import type { Batch, Results } from "../batch.js"
-import { batchCodec, resultsCodec } from "../batch.js"
-import type { Versioned } from "../batchMachine.js"
+import { type Batch, batchCodec, type Results, resultsCodec } from "../batch.js"
 import type { Capacity } from "../client/Capacity.js"
 import { Guard } from "../repair/Guard.js"
 import { PagedImages } from "../snapshot/pagedImages.js"
 import { Written } from "../upgrade/schemaReader.js"
+import type { Versioned } from "../upgrade/versioned.js"
 import type { Keys } from "./identity.js"
 import { identify } from "./identity.js"
 import { durableCodec, messageCodec, recordCodec } from "./pbftCodec.js"
-import type { SealedWords } from "./seals.js"
+import type { SealedVocabulary } from "./seals.js"
 import { sealed, sealedCodec } from "./seals.js"
 
 /** The settings of PBFT, with all defaults filled. */
@@ -49,7 +48,7 @@ export const pbft = <S, C, R>(
   machine: Machine<S, C, R>,
   onEvidence: (evidence: Evidence) => void,
   { limits, size }: Capacity
-): Algorithm<SealedWords<Pbft<Versioned<S>, Batch<C>, Results<R>>>> => {
+): Algorithm<SealedVocabulary<Pbft<Versioned<S>, Batch<C>, Results<R>>>> => {
   const command = batchCodec(machine.command)
   const results = resultsCodec(machine.result)
   const message = messageCodec(command)

@@ -37,7 +37,7 @@ export interface Sealer<P extends Vocabulary> {
 }
 
 /** The vocabulary of a protocol with sealed messages. */
-export interface SealedWords<P extends Vocabulary> extends Vocabulary {
+export interface SealedVocabulary<P extends Vocabulary> extends Vocabulary {
   readonly state: P["state"]
   readonly message: Sealed<P["message"]>
   readonly timer: P["timer"]
@@ -52,7 +52,7 @@ export interface SealedWords<P extends Vocabulary> extends Vocabulary {
 export const sealed = <P extends Vocabulary>(
   inner: Protocol<P>,
   sealer: Sealer<P>
-): Protocol<SealedWords<P>> => {
+): Protocol<SealedVocabulary<P>> => {
   const { onDurable, onRequest, onTimer } = inner
   const outbox = new Sealing<P>(sealer)
   return {
@@ -91,7 +91,7 @@ const open = <P extends Vocabulary>(
 
 /** An outbox that seals messages. All steps share it, over the present outbox of the driver. */
 class Sealing<P extends Vocabulary> implements Outbox<P> {
-  private out: Outbox<SealedWords<P>> | undefined
+  private out: Outbox<SealedVocabulary<P>> | undefined
   /** The last encoded message. A broadcast is encoded once, and also sealed once if possible. */
   private last:
     | { readonly message: P["message"]; readonly body: Uint8Array; readonly seal: Uint8Array | undefined }
@@ -104,12 +104,12 @@ class Sealing<P extends Vocabulary> implements Outbox<P> {
 
   constructor(private readonly sealer: Sealer<P>) {}
 
-  over(out: Outbox<SealedWords<P>>): Outbox<P> {
+  over(out: Outbox<SealedVocabulary<P>>): Outbox<P> {
     this.out = out
     return this
   }
 
-  private get driver(): Outbox<SealedWords<P>> {
+  private get driver(): Outbox<SealedVocabulary<P>> {
     return this.out!
   }
 

@@ -3,17 +3,17 @@
  *
  * @internal
  */
-import type { Machine } from "../../../StateMachine.js"
+import type { Machine } from "../machine.js"
 import { multiPaxos } from "./multiPaxosReplica.js"
 import { raft } from "./raftReplica.js"
 
-interface Imaging {
+interface ImageOptions {
   readonly pagedImageBytes: number
   readonly snapshotEvery: number
 }
 
 /** The times matter only to a running node. */
-export const raftAtRest = <S, C, R>(machine: Machine<S, C, R>, { pagedImageBytes, snapshotEvery }: Imaging) =>
+export const raftAtRest = <S, C, R>(machine: Machine<S, C, R>, { pagedImageBytes, snapshotEvery }: ImageOptions) =>
   raft({
     electionTimeout: 300,
     heartbeatInterval: 60,
@@ -24,5 +24,7 @@ export const raftAtRest = <S, C, R>(machine: Machine<S, C, R>, { pagedImageBytes
   }, machine)
 
 /** The times matter only to a running node. */
-export const multiPaxosAtRest = <S, C, R>(machine: Machine<S, C, R>, { pagedImageBytes, snapshotEvery }: Imaging) =>
-  multiPaxos({ beatInterval: 60, patience: 4, quorums: undefined, pagedImageBytes, snapshotEvery }, machine)
+export const multiPaxosAtRest = <S, C, R>(
+  machine: Machine<S, C, R>,
+  { pagedImageBytes, snapshotEvery }: ImageOptions
+) => multiPaxos({ beatInterval: 60, patience: 4, quorums: undefined, pagedImageBytes, snapshotEvery }, machine)

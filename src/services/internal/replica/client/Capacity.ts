@@ -10,7 +10,7 @@ import { Storage } from "../../../../storage/Storage.js"
 import type { Sizes } from "../../../ReplicaStatus.js"
 import { Unavailable } from "../../../ReplicatedStateMachine.js"
 import type { Machine } from "../../../StateMachine.js"
-import type { Limit, Limits, Wished } from "../limits.js"
+import type { Limit, LimitOptions, Limits } from "../limits.js"
 import { limitsOf } from "../limits.js"
 import { growthOf, mayExpand, StateSize } from "../snapshot/StateSize.js"
 import { Warnings } from "../values/Warnings.js"
@@ -83,7 +83,7 @@ export class Capacity {
 }
 
 /** The capacity of a replica with the current network and storage. */
-export const make = (wished: Wished): Effect.Effect<Capacity, never, Network | Storage> =>
+export const make = (wished: LimitOptions): Effect.Effect<Capacity, never, Network | Storage> =>
   Effect.gen(function*() {
     return new Capacity(limitsOf(wished, yield* Network, yield* Storage))
   })

@@ -19,8 +19,8 @@ import { Reader, Writer } from "../../../../network/Codec.js"
 import type { Endpoint } from "../../../../network/Network.js"
 import { checksum } from "../../../../storage/internal/Checksum.js"
 import type { StorageFailed } from "../../../../storage/StorageError.js"
-import type { OpenState } from "../../../DiskState.js"
 import type { CatchUp } from "../../../ReplicaStatus.js"
+import type { OpenState } from "./engine.js"
 import { PieceSent, PieceWanted } from "./messages.js"
 
 /** The time without an answer after which a piece is requested again, and the number of such requests. */

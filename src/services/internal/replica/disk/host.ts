@@ -21,17 +21,16 @@ import type { Codec, Reader } from "../../../../network/Codec.js"
 import { statesName } from "../../../../storage/internal/FileStorage.js"
 import { codeOf, nodeFileSystem, removeAll, setAside, syncDirectory } from "../../../../storage/internal/FileSystem.js"
 import type { Journal } from "../../../../storage/Storage.js"
-import type { OpenError } from "../../../../storage/StorageError.js"
-import { StorageClosed, StorageCorrupt, StorageFailed } from "../../../../storage/StorageError.js"
-import type { Engine, OpenState } from "../../../DiskState.js"
+import { type OpenError, StorageClosed, StorageCorrupt, StorageFailed } from "../../../../storage/StorageError.js"
 import type { CatchUp, Sizes } from "../../../ReplicaStatus.js"
 import type { Results } from "../batch.js"
+import type { Disk, Received } from "../machine.js"
 import type { Making } from "../snapshot/writer.js"
 import { asDamage, StateDamaged } from "./damage.js"
+import type { Engine, OpenState } from "./engine.js"
 import { DiskExchange } from "./exchange.js"
 import { DiskLedger } from "./ledger.js"
-import type { Stamp } from "./stamp.js"
-import { checkStamp, JournalOutdated, stampOf } from "./stamp.js"
+import { checkStamp, JournalOutdated, type Stamp, stampOf } from "./stamp.js"
 
 /** A reference to a state on disk. */
 export class Held<out T> {
@@ -66,65 +65,6 @@ const head = new Uint8Array(8).fill(255)
 
 /** Whether a reference to a state on disk comes next. */
 export const isHeldNext = ({ bytes, offset }: Reader): boolean => head.every((byte, i) => bytes[offset + i] === byte)
-
-/** What the parts of a replica use of its states on disk. */
-export interface Disk<S> {
-  /** Opens the states of a journal. A damaged one fails with `StateDamaged` when it is used. */
-  readonly open: (journal: Journal, node: string) => Effect.Effect<void, OpenError, Scope.Scope>
-  /** Fails if the state with which the node has started cannot be used. */
-  readonly check: (state: S | undefined) => Effect.Effect<void, OpenError>
-  /** Sets what is called when the state of the node finds damage, before the read or the command throws. */
-  readonly onDamage: (listener: (damage: StateDamaged) => void) => void
-  /** Returns why a state cannot be used, if that is known. */
-  readonly damageOf: (state: S) => StateDamaged | undefined
-  /** Closes a state and moves its folder away. Returns the new path, unless the state was missing. */
-  readonly setAside: (state: S) => Effect.Effect<string | undefined, StorageFailed>
-  /** Called with the state of the node after each batch of steps. */
-  readonly see: (state: S) => void
-  /** Executes the `size` commands of the entry at `index`, unless the state has them. */
-  readonly execute: <R>(
-    state: S,
-    index: number,
-    size: number,
-    codec: Codec<Results<R>>,
-    run: () => Results<R>
-  ) => Results<R>
-  /**
-   * Returns the state for the mark at `index`, whose digest later commands do not change. `undefined` if the state
-   * already has later commands.
-   */
-  readonly marked: (state: S, index: number) => S | undefined
-  /** Whether the digest of a state covers its data. */
-  readonly hasDigest: () => boolean
-  /** Whether a state descends from a copy of rows without checksums, and no comparison has confirmed it since. */
-  readonly isUnverified: (state: S) => boolean
-  /** A comparison has confirmed this state. */
-  readonly confirm: (state: S) => void
-  /** Makes everything durable that was executed so far. A snapshot names the state only afterwards. */
-  readonly flush: Effect.Effect<void, StorageFailed>
-  /** The snapshot up to `index` is durable. Deletes what only earlier ones need. */
-  readonly kept: (index: number) => Effect.Effect<void, StorageFailed>
-  /** Receives the state that the snapshot of another node up to `index` names. */
-  readonly receive: (named: S, from: NodeId, index: number) => Making<Received<S>>
-  /** The state was installed. Returns how to delete the others. */
-  readonly installed: (state: S) => Effect.Effect<void, StorageFailed>
-  /** Takes a message of another member. Returns false if it is not about states on disk. */
-  readonly received: (from: NodeId, message: unknown) => boolean
-  readonly progress: () => CatchUp | undefined
-  /** The size of the state. Only the disk limits it. */
-  readonly sizes: () => Pick<Sizes, "state">
-  /** `messageBytes` is the maximum size of the content of a message. */
-  readonly connect: (links: DiskExchange["links"], messageBytes?: number) => void
-  /** Called when a lifetime of the node has ended. */
-  readonly forget: () => void
-}
-
-/** A state that was received. */
-export interface Received<S> {
-  readonly state: S
-  /** Deletes the state if it was not installed. */
-  readonly release: () => void
-}
 
 interface Opened<T> {
   readonly ledger: DiskLedger<T>

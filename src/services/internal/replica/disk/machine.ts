@@ -4,11 +4,11 @@
  * @internal
  */
 import { Writer } from "../../../../network/Codec.js"
-import type { Definition } from "../../../DiskState.js"
-import type { Machine } from "../../../StateMachine.js"
 import { machine } from "../../../StateMachine.js"
 import { encodeResult } from "../batch.js"
+import type { Machine } from "../machine.js"
 import { assertReadable } from "../values/validation.js"
+import type { Definition } from "./engine.js"
 import type { Held } from "./host.js"
 import { DiskHost } from "./host.js"
 

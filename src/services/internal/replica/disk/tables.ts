@@ -3,7 +3,7 @@
  *
  * @internal
  */
-import type { DiskMap, DiskMapVersion, Range, ReadonlyDiskMap } from "../../../DiskMap.js"
+import type { DiskMap, DiskMapVersion, Range, ReadonlyDiskMap } from "./mapTypes.js"
 
 interface ReadonlyRows extends Pick<ReadonlyDiskMap, "entries" | "get"> {
   readonly count: (prefix: string) => number

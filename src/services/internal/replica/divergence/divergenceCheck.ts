@@ -24,13 +24,13 @@ import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Status, VersionChange } from "../../../ReplicaStatus.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import type { Batch, Results } from "../batch.js"
-import type { Versioned } from "../batchMachine.js"
 import { Marked } from "../batchMachine.js"
 import { controlBatch } from "../controlEntries.js"
 import { rehearse, versionEntry } from "../upgrade/migration.js"
 import { describe } from "../upgrade/otherSchema.js"
 import { migrationsIn } from "../upgrade/schemaReader.js"
 import { stageAt } from "../upgrade/stages.js"
+import type { Versioned } from "../upgrade/versioned.js"
 import type { Reports } from "./comparison.js"
 import { isConfirmed, judge, tell, unverified } from "./comparison.js"
 import { digestOf, hasOptionalFields, lenientDigestOf } from "./digest.js"
@@ -98,7 +98,7 @@ class Mark {
   confirm: (() => void) | undefined
 }
 
-export class Oversight<S, C, R> {
+export class DivergenceCheck<S, C, R> {
   /** Why this node must never start from its data again. */
   verdict: string | undefined
   /** Why the correct state is unknown. */
@@ -347,10 +347,10 @@ export class Oversight<S, C, R> {
 export const oversee = <S, C, R>(
   machine: Machine<S, C, R>,
   port: Port<S>
-): Effect.Effect<Oversight<S, C, R>, never, Scope.Scope> =>
+): Effect.Effect<DivergenceCheck<S, C, R>, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const oversight = new Oversight(machine, port, yield* Queue.sliding<Captured<S>>(1))
-    yield* Effect.forkScoped(oversight.digesting)
-    yield* Effect.forkScoped(oversight.looking)
-    return oversight
+    const divergenceCheck = new DivergenceCheck(machine, port, yield* Queue.sliding<Captured<S>>(1))
+    yield* Effect.forkScoped(divergenceCheck.digesting)
+    yield* Effect.forkScoped(divergenceCheck.looking)
+    return divergenceCheck
   })

@@ -8,7 +8,7 @@
  * Each stage follows from the files, so a crash at any point leads to the same repair again. PBFT fetches the state of
  * its checkpoint by its own transfer, which compares the signed digest, and needs no second restart.
  *
- * Non-goals: a damaged journal, and a state that differs although its checksums are right (`oversight.ts`).
+ * Non-goals: a damaged journal, and a state that differs although its checksums are right (`divergence/divergenceCheck.ts`).
  * Source: Alagappan et al., "Protocol-aware recovery for consensus-based storage", FAST 2018.
  *
  * @internal
@@ -24,12 +24,12 @@ import type { OpenError } from "../../../../storage/StorageError.js"
 import { StorageCorrupt } from "../../../../storage/StorageError.js"
 import type { RepairStatus } from "../../../ReplicaStatus.js"
 import type { Algorithm, Replicating } from "../algorithm.js"
-import type { Versioned } from "../batchMachine.js"
 import { StateDamaged } from "../disk/damage.js"
-import type { Disk } from "../disk/host.js"
 import type { Host } from "../host.js"
 import type { Limits } from "../limits.js"
-import type { Logbook } from "../status/logMessages.js"
+import type { Disk } from "../machine.js"
+import type { StatusLog } from "../status/logMessages.js"
+import type { Versioned } from "../upgrade/versioned.js"
 import type { Adopter, Snapshot, SnapshotRecord } from "./adoption.js"
 import { adopted, mayAdopt, SnapshotFound } from "./adoption.js"
 import type { Damage, Guard } from "./Guard.js"
@@ -56,7 +56,7 @@ export interface Port<S> {
   readonly node: NodeId
   readonly disk: Disk<S> | undefined
   readonly limits: Limits
-  readonly logbook: Pick<Logbook, "alarm" | "tell" | "warn">
+  readonly statusLog: Pick<StatusLog, "alarm" | "tell" | "warn">
   readonly now: () => number
 }
 
@@ -134,7 +134,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
   /** Called when the pages and the states on disk of a lifetime were opened. */
   readonly opened = (): Effect.Effect<void, OpenError> =>
     Effect.gen(this, function*() {
-      const { found, port: { disk, logbook } } = this
+      const { found, port: { disk, statusLog } } = this
       const salvage = this.algorithm.images?.pages?.salvage
       this.ending = this.lost = undefined
       this.isEnded = false
@@ -146,7 +146,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
       this.found = undefined
       this.isSetAside = true
       this.status = { ...this.status, setAside: [...this.status.setAside, ...paths] }
-      if (paths.length > 0) logbook.warn(`has set the damaged files aside: ${paths.join(", ")}`)
+      if (paths.length > 0) statusLog.warn(`has set the damaged files aside: ${paths.join(", ")}`)
     })
 
   /** Called once, when the node has started. Fails if its state is damaged and cannot be repaired. */
@@ -161,7 +161,9 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
       if (salvage === undefined || unreadable === undefined || this.isDamaged()) return Effect.void
       return salvage.setAside(false).pipe(
         Effect.map((paths) =>
-          this.port.logbook.warn(`${unreadable.message}; the state does not need it, and it is now ${paths.join(", ")}`)
+          this.port.statusLog.warn(
+            `${unreadable.message}; the state does not need it, and it is now ${paths.join(", ")}`
+          )
         ),
         Effect.catchTag("StorageClosed", () => Effect.void)
       )
@@ -185,16 +187,16 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
     this.attempts = 0
     this.refusals.clear()
     this.status &&= { ...this.status, isComplete: true }
-    this.port.logbook.warn("has repaired its state, and serves again")
+    this.port.statusLog.warn("has repaired its state, and serves again")
   }
 
   /** The node has found damage. It restarts, and sets the files aside. */
   private met(damage: Damage): void {
-    const { logbook, now } = this.port
+    const { statusLog, now } = this.port
     const machine = this.host.protocolState()?.machine
     if (this.ending !== undefined || machine === undefined) return
     if (!this.isPossible()) {
-      if (this.warned !== damage.message) logbook.alarm(`${damage.message}; ${alone}`)
+      if (this.warned !== damage.message) statusLog.alarm(`${damage.message}; ${alone}`)
       this.warned = damage.message
       // the other pages can still be read
       if (damage instanceof StateDamaged || this.lost !== undefined) this.end(this.halt(damage, damage))
@@ -204,13 +206,13 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
     if (this.times.length > maxRepairs) {
       const detail = `${damage.message}. The node has found damage ${this.times.length} times in ten minutes: ` +
         "replace its disk, and start it with an empty data folder"
-      logbook.alarm(detail)
+      statusLog.alarm(detail)
       return this.end(new NodeHalted({ detail }))
     }
     this.found = { damage, state: machine.state }
     const setAside = this.status?.isComplete === false ? this.status.setAside : []
     this.status = { damage: damage.message, setAside, isComplete: false }
-    logbook.alarm(`its state is damaged, and it begins a repair: ${damage.message}`)
+    statusLog.alarm(`its state is damaged, and it begins a repair: ${damage.message}`)
     this.end(new Error("the node restarts to set damaged files aside"))
   }
 
@@ -284,7 +286,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
     if (this.ending === undefined) {
       yield* Effect.catchAllDefect(
         this.search(this.offers, state),
-        (defect) => Effect.sync(() => this.port.logbook.warn(`could not ask for a snapshot: ${String(defect)}`))
+        (defect) => Effect.sync(() => this.port.statusLog.warn(`could not ask for a snapshot: ${String(defect)}`))
       )
     }
     yield* Effect.sleep(Math.min(leastPauseMillis * 2 ** Math.max(0, this.attempts - 1), mostPauseMillis))

@@ -11,8 +11,8 @@
  *
  * @internal
  */
-import type { Machine } from "../../../StateMachine.js"
 import type { Limit } from "../limits.js"
+import type { Machine } from "../machine.js"
 
 /** The number of bytes that a command adds to the encoded state. `bytes` is the size of the command. */
 export const growthOf = <S, C, R>({ growth }: Machine<S, C, R>, state: S, command: C, bytes: number): number => {

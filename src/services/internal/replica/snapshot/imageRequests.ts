@@ -14,16 +14,16 @@ import { nothing } from "../../../../codec/conformance/Walk.js"
 import { CodecError } from "../../../../network/Codec.js"
 import type { Image, SnapshotMade, SnapshotReply, TakeSnapshot } from "../../../../protocols/replication/Types.js"
 import { StorageClosed } from "../../../../storage/StorageError.js"
-import type { Machine } from "../../../StateMachine.js"
 import type { CheckpointDigests } from "../algorithms/checkpointDigests.js"
 import type { Results } from "../batch.js"
-import type { Versioned } from "../batchMachine.js"
 import { imageCodec } from "../batchMachine.js"
+import type { Machine } from "../machine.js"
 import type { Layout } from "../upgrade/schemaReader.js"
+import type { Versioned } from "../upgrade/versioned.js"
 import { warningOf } from "../values/Warnings.js"
 import type { Made, PagedImages } from "./pagedImages.js"
 import type { StateSize } from "./StateSize.js"
-import * as Imaging from "./writer.js"
+import * as ImageWriter from "./writer.js"
 
 const times = Metric.histogram(
   "synod_snapshot_seconds",
@@ -82,7 +82,7 @@ export const make = <S, C, R>(
   size: StateSize,
   { answered, crash, mayPage, now, request }: Host,
   digests?: CheckpointDigests<Versioned<S>, Results<R>>
-): Effect.Effect<Imaging.Imaging<Versioned<S>, Results<R>, Digested>, never, Scope.Scope> =>
+): Effect.Effect<ImageWriter.ImageWriter<Versioned<S>, Results<R>, Digested>, never, Scope.Scope> =>
   Effect.gen(function*() {
     const runtime = yield* Effect.runtime<never>()
     // replicas with equal states need equal images, also if the data of one of them have had more Schemas
@@ -93,7 +93,7 @@ export const make = <S, C, R>(
     const { disk } = machine
     /** Set while the protocol waits for an image that cannot be made. */
     let stall: { readonly bytes: number; readonly until: number } | undefined
-    function* encoded(image: Image<Versioned<S>, Results<R>>): Imaging.Making<Made> {
+    function* encoded(image: Image<Versioned<S>, Results<R>>): ImageWriter.Making<Made> {
       try {
         if (disk === undefined) assertUnchecked(machine.state, image.state.state)
         return yield* images.make(codec, image, layout.text, { expected: size.bytes, isAllowed: mayPage })
@@ -111,7 +111,7 @@ export const make = <S, C, R>(
       }
     })
     const retry = yield* FiberHandle.makeRuntime<never>()
-    function* making(image: Image<Versioned<S>, Results<R>>): Imaging.Making<Digested> {
+    function* making(image: Image<Versioned<S>, Results<R>>): ImageWriter.Making<Digested> {
       stall = undefined
       measured = size.due("Snapshot")
       dueAt = now()
@@ -128,7 +128,7 @@ export const make = <S, C, R>(
     }
     const isPast = (bytes: number): boolean => size.appliedBytes - bytesAtDue > bytes
     const lateBytes = (): number => Math.min(size.bytes * latePart, mostBehindBytes)
-    return yield* Imaging.make(making, {
+    return yield* ImageWriter.make(making, {
       ask: (index, made, onReply) => {
         const { data, digest } = made
         const verdict = request({ _tag: "SnapshotMade", index, data, ...(digest && { digest }) }, (reply) => {
@@ -137,12 +137,15 @@ export const make = <S, C, R>(
           if (reply?._tag !== "SnapshotKept") return made.release()
           times.unsafeUpdate((now() - dueAt) / 1_000, [])
           Runtime.runFork(runtime)(
-            Effect.catchAll(Effect.zipRight(images.kept(made), disk?.kept(index) ?? Effect.void), (error) =>
-              Effect.sync(() => {
-                if (error._tag !== "StorageClosed") {
-                  crash(error)
-                }
-              }))
+            Effect.catchAll(
+              Effect.zipRight(images.kept(made), disk?.kept(index) ?? Effect.void),
+              (error) =>
+                Effect.sync(() => {
+                  if (error._tag !== "StorageClosed") {
+                    crash(error)
+                  }
+                })
+            )
           )
         })
         if (verdict === "accepted") {
@@ -151,10 +154,8 @@ export const make = <S, C, R>(
         return verdict
       },
       // the members that prove their states wait for the image
-      isLate: () =>
-        digests !== undefined || isPast(lateBytes()),
-      isBehind: () =>
-        isPast(Math.max(lateBytes(), leastBehindBytes)),
+      isLate: () => digests !== undefined || isPast(lateBytes()),
+      isBehind: () => isPast(Math.max(lateBytes(), leastBehindBytes)),
       drop: (made) => made.release(),
       fail: (error) => {
         // the log still has the commands; members that prove their states cannot continue without the image

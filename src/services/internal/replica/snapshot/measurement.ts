@@ -7,12 +7,12 @@
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { SnapshotDue } from "../../../../protocols/replication/Types.js"
-import type { Machine } from "../../../StateMachine.js"
 import type { Results } from "../batch.js"
-import type { Versioned } from "../batchMachine.js"
 import { imageCodec } from "../batchMachine.js"
+import type { Machine } from "../machine.js"
+import type { Versioned } from "../upgrade/versioned.js"
 import type { StateSize } from "./StateSize.js"
-import * as Imaging from "./writer.js"
+import * as ImageWriter from "./writer.js"
 
 /** Starts a measurement, unless one is in progress. */
 export const make = <S, C, R>(
@@ -25,8 +25,8 @@ export const make = <S, C, R>(
     let measured: ((length: number) => void) | undefined
     const { steps } = imageCodec(machine)
     const length = (image: SnapshotDue<Versioned<S>, Results<R>>["image"]) =>
-      Imaging.lengthOf((writer) => steps(image, writer))
-    const imaging = yield* Imaging.make(length, {
+      ImageWriter.lengthOf((writer) => steps(image, writer))
+    const imageWriter = yield* ImageWriter.make(length, {
       ask: (_, length) => {
         measured?.(length)
         measured = undefined
@@ -41,6 +41,6 @@ export const make = <S, C, R>(
       const state = stateOf()
       if (state === undefined || measured !== undefined) return
       measured = size.due("State")
-      imaging.heard({ _tag: "SnapshotDue", index: state.applied, image: { state: state.machine, sessions: [] } })
+      imageWriter.heard({ _tag: "SnapshotDue", index: state.applied, image: { state: state.machine, sessions: [] } })
     }
   })

@@ -17,20 +17,20 @@ import { renewed } from "../../../../protocols/replication/Images.js"
 import type { Image, SnapshotArrived, SnapshotLost, SnapshotRestored } from "../../../../protocols/replication/Types.js"
 import { StorageClosed, StorageFailed } from "../../../../storage/StorageError.js"
 import type { CatchUp } from "../../../ReplicaStatus.js"
-import type { Machine } from "../../../StateMachine.js"
 import type { CheckpointDigests } from "../algorithms/checkpointDigests.js"
 import type { Results } from "../batch.js"
-import type { Versioned } from "../batchMachine.js"
 import { batched, imageCodec } from "../batchMachine.js"
 import { knowsPages } from "../divergence/messages.js"
 import type { Limits } from "../limits.js"
+import type { Machine } from "../machine.js"
 import type { Layout } from "../upgrade/schemaReader.js"
+import type { Versioned } from "../upgrade/versioned.js"
 import type { PagedImages } from "./pagedImages.js"
 import type { Reference } from "./pagedImages.js"
 import { readReference, sizeOf } from "./pagedImages.js"
 import * as Exchange from "./pageExchange.js"
 import type { Restored } from "./restore.js"
-import * as Restoring from "./restore.js"
+import * as Restorer from "./restore.js"
 import type { StateSize } from "./StateSize.js"
 import { assertSameStore, OtherStore } from "./storeKind.js"
 import { TransferFailure } from "./TransferFailure.js"
@@ -51,7 +51,7 @@ export interface Host<S, R> {
   readonly now: () => number
 }
 
-export interface Arrivals {
+export interface Receiver {
   /** Called for each event of the protocol. */
   readonly heard: (event: { readonly _tag: string }) => void
   /** Called after each batch of steps with the index of the snapshot for which the protocol waits. */
@@ -72,7 +72,7 @@ export const make = <S, C, R>(
   size: StateSize,
   { crash, limits, links, members, now, request, tell, warn }: Host<S, R>,
   digests?: CheckpointDigests<Versioned<S>, Results<R>>
-): Effect.Effect<Arrivals, never, Scope.Scope> =>
+): Effect.Effect<Receiver, never, Scope.Scope> =>
   Effect.gen(function*() {
     const runtime = yield* Effect.runtime<never>()
     const exchange = yield* Exchange.make({
@@ -90,7 +90,7 @@ export const make = <S, C, R>(
     const { disk } = machine
     disk?.connect(links, limits.resultBytes)
     const failure = new TransferFailure(warn, now)
-    const restoring = yield* Restoring.make<Versioned<S>, Results<R>>({
+    const restorer = yield* Restorer.make<Versioned<S>, Results<R>>({
       restore: restorerOf(machine, layout, images, exchange, digests, warn),
       // Without a reply the node has crashed, and its journal may name the state. So the state is not released.
       ask: (answer, onReply) => request(answer, (reply) => reply && onReply(reply._tag === "SnapshotKept")),
@@ -112,13 +112,13 @@ export const make = <S, C, R>(
     })
     return {
       heard: (event) =>
-        restoring.heard(event),
+        restorer.heard(event),
       see: (index, applied) => {
-        restoring.see(index)
+        restorer.see(index)
         failure.see(applied)
       },
       forget: () => {
-        restoring.forget()
+        restorer.forget()
         disk?.forget()
       },
       received: (from, message) => {

@@ -57,7 +57,7 @@ interface Work<S, R> {
   interrupt: (() => void) | undefined
 }
 
-export class Restoring<S, R> {
+export class Restorer<S, R> {
   /** The image for which the protocol waits. */
   private current: Work<S, R> | undefined
 
@@ -157,11 +157,11 @@ const hasArrived = (event: SnapshotArrived | { readonly _tag: string }): event i
   event._tag === "SnapshotArrived"
 
 /** Restores images as long as the Scope is open. */
-export const make = <S, R>(port: Port<S, R>): Effect.Effect<Restoring<S, R>, never, Scope.Scope> =>
+export const make = <S, R>(port: Port<S, R>): Effect.Effect<Restorer<S, R>, never, Scope.Scope> =>
   Effect.gen(function*() {
     // not inside `acquireRelease`: its runtime would make fibers that cannot be interrupted, and so no timeout would
     // end
-    const restoring = new Restoring(port, yield* Effect.runtime<never>())
-    yield* Effect.addFinalizer(() => Effect.sync(() => restoring.forget()))
-    return restoring
+    const restorer = new Restorer(port, yield* Effect.runtime<never>())
+    yield* Effect.addFinalizer(() => Effect.sync(() => restorer.forget()))
+    return restorer
   })

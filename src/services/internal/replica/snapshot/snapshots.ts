@@ -14,7 +14,6 @@ import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Kind } from "../../../../protocols/pbft/Digests.js"
 import type { Status } from "../../../ReplicaStatus.js"
-import type { Machine } from "../../../StateMachine.js"
 import type { Algorithm, Replicating } from "../algorithm.js"
 import { CheckpointDigests } from "../algorithms/checkpointDigests.js"
 import type { Batch } from "../batch.js"
@@ -24,26 +23,27 @@ import type { Client } from "../client/Client.js"
 import { controlBatch } from "../controlEntries.js"
 import { lacksPages, readPages } from "../divergence/messages.js"
 import type { Host } from "../host.js"
-import type { Logbook } from "../status/logMessages.js"
+import type { Machine } from "../machine.js"
+import type { StatusLog } from "../status/logMessages.js"
 import { PromptSnapshot } from "../upgrade/PromptSnapshot.js"
 import { stageAt } from "../upgrade/stages.js"
 import * as Snapshots from "./imageRequests.js"
 import { make as makeMeasure } from "./measurement.js"
 import { PagedImages } from "./pagedImages.js"
-import type { Arrivals } from "./receiver.js"
+import type { Receiver } from "./receiver.js"
 import * as Arriving from "./receiver.js"
-import type { Imaging } from "./writer.js"
+import type { ImageWriter } from "./writer.js"
 
 /** The functions of its replica that it uses, apart from the node. */
 export interface Port {
   readonly node: NodeId
   readonly status: () => Status
   readonly client: Pick<Client<unknown, unknown, unknown>, "order">
-  readonly logbook: Pick<Logbook, "tell" | "warn">
+  readonly statusLog: Pick<StatusLog, "tell" | "warn">
   readonly now: () => number
 }
 
-export interface Keeping extends Pick<Arrivals, "progress" | "received"> {
+export interface SnapshotKeeper extends Pick<Receiver, "progress" | "received"> {
   /** Called for each event of the protocol that is not the execution of a command. */
   readonly heard: (event: { readonly _tag: string }) => void
   /** Called for each batch of commands that was executed. */
@@ -59,7 +59,7 @@ export interface Keeping extends Pick<Arrivals, "progress" | "received"> {
   /** Measures the state, because its size is uncertain. */
   readonly measure: () => void
   /** The image that is made before a stop. */
-  readonly last: Pick<Imaging<never, never, unknown>, "hurry" | "isComplete">
+  readonly last: Pick<ImageWriter<never, never, unknown>, "hurry" | "isComplete">
 }
 
 export const make = <S, C, R, P extends Replicating<S, C, R>>(
@@ -70,8 +70,8 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
   >,
   { limits, size }: Capacity,
   host: Host<P>,
-  { client, logbook, node, now, status }: Port
-): Effect.Effect<Keeping, never, Scope.Scope> =>
+  { client, statusLog, node, now, status }: Port
+): Effect.Effect<SnapshotKeeper, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { crash, links, request } = host
     const members = () => status().members
@@ -97,7 +97,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
     const digests = isSelfChecking === true
       ? new CheckpointDigests(imageCodec(machine), mayUseTree, limits.snapshotBytes)
       : undefined
-    const imaging = yield* Snapshots.make(
+    const imageWriter = yield* Snapshots.make(
       machine,
       layout,
       images,
@@ -105,7 +105,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       { request, crash, answered, mayPage, now },
       digests
     )
-    const arrivals = yield* Arriving.make(
+    const receiver = yield* Arriving.make(
       machine,
       layout,
       images,
@@ -116,8 +116,8 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
         links,
         members,
         limits,
-        tell: (text) => logbook.tell(text),
-        warn: (text) => logbook.warn(text),
+        tell: (text) => statusLog.tell(text),
+        warn: (text) => statusLog.warn(text),
         now
       },
       digests
@@ -130,18 +130,18 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       heard: (event) => {
         if (event._tag === "SnapshotInstalled") prompt.abandoned()
         digests?.heard(event)
-        imaging.heard(event)
-        arrivals.heard(event)
+        imageWriter.heard(event)
+        receiver.heard(event)
       },
       applied: (index, { foreign }) => {
         if (foreign?.isConverted === true) prompt.noteFilled(index)
-        imaging.applied = index
+        imageWriter.applied = index
       },
       see: ({ applied, arrived, machine: { version } }) => {
         // a replay would run the migration of the release that replays
         if (stage !== undefined && version >= stage.until) prompt.need({ reason: "Converted", index: applied })
         stage = stageAt(machine, version)
-        arrivals.see(arrived?.snapshot.index, applied)
+        receiver.see(arrived?.snapshot.index, applied)
         noteUnsaved()
         prompt.see(applied)
       },
@@ -151,13 +151,13 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       },
       forget: () => {
         prompt.forget()
-        imaging.forget()
-        arrivals.forget()
+        imageWriter.forget()
+        receiver.forget()
         size.begin()
       },
-      received: arrivals.received,
-      progress: arrivals.progress,
+      received: receiver.received,
+      progress: receiver.progress,
       measure,
-      last: imaging
+      last: imageWriter
     }
   })

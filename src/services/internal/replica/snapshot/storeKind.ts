@@ -7,9 +7,9 @@
 import * as Either from "effect/Either"
 import { Reader } from "../../../../network/Codec.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
-import type { Machine } from "../../../StateMachine.js"
 import { headCodec, imageCodec } from "../batchMachine.js"
 import { isHeldNext } from "../disk/host.js"
+import type { Machine } from "../machine.js"
 import { isReference } from "./pagedImages.js"
 
 /** The node must be started with the other kind of store. */

@@ -6,7 +6,7 @@
  */
 import { pageWarnings, survey } from "../../../../codec/conformance/conformance.js"
 import type { Codec, Reader } from "../../../../network/Codec.js"
-import type { Machine } from "../../../StateMachine.js"
+import type { Machine } from "../machine.js"
 import { warningOf } from "../values/Warnings.js"
 
 export const storedState = <S, C, R>(machine: Machine<S, C, R>): Codec<S> => {

@@ -131,7 +131,7 @@ class Work<A> {
   }
 }
 
-export class Imaging<S, R, A> {
+export class ImageWriter<S, R, A> {
   /** The image for which the protocol waits. */
   private current: Work<A> | undefined
   /** The index of the newest command that was applied. */
@@ -231,11 +231,11 @@ const takenAt = (event: { readonly _tag: string; readonly index?: number }): num
 export const make = <S, R, A>(
   making: (image: SnapshotDue<S, R>["image"]) => Making<A>,
   port: Port<A>
-): Effect.Effect<Imaging<S, R, A>, never, Scope.Scope> =>
+): Effect.Effect<ImageWriter<S, R, A>, never, Scope.Scope> =>
   Effect.gen(function*() {
     const runtime = yield* Effect.runtime<never>()
     // not in the Scope: while it closes, the last image is still being made
-    const imaging = new Imaging<S, R, A>(making, port, (effect) => void Runtime.runFork(runtime)(effect))
-    yield* Effect.addFinalizer(() => Effect.sync(() => imaging.forget()))
-    return imaging
+    const imageWriter = new ImageWriter<S, R, A>(making, port, (effect) => void Runtime.runFork(runtime)(effect))
+    yield* Effect.addFinalizer(() => Effect.sync(() => imageWriter.forget()))
+    return imageWriter
   })

@@ -8,7 +8,7 @@ import * as Runtime from "effect/Runtime"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Status } from "../../../ReplicatedStateMachine.js"
 
-export class Logbook {
+export class StatusLog {
   private leadership: Pick<Status, "leader" | "term"> | undefined
   private members: Status["members"] | undefined
   /** The problem at the last check, and the one that was logged last. */

@@ -17,7 +17,7 @@ type Details = Pick<
   "catchUp" | "divergence" | "rollbackObstacles" | "sizes" | "version" | "versionChange"
 >
 
-export class Standing<P extends Vocabulary & { readonly state: { readonly applied: number } }> {
+export class StatusSource<P extends Vocabulary & { readonly state: { readonly applied: number } }> {
   isStopped = false
   /** Why the node stopped without a request. */
   halt: string | undefined

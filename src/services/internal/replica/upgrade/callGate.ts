@@ -13,14 +13,14 @@ import { PageLost } from "../../../../core/Pages.js"
 import { encodeSync, Reader } from "../../../../network/Codec.js"
 import type { ProposeOptions, ReadLevel, Replica, Status } from "../../../ReplicatedStateMachine.js"
 import { Unavailable } from "../../../ReplicatedStateMachine.js"
-import type { Machine } from "../../../StateMachine.js"
 import type { Settings } from "../algorithm.js"
-import type { Versioned } from "../batchMachine.js"
+import type { Machine } from "../machine.js"
 import { copier } from "../values/copies.js"
 import { HeldCalls } from "./HeldCalls.js"
 import { converted } from "./migration.js"
 import { describe, lossOf } from "./otherSchema.js"
 import { stageAt, stagesOf } from "./stages.js"
+import type { Versioned } from "./versioned.js"
 
 /** The functions of its replica that it uses. */
 export interface Port<S> {

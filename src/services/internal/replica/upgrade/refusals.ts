@@ -13,7 +13,7 @@ import type { Reader } from "../../../../network/Codec.js"
 import type { Endpoint } from "../../../../network/Network.js"
 import type { MemberStatus } from "../../../ReplicatedStateMachine.js"
 import { Unavailable } from "../../../ReplicatedStateMachine.js"
-import type { Machine } from "../../../StateMachine.js"
+import type { Machine } from "../machine.js"
 import type { Layout, Loss } from "./schemaReader.js"
 import { firstDeclaring } from "./undeclaredMembers.js"
 

@@ -10,7 +10,7 @@
 import type { Codec } from "../../../../network/Codec.js"
 
 /** The Schemas that a node knows. Each text describes the Schemas of a machine. */
-export interface Chronicle {
+export interface SchemaHistory {
   readonly texts: ReadonlyArray<string>
   /** Adds the Schemas that other data have had. */
   readonly learn: (texts: ReadonlyArray<string>) => void
@@ -29,22 +29,22 @@ export const merged = (own: ReadonlyArray<string>, others: ReadonlyArray<string>
 }
 
 /** The kind of the addition to an image. The next kind gets another number. */
-const CHRONICLE = 1
+const SCHEMA_HISTORY = 1
 
-/** Writes nothing if the data have had only one Schema. The chronicle learns what the codec reads. */
-export const chronicleCodec = (chronicle: Chronicle | undefined): Codec<Chronicle | undefined> => ({
+/** Writes nothing if the data have had only one Schema. The history learns what the codec reads. */
+export const schemaHistoryCodec = (schemaHistory: SchemaHistory | undefined): Codec<SchemaHistory | undefined> => ({
   encode: (_, writer) => {
-    const { texts } = chronicle ?? { texts: [] }
+    const { texts } = schemaHistory ?? { texts: [] }
     if (texts.length < 2) return
-    writer.u8(CHRONICLE)
+    writer.u8(SCHEMA_HISTORY)
     writer.varint(texts.length)
     for (const text of texts) writer.string(text)
   },
   decode: (reader) => {
-    if (chronicle === undefined || reader.remaining === 0 || reader.u8() !== CHRONICLE) return chronicle
+    if (schemaHistory === undefined || reader.remaining === 0 || reader.u8() !== SCHEMA_HISTORY) return schemaHistory
     const texts: Array<string> = []
     for (let count = reader.count(); count > 0; count--) texts.push(reader.string())
-    chronicle.learn(texts)
-    return chronicle
+    schemaHistory.learn(texts)
+    return schemaHistory
   }
 })

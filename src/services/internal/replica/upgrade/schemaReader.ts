@@ -15,9 +15,7 @@ import { CodecError, Reader } from "../../../../network/Codec.js"
 import { shortened } from "../../../../network/internal/channels/declarations.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
-import type { Batch, Foreign, Results } from "../batch.js"
-import { batchCodec, commandsOf, executable, resultsCodec } from "../batch.js"
-import type { Versioned } from "../batchMachine.js"
+import { type Batch, batchCodec, commandsOf, executable, type Foreign, type Results, resultsCodec } from "../batch.js"
 import { batched, headCodec, imageCodec } from "../batchMachine.js"
 import { schemasIn } from "../divergence/messages.js"
 import type { Logged } from "../recovery.js"
@@ -41,13 +39,14 @@ import {
   unsafety
 } from "./otherSchema.js"
 import type { Unsaved } from "./PromptSnapshot.js"
-import type { Chronicle } from "./schemaHistory.js"
+import type { SchemaHistory } from "./schemaHistory.js"
 import { merged } from "./schemaHistory.js"
 import { applyOfStages, commandReaderOf, versionCodec } from "./stagedCodecs.js"
 import { machineAt, stagesOf } from "./stages.js"
+import type { Versioned } from "./versioned.js"
 
 /** What the journal of a node needs to know about the Schemas of its values. */
-export interface Layout extends Chronicle {
+export interface Layout extends SchemaHistory {
   /** The descriptions of the machine's Schemas, as text. */
   readonly text: string
   /** The descriptions before the last start, if they were different. */
@@ -177,7 +176,7 @@ export class Written<S, C, R> implements Layout {
    */
   executor(size: StateSize, images?: PagedImages): StateMachine<Versioned<S>, Batch<C>, Results<R>> {
     const { initial, isSigned, machine } = this
-    // signed images are equal at all replicas: they have one layout, and no chronicle
+    // signed images are equal at all replicas: they have one layout, and no history
     const readUnder: ReadUnder<ImageOf<S, R>> = isSigned ? (_, decode) => decode(imageCodec(machine)) : this.readUnder
     const paging = images && { images, readUnder }
     const own = batched(machine, size, isSigned || images === undefined ? undefined : this, paging)

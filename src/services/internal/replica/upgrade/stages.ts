@@ -10,24 +10,10 @@
  */
 import { conform } from "../../../../codec/conformance/conformance.js"
 import { breach, nothing, Walk } from "../../../../codec/conformance/Walk.js"
-import type { Codec } from "../../../../network/Codec.js"
-import { encodeSync, Reader } from "../../../../network/Codec.js"
+import { type Codec, encodeSync, Reader } from "../../../../network/Codec.js"
 import * as SchemaChange from "../../../../network/SchemaChange.js"
-import type { Machine } from "../../../StateMachine.js"
+import type { Machine, Step, Untyped } from "../machine.js"
 import { describe, isSameDescription, readerOf, unsafety } from "./otherSchema.js"
-
-/** A machine whose types are known only to the functions of its migration. */
-export type Untyped = Machine<unknown, unknown, unknown>
-
-/** A migration as a machine keeps it. */
-export interface Step {
-  readonly from: Untyped
-  readonly state: (state: unknown) => unknown
-  readonly command?: ((command: unknown) => unknown) | undefined
-  readonly result?: ((result: unknown) => unknown) | undefined
-  /** For a state that changes in place: runs `change`, and undoes it. */
-  readonly rehearse?: ((state: unknown, change: () => void) => void) | undefined
-}
 
 /** An earlier machine, and its migration. */
 export interface Stage<S, C, R> {

@@ -10,7 +10,7 @@
  */
 import { conform, isChecked, misfitIn } from "../../../../codec/conformance/conformance.js"
 import { Misfit, nothing, Walk } from "../../../../codec/conformance/Walk.js"
-import type { Machine } from "../../../StateMachine.js"
+import type { Machine } from "../machine.js"
 import { warningOf } from "./Warnings.js"
 
 /** The first version of the network protocol whose replicas check their batches. */

@@ -14,12 +14,12 @@ import * as Exit from "effect/Exit"
 import * as FiberSet from "effect/FiberSet"
 import type * as Scope from "effect/Scope"
 import { Writer } from "../../../../network/Bytes.js"
-import type { Appended, Limits, Log } from "../../../SharedLog.js"
 import { type LogError, LogOutcomeUnknown, type LogRefused } from "../../../SharedLogError.js"
 import { appendBy } from "../directAppend.js"
+import type { Appended, Limits, Log } from "../types.js"
 import { engine, type EtcdClient, refusal, Unanswered, unavailable, unknownOr } from "./client.js"
 import { type Keys, nameAt, positionOf } from "./keys.js"
-import { News } from "./notifications.js"
+import { Notifications } from "./notifications.js"
 import { countOf, exists, get, is, put, textOf, type Txn, type TxnResponse } from "./requests.js"
 import { type View, viewed } from "./view.js"
 
@@ -58,7 +58,7 @@ const committing = (
   keys: Keys,
   view: View,
   own: string,
-  news: News,
+  news: Notifications,
   run: (effect: Effect.Effect<void>) => void
 ) => {
   /** As the next append expects it. */
@@ -144,15 +144,23 @@ export const makeAppend = (
     const run = (effect: Effect.Effect<void>): void => {
       if (closed === undefined) fork(effect)
     }
-    const news = new News(keys.news + own, client.now, (told) => run(Effect.ignore(client.txn({ success: [told] }))))
+    const news = new Notifications(keys.news + own, client.now, (told) =>
+      run(Effect.ignore(client.txn({ success: [told] }))))
     const { abort, commit } = committing(client, keys, view, own, news, run)
 
     const next = (): void => {
       isBusy = waiting.length > 0
-      if (!isBusy) return
+      if (!isBusy) {
+        return
+      }
       sent = take(waiting, limits)
       try {
-        commit(encode(sent, writer), sent.reduce((sum, { entries }) => sum + entries.length, 0), done)
+        commit(
+          encode(sent, writer),
+          sent.reduce((sum, { entries }) =>
+            sum + entries.length, 0),
+          done
+        )
       } catch (defect) {
         done(Exit.die(defect))
       }
@@ -164,7 +172,9 @@ export const makeAppend = (
       const others = Exit.isSuccess(outcome) ? undefined : waiting.splice(0)
       setImmediate(next) // a caller that was answered can append again before the next request leaves
       answer(group, outcome)
-      if (others !== undefined) answer(others, Exit.fail(unavailable({ detail: "the request before this one failed" })))
+      if (others !== undefined) {
+        answer(others, Exit.fail(unavailable({ detail: "the request before this one failed" })))
+      }
     }
     yield* Effect.addFinalizer(() =>
       Effect.map(Effect.fiberId, (id) => {
@@ -178,7 +188,8 @@ export const makeAppend = (
     )
 
     return appendBy((entries, resume) => {
-      const bytes = entries.reduce((sum, { length }) => sum + length, 0)
+      const bytes = entries.reduce((sum, { length }) =>
+        sum + length, 0)
       const asked = { entries, bytes, resume }
       if (closed !== undefined) answer([asked], closed)
       else if (entries.length > limits.appendEntries || bytes > limits.appendBytes) {

@@ -4,8 +4,8 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import type { Log } from "../../../SharedLog.js"
 import { campaign } from "../lease.js"
+import type { Log } from "../types.js"
 import { type EtcdClient, unavailable } from "./client.js"
 import type { Keys } from "./keys.js"
 import type { Method } from "./messages.js"

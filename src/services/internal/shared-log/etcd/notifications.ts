@@ -12,7 +12,7 @@ import { type Operation, put } from "./requests.js"
 /** The least time between two reports of such a writer, and the silence after which it reports its last batch. */
 const restMillis = 20
 
-export class News {
+export class Notifications {
   private toldAt = -Infinity
   /** The last batch, if it was written without news. */
   private untold: string | undefined

@@ -11,13 +11,13 @@ import { Buffer } from "node:buffer"
 import { bufferOf } from "../../../../codec/slab.js"
 import type { Runner } from "../../../../postgres/runner.js"
 import type { Row } from "../../../../postgres/sessions.js"
-import type { Limits, Log, Page } from "../../../SharedLog.js"
 import type { LogError } from "../../../SharedLogError.js"
 import { LogCompacted, LogRefused, LogWentBack } from "../../../SharedLogError.js"
 import { appendBy } from "../directAppend.js"
 import { campaign } from "../lease.js"
+import type { Limits, Log, Page } from "../types.js"
 import { appendFailure, engine, failure, tooLarge } from "./errors.js"
-import type { News } from "./notifications.js"
+import type { Notifications } from "./notifications.js"
 import { pieceBytes, snapshotsOf } from "./snapshots.js"
 import type { Run, Statements } from "./statements.js"
 import { idOf, rowWith } from "./statements.js"
@@ -28,7 +28,7 @@ const limits: Limits = { appendBytes: 4_194_304, appendEntries: 4_096, pieceByte
 interface Database {
   readonly runner: Runner
   readonly statements: Statements
-  readonly news: News
+  readonly news: Notifications
   readonly leaseMillis: number
 }
 

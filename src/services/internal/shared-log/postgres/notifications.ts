@@ -31,7 +31,7 @@ interface Server {
   readonly listen: Listen
 }
 
-export class News {
+export class Notifications {
   private readonly listeners = new Map<string, Set<Queue.Queue<number>>>()
   private readonly waiting = new Map<string, number>()
   private isHeard = false
@@ -148,10 +148,16 @@ export class News {
 }
 
 /** Sends and receives notifications until the Scope closes. */
-export const make = (server: Server, channel: string): Effect.Effect<News, never, Scope.Scope> =>
+export const make = (server: Server, channel: string): Effect.Effect<Notifications, never, Scope.Scope> =>
   Effect.gen(function*() {
     const client = String(yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER))
-    const news = new News(server, channel, client, yield* Queue.sliding<void>(1), yield* Durations.makeStopwatch)
+    const news = new Notifications(
+      server,
+      channel,
+      client,
+      yield* Queue.sliding<void>(1),
+      yield* Durations.makeStopwatch
+    )
     yield* Effect.forkScoped(news.listening)
     yield* Effect.forkScoped(news.telling)
     return news
