@@ -18,7 +18,7 @@ import { AnnotationId, isKnown } from "../schema/declaredCodec.js"
 import { constructorOf, schemaOf } from "../schema/effectTypes.js"
 import { anything } from "../schema/leafCodec.js"
 import { classOf, compiler, isDefect, isOdd } from "../schema/schemaCodec.js"
-import { containerOf, propertiesOf } from "../schema/sides.js"
+import { containerOf, propertiesOf, unfolded } from "../schema/sides.js"
 import { throughSchema } from "../schema/throughSchema.js"
 import { memberOf } from "../schema/unionCodec.js"
 import * as Collections from "./collections.js"
@@ -85,7 +85,7 @@ const conformerOf = (ast: AST.AST, context: Context): Conform => {
     case "Union":
       return union(ast, context)
     case "Suspend":
-      return nested(lazily(() => context.go(ast.f())))
+      return nested(lazily(() => context.go(unfolded(ast))))
     case "Declaration":
       return declaration(ast, context)
     case "Transformation":

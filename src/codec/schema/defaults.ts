@@ -7,7 +7,7 @@ import type * as AST from "effect/SchemaAST"
 import { Buffer } from "node:buffer"
 import type { Described, Field, Struct } from "../description/shape.js"
 import { bytesOf } from "../translation/relation.js"
-import { propertiesOf } from "./sides.js"
+import { propertiesOf, unfolded } from "./sides.js"
 
 /** The defaults of a struct by field. They are found by the property signatures that the struct was derived from. */
 export type Defaults = (source: object | undefined) => ReadonlyMap<string, () => unknown> | undefined
@@ -100,7 +100,7 @@ export const partsOf = (ast: AST.AST): ReadonlyArray<AST.AST> => {
     case "Refinement":
       return [ast.from]
     case "Suspend":
-      return [ast.f()]
+      return [unfolded(ast)]
     case "Union":
       return ast.types
     case "Declaration":

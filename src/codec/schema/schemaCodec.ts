@@ -16,7 +16,7 @@ import * as declared from "./declaredCodec.js"
 import * as dynamic from "./dynamicCodec.js"
 import { anything, checked, compileEnums, constant, defect, leaf, refused, symbol } from "./leafCodec.js"
 import { type Field, recordOf } from "./recordCodec.js"
-import { containerOf, isLacking, propertiesOf } from "./sides.js"
+import { containerOf, isLacking, propertiesOf, unfolded } from "./sides.js"
 import { compileEffectType, throughSchema } from "./throughSchema.js"
 import { compileUnion } from "./unionCodec.js"
 
@@ -169,7 +169,7 @@ const compileRefinement = (ast: AST.Refinement, go: Compile): Node => {
 }
 
 const compileSuspend = (ast: AST.Suspend, go: Compile): Node => {
-  const inner = go(ast.f())
+  const inner = go(unfolded(ast))
   return {
     encode: (value, writer) => writer.nested(() => inner.encode(value, writer)),
     decode: (reader) => reader.nested(() => inner.decode(reader)),

@@ -8,6 +8,38 @@ import * as AST from "effect/SchemaAST"
 import { EncodingId, nameOf } from "../description/shape.js"
 import { isEffectType } from "./effectTypes.js"
 
+const bareParts = new WeakMap<AST.Annotations, AST.Suspend>()
+
+/**
+ * The content of a suspended part. The Type side that Effect derives of a recursive Schema has no cycle: each level is
+ * a new part with the same annotations. The first of them stands for the others.
+ */
+export const unfolded = (ast: AST.Suspend): AST.AST => {
+  const first = bareParts.get(ast.annotations)
+  if (first === ast || !isBare(ast, new Set())) return ast.f()
+  if (first === undefined) bareParts.set(ast.annotations, ast)
+  return (first !== undefined && isLike(first, ast, 2) ? first : ast).f()
+}
+
+/** Whether a Schema has no transformation. */
+const isBare = (ast: AST.AST, seen: Set<object>): boolean => {
+  const key = ast._tag === "Suspend" ? ast.annotations : ast
+  if (seen.has(key)) return true
+  seen.add(key)
+  const parts = ast._tag === "Suspend"
+    ? [ast.f()]
+    : ast._tag === "Refinement"
+    ? [ast.from]
+    : ast._tag === "Declaration"
+    ? ast.typeParameters
+    : ast._tag === "Union"
+    ? ast.types
+    : ast._tag === "TypeLiteral"
+    ? [...ast.propertySignatures, ...ast.indexSignatures].map(({ type }) => type)
+    : partsOf(ast, 1).slice(1)
+  return ast._tag !== "Transformation" && parts.every((part) => isBare(part, seen))
+}
+
 const encodedSides = new WeakMap<AST.AST, AST.AST>()
 
 /** The result of the Schema's own encoding. */
@@ -44,7 +76,7 @@ const deriveEncodedSide = (ast: AST.AST): AST.AST => {
     case "Union":
       return AST.Union.make(ast.types.map(encodedSide))
     case "Suspend":
-      return new AST.Suspend(() => encodedSide(ast.f()))
+      return new AST.Suspend(() => encodedSide(unfolded(ast)))
     case "Refinement":
       return encodedSide(ast.from)
     case "Transformation": {

@@ -4,7 +4,7 @@ import * as AST from "effect/SchemaAST"
 import { brandsIn, type Described, isContainer, nameOf, type Rule, ruleOf, type Shape } from "../description/shape.js"
 import { partsOf as childrenOf } from "./defaults.js"
 import { schemaOf } from "./effectTypes.js"
-import { isStruct, isTypeOf, partsOf } from "./sides.js"
+import { isStruct, isTypeOf, partsOf, unfolded } from "./sides.js"
 
 /** A Schema of a stored value. `isEncoded` says whether its encoded side is stored, or its Type side. */
 export interface Source {
@@ -46,7 +46,7 @@ export class View {
         if (isEncoded) this.filters.push(ruleOf(ast))
         return this.add(ast.from, isEncoded, named)
       case "Suspend":
-        return this.add(ast.f(), isEncoded, named)
+        return this.add(unfolded(ast), isEncoded, named)
       case "Transformation":
         return isEncoded ? this.addEncoding(ast, named) : this.addTransformation(ast, named)
       case "TypeLiteral":
