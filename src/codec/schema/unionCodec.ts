@@ -8,9 +8,10 @@ import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
 import { CodecError } from "../../network/Bytes.js"
+import { partsOf } from "./defaults.js"
 import { lossesOf, mayDrop } from "./overlaps.js"
 import type { Compile, Node } from "./schemaCodec.js"
-import { unfiltered } from "./variants.js"
+import { rewriting, unfiltered } from "./variants.js"
 
 export const compileUnion = (ast: AST.Union, go: Compile): Node => {
   const members = ast.types.map(go)
@@ -41,12 +42,14 @@ export const memberOf = (ast: AST.Union, mode: Pick<Compile, "isStored">): Index
   const exact = types.map(guardOf)
   let typed: ReadonlyArray<Guard> | undefined
   const typedGuards = () => typed ??= types.map(unfiltered).map(guardOf)
+  const findExact = firstOf(ast, types, exact)
+  let findTyped: IndexOf | undefined
   const rivals: Array<ReadonlyArray<number>> = []
   const rivalsOf = (index: number) =>
     rivals[index] ??= types.flatMap((other, i) => i !== index && mayDrop(types[index]!, other) ? [i] : [])
   return (value) => {
-    let first = exact.findIndex((guard) => guard(value))
-    if (first < 0 && mode.isStored) first = typedGuards().findIndex((guard) => guard(value))
+    let first = findExact(value)
+    if (first < 0 && mode.isStored) first = (findTyped ??= firstOf(ast, types.map(unfiltered), typedGuards()))(value)
     if (first < 0 || rivalsOf(first).length === 0) return first
     const all = [first, ...rivalsOf(first)]
     const losses = lossesOf(all.map((i) => types[i]!), value)
@@ -57,6 +60,28 @@ export const memberOf = (ast: AST.Union, mode: Pick<Compile, "isStored">): Index
     return all[best]!
   }
 }
+
+/**
+ * Returns the position of the first member that accepts a value. Each level of a recursive union would test all levels
+ * below it. So they are left to their own unions, unless they decide between two members.
+ */
+const firstOf = (ast: AST.Union, members: ReadonlyArray<AST.AST>, guards: ReadonlyArray<Guard>): IndexOf => {
+  const whole: IndexOf = (value) => guards.findIndex((guard) => guard(value))
+  if (!hasSuspend(ast)) return whole
+  let levels: ReadonlyArray<Guard> | undefined
+  return (value) => {
+    levels ??= members.map((member) => guardOf(oneLevel(member)))
+    const first = levels.findIndex((guard) => guard(value))
+    return first >= 0 && levels.some((guard, i) => i > first && guard(value)) ? whole(value) : first
+  }
+}
+
+const hasSuspend = (ast: AST.AST): boolean => ast._tag === "Suspend" || partsOf(ast).some(hasSuspend)
+
+/** The Schema that accepts anything in the place of a recursive union. A tag would not test the value. */
+const oneLevel = rewriting((ast, original) =>
+  original._tag === "Union" && hasSuspend(original) && byTag(original) === undefined ? AST.unknownKeyword : ast
+)
 
 interface Member {
   readonly ast: AST.AST

@@ -16,7 +16,7 @@ import { isOverlapping, lossesOf } from "./overlaps.js"
 type Rewrite = (ast: AST.AST) => AST.AST
 
 /** Applies `change` to each part of a Schema, the innermost first. `original` is the part before any change. */
-const rewriting = (change: (ast: AST.AST, original: AST.AST) => AST.AST): Rewrite => {
+export const rewriting = (change: (ast: AST.AST, original: AST.AST) => AST.AST): Rewrite => {
   const known = new WeakMap<AST.AST, AST.AST>()
   const go: Rewrite = (ast) => {
     const variant = known.get(ast) ?? change(withParts(ast, go), ast)
