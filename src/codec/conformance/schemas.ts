@@ -185,12 +185,12 @@ const typeLiteral = (ast: AST.TypeLiteral, { go, isParsed }: Context, isClass: b
   )
 }
 
-const union = (ast: AST.Union, { go, isParsed }: Context): Conform => {
+const union = (ast: AST.Union, { go }: Context): Conform => {
   const members = ast.types.map(go)
   const [stored, valid] = [memberOf(ast, { isStored: true }), memberOf(ast, { isStored: false })]
-  // only a state may break a filter in order to keep a field, and the parser of Effect never does
+  // only a state may break a filter in order to keep a field
   const guarded = (value: unknown, walk: Walk): number => {
-    const index = walk.isInState && !isParsed ? -1 : valid(value)
+    const index = walk.isInState ? -1 : valid(value)
     return index < 0 ? stored(value) : index
   }
   // the guard of a member would visit the whole value, also for `optional` and `NullOr`

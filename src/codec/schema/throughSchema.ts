@@ -10,7 +10,7 @@ import { constructorOf, schemaOf } from "./effectTypes.js"
 import { anything, refused } from "./leafCodec.js"
 import type { Compile, Node } from "./schemaCodec.js"
 import { encodedSide, encodingOf } from "./sides.js"
-import { ordered, preserving, unfiltered } from "./variants.js"
+import { lossless, ordered, preserving, unfiltered } from "./variants.js"
 
 /** A data type of Effect has no transformation around it if it is in a class or a container. */
 export const compileEffectType = (ast: AST.Declaration, go: Compile): Node | undefined => {
@@ -24,9 +24,9 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
   if (foreign !== undefined) {
     return refused(ast, `a ${foreign} has no encoding; annotate its Schema with Codec.AnnotationId, or transform it`)
   }
-  const encoder = (of: AST.AST): Parse => ParseResult.encodeUnknownEither(Schema.make(preserving(of)))
-  const decoder = (of: AST.AST): Parse => ParseResult.decodeUnknownEither(Schema.make(ordered(preserving(of))))
-  const [encode, decode] = [encoder(ast), decoder(ast)]
+  const encoder = (of: AST.AST): Parse => ParseResult.encodeUnknownEither(Schema.make(of))
+  const decoder = (of: AST.AST): Parse => ParseResult.decodeUnknownEither(Schema.make(ordered(of)))
+  const [encode, decode] = [withFilters(ast, encoder, go), withFilters(ast, decoder, go)]
   const [encodeAny, decodeAny] = [withoutFilters(ast, encoder), withoutFilters(ast, decoder)]
   const side = ast._tag === "Transformation" ? encodedSide(ast.from) : ast
   const isStructural = side !== ast && (side._tag !== "Declaration" || isDescribed(side))
@@ -55,10 +55,18 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
 
 type Parse = (value: unknown) => Either.Either<unknown, unknown>
 
+/** A stored value does not lose a field in order to satisfy a filter. */
+const withFilters = (ast: AST.AST, parserOf: (ast: AST.AST) => Parse, go: Compile): Parse => {
+  const parse = parserOf(preserving(ast))
+  let parseStored: Parse | undefined
+  return (value) => go.isStored ? (parseStored ??= parserOf(lossless(ast)))(value) : parse(value)
+}
+
 /** The parser for a value that breaks a filter. A transformation may throw for such a value. */
 const withoutFilters = (ast: AST.AST, parserOf: (ast: AST.AST) => Parse): Parse => {
   let parse: Parse | undefined
-  return (value) => Either.flatMap(Either.try(() => (parse ??= parserOf(unfiltered(ast)))(value)), (parsed) => parsed)
+  return (value) =>
+    Either.flatMap(Either.try(() => (parse ??= parserOf(preserving(unfiltered(ast))))(value)), (parsed) => parsed)
 }
 
 /** A declaration with a codec. The result of its encoding need not be plain data. */

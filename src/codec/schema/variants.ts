@@ -64,34 +64,40 @@ export const unfiltered: Rewrite = rewriting((ast) => ast._tag === "Refinement" 
 
 type Parse = (value: unknown, options: AST.ParseOptions) => Effect.Effect<unknown, ParseResult.ParseIssue>
 
-/** The Schema whose unions first try the members that keep the most of a value. */
-export const preserving: Rewrite = rewriting((ast, original) => {
-  if (ast._tag !== "Union" || original._tag !== "Union" || !isOverlapping(original)) return ast
-  const parser =
-    (parserOf: (schema: Schema.Schema<unknown>) => Parse, isEncoded: boolean) => (...members: Array<AST.AST>) => {
-      const parsers = new Map<string, Parse>()
-      const among = (places: ReadonlyArray<number>) => {
-        const parse = parsers.get(places.join()) ??
-          parserOf(Schema.make<unknown>(AST.Union.make(places.map((i) => members[i]!), ast.annotations)))
-        parsers.set(places.join(), parse)
-        return parse
-      }
-      return (value: unknown, options: AST.ParseOptions) => {
-        const losses = lossesOf(original.types, value, isEncoded)
-        const from = (least: number): ReturnType<Parse> => {
-          const parsed = among(losses.flatMap((loss, i) => loss === least ? [i] : []))(value, options)
-          const rest = losses.filter((loss) => loss > least)
-          return rest.length === 0 ? parsed : ParseResult.orElse(parsed, () => from(Math.min(...rest)))
+const byLoss = (mayLose: boolean): Rewrite =>
+  rewriting((ast, original) => {
+    if (ast._tag !== "Union" || original._tag !== "Union" || !isOverlapping(original)) return ast
+    const parser =
+      (parserOf: (schema: Schema.Schema<unknown>) => Parse, isEncoded: boolean) => (...members: Array<AST.AST>) => {
+        const parsers = new Map<string, Parse>()
+        const among = (places: ReadonlyArray<number>) => {
+          const parse = parsers.get(places.join()) ??
+            parserOf(Schema.make<unknown>(AST.Union.make(places.map((i) => members[i]!), ast.annotations)))
+          parsers.set(places.join(), parse)
+          return parse
         }
-        return from(Math.min(...losses))
+        return (value: unknown, options: AST.ParseOptions) => {
+          const losses = lossesOf(original.types, value, isEncoded)
+          const from = (least: number): ReturnType<Parse> => {
+            const parsed = among(losses.flatMap((loss, i) => loss === least ? [i] : []))(value, options)
+            const rest = losses.filter((loss) => loss > least)
+            return rest.length === 0 || !mayLose ? parsed : ParseResult.orElse(parsed, () => from(Math.min(...rest)))
+          }
+          return from(Math.min(...losses))
+        }
       }
-    }
-  return new AST.Declaration(
-    ast.types,
-    parser(ParseResult.decodeUnknown, true),
-    parser(ParseResult.encodeUnknown, false)
-  )
-})
+    return new AST.Declaration(
+      ast.types,
+      parser(ParseResult.decodeUnknown, true),
+      parser(ParseResult.encodeUnknown, false)
+    )
+  })
+
+/** The Schema whose unions first try the members that keep the most of a value. */
+export const preserving: Rewrite = byLoss(true)
+
+/** The Schema whose unions try only those members. */
+export const lossless: Rewrite = byLoss(false)
 
 /**
  * The Schema that decodes a `HashMap`, a `HashSet` and a `SortedSet` in the order in which they were encoded.
