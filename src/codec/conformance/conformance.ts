@@ -141,6 +141,20 @@ const combined = ({ codecs, join, split }: Combination): Conform => {
       isSame &&= Object.is(conformed, one) || (one === value && isSelection(conformed, value))
       return conformed
     })
-    return isSame ? value : join(...all as never) // one for each codec, in their order
+    // `join` may take time for the whole value, so it runs only if the value has changed its form
+    if (isSame && !hasNewForm(value, before)) return value
+    const joined = join(...all as never) // one for each codec, in their order
+    const lost = keysOf(value).find((key) => !keysOf(joined).includes(key))
+    if (lost !== undefined) walk.warn(`no part of the codec has the field ${JSON.stringify(lost)}, so it is dropped`)
+    return joined
   }
+}
+
+const keysOf = (value: unknown): ReadonlyArray<string> => Predicate.isRecord(value) ? Object.keys(value) : []
+
+/** Whether an object has another class than its earlier version, or a new field. */
+const hasNewForm = (value: unknown, before: unknown): boolean => {
+  if (!Predicate.isRecord(value)) return false
+  if (!Predicate.isRecord(before) || Object.getPrototypeOf(value) !== Object.getPrototypeOf(before)) return true
+  return Object.keys(value).some((key) => !Object.hasOwn(before, key))
 }
