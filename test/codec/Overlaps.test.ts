@@ -69,6 +69,16 @@ describe("members that accept the same value", () => {
     expect(conform(codec, { a: -1, b: 1 }, nothing, new Walk("command"))).toEqual({ a: -1 })
   })
 
+  it("law: a state keeps such a field wherever the union is", () => {
+    const Item = Union(Struct({ a: Int }), Struct({ a: Int, b: Positive }))
+    for (const [around, wrap] of places) {
+      const codec = Codec.fromSchema(around(Item))
+      const value = wrap({ a: 1, b: -1 })
+      const conformed = conform(codec, value, nothing, new Walk("state"))
+      expect(plain([conformed, reloaded(codec, conformed)])).toEqual(plain([value, value]))
+    }
+  })
+
   it("a subclass and a date do not become the struct before them", () => {
     class Base extends Schema.Class<Base>("Base")({ a: Int }) {}
     class Derived extends Base.extend<Derived>("Derived")({ b: Int }) {}
