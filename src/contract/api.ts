@@ -79,7 +79,7 @@ export class MemberStatus extends Schema.Class<MemberStatus>("MemberStatus")({
     description: "why the member cannot serve, for people to read; null while it knows a leader"
   }),
   rollbackObstacles: Schema.optional(Schema.Array(Schema.String)).annotations({
-    description: "why the first release could not open the data of this member; empty if a rollback is possible"
+    description: "why Synod 0.1.0 could not open the data of this member; empty if a rollback is possible"
   }),
   sizes: Schema.optional(Schema.Struct({ state: Size, command: Size })).annotations({
     description: "size of the store in a snapshot, and of the largest command that was proposed at this member; " +
@@ -108,7 +108,8 @@ export class MemberStatus extends Schema.Class<MemberStatus>("MemberStatus")({
     node: Schema.String,
     role: Schema.Literal("voter", "learner", "leaving"),
     protocol: Schema.optional(Schema.Number).annotations({
-      description: "the version of the network protocol that the member speaks; 3 is the first release"
+      description:
+        "the version of the network protocol that the member speaks; 3 is Synod 0.1.0, 4 is 0.2.0 and 5 is 0.3.0"
     }),
     hasSameSchemas: Schema.optional(Schema.Boolean).annotations({
       description: "whether its Schemas are those of the member that answers"

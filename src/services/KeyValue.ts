@@ -101,7 +101,7 @@ export interface KeyValueService {
   readonly entry: (key: string, options?: ReadOptions) => Effect.Effect<Option.Option<Entry>, Unavailable>
   /**
    * Executes `success` if all comparisons hold, and `failure` otherwise, as one command. It is refused with the reason
-   * `Unsupported` while a member runs the first release. That release cannot read the data afterwards.
+   * `Unsupported` while a member runs Synod 0.1.0. That release cannot read the data afterwards.
    */
   readonly transact: (
     transaction: Transaction,

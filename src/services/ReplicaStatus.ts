@@ -31,13 +31,13 @@ export interface MemberStatus {
   readonly node: NodeId
   readonly role: "voter" | "learner" | "leaving"
   /**
-   * The version of the member's network protocol. 3 is the first release. Absent if this node has never been connected
+   * The version of the member's network protocol. 3 is Synod 0.1.0. Absent if this node has never been connected
    * to the member.
    */
   readonly protocol?: number | undefined
   /**
    * Whether the member has the same Schemas of commands, results and state as this node. Absent if the member has not
-   * declared them. The first release does not declare them.
+   * declared them. Synod 0.1.0 does not declare them.
    */
   readonly hasSameSchemas?: boolean | undefined
 }
@@ -137,7 +137,7 @@ export interface Status {
   /** The latest version that this node knows, if it is not in force yet. */
   readonly versionChange?: VersionChange | undefined
   /**
-   * Why the first release would refuse the data of this node, as sentences. Empty if the node can return to that
+   * Why Synod 0.1.0 would refuse the data of this node, as sentences. Empty if the node can return to that
    * release. Absent while the node restarts.
    */
   readonly rollbackObstacles?: ReadonlyArray<string> | undefined

@@ -169,12 +169,12 @@ describe("actors of nodes with changed classes", () => {
       expect(yield* ActorRef.ask(account, new old.Balance({ currency: "EUR" }))).toEqual({ amount: 0, cents: 0 })
     }))
 
-  it.scoped("a node of the first release receives only frames that it knows", () =>
+  it.scoped("a node of Synod 0.1.0 receives only frames that it knows", () =>
     Effect.gen(function*() {
       const network = yield* memory({ serialise: true })
       const frames: Array<string> = []
       /**
-       * A network that, like the first release, does not report the protocol version of its peers. It records the
+       * A network that, like Synod 0.1.0, does not report the protocol version of its peers. It records the
        * received frames.
        */
       const first: Network.NetworkService = {

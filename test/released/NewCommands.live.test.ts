@@ -1,4 +1,4 @@
-/** Commands that the first release does not know, in a cluster that still has a member of it. */
+/** Commands that Synod 0.1.0 does not know, in a cluster that still has a member of it. */
 import { assert, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"

@@ -157,7 +157,7 @@ describe("the access of clients", () => {
   const elsewhere: Given = { http: "10.0.0.1:8101" }
   const tls = { tlsCertFile: "cert.pem", tlsKeyFile: "key.pem" }
 
-  it.effect("is open to everyone only with the options of the first release, or with an explicit option", () =>
+  it.effect("is open to everyone only with the options of Synod 0.1.0, or with an explicit option", () =>
     Effect.gen(function*() {
       assert.strictEqual(yield* refusal(elsewhere), "accepted")
       assert.include(

@@ -40,7 +40,7 @@ export interface Code {
   readonly thirteen?: number
   readonly version?: number
   readonly state?: Schema.Schema<Sum>
-  /** The others take it for a node of the first release, which knows neither versions nor comparisons. */
+  /** The others take it for a node of Synod 0.1.0, which knows neither versions nor comparisons. */
   readonly isOld?: true
 }
 

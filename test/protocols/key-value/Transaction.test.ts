@@ -222,7 +222,7 @@ describe("the machine of the key-value store", () => {
     }
   })
 
-  it("a store without transactions has the encoding of the first release", () => {
+  it("a store without transactions has the encoding of Synod 0.1.0", () => {
     const [store] = KeyValue.apply(KeyValue.initial, { _tag: "Put", key: "a", value: "b" })
     expect([...Codec.encodeSync(definition.state, store)]).toEqual([1, 2, 97, 2, 98])
     expect([...Codec.encodeSync(definition.command, { _tag: "Put", key: "a", value: "b" })]).toEqual([0, 2, 97, 2, 98])

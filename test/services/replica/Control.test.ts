@@ -76,7 +76,7 @@ describe("a node that does not know the version in force", () => {
 })
 
 describe("images", () => {
-  it("have the bytes of the first release while version 1 is in force", () => {
+  it("have the bytes of Synod 0.1.0 while version 1 is in force", () => {
     const image = { state: { state: 7, revision: 258, version: 1 }, sessions: [] }
     expect([...adding(2).encode(image)]).toEqual([130, 2, 7, 0])
     expect(adding(2).decode(Uint8Array.of(130, 2, 7, 0))).toEqual(image)

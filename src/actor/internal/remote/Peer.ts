@@ -212,7 +212,7 @@ export class Peer {
   }
 
   /**
-   * Handles a frame with an encoded message. `meant` describes the sender's encoding. Nodes of the first release do not
+   * Handles a frame with an encoded message. `meant` describes the sender's encoding. Nodes of Synod 0.1.0 do not
    * send it.
    */
   private hear(frame: Said, meant?: Meant): void {

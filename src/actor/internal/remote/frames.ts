@@ -67,7 +67,7 @@ const Frame = Schema.Union(
   }),
   Schema.TaggedStruct("Listed", { version: Id }),
   Schema.TaggedStruct("Detect", { message: Detection }),
-  // see `Vocabulary`; the first release does not know these frames, and new ones must be added after them
+  // see `Vocabulary`; Synod 0.1.0 does not know these frames, and new ones must be added after them
   Schema.TaggedStruct("Meaning", { of: Id, message: Schema.String, success: Schema.String, failure: Schema.String }),
   Schema.TaggedStruct("Unknown", { of: Id }),
   Schema.TaggedStruct("Meant", { as: Id, frame: Said })

@@ -78,7 +78,7 @@ const read = (declaration: string): Layouts => {
 }
 
 /**
- * The fingerprint with its prefix, followed by the id of the participant. The first release does not know such a
+ * The fingerprint with its prefix, followed by the id of the participant. Synod 0.1.0 does not know such a
  * participant, and votes no.
  */
 const marked = /^\0([0-9a-f]{16})/

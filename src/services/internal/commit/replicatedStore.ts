@@ -157,7 +157,7 @@ const parts = combine<State, readonly [number, State["store"]["store"], Waiting,
 )
 
 /**
- * Without `digest`, because replicas of the first release compute a digest of the bytes of the whole state.
+ * Without `digest`, because replicas of Synod 0.1.0 compute a digest of the bytes of the whole state.
  *
  * @internal
  */

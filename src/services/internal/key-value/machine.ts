@@ -22,12 +22,12 @@ const TRANSACT = 3
 const LEASE = 4
 
 /**
- * A result starts with `true` or `false`, or with one of these if it has more fields. The first release refuses them.
+ * A result starts with `true` or `false`, or with one of these if it has more fields. Synod 0.1.0 refuses them.
  */
 const TRANSACTED = 2
 const LEASED = 3
 
-/** The commands that the first release does not know. Without them the functions for the others are small and fast. */
+/** The commands that Synod 0.1.0 does not know. Without them the functions for the others are small and fast. */
 type LaterCommand = Extract<Command, { readonly _tag: "Transact" | "Lease" }>
 
 const encodeLater = (value: LaterCommand, writer: Writer): void => {

@@ -1,6 +1,6 @@
 /**
- * The codec of the store's state. A store without revisions of single keys is encoded as in the first release.
- * Otherwise the encoding begins with a mark that no plain map begins with, and that the first release refuses.
+ * The codec of the store's state. A store without revisions of single keys is encoded as in Synod 0.1.0.
+ * Otherwise the encoding begins with a mark that no plain map begins with, and that Synod 0.1.0 refuses.
  *
  * Data on disk have the layouts of this file and of `commandCodecs.ts`, so these must never change.
  *

@@ -19,7 +19,7 @@ export type Control =
    */
   | { readonly _tag: "Version"; readonly version: number; readonly migrations?: ReadonlyArray<number> }
 
-/** Releases without migrations refuse the second kind. */
+/** Synod 0.1.0 and 0.2.0 refuse the second kind. */
 const VERSION = 1
 const MIGRATIONS = 2
 

@@ -1,4 +1,4 @@
-/** Data with a whole image, as the first release writes them, are converted into pages by a process that is killed. */
+/** Data with a whole image, as Synod 0.1.0 writes them, are converted into pages by a process that is killed. */
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { buildSync } from "esbuild"
@@ -103,7 +103,7 @@ it.live("law: a conversion that is killed at any moment loses no acknowledged wr
         cpSync(whole, folders[i]!, { recursive: true })
         return Number((await run(script, [16_384, 41, 10_000, folders[i]!], moment)).at(-1))
       }))
-      // with this option a clean stop writes the image as a whole again, which the first release reads
+      // with this option a clean stop writes the image as a whole again, which Synod 0.1.0 reads
       const all = (await run(script, [Infinity, 0, 0, ...folders, ...folders])).map((line) => JSON.parse(line) as Found)
       const after = all.slice(0, folders.length)
       for (const [i, { found }] of after.entries()) {

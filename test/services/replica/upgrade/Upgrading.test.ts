@@ -82,7 +82,7 @@ describe("the status of a replica", () => {
       expect((yield* a!.status).members.map(({ hasSameSchemas }) => hasSameSchemas)).toEqual([true, true, true])
     })))
 
-  it.scoped("lists no obstacle to the first release if all data were written under one Schema", () =>
+  it.scoped("lists no obstacle to Synod 0.1.0 if all data were written under one Schema", () =>
     going(Effect.gen(function*() {
       const { obstaclesUnder, recovered } = yield* ground
       expect(yield* obstaclesUnder(before)).toEqual([])
@@ -90,7 +90,7 @@ describe("the status of a replica", () => {
       expect(readByEarlier(before, yield* recovered).log.last).toBeGreaterThan(0)
     })))
 
-  it.scoped("lists changed Schemas as an obstacle to the first release, which refuses such data", () =>
+  it.scoped("lists changed Schemas as an obstacle to Synod 0.1.0, which refuses such data", () =>
     going(Effect.gen(function*() {
       const { obstaclesUnder, recovered } = yield* ground
       yield* obstaclesUnder(before)
@@ -101,7 +101,7 @@ describe("the status of a replica", () => {
       }
     })))
 
-  it.scoped("lists a version of the machine as an obstacle to the first release", () =>
+  it.scoped("lists a version of the machine as an obstacle to Synod 0.1.0", () =>
     going(Effect.gen(function*() {
       const { obstaclesUnder } = yield* ground
       expect(yield* obstaclesUnder(second)).toEqual([expect.stringContaining("version 2")])

@@ -1,5 +1,5 @@
 /**
- * Reads a journal as the first release does. That release knows two parts of a frame, one layout of a checkpoint, and
+ * Reads a journal as Synod 0.1.0 does. That release knows two parts of a frame, one layout of a checkpoint, and
  * one Schema.
  */
 import { Reader } from "synod/network/Codec"

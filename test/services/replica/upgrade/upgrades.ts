@@ -120,7 +120,7 @@ export const memory = Effect.gen(function*() {
 
 export type Cluster = Effect.Effect.Success<ReturnType<typeof cluster<Account, Command, Account>>>
 
-/** The network as if one of the nodes had the first release, which declares nothing. */
+/** The network as if one of the nodes had Synod 0.1.0, which declares nothing. */
 export const withFirstRelease = (old: string, ground: Layer.Layer<Network.Network | Storage.Storage>) =>
   Layer.map(ground, (context) => {
     const network = Context.get(context, Network.Network)

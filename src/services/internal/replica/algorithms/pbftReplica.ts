@@ -54,7 +54,7 @@ export const pbft = <S, C, R>(
   const message = messageCodec(command)
   const written = new Written(machine, true)
   const identity = identify(node, nodes, keys, `${cluster}/${machine.name}`)
-  // a size that no state reaches means that this node must not use pages, nor a digest that the first release does not
+  // a size that no state reaches means that this node must not use pages, nor a digest that Synod 0.1.0 does not
   // know
   const images = new PagedImages(pagedImageBytes > limits.snapshotBytes ? Infinity : pagedImageBytes, loadedStateBytes)
   const guard = new Guard<S>()

@@ -43,7 +43,7 @@ const mostPauseMillis = 10_000
 /** The time between two attempts to restore the node's own snapshot. */
 const gapMillis = 3_000
 
-/** How long a repair waits for a member with checksums, before it takes the state on disk of an earlier release. */
+/** How long a repair waits for a member with checksums, before it takes the state on disk of Synod 0.2.0. */
 const preferenceMillis = 10_000
 
 /** A node stops if it finds damage more often than this in the period, because each repair keeps a copy. */
@@ -323,7 +323,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
         if (offered.length > 0) this.host.request({ _tag: "SnapshotLost", index: arrived.snapshot.index }, () => {})
       }
       if (offered.length > 0 || this.port.now() < this.ownAt) return
-      // Damaged members have pages too. An earlier release gives its state on disk, which may continue the own snapshot.
+      // Damaged members have pages too. Synod 0.2.0 gives its state on disk, which may continue the own snapshot.
       const from = this.port.disk === undefined
         ? members.find((node) => this.refusals.get(node) !== "not connected")
         : this.earlierRelease(members)
@@ -333,9 +333,9 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
 
   /** Returns a member without checksums, unless one with checksums may soon offer its state. */
   private earlierRelease(members: ReadonlyArray<NodeId>): NodeId | undefined {
-    const mayOffer = [...this.refusals.values()].some((why) => why !== "an earlier release" && why !== "damaged too")
+    const mayOffer = [...this.refusals.values()].some((why) => why !== "older than 0.3.0" && why !== "damaged too")
     if (mayOffer && this.port.now() - this.lostAt < preferenceMillis) return undefined
-    return members.find((node) => this.refusals.get(node) === "an earlier release")
+    return members.find((node) => this.refusals.get(node) === "older than 0.3.0")
   }
 
   private restore(arrived: Arrived<Snapshot>): void {

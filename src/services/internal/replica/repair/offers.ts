@@ -30,7 +30,7 @@ export interface Port {
 }
 
 /** Why a member gives no snapshot. */
-export type Refusal = "not connected" | "no answer" | "damaged too" | "behind" | "an earlier release"
+export type Refusal = "not connected" | "no answer" | "damaged too" | "behind" | "older than 0.3.0"
 
 type Answer = SnapshotOffered["offer"]
 
@@ -81,7 +81,7 @@ export class Offers {
       const { limits, links, records } = this.port
       const speech = links()?.peer?.(from)
       if (links()?.reachable(from) !== true) return "not connected"
-      if ((speech?.protocol ?? 0) < firstRepairing) return "an earlier release"
+      if ((speech?.protocol ?? 0) < firstRepairing) return "older than 0.3.0"
       const settings = { machine: {}, maxSnapshotBytes: limits.snapshotBytes, snapshotsBy: "application" } as const
       const draft: { arrived: Arrived<Snapshot> | undefined; incoming: Incoming | undefined } = {
         arrived: undefined,

@@ -36,7 +36,7 @@ export interface Reference {
 }
 
 /**
- * No image starts with these bytes, because an integer never has eight continuing bytes. Releases without pages refuse
+ * No image starts with these bytes, because an integer never has eight continuing bytes. Synod 0.1.0 refuses
  * it.
  */
 const head = new Uint8Array(8).fill(255)

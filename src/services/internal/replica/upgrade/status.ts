@@ -28,7 +28,7 @@ export const introduced = (
     }
   })
 
-/** Why the first release would refuse the data. It supports one Schema and one version of a machine, and no pages. */
+/** Why Synod 0.1.0 would refuse the data. It supports one Schema and one version of a machine, and no pages. */
 export const rollbackObstacles = (
   { isMixed }: Pick<Layout, "isMixed">,
   version: number,

@@ -1,5 +1,5 @@
 /**
- * Members of the first release do not declare their Schemas. They are assumed to have the first Schemas of this node's
+ * Members of Synod 0.1.0 do not declare their Schemas. They are assumed to have the first Schemas of this node's
  * data. A node whose Schemas have changed exchanges no messages with them, because each would misread the values of the
  * other.
  *
