@@ -11,7 +11,7 @@ import type { Quality } from "./quality.js"
 import { crashesIn, measure } from "./quality.js"
 import type { Regime } from "./regimes.js"
 import { regimes } from "./regimes.js"
-import { seed } from "./seed.js"
+import { simpleTimeout } from "./simpleTimeout.js"
 
 const usual = Heartbeat.usual(1_000)
 
@@ -26,9 +26,9 @@ const detectors: ReadonlyArray<
     (...of) => measure(() => Heartbeat.phiAccrual({ ...usual, ...Patience.usual(1_000) }).protocol, ...of)
   ],
   ["SWIM", "ours", (...of) => measure(() => Swim.swim({ interval: 1_000 }).protocol, ...of)],
-  ["seed, 1.5 s, threshold 1", "peer", (...of) => measure(seed(1_500, 1), ...of)],
-  ["seed, 1.5 s, threshold 3", "peer", (...of) => measure(seed(1_500, 3), ...of)],
-  ["seed, 3 s, threshold 3", "peer", (...of) => measure(seed(3_000, 3), ...of)]
+  ["simple timeout, 1.5 s, threshold 1", "peer", (...of) => measure(simpleTimeout(1_500, 1), ...of)],
+  ["simple timeout, 1.5 s, threshold 3", "peer", (...of) => measure(simpleTimeout(1_500, 3), ...of)],
+  ["simple timeout, 3 s, threshold 3", "peer", (...of) => measure(simpleTimeout(3_000, 3), ...of)]
 ]
 
 const started = (regime: Regime, hour: (typeof detectors)[number][2]) => async (): Promise<Started> => {
@@ -61,7 +61,7 @@ const group = (regime: Regime): Group => ({
   implementations: detectors.map(([name, role, hour]): Implementation => ({
     name,
     role,
-    ...(role === "peer" ? { peer: "seed" } : {}),
+    ...(role === "peer" ? { peer: "simple timeout" } : {}),
     version: "",
     start: started(regime, hour)
   }))

@@ -7,7 +7,7 @@ import type { Words } from "../../protocols/sort/Words.js"
 
 /** The planted bugs by name, each with its description. */
 export const mutants = {
-  "seed-merge": "the merge of algorithm 6.2.1: each round takes the head of every run and keeps the smallest alone",
+  "seed-merge": "a naive merge: each round takes the head of every run and keeps the smallest alone",
   "old-attempt": "frames of an abandoned attempt count in the next one",
   "early-end": "a split counts as complete when its last frame has arrived, even if others are missing",
   "equal-keys": "an element that equals a splitter goes to both sides of it",

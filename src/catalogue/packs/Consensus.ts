@@ -1,7 +1,7 @@
 /**
  * The requirements of consensus, as a property pack: nodes propose values, and the correct ones decide one of them.
  *
- * Source: Definitions 5.1.1 and 5.1.2 of the notes; Fischer, Lynch and Paterson, JACM 32(2), 1985.
+ * Source: Fischer, Lynch and Paterson, JACM 32(2), 1985.
  *
  * @since 0.1.0
  */

@@ -1,8 +1,7 @@
 /**
  * The requirements of locks, as a property pack: at most one client is inside, and a waiting client gets in.
  *
- * Source: section 7.3 of the notes; Dijkstra, CACM 8(9), 1965; fencing tokens after Gray and Cheriton's leases, SOSP
- * 1989.
+ * Source: Dijkstra, CACM 8(9), 1965; fencing tokens after Gray and Cheriton's leases, SOSP 1989.
  *
  * @since 0.1.0
  */

@@ -1,6 +1,5 @@
 /**
- * Witnesses of 4.3.1: Byzantine fault tolerance, with the PBFT that runs in production and with the pseudo-code of the
- * notes.
+ * Witnesses of 4.3.1: Byzantine fault tolerance, with the PBFT that runs in production and with a naive version.
  *
  * @since 0.1.0
  */
@@ -225,20 +224,20 @@ export const rows: ReadonlyArray<Row> = [
           )
       },
       {
-        claim: "the algorithm of the notes, as written: no two values are decided",
+        claim: "the naive algorithm: no two values are decided",
         bounds: `${seedBounds}; 2 propose`,
         predicted: "Violated",
         run: () => system(seedAgreement(2, false), "agreement", { exhaustive: false })
       },
       {
-        claim: "the algorithm of the notes: no two values are decided",
+        claim: "the naive algorithm: no two values are decided",
         bounds: `${seedBounds}; 2 propose`,
         predicted: "Holds",
         without: "the freedom to prepare a second value in a round",
         run: () => system(seedAgreement(2, true), "agreement")
       },
       {
-        claim: "the algorithm of the notes, as written: every node decides",
+        claim: "the naive algorithm: every node decides",
         bounds: `${seedBounds}; 1 proposes`,
         predicted: "Violated",
         run: () => system(seedAgreement(1, false), "termination")

@@ -25,7 +25,7 @@ export const rows: ReadonlyArray<Row> = [
   {
     kind: "Def",
     number: "6.1.1",
-    statement: "DA: I x DS -> O: each algorithm of chapter 6 relates its inputs to its outputs, whatever the schedule",
+    statement: "DA: I x DS -> O: each algorithm relates its inputs to its outputs, whatever the schedule",
     witnesses: [
       {
         claim: "sample sort returns the input in ascending order",

@@ -1,5 +1,5 @@
 /**
- * A result that has no number in the notes: what logical clocks tell about causality.
+ * Witnesses of what logical clocks tell about causality.
  *
  * @since 0.1.0
  */

@@ -73,7 +73,7 @@ export const rows: ReadonlyArray<Row> = [
         run: () => system(rounds(1, 2), all)
       },
       {
-        claim: "the Paxos of the notes, with the missing rules, has the agreement of the pack",
+        claim: "the naive Paxos, with the missing rules, has the agreement of the pack",
         bounds: "2 proposers, 3 acceptors",
         predicted: "Holds",
         run: () => system(paxos({ rules: corrected }), "agreement")

@@ -79,7 +79,7 @@ export const rows: ReadonlyArray<Row> = [
   {
     kind: "Def",
     number: "4.1.2",
-    statement: "crash, omission, timing, Byzantine; and crash with recovery, which the notes omit",
+    statement: "crash, omission, timing, Byzantine; and crash with recovery",
     witnesses: [
       {
         claim: "consistent broadcast keeps agreement and validity if a node lies",

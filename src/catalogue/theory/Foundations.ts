@@ -1,5 +1,5 @@
 /**
- * Witnesses of chapter 1: the definition of a distributed system, and what no node in it can know.
+ * Witnesses of the definition of a distributed system, and what no node in it can know.
  *
  * @since 0.1.0
  */

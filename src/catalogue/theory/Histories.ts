@@ -1,5 +1,5 @@
 /**
- * Witnesses of chapter 3: consistency is a predicate on histories.
+ * Witnesses of consistency as a predicate on histories.
  *
  * @since 0.1.0
  */
@@ -179,7 +179,7 @@ export const rows: ReadonlyArray<Row> = [
         run: () => has("linearizable", "a x=1, b x:-")
       },
       {
-        claim: "a stale read is sequentially consistent: all nodes may see the same order, as the notes require",
+        claim: "a stale read is sequentially consistent: all nodes may see the same order",
         bounds: "2 clients, 2 operations",
         predicted: "Holds",
         without: "real time",

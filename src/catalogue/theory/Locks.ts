@@ -1,6 +1,6 @@
 /**
- * Witnesses of 7.3.1: the distributed lock, with the files that run in production and with the pseudo-code of the
- * notes, and the purpose of fencing tokens.
+ * Witnesses of 7.3.1: the distributed lock, with the files that run in production and with a
+ * naive version, and the purpose of fencing tokens.
  *
  * @since 0.1.0
  */
@@ -130,7 +130,7 @@ const without = (mutant: Mutant, claim: string, property: string, words: string)
 const seedBounds = "2 fibers of one node and 1 of another, which enter up to twice; every interleaving"
 
 const seedLacks = (rule: keyof Rules, property: string, words: string): Witness => ({
-  claim: `the lock of the notes: ${property}`,
+  claim: `the naive lock: ${property}`,
   bounds: seedBounds,
   predicted: "Violated",
   without: words,
@@ -188,14 +188,14 @@ export const rows: ReadonlyArray<Row> = [
         run: () => actions(increments(false), "no update is lost")
       },
       {
-        claim: "the lock of the notes, as written: at most one client holds the lock",
+        claim: "the naive lock: at most one client holds the lock",
         bounds: seedBounds,
         predicted: "Violated",
         run: () => actions(seedLock(asWritten), "exclusion")
       },
       {
         claim:
-          "the lock of the notes, with the missing rules: at most one client holds the lock, and each waiting client gets it or gives up",
+          "the naive lock, with the missing rules: at most one client holds the lock, and each waiting client gets it or gives up",
         bounds: seedBounds,
         predicted: "Holds",
         run: () => actions(seedLock(corrected), ["exclusion", "no deadlock"])

@@ -3,7 +3,7 @@
  * matters. Each step renumbers them, so a run that continues forever returns to an earlier state.
  *
  * Guarantee: agreement.
- * Model: asynchronous, ordered channels that lose nothing. A request is a call, as in the notes: it may be in flight
+ * Model: asynchronous, ordered channels that lose nothing. A request is a call: it may be in flight
  * forever, and its answer arrives with it. A node calls itself immediately. A refused proposer takes any ballot above
  * the one that refused it. Bounds: 3 acceptors, of which two propose. A request that was not received before the next
  * one of its proposer is lost. A request below the promise of its acceptor, for which no proposer waits, has no effect

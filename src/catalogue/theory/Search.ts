@@ -1,6 +1,6 @@
 /**
- * Witnesses of 6.3.1: breadth-first search on a partitioned graph, with the files that run in production and with the
- * pseudo-code of the notes.
+ * Witnesses of 6.3.1: breadth-first search on a partitioned graph, with the files that run in production and with a
+ * naive version.
  *
  * @since 0.1.0
  */
@@ -113,7 +113,7 @@ export const partitioned = (bug?: Bug): SystemModel<Words, ReadonlyArray<number>
 export const right = "distances and parents are those of one machine"
 
 const lacking = (rule: keyof Rules, words: string): Witness => ({
-  claim: "the search of the notes: the distances are correct at the end",
+  claim: "the naive search: the distances are correct at the end",
   bounds: seedBounds,
   predicted: "Violated",
   without: words,
@@ -170,13 +170,13 @@ export const rows: ReadonlyArray<Row> = [
         run: () => system(partitioned(bugs["own-end"]), noneOnTheWay)
       },
       {
-        claim: "the search of the notes, as written: the distances are correct at the end",
+        claim: "the naive search: the distances are correct at the end",
         bounds: seedBounds,
         predicted: "Violated",
         run: () => system(seedSearch(asWritten), over)
       },
       {
-        claim: "the search of the notes, with the missing rules: it ends, and the distances are correct",
+        claim: "the naive search, with the missing rules: it ends, and the distances are correct",
         bounds: seedBounds,
         predicted: "Holds",
         run: () => system(seedSearch(corrected), [over, "the search ends"])

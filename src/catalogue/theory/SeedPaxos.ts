@@ -1,5 +1,5 @@
 /**
- * Witnesses of 5.2.1: the Paxos of the notes decides two values, and with the missing rules it does not.
+ * Witnesses of 5.2.1: the naive Paxos decides two values, and with the missing rules it does not.
  *
  * @since 0.1.0
  */
@@ -38,7 +38,7 @@ export const rows: ReadonlyArray<Row> = [
         run: () => system(paxos({ rules: corrected }), ["x may be decided", "y may be decided"], { exhaustive: false })
       },
       {
-        claim: "agreement of the pseudocode as written",
+        claim: "agreement of the naive Paxos",
         bounds,
         predicted: "Violated",
         without: "one number for both phases, a quorum of promises, and the value rule",

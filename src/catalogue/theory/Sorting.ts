@@ -1,6 +1,5 @@
 /**
- * Witnesses of 6.2.1: the distributed sort, with the files that run in production and with the pseudo-code of the
- * notes.
+ * Witnesses of 6.2.1: the distributed sort, with the files that run in production and with a naive version.
  *
  * @since 0.1.0
  */
@@ -137,7 +136,7 @@ export const rows: ReadonlyArray<Row> = [
         run: () => permutations(merged)
       },
       {
-        claim: "the merge sort of the notes returns the sorted permutation of every input",
+        claim: "the naive merge sort returns the sorted permutation of every input",
         bounds: small,
         predicted: "Violated",
         run: () => permutations(Seed.mergeSort)
@@ -146,7 +145,7 @@ export const rows: ReadonlyArray<Row> = [
         claim: "merge sort: no attempt fails because of missing or repeated values",
         bounds: "3 nodes, 5 values; every order of messages",
         predicted: "Violated",
-        without: "the rule that only the run with the smallest head advances: the merge of the notes",
+        without: "the rule that only the run with the smallest head advances: the naive merge",
         run: () =>
           system(
             sort({ ...faulty, keys: 5, algorithm: "merge", crashes: 0, duplicates: 0, looks: 0, mutant: "seed-merge" }),

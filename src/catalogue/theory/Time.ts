@@ -1,5 +1,5 @@
 /**
- * Witnesses of chapter 2: the system model, and guarantees about time.
+ * Witnesses of the system model, and of guarantees about time.
  *
  * @since 0.1.0
  */

@@ -1,5 +1,5 @@
 /**
- * Witnesses of chapters 7 and 8: protocols as values, and verification, with results that have no number in the notes.
+ * Witnesses of protocols as values, and of verification.
  *
  * @since 0.1.0
  */
@@ -192,7 +192,7 @@ export const rows: ReadonlyArray<Row> = [
     witnesses: [
       {
         claim: "safety: the counterexample is a shortest one, and not longer than that of a depth-first search",
-        bounds: "the notes' Paxos as it is written",
+        bounds: "the naive Paxos",
         predicted: "Holds",
         run: shortest
       },

@@ -7,8 +7,6 @@
  * documented bound. It is `violated` with a shortest trace or a lasso, and `unknown` otherwise. A table is as
  * documented only if every cell without a documented limit holds, and every documented limit was found.
  *
- * Source: Algorithm 8.3.1 of the notes.
- *
  * @since 0.1.0
  */
 import type { Vocabulary } from "../../core/Protocol.js"

@@ -1,4 +1,4 @@
-/** The shortest counterexamples to the algorithms in the notes on distributed systems. */
+/** The shortest counterexamples to the naive algorithms. */
 import { describe, expect, it } from "@effect/vitest"
 import { find } from "synod/catalogue/theory/index"
 import * as Search from "synod/catalogue/theory/seed/BreadthFirstSearch"
@@ -11,7 +11,7 @@ import { system } from "synod/catalogue/theory/Witness"
 const steps = (rules: Rules) => system(paxos({ rules }), "agreement", { exhaustive: false })
 
 describe("5.2.1", () => {
-  it("5.2.1 the Paxos of the notes returns two values after 12 steps; with one missing rule after 18, 12 or 18", () => {
+  it("5.2.1 the naive Paxos returns two values after 12 steps; with one missing rule after 18, 12 or 18", () => {
     expect(steps(asWritten).steps).toBe(12)
     expect(steps({ ...corrected, oneNumber: false }).steps).toBe(18)
     expect(steps({ ...corrected, promiseQuorum: false }).steps).toBe(12)
@@ -20,7 +20,7 @@ describe("5.2.1", () => {
   })
 })
 
-describe("the other algorithms of the notes", () => {
+describe("the other naive algorithms", () => {
   it("4.3.1 the Byzantine agreement decides two values after 18 steps, but not if a node prepares only one value in a round", () => {
     expect(system(agreement(2, false), "agreement", { exhaustive: false })).toMatchObject({
       verdict: "Violated",

@@ -1,12 +1,11 @@
 /**
- * Algorithm 6.3.1 of the notes: its breadth-first search as a protocol, with a rule for each omission. `asWritten` has
- * none of the rules, and `corrected` has all.
+ * A naive breadth-first search as a protocol, with a rule for each of its omissions. `asWritten` has none of the
+ * rules, and `corrected` has all.
  *
- * Each vertex is a node, as in the pseudo-code. A vertex that has received something is active until its next round, in
- * which it sends to its neighbours. Open questions are decided in favour of the pseudo-code: `process_messages` takes a
- * distance from what was received, and passes on one more.
- * Model: asynchronous. Messages may overtake each other. The pseudo-code delivers a message in the call that sends it,
- * which no network does.
+ * Each vertex is a node. A vertex that has received something is active until its next round, in which it takes a
+ * distance from what it has received, and sends one more to its neighbours.
+ * Model: asynchronous. Messages may overtake each other. The naive search assumes that a message is delivered in the
+ * call that sends it, which no network does.
  *
  * @since 0.1.0
  */
@@ -18,24 +17,24 @@ import type { System, SystemModel } from "../../../lab/model/SystemModel.js"
 import { make, noHistory } from "../../../lab/model/SystemModel.js"
 
 /**
- * The rules that the pseudo-code lacks.
+ * The rules that the naive algorithm lacks.
  *
  * @since 0.1.0
  * @category models
  */
 export interface Rules {
-  /** The source sends the distance 1 to its neighbours. As written, it sends 0. */
+  /** The source sends the distance 1 to its neighbours. Without this rule, it sends 0. */
   readonly firstHop: boolean
-  /** An unreachable vertex has no distance. As written, it has 0. */
+  /** An unreachable vertex has no distance. Without this rule, it has 0. */
   readonly noDistance: boolean
-  /** A vertex accepts a shorter distance that arrives later. As written, it keeps the first one. */
+  /** A vertex accepts a shorter distance that arrives later. Without this rule, it keeps the first one. */
   readonly improvement: boolean
-  /** The search has ended when no vertex is active and no message is in flight. As written, only the vertices count. */
+  /** The search has ended when no vertex is active and no message is in flight. Otherwise only the vertices count. */
   readonly inFlight: boolean
 }
 
 /**
- * The rules of the algorithm as written.
+ * The rules of the naive algorithm.
  *
  * @since 0.1.0
  * @category constants
@@ -108,7 +107,7 @@ export const search = (rules: Rules): SystemModel<Words, undefined> => {
   const isOver = ({ network, nodes: locals }: System<Words, undefined>): boolean =>
     locals.every(({ timers }) => timers.length === 0) && (!rules.inFlight || network.length === 0)
   return make<Words, undefined>({
-    name: "the notes' breadth-first search",
+    name: "the naive breadth-first search",
     nodes,
     protocol: (id) => vertex(rules, nodes.indexOf(id)),
     network: NetworkModel.unordered(),

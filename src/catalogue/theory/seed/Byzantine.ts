@@ -1,8 +1,7 @@
 /**
- * Algorithm 4.3.1 of the notes: its Byzantine agreement as a protocol, in which all messages go through the proposer.
+ * A naive Byzantine agreement as a protocol, in which all messages go through the proposer.
  *
- * Message flow: Prepare -> Prepared, then Commit -> Committed, with 2f + 1 answers to each. Open questions are decided
- * in favour of the pseudo-code: a node answers in its own name, although the pseudo-code invents its answers. It fails
+ * Message flow: Prepare -> Prepared, then Commit -> Committed, with 2f + 1 answers to each. It fails
  * even without a Byzantine node: any node may propose in the round, and only the proposer learns the decision.
  *
  * @since 0.1.0
@@ -47,7 +46,7 @@ const ask = (state: State, phase: Phase, value: number, out: Outbox<Words>): Sta
 }
 
 const node = (proposal: number | undefined, isOneValue: boolean): Protocol<Words> => ({
-  name: "the notes' Byzantine agreement",
+  name: "the naive Byzantine agreement",
   start: (self, _, out) => {
     if (proposal !== undefined) out.setTimer("propose", 1)
     return { self, first: undefined, phase: "idle", answers: 0 }
@@ -78,14 +77,14 @@ const node = (proposal: number | undefined, isOneValue: boolean): Protocol<Words
 
 /**
  * Builds the model with four nodes, the first of which propose. With `isOneValue` a node prepares only the first value
- * of the round. As written, it prepares every one.
+ * of the round. Without this rule, it prepares every one.
  *
  * @since 0.1.0
  * @category constructors
  */
 export const agreement = (proposers: 1 | 2, isOneValue: boolean): SystemModel<Words, Told<number>> =>
   consensus({
-    name: "the notes' Byzantine agreement",
+    name: "the naive Byzantine agreement",
     proposals: [1, 2, 3, 4],
     protocol: (place) => node(place < proposers ? place + 1 : undefined, isOneValue)
   })

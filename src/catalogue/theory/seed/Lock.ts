@@ -1,9 +1,9 @@
 /**
- * Algorithm 7.3.1 of the notes: its lock as guarded actions, with a rule for each omission. `asWritten` has none of the
- * rules, and `corrected` has all.
+ * A naive lock as guarded actions, with a rule for each of its omissions. `asWritten` has none of the rules, and
+ * `corrected` has all.
  *
- * Two fibers of one node and one fiber of another use it. Open questions are decided in favour of the pseudo-code: its
- * calls are atomic, and a waiting caller does not prevent others from calling `release`, as `wait_for_lock` would.
+ * Two fibers of one node and one fiber of another use it. Its calls are atomic, and a waiting caller does not
+ * prevent others from releasing the lock.
  *
  * @since 0.1.0
  */
@@ -13,22 +13,22 @@ import { each } from "../../../lab/model/Fairness.js"
 import * as Lock from "../../packs/Lock.js"
 
 /**
- * The rules that the pseudo-code lacks.
+ * The rules that the naive algorithm lacks.
  *
  * @since 0.1.0
  * @category models
  */
 export interface Rules {
-  /** The owner must leave as often as it entered. As written, the first release frees the lock. */
+  /** The owner must leave as often as it entered. Without this rule, the first release frees the lock. */
   readonly count: boolean
-  /** The owner is a fiber. As written, it is a node. */
+  /** The owner is a fiber. Without this rule, it is a node. */
   readonly fibers: boolean
-  /** A timeout removes the waiter from the queue. As written, it stays there, and gets the lock later. */
+  /** A timeout removes the waiter from the queue. Without this rule, it stays there, and gets the lock later. */
   readonly leavesQueue: boolean
 }
 
 /**
- * The rules of the algorithm as written.
+ * The rules of the naive algorithm.
  *
  * @since 0.1.0
  * @category constants
@@ -124,7 +124,7 @@ export const lock = (rules: Rules): ActionModel<Variables> => {
   const isFair = (name: string): boolean => !name.startsWith("acquire") && !name.startsWith("time out")
   const free: Fiber = { at: "out", depth: 0, entries: 0 }
   return make<Variables>({
-    name: "the notes' lock",
+    name: "the naive lock",
     initial: [{
       lock: { owner: undefined, holds: 0, queue: [] },
       ...Object.fromEntries(fibers.map((fiber) => [fiber, free]))

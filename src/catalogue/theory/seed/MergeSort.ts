@@ -1,15 +1,14 @@
 /**
- * Algorithm 6.2.1 of the notes: its distributed merge sort as written. It has no messages: one process splits the
- * values, sorts each part, and merges them.
+ * A naive merge sort. It has no messages: one process splits the values, sorts each part, and merges the parts.
  *
  * In each round, its merge removes the first value of every part and keeps only the smallest. From [1, 3] and [2, 4] it
- * returns [1, 3]. An open question is decided in favour of the pseudo-code: nodes are in order.
+ * returns [1, 3].
  *
  * @since 0.1.0
  */
 
 /**
- * Sorts values on this number of nodes, at least one, as `sort` of the pseudo-code does.
+ * Sorts values on this number of nodes, at least one, with the naive merge.
  *
  * @since 0.1.0
  * @category algorithms
@@ -27,7 +26,7 @@ const distribute = (nodes: number, values: ReadonlyArray<number>): ReadonlyArray
 }
 
 /**
- * Merges sorted parts, as `distributed_merge` of the pseudo-code does.
+ * Merges sorted parts naively: each round keeps the smallest head, and loses the others.
  *
  * @since 0.1.0
  * @category algorithms

@@ -1,13 +1,12 @@
 /**
- * Algorithm 5.2.1 of the notes: its Paxos pseudo-code as a protocol, with a rule for each omission. `asWritten` has
- * none of the rules, and `corrected` has all.
+ * A naive Paxos as a protocol, with a rule for each of its omissions. `asWritten` has none of the rules, and
+ * `corrected` has all.
  *
  * Guarantee: with all rules, no two different values are ever returned.
  * Model: asynchronous. Messages may be delayed forever and overtake each other. Acceptors crash and return.
- * Message flow: Prepare -> Prepared, then Accept -> Accepted, which the pseudo-code writes as calls of `on_prepare` and
- * `on_accept`. A proposer proposes once. Open questions are decided in favour of the pseudo-code.
- * `generate_proposal_number` returns growing numbers that are unique to a proposer. `on_prepare` promises to the
- * highest number. `on_accept` accepts what no promise forbids. `learn_phase` counts by value, as written.
+ * Message flow: Prepare -> Prepared, then Accept -> Accepted. A proposer proposes once, with numbers that grow and
+ * are its own. An acceptor promises to the highest number, and accepts what no promise forbids. The proposer counts
+ * the answers by value.
  * Non-goals: retries and learners. `protocols/paxos` has the complete algorithm.
  *
  * @since 0.1.0
@@ -21,29 +20,28 @@ import type { System, SystemModel, Used } from "../../../lab/model/SystemModel.j
 import { make, noHistory } from "../../../lab/model/SystemModel.js"
 
 /**
- * The rules that the pseudo-code lacks.
+ * The rules that the naive algorithm lacks.
  *
  * @since 0.1.0
  * @category models
  */
 export interface Rules {
-  /** The accept phase uses the number of the prepare phase. As written, it takes a new one. */
+  /** The accept phase uses the number of the prepare phase. Without this rule, it takes a new one. */
   readonly oneNumber: boolean
   /**
-   * The accept phase waits for promises of a majority. As written, it starts with any responses, including refusals.
+   * The accept phase waits for promises of a majority. Without this rule, any responses count, even refusals.
    */
   readonly promiseQuorum: boolean
   /**
-   * The proposer takes the value of the highest reported number. As written, `determine_proposed_value` is undefined,
-   * and the proposer takes its own value.
+   * The proposer takes the value of the highest reported number. Without this rule, it takes its own value.
    */
   readonly valueRule: boolean
-  /** The promises and values of an acceptor survive its crash. As written, they are in memory. */
+  /** The promises and values of an acceptor survive its crash. Without this rule, they are in memory. */
   readonly durable: boolean
 }
 
 /**
- * The rules of the algorithm as written.
+ * The rules of the naive algorithm.
  *
  * @since 0.1.0
  * @category constants
@@ -116,7 +114,7 @@ export type Words = Types<{
 export interface Options {
   readonly rules: Rules
   readonly acceptors?: number
-  /** The size of a quorum. Defaults to `majority()` of the pseudo-code. */
+  /** The size of a quorum. Defaults to a majority. */
   readonly quorum?: number
   /** The value of each proposer. Defaults to two different values. */
   readonly values?: ReadonlyArray<string>
@@ -230,7 +228,7 @@ export const paxos = (options: Options): SystemModel<Words, undefined> => {
   const proposers = values.map((_, i) => NodeIds.make(`p${i + 1}`))
   const quorum = options.quorum ?? Math.floor(acceptors.length / 2) + 1
   return make<Words, undefined>({
-    name: "the notes' Paxos",
+    name: "the naive Paxos",
     nodes: [...proposers, ...acceptors],
     protocol: (id) => {
       const place = proposers.indexOf(id)

@@ -1,7 +1,6 @@
 /**
- * The failure detector of the notes on which this project is based. It compares a timeout with the system clock every
- * 250 ms, and suspects a node after `threshold` consecutive timeouts. One bug was corrected, because it would detect
- * nothing otherwise: a heartbeat counts for its sender, not for its receiver.
+ * A simple failure detector, as a baseline. It compares a timeout with the system clock every 250 ms, and suspects a
+ * node after `threshold` consecutive timeouts.
  */
 import type { NodeId } from "synod/core/NodeId"
 import type { Protocol, Types } from "synod/core/Protocol"
@@ -19,8 +18,8 @@ export type Words = Types<{
   event: Event
 }>
 
-export const seed = (timeout: number, threshold: number) => (clock: () => number): Protocol<Words> => ({
-  name: "seed",
+export const simpleTimeout = (timeout: number, threshold: number) => (clock: () => number): Protocol<Words> => ({
+  name: "simple timeout",
   start: ({ id, nodes }, _, out) => {
     out.setTimer("beat", 0)
     out.setTimer("check", 250)
