@@ -18,7 +18,7 @@ const rooms = {
   protocols: ground,
   time: [],
   actor: [...grounded, ...wired, "protocols"],
-  codec: [...grounded, ...wired],
+  codec: ground,
   postgres: grounded,
   network: [...grounded, ...wired],
   storage: grounded,

@@ -26,7 +26,7 @@ const arrows = {
   node: ["actor", "network", "storage"],
   actor: ["network", "protocols"],
   network: ["codec", "postgres"],
-  codec: ["network"],
+  codec: ["core"],
   postgres: ["core", "time"],
   storage: ["core", "time"],
   protocols: ["core"],

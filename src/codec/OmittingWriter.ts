@@ -1,4 +1,4 @@
-import { Writer } from "../network/Bytes.js"
+import { Writer } from "./bytes.js"
 
 /**
  * The codec of a Schema writes no optional field into it whose value is `undefined`. Its bytes are only compared.

@@ -3,7 +3,7 @@
  *
  * @internal
  */
-import type { Codec } from "../network/Codec.js"
+import type { Codec } from "./types.js"
 
 /** The codec of a list: the number of items, and then the items. */
 export const list = <A>(item: Codec<A>): Codec<ReadonlyArray<A>> => ({

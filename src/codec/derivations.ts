@@ -1,7 +1,7 @@
 /** What a codec was made from: a Schema, or other codecs. */
 import type * as AST from "effect/SchemaAST"
-import type { Codec } from "../network/Codec.js"
 import type { Combinator, Described } from "./description/shape.js"
+import type { Codec } from "./types.js"
 
 export interface Derivation {
   readonly node: Described

@@ -1,5 +1,5 @@
 /** Codecs of list elements. */
-import type { Node } from "./schema/schemaCodec.js"
+import type { Node } from "./schema/node.js"
 
 /** An element of a list takes at least one byte, see `Node.isEmpty`. */
 export const padded = (node: Node): Node =>

@@ -19,20 +19,12 @@
 import * as Data from "effect/Data"
 import * as Either from "effect/Either"
 import type * as Schema from "effect/Schema"
+import { bytesOf } from "../codec/bytes.js"
 import * as composition from "../codec/description/composition.js"
 import * as description from "../codec/description/description.js"
 import { withoutFilters } from "../codec/description/detail.js"
-import { differenceOf, isUnsafe, refusalOf } from "../codec/translation/differences.js"
-import {
-  bytesOf,
-  type Finding,
-  findingsOf,
-  has,
-  pathOf,
-  Refusal,
-  type Relation,
-  some
-} from "../codec/translation/relation.js"
+import { type Difference, differenceOf, isUnsafe, refusalOf } from "../codec/translation/differences.js"
+import { type Finding, findingsOf, has, pathOf, Refusal, type Relation, some } from "../codec/translation/relation.js"
 import { relate } from "../codec/translation/translation.js"
 import { CodecError, Reader, Writer } from "./Bytes.js"
 import type { Codec } from "./Codec.js"
@@ -56,21 +48,8 @@ export interface Description extends description.Description {}
  */
 export type Shape<A, I> = Schema.Schema<A, I> | Codec<A>
 
-/**
- * A difference between the written type and the type that reads it. `path` names the field. It is empty for the whole
- * value.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Difference {
-  readonly path: string
-  /** The type that was written, and the type that reads it. */
-  readonly before: string
-  readonly after: string
-  /** The difference in one sentence. */
-  readonly message: string
-}
+/** @since 0.1.0 */
+export type { Difference } from "../codec/translation/differences.js"
 
 /**
  * The result of `check`.

@@ -4,8 +4,8 @@
  * @internal
  */
 import { PageLost } from "../../core/Pages.js"
-import { CodecError, Reader, Writer } from "../../network/Bytes.js"
-import type { Codec } from "../../network/Codec.js"
+import { CodecError, Reader, Writer } from "../bytes.js"
+import type { Codec } from "../types.js"
 import type { Conform } from "./Walk.js"
 
 export const roundTrip = (codec: Pick<Codec<unknown>, "decode" | "encode">, writer = new Writer()): Conform => {

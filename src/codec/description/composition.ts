@@ -3,11 +3,11 @@
  * that were written by hand.
  */
 import type * as AST from "effect/SchemaAST"
-import type { Codec } from "../../network/Codec.js"
 import { compositions, derivations, originalOf } from "../derivations.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { type Defaults, defaultsOf, noDefaults, partsOf } from "../schema/defaults.js"
 import { isOverlapping } from "../schema/overlaps.js"
+import type { Codec } from "../types.js"
 import { detailed } from "./detail.js"
 import { type Described, unnamed } from "./shape.js"
 

@@ -10,23 +10,8 @@ import { type Defaults, noDefaults, storedDefaults } from "../schema/defaults.js
 import type { Side } from "./composition.js"
 import * as firstNotation from "./firstNotation.js"
 import * as notation from "./notation.js"
-import type * as Shapes from "./shape.js"
+import type { Content, Part } from "./parts.js"
 import { type Described, follow, mapShape, type Shape } from "./shape.js"
-
-/** Repeats the shapes, because TypeScript does not expand `Shape<Part>` within `Part`. */
-export type Part =
-  | { readonly kind: "defined"; readonly as: number }
-  | Shapes.Plain
-  | Shapes.Constant
-  | Shapes.Refined<Part>
-  | Shapes.Suspended<Part>
-  | Shapes.Tuple<Part>
-  | Shapes.Struct<Part>
-  | Shapes.UnionOf<Part>
-  | Shapes.Contained<Part>
-  | Shapes.Encoded<Part>
-  | Shapes.Composed<Part>
-  | Shapes.HandWritten<Part>
 
 export interface Description {
   readonly synod: "schema/2"
@@ -44,12 +29,6 @@ export interface Description {
    * nothing to add. Version 0.2.0 neither writes nor reads it.
    */
   readonly detail?: { readonly fingerprint: string; readonly edits: ReadonlyArray<notation.Edit> }
-}
-
-export interface Content {
-  readonly fingerprint: string
-  readonly type: Part
-  readonly definitions: ReadonlyArray<Part>
 }
 
 /** Descriptions are cached, because state machines start often, at least in tests, and a codec never changes. */

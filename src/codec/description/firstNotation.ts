@@ -5,7 +5,7 @@
 import * as Either from "effect/Either"
 import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
-import type { Content, Part } from "./description.js"
+import type { Content, Part } from "./parts.js"
 import { containers, leaves } from "./shape.js"
 
 // only decoded: a `Part` has kinds that this notation lacks

@@ -5,7 +5,7 @@
  * A leaf is its name, and a definition its number. Anything else is a list that starts with its kind. A field has a
  * name and a type, then 1 if it is optional, then its default. A field with an alias has a list of both names.
  */
-import type { Part } from "./description.js"
+import type { Part } from "./parts.js"
 import { combinators, containers, leaves, type Rule } from "./shape.js"
 
 export type Json = string | number | boolean | null | ReadonlyArray<Json> | { readonly [key: string]: Json }

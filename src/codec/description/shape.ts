@@ -5,8 +5,8 @@
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as AST from "effect/SchemaAST"
-import type { Reader, Writer } from "../../network/Bytes.js"
-import type { Codec } from "../../network/Codec.js"
+import type { Reader, Writer } from "../bytes.js"
+import type { Codec } from "../types.js"
 
 export interface Described {
   readonly shape: Shape<Described>

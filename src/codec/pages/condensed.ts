@@ -6,8 +6,8 @@
  */
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
-import { Writer } from "../../network/Bytes.js"
-import type { Codec } from "../../network/Codec.js"
+import { Writer } from "../bytes.js"
+import type { Codec } from "../types.js"
 
 /** The hash of what was written from `start` on. */
 export const hashFrom = ({ bytes, length }: Writer, start = 0): Buffer =>

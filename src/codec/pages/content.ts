@@ -6,8 +6,7 @@
 import { Buffer } from "node:buffer"
 import type { Page, PageName, PageReader } from "../../core/Pages.js"
 import { PageLost } from "../../core/Pages.js"
-import type { Writer } from "../../network/Bytes.js"
-import { CodecError, Reader } from "../../network/Bytes.js"
+import { CodecError, Reader, type Writer } from "../bytes.js"
 
 /** The length of a name as bytes. */
 const nameBytes = 16

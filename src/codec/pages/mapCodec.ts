@@ -6,8 +6,8 @@
  */
 import type { Digest } from "../../core/Canonical.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
-import { Writer } from "../../network/Bytes.js"
-import type { Codec } from "../../network/Codec.js"
+import { Writer } from "../bytes.js"
+import type { Codec } from "../types.js"
 import { condensedMap } from "./mapCondensed.js"
 import type { Values } from "./mapEntries.js"
 import { pagedMap } from "./mapPages.js"

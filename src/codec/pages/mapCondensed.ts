@@ -11,8 +11,8 @@
 import type { Node } from "../../core/internal/trie.js"
 import { Branch, childrenOf, Collision, Leaf, loaded } from "../../core/internal/trie.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
-import type { Writer } from "../../network/Bytes.js"
-import type { Codec } from "../../network/Codec.js"
+import type { Writer } from "../bytes.js"
+import type { Codec } from "../types.js"
 import { condensedBy, hashFrom } from "./condensed.js"
 
 /** The kinds of nodes. */

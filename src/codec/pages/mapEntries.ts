@@ -6,8 +6,8 @@
 import type { Add } from "../../core/internal/trie.js"
 import { Collision, hashOf, Leaf } from "../../core/internal/trie.js"
 import type { PageName, PageReader } from "../../core/Pages.js"
-import type { Reader } from "../../network/Bytes.js"
-import type { Codec } from "../../network/Codec.js"
+import type { Reader } from "../bytes.js"
+import type { Codec } from "../types.js"
 
 /** The kinds of nodes. */
 export const LEAF = 0

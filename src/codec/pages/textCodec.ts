@@ -3,7 +3,7 @@
  *
  * @internal
  */
-import type { Codec } from "../../network/Codec.js"
+import type { Codec } from "../types.js"
 
 export const text: Codec<string> = {
   encode: (value, writer) => writer.string(value),

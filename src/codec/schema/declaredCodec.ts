@@ -6,10 +6,10 @@ import * as Either from "effect/Either"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as AST from "effect/SchemaAST"
-import type { Codec } from "../../network/Codec.js"
 import { nameOf } from "../description/shape.js"
 import { padded } from "../listElements.js"
-import type { Compile, Node } from "./schemaCodec.js"
+import type { Codec } from "../types.js"
+import type { Compile, Node } from "./node.js"
 
 /**
  * Annotates a `Schema.declare` with the codec of its values. Each value has at least one byte. Without this annotation,

@@ -2,7 +2,7 @@
  * The self-describing form of plain data, for the parts that a Schema leaves open (`Unknown`) and for the results of
  * its own encoding. Class instances are refused, except errors, which are written as a name and a message.
  */
-import { CodecError, type Reader, type Writer } from "../../network/Bytes.js"
+import { CodecError, type Reader, type Writer } from "../bytes.js"
 
 const enum Kind {
   Undefined,

@@ -2,10 +2,10 @@
 import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
 import type * as AST from "effect/SchemaAST"
-import { CodecError, type Reader, type Writer } from "../../network/Bytes.js"
+import { CodecError, type Reader, type Writer } from "../bytes.js"
 import { constantOf, type Leaf } from "../description/shape.js"
 import * as dynamic from "./dynamicCodec.js"
-import type { Node } from "./schemaCodec.js"
+import type { Node } from "./node.js"
 
 /** A typed encoder and decoder as a Node. The AST guarantees that only values of this type arrive. */
 export const leaf = <A>(

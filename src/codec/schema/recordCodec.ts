@@ -2,9 +2,9 @@
  * The fixed fields of a struct, in order. `generated` encodes and decodes 1.6-1.9 M AppendEntries of 100 bytes per CPU
  * second. `interpreted`, its slow reference, achieves 1.1-1.2 M.
  */
-import type { Reader, Writer } from "../../network/Bytes.js"
+import type { Reader, Writer } from "../bytes.js"
 import { setKey } from "./dynamicCodec.js"
-import type { Node } from "./schemaCodec.js"
+import type { Node } from "./node.js"
 
 export type Field = readonly [name: string, node: Node]
 

@@ -8,38 +8,18 @@ import * as Option from "effect/Option"
 import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
-import { CodecError, type Reader, type Writer } from "../../network/Bytes.js"
+import { CodecError, type Writer } from "../bytes.js"
 import { branded, type Described, nameOf, ruleOf } from "../description/shape.js"
 import { padded } from "../listElements.js"
 import { OmittingWriter } from "../OmittingWriter.js"
 import * as declared from "./declaredCodec.js"
 import * as dynamic from "./dynamicCodec.js"
 import { anything, checked, compileEnums, constant, defect, leaf, refused, symbol } from "./leafCodec.js"
+import type { Compile, Node } from "./node.js"
 import { type Field, recordOf } from "./recordCodec.js"
 import { containerOf, isLacking, propertiesOf, unfolded } from "./sides.js"
 import { compileEffectType, throughSchema } from "./throughSchema.js"
 import { compileUnion } from "./unionCodec.js"
-
-/**
- * A codec without its type. `isEmpty` says whether some value takes no bytes. A list of such values is padded, so that
- * a count never exceeds the bytes that follow.
- */
-export interface Node extends Described {
-  encode: (value: unknown, writer: Writer) => void
-  decode: (reader: Reader) => unknown
-  isEmpty: boolean
-  /** Why no value has an encoding. */
-  refusal?: string | undefined
-}
-
-export interface Compile {
-  (ast: AST.AST): Node
-  /**
-   * Whether a replica stores the values. One that breaks a filter is then encoded also where the parser of Effect would
-   * refuse it.
-   */
-  isStored: boolean
-}
 
 const compilers = new WeakMap<Described, Compile>()
 

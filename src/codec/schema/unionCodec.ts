@@ -7,10 +7,10 @@ import * as ParseResult from "effect/ParseResult"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
-import { CodecError } from "../../network/Bytes.js"
+import { CodecError } from "../bytes.js"
 import { partsOf } from "./defaults.js"
+import type { Compile, Node } from "./node.js"
 import { lossesOf, mayDrop } from "./overlaps.js"
-import type { Compile, Node } from "./schemaCodec.js"
 import { rewriting, unfiltered } from "./variants.js"
 
 export const compileUnion = (ast: AST.Union, go: Compile): Node => {

@@ -1,8 +1,7 @@
 /** Codecs that are not derived from a Schema: combinators, whose parts are matched by position, and those written by hand. */
 import { type Composed, type Described, type HandWritten, unnamed } from "../description/shape.js"
 import { say } from "../description/typeNames.js"
-import { refusing, type Relation, some } from "./relation.js"
-import type { Relate, Terms } from "./translation.js"
+import { refusing, type Relate, type Relation, some, type Terms } from "./relation.js"
 
 export const relateComposed = (out: Relation, from: Composed<Described>, to: Composed<Described>, go: Relate): void => {
   if (from.of.length !== to.of.length) return out.refuse(say({ shape: from }), say({ shape: to }))

@@ -1,10 +1,23 @@
 /**
  * The sentences that tell people how two Schemas differ.
- *
- * @internal
  */
-import type { Difference } from "../../network/SchemaChange.js"
 import { type Finding, pathOf, type Refusal } from "./relation.js"
+
+/**
+ * A difference between the written type and the type that reads it. `path` names the field. It is empty for the whole
+ * value.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Difference {
+  readonly path: string
+  /** The type that was written, and the type that reads it. */
+  readonly before: string
+  readonly after: string
+  /** The difference in one sentence. */
+  readonly message: string
+}
 
 /** Says why a single value was refused. */
 export const refusalOf = (refusal: Refusal): string => {

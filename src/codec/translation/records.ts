@@ -2,11 +2,10 @@
  * The entries of a record. A field and an entry with its name are the same key of an object, so a value moves between
  * them. An entry without a place in the reader is refused, never skipped: no Schema names it, so nobody has removed it.
  */
-import type { Reader, Writer } from "../../network/Bytes.js"
+import { bytesOf, type Reader, type Writer } from "../bytes.js"
 import { constantOf, type Described, type Field, type Struct } from "../description/shape.js"
 import { bare, say } from "../description/typeNames.js"
-import { bytesOf, findingsOf, Refusal, refusing, type Relation, type Run } from "./relation.js"
-import type { Relate } from "./translation.js"
+import { findingsOf, Refusal, refusing, type Relate, type Relation, type Run } from "./relation.js"
 
 type Entries = NonNullable<Struct<Described>["entries"]>
 

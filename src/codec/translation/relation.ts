@@ -2,7 +2,9 @@
  * The relation between a part as it was written and the part that reads it: a function from bytes to bytes, and the
  * differences that were found.
  */
-import { type Reader, Writer } from "../../network/Bytes.js"
+import type { Reader, Writer } from "../bytes.js"
+import type { Described } from "../description/shape.js"
+import type { Defaults } from "../schema/defaults.js"
 
 /** Converts bytes of the written layout into bytes of the reader's layout. */
 export type Run = (reader: Reader, writer: Writer) => void
@@ -81,13 +83,6 @@ export const refusing = (before: string, after: string): Run => () => {
   throw new Refusal(before, after)
 }
 
-/** The bytes that a function writes. */
-export const bytesOf = (write: (writer: Writer) => void): Uint8Array => {
-  const writer = new Writer()
-  write(writer)
-  return writer.finish()
-}
-
 /** Maximum number of findings. A Schema that is used in many places repeats its findings in each. */
 const mostFindings = 200
 
@@ -136,3 +131,16 @@ export const some = (relation: Relation, is: (relation: Relation) => boolean): b
 
 export const has = (relation: Relation, changes: ReadonlyArray<Change>): boolean =>
   some(relation, ({ findings }) => findings.some(({ change }) => changes.includes(change)))
+
+export type Relate = (written: Described, read: Described) => Relation
+
+/**
+ * `defaults` are those of the reader. With `lossless`, a value is refused if the reader has no place for a part of it.
+ * `lossless` contains the defaults of the written layout.
+ */
+export interface Terms {
+  readonly defaults: Defaults
+  readonly lossless?: Defaults | undefined
+  /** Whether only the findings are needed, and no value will be read. */
+  readonly isDry?: boolean | undefined
+}

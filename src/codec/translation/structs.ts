@@ -2,13 +2,12 @@
  * Structs: a field is matched by its name on either side of the Schema. New fields are filled, and removed fields are
  * skipped.
  */
-import { type Reader, Writer } from "../../network/Bytes.js"
+import { bytesOf, type Reader, Writer } from "../bytes.js"
 import { type Described, type Field, follow, type Struct } from "../description/shape.js"
 import { bare, say, tagsOf } from "../description/typeNames.js"
 import { type Defaults, fillOf, noDefaults } from "../schema/defaults.js"
 import { entriesOf, mayHaveField, toEntry } from "./records.js"
-import { bytesOf, Refusal, refusing, type Relation, type Run } from "./relation.js"
-import type { Relate, Terms } from "./translation.js"
+import { Refusal, refusing, type Relate, type Relation, type Run, type Terms } from "./relation.js"
 
 /** The places of a field that the reader does not have. */
 const skipped = -1

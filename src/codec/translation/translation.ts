@@ -3,7 +3,7 @@
  * by tag, and literals by value. The result converts old bytes into those of the reader's codec. The codec then decodes
  * them, so every value passes the reader's own checks.
  */
-import type { Reader } from "../../network/Bytes.js"
+import type { Reader } from "../bytes.js"
 import {
   type Constant,
   type Described,
@@ -15,25 +15,11 @@ import {
   valueOf
 } from "../description/shape.js"
 import { bare, memberName, say, tagNames, tagsOf } from "../description/typeNames.js"
-import type { Defaults } from "../schema/defaults.js"
 import * as dynamic from "../schema/dynamicCodec.js"
 import { isSameByHand, relateByHand, relateComposed } from "./combinators.js"
 import { relateRefined } from "./refinements.js"
-import { has, Refusal, refusing, Relation, type Run, some } from "./relation.js"
+import { has, Refusal, refusing, type Relate, Relation, type Run, some, type Terms } from "./relation.js"
 import { relateStruct } from "./structs.js"
-
-export type Relate = (written: Described, read: Described) => Relation
-
-/**
- * `defaults` are those of the reader. With `lossless`, a value is refused if the reader has no place for a part of it.
- * `lossless` contains the defaults of the written layout.
- */
-export interface Terms {
-  readonly defaults: Defaults
-  readonly lossless?: Defaults | undefined
-  /** Whether only the findings are needed, and no value will be read. */
-  readonly isDry?: boolean | undefined
-}
 
 export const relate = (written: Described, read: Described, terms: Terms): Relation => {
   const known = new Map<Described, Map<Described, Relation>>()

@@ -4,15 +4,16 @@
  * @internal
  */
 import * as Either from "effect/Either"
+import { bytesOf } from "../../../../codec/bytes.js"
 import * as description from "../../../../codec/description/description.js"
 import { noDefaults } from "../../../../codec/schema/defaults.js"
-import { readerUnder } from "../../../../codec/translation/otherLayout.js"
-import { bytesOf, has } from "../../../../codec/translation/relation.js"
+import { has } from "../../../../codec/translation/relation.js"
 import { relate } from "../../../../codec/translation/translation.js"
 import type { Codec } from "../../../../network/Codec.js"
 import { CodecError, Reader } from "../../../../network/Codec.js"
 import * as SchemaChange from "../../../../network/SchemaChange.js"
 import { Unreadable } from "../batch.js"
+import { readerUnder } from "./otherLayout.js"
 
 /** Returns null for a codec that was written by hand and has no format. */
 export const describe = <A>(codec: Codec<A>): string | null =>

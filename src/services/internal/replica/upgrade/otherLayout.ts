@@ -5,17 +5,17 @@
  * start and not a later read, and the next image shares no page with the old layout.
  */
 import * as Either from "effect/Either"
-import { PersistentMap } from "../../core/PersistentMap.js"
-import { CodecError, type Reader } from "../../network/Bytes.js"
-import type { Codec, Paged } from "../../network/Codec.js"
-import { pagedBy } from "../../network/Paging.js"
-import * as SchemaChange from "../../network/SchemaChange.js"
-import { combinations } from "../combinations.js"
-import { compositions, originalOf } from "../derivations.js"
-import * as description from "../description/description.js"
-import { withoutFilters } from "../description/detail.js"
-import { follow, isComposed } from "../description/shape.js"
-import { mapCodec } from "../pages/mapCodec.js"
+import { combinations } from "../../../../codec/combinations.js"
+import { compositions, originalOf } from "../../../../codec/derivations.js"
+import * as description from "../../../../codec/description/description.js"
+import { withoutFilters } from "../../../../codec/description/detail.js"
+import { follow, isComposed } from "../../../../codec/description/shape.js"
+import { mapCodec } from "../../../../codec/pages/mapCodec.js"
+import { PersistentMap } from "../../../../core/PersistentMap.js"
+import { CodecError, type Reader } from "../../../../network/Bytes.js"
+import type { Codec, Paged } from "../../../../network/Codec.js"
+import { pagedBy } from "../../../../network/Paging.js"
+import * as SchemaChange from "../../../../network/SchemaChange.js"
 
 /**
  * Returns a codec that reads what was written under a description, and `codec` itself if it needs no conversion. The

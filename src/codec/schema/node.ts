@@ -1,0 +1,25 @@
+/** What the compiler of Schemas makes of each node of the AST. */
+import type * as AST from "effect/SchemaAST"
+import type { Reader, Writer } from "../bytes.js"
+import type { Described } from "../description/shape.js"
+
+/**
+ * A codec without its type. `isEmpty` says whether some value takes no bytes. A list of such values is padded, so that
+ * a count never exceeds the bytes that follow.
+ */
+export interface Node extends Described {
+  encode: (value: unknown, writer: Writer) => void
+  decode: (reader: Reader) => unknown
+  isEmpty: boolean
+  /** Why no value has an encoding. */
+  refusal?: string | undefined
+}
+
+export interface Compile {
+  (ast: AST.AST): Node
+  /**
+   * Whether a replica stores the values. One that breaks a filter is then encoded also where the parser of Effect would
+   * refuse it.
+   */
+  isStored: boolean
+}
