@@ -17,6 +17,7 @@ import type * as Config from "effect/Config"
 import type { ConfigError } from "effect/ConfigError"
 import type * as Layer from "effect/Layer"
 import { configured } from "./internal/config.js"
+import type { NatsOptions } from "./internal/types.js"
 import * as Network from "./Network.js"
 
 export {
@@ -27,38 +28,8 @@ export {
   BrokerError
 } from "./NetworkError.js"
 
-/**
- * How a node proves to the server which user it is.
- *
- * @since 0.1.0
- * @category models
- */
-export type NatsLogin =
-  | { readonly user: string; readonly password: string }
-  | { readonly token: string }
-  /** The text of a credentials file, which holds a JWT and the seed of an NKey. */
-  | { readonly credentials: string }
-  /** The seed of an NKey. */
-  | { readonly seed: string }
-
-/**
- * @since 0.1.0
- * @category models
- */
-export interface NatsOptions extends Network.BrokerOptions {
-  /**
-   * Addresses such as `nats://10.0.0.1:4222`. The client connects to one of them, and to another one when that fails.
-   */
-  readonly servers: string | ReadonlyArray<string>
-  readonly login?: NatsLogin | undefined
-  /**
-   * Requires TLS. `ca` is the authority to trust, `cert` and `key` are for a server that verifies its clients; all in
-   * PEM. Default: TLS if the server offers it.
-   */
-  readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string } | undefined
-  /** The first tokens of all subjects. Default "synod". */
-  readonly prefix?: string | undefined
-}
+/** @since 0.1.0 */
+export type { NatsLogin, NatsOptions } from "./internal/types.js"
 
 /**
  * Joins the cluster through a NATS server. Fails with `BrokerError` if no server can be used at the start;

@@ -32,21 +32,16 @@
 import type * as Config from "effect/Config"
 import type { ConfigError } from "effect/ConfigError"
 import * as Context from "effect/Context"
-import type * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import type * as Scope from "effect/Scope"
-import type * as Stream from "effect/Stream"
 import { MessageChannel, type MessagePort } from "node:worker_threads"
-import type { NodeId } from "../core/NodeId.js"
 import { make as makeId } from "../core/NodeId.js"
-import type { Codec } from "./Codec.js"
 import { makeNats } from "./internal/brokers/nats.js"
 import { configured } from "./internal/config.js"
 import { makeMemory } from "./internal/memory/memory.js"
 import { makeTcp } from "./internal/tcp/tcp.js"
 import { makeWorkers } from "./internal/threads/workers.js"
-import type { NatsOptions } from "./NatsNetwork.js"
-import type { BrokerError, NetworkJoinError, NetworkListenError } from "./NetworkError.js"
+import type { MemoryOptions, NatsOptions, NetworkService, WorkersOptions } from "./internal/types.js"
+import type { BrokerError, NetworkListenError } from "./NetworkError.js"
 import type { TcpOptions } from "./TcpOptions.js"
 
 /** @since 0.1.0 */
@@ -54,125 +49,8 @@ export { BrokerError, NetworkJoinError, NetworkListenError } from "./NetworkErro
 /** @since 0.1.0 */
 export type { Address, TcpLimits, TcpOptions, TlsOptions } from "./TcpOptions.js"
 
-/**
- * Why a message, a frame or a connection was dropped.
- *
- * @since 0.1.0
- * @category models
- */
-export type DropReason =
-  | "unreachable" // no connection, or no node has joined with this id
-  | "unknown-channel" // the peer uses a channel that this node has not joined
-  | "buffer-full" // a buffer has reached its maximum size
-  | "unencodable" // the codec refused the value
-  | "oversized" // a sent or received frame exceeds maxFrameBytes
-  | "malformed" // the bytes are not a valid frame, handshake or message; the connection closes
-  // the sender has another Schema, and the message would not keep its meaning; the connection stays open
-  | "incompatible"
-  | "corrupted" // the checksum of a frame is wrong; the connection closes
-  | "receiver-failed" // a receiver threw
-  | "wrong-secret"
-  | "wrong-version"
-  | "wrong-cluster"
-  | "unknown-peer"
-  | "handshake-timeout"
-  | "handshake-aborted" // the other side closed the connection during the handshake
-  | "untrusted" // no TLS, or a certificate that the cluster's authority has not signed
-  | "silent" // an open connection received nothing for `silenceTimeoutMillis`
-  | "too-many-connections"
-
-/**
- * Counters since the layer was built. `dropped` has only reasons that occurred.
- *
- * @since 0.1.0
- * @category models
- */
-export interface NetworkStats {
-  readonly sent: number
-  readonly received: number
-  /** 0 if messages are not encoded. */
-  readonly bytesSent: number
-  readonly bytesReceived: number
-  /** The number of open and authenticated connections, in both directions. */
-  readonly connections: number
-  readonly dropped: { readonly [reason in DropReason]?: number }
-}
-
-/**
- * How a node joins a channel. A channel is a stream of messages of one protocol, and defaults to "main". All channels
- * of a node share its connections.
- *
- * @since 0.1.0
- * @category models
- */
-export interface JoinOptions<M> {
-  readonly node: NodeId
-  readonly channel?: string | undefined
-  readonly codec: Codec<M>
-  /** Called on the event loop for one message at a time. If it throws, this is counted and logged. */
-  readonly receive: (from: NodeId, message: M) => void
-}
-
-/**
- * What a node has declared on a channel. The object stays the same until the node declares something else.
- *
- * @since 0.1.0
- * @category models
- */
-export interface PeerSpeech {
-  /**
-   * The version of its network protocol. 3 is the first release. From 4 on, nodes declare what the bytes of their
-   * channels mean.
-   */
-  readonly protocol: number
-  /**
-   * What the bytes of its codec mean: `Codec.declaration`, or the description of its Schema. Undefined if the node does
-   * not declare it, or has not joined yet.
-   */
-  readonly declaration: string | undefined
-}
-
-/**
- * The endpoint of a node on a channel.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Endpoint<in M> {
-  readonly node: NodeId
-  readonly channel: string
-  /** Sends a message. It never throws and never blocks. After the Scope has closed, it drops the message. */
-  readonly send: (to: NodeId, message: M) => void
-  /** Whether a message sent now would leave. It may still be lost. */
-  readonly reachable: (to: NodeId) => boolean
-  /** Whether the network knows the address of a node. Absent if nodes need no address. */
-  readonly hasAddress?: (to: NodeId) => boolean
-  /**
-   * Returns the last declaration of a node, also while it is disconnected. Undefined before the first connection.
-   * Absent if the network has no declarations.
-   */
-  readonly peer?: (node: NodeId) => PeerSpeech | undefined
-  /**
-   * Stops deliveries to this endpoint until `resume`. Over TCP the sockets stop reading, which slows the senders down.
-   */
-  readonly pause: () => void
-  readonly resume: () => void
-}
-
-/**
- * @since 0.1.0
- * @category models
- */
-export interface NetworkService {
-  /**
-   * Joins a channel until the Scope closes. Fails if the id is already in use on this channel, or if this network does
-   * not host the node.
-   */
-  readonly join: <M>(options: JoinOptions<M>) => Effect.Effect<Endpoint<M>, NetworkJoinError, Scope.Scope>
-  readonly stats: Effect.Effect<NetworkStats>
-  /** Maximum size of a message in bytes. Absent if there is no limit. */
-  readonly maxMessageBytes?: number | undefined
-}
+/** @since 0.1.0 */
+export type { DropReason, Endpoint, JoinOptions, NetworkService, NetworkStats, PeerSpeech } from "./internal/types.js"
 
 /**
  * @since 0.1.0
@@ -180,21 +58,8 @@ export interface NetworkService {
  */
 export class Network extends Context.Tag("synod/Network")<Network, NetworkService>() {}
 
-/**
- * @since 0.1.0
- * @category models
- */
-export interface MemoryOptions {
-  /** Whether every message is encoded and decoded, as on a real network. Defaults to false: the same object arrives. */
-  readonly serialise?: boolean | undefined
-  /** Maximum number of messages that wait for one endpoint. Defaults to 65,536. */
-  readonly capacity?: number | undefined
-  /**
-   * Runs a delivery in a later turn. The deterministic runtime provides its own function. Defaults to a microtask, or a
-   * macrotask after 1,024 deliveries.
-   */
-  readonly schedule?: ((turn: () => void) => void) | undefined
-}
+/** @since 0.1.0 */
+export type { MemoryOptions } from "./internal/types.js"
 
 /**
  * Provides a network for all nodes in this process.
@@ -254,21 +119,8 @@ export const layerTcpConfig = (
   options: Config.Config.Wrap<TcpOptions>
 ): Layer.Layer<Network, ConfigError | NetworkListenError> => configured(options, layerTcp)
 
-/**
- * A node whose messages pass through a server, with the limits and the handshake of the TCP network. The nodes need no
- * addresses and open no ports.
- *
- * @since 0.1.0
- * @category models
- */
-export interface BrokerOptions extends Pick<TcpOptions, "cluster" | "secret" | "node" | "limits" | "reconnect"> {
-  /** The nodes to connect to, which may connect to this one. The own id may be among them. */
-  readonly peers: ReadonlyArray<string>
-  /** Peers that are known later. */
-  readonly newPeers?: Stream.Stream<NodeId> | undefined
-  /** Accepts other nodes that know the secret. Connected nodes tell each other about them. Defaults to false. */
-  readonly meetsStrangers?: boolean | undefined
-}
+/** @since 0.1.0 */
+export type { BrokerOptions } from "./internal/types.js"
 
 /**
  * Connects the nodes through a NATS server or cluster. See `synod/network/NatsNetwork`. The NATS client is loaded when
@@ -287,17 +139,8 @@ export interface BrokerOptions extends Pick<TcpOptions, "cluster" | "secret" | "
 export const layerNats = (options: NatsOptions): Layer.Layer<Network, BrokerError> =>
   Layer.scoped(Network, makeNats({ ...options, node: makeId(options.node) }))
 
-/**
- * The options of a network between the threads of a process, with one node in each thread.
- *
- * @since 0.1.0
- * @category models
- */
-export interface WorkersOptions {
-  readonly node: string
-  /** The channel to each peer: this node's part of `mesh`. The own id may be among them. */
-  readonly peers: { readonly [node: string]: MessagePort }
-}
+/** @since 0.1.0 */
+export type { WorkersOptions } from "./internal/types.js"
 
 /**
  * The node of this thread, connected to those of other threads. The number of waiting messages is not limited; use

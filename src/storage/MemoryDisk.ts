@@ -11,7 +11,7 @@ import { frameBytes } from "./internal/Format.js"
 import { limitsOf } from "./internal/limits.js"
 import { type DurablePages, MemoryPages } from "./internal/MemoryPages.js"
 import { pagesOf } from "./internal/pageStore.js"
-import type { Frame, Journal, StorageService } from "./Storage.js"
+import type { Frame, Journal, StorageService } from "./internal/types.js"
 import {
   type AppendError,
   type CheckpointError,

@@ -12,11 +12,12 @@ import * as Codec from "../../src/network/Codec.js"
 import { maxDeclarationLength } from "../../src/network/internal/channels/declarations.js"
 import { frame, FrameParser, headerBytes } from "../../src/network/internal/tcp/frame.js"
 import * as Handshake from "../../src/network/internal/tcp/handshake.js"
+import { firstVersion, ownVersion } from "../../src/network/internal/version.js"
 import { logged } from "./logged.js"
 import { a, at, b, freePort, serviceOf, tcp, text, until } from "./support.js"
 import { identity, impostor, impostorOf, listener, messages, naming, quick, said } from "./tcpSupport.js"
 
-const speaker = impostorOf(Handshake.ownVersion)
+const speaker = impostorOf(ownVersion)
 const ended = new Uint8Array(headerBytes) // an empty frame ends the connection
 
 /** Listens as b for a release, and keeps the frames that a dialler sends after the handshake. */
@@ -51,7 +52,7 @@ describe("layerTcp and the first release", () => {
   it.scopedLive("a node of the first release receives only bytes that it can read", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
-      const frames = yield* hearing(Handshake.firstVersion, ports.b)
+      const frames = yield* hearing(firstVersion, ports.b)
       const network = yield* serviceOf(tcp(a, ports, quick))
       yield* network.join({ node: a, channel: "silent", codec: text, receive: () => {} })
       const endpoint = yield* network.join({ node: a, channel: "m", codec: text, receive: () => {} })

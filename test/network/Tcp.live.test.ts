@@ -5,6 +5,7 @@ import * as Schedule from "effect/Schedule"
 import * as Codec from "../../src/network/Codec.js"
 import { frame, headerBytes } from "../../src/network/internal/tcp/frame.js"
 import * as Handshake from "../../src/network/internal/tcp/handshake.js"
+import { ownVersion } from "../../src/network/internal/version.js"
 import type * as Network from "../../src/network/Network.js"
 import { logged } from "./logged.js"
 import { a, b, c, freePort, serviceOf, tcp, text, turn, until } from "./support.js"
@@ -82,7 +83,7 @@ describe("law 53: layerTcp handshake", () => {
       _tag: "Done",
       reply: undefined,
       peer: a,
-      version: Handshake.ownVersion,
+      version: ownVersion,
       port: 0
     })
   })

@@ -9,6 +9,7 @@ import { Speeches } from "../../src/network/internal/channels/peerSchemas.js"
 import { beat, frame, FrameError, FrameParser, headerBytes } from "../../src/network/internal/tcp/frame.js"
 import * as Handshake from "../../src/network/internal/tcp/handshake.js"
 import { inboundSession } from "../../src/network/internal/tcp/inbound.js"
+import { firstVersion } from "../../src/network/internal/version.js"
 import { text } from "./support.js"
 import { messages, naming, said } from "./tcpSupport.js"
 
@@ -65,7 +66,7 @@ const listen = (chunks: Iterable<Uint8Array>, isGreeted: boolean): Verdict => {
   // the members of the host and the socket that a session uses
   const open = (version: number) =>
     inboundSession(host as never, { peer: a, version, port: 0 }, { destroyed: false } as never)
-  let read = isGreeted ? open(Handshake.firstVersion) : undefined
+  let read = isGreeted ? open(firstVersion) : undefined
   let isRefused = false
   try {
     for (const chunk of chunks) {

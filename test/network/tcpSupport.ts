@@ -5,6 +5,7 @@ import * as Net from "node:net"
 import * as Codec from "../../src/network/Codec.js"
 import { frame, FrameParser, headerBytes } from "../../src/network/internal/tcp/frame.js"
 import * as Handshake from "../../src/network/internal/tcp/handshake.js"
+import { firstVersion } from "../../src/network/internal/version.js"
 import type * as Network from "../../src/network/Network.js"
 import { a, at, b, freePort, serviceOf, tcp, text } from "./support.js"
 
@@ -48,7 +49,7 @@ export const impostorOf =
     })
 
 /** A peer of the first release. */
-export const impostor = impostorOf(Handshake.firstVersion)
+export const impostor = impostorOf(firstVersion)
 
 /** Listens as node b, completes each handshake like a member, and passes the socket to the test. */
 export const impostorListener = (port: number, onMember: (socket: Net.Socket) => void) =>

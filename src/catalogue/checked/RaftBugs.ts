@@ -11,10 +11,12 @@ import type * as KeyValue from "../../protocols/key-value/KeyValue.js"
 import { machine } from "../../protocols/key-value/KeyValue.js"
 import type { Rules } from "../../protocols/raft/Rules.js"
 import { published } from "../../protocols/raft/Rules.js"
+import type { Raft } from "../../protocols/raft/Types.js"
 import * as Sessions from "../../protocols/replication/Sessions.js"
 import type { StateMachine } from "../../protocols/replication/Types.js"
 import { acknowledgesAtArrival, writesAtArrival } from "./ArrivalBugs.js"
-import type { Words } from "./Raft.js"
+
+type Vocabulary = Raft<KeyValue.Store, KeyValue.Command, KeyValue.Result>
 
 /**
  * The parts of Raft over the key-value store that a bug replaces.
@@ -25,7 +27,7 @@ import type { Words } from "./Raft.js"
 export interface Plant {
   readonly rules?: Rules
   /** Wraps the protocol of every node, for a bug that is not a rule. */
-  readonly wrap?: (protocol: Protocol<Words>) => Protocol<Words>
+  readonly wrap?: (protocol: Protocol<Vocabulary>) => Protocol<Vocabulary>
   /**
    * The time in milliseconds within which the application makes a snapshot. Only for bugs that need such an
    * application. A scenario may set another time.
@@ -49,8 +51,8 @@ export interface Bug {
   readonly control?: Plant
 }
 
-type Message = Words["message"]
-type Out = Outbox<Words>
+type Message = Vocabulary["message"]
+type Out = Outbox<Vocabulary>
 
 /** Plants a bug in the rules of Raft: the published rules with some of them replaced. */
 export const rules = (replaced: Partial<Rules>): Plant => ({ rules: { ...published, ...replaced } })
@@ -88,8 +90,8 @@ const hasty = (tag: Message["_tag"]): Plant => ({
 })
 
 /** Nodes receive a different message than the one that was sent. */
-const mishears = (hear: (state: Words["state"], message: Message) => Message): Plant => ({
-  wrap: (protocol: Protocol<Words>): Protocol<Words> => ({
+const mishears = (hear: (state: Vocabulary["state"], message: Message) => Message): Plant => ({
+  wrap: (protocol: Protocol<Vocabulary>): Protocol<Vocabulary> => ({
     ...protocol,
     onMessage: (state, from, message, out) => protocol.onMessage(state, from, hear(state, message), out)
   })
@@ -101,7 +103,7 @@ const mishears = (hear: (state: Words["state"], message: Message) => Message): P
 const cutsEarly: Plant = {
   imaging: 400,
   wrap: (protocol) => {
-    const cut = (before: Words["state"], next: Words["state"], out: Out): Words["state"] => {
+    const cut = (before: Vocabulary["state"], next: Vocabulary["state"], out: Out): Vocabulary["state"] => {
       const { due, durable } = next
       if (due === undefined || due === before.due) return next
       const data = durable.snapshot?.data ?? machine.encode({ state: machine.initial, sessions: Sessions.empty })

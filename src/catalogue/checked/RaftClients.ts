@@ -5,7 +5,10 @@
  */
 import type { NodeId } from "../../core/NodeId.js"
 import * as Workload from "../../lab/model/Workload.js"
-import type { Words } from "./Raft.js"
+import type * as KeyValue from "../../protocols/key-value/KeyValue.js"
+import type { Raft } from "../../protocols/raft/Types.js"
+
+type Vocabulary = Raft<KeyValue.Store, KeyValue.Command, KeyValue.Result>
 
 /** A client's session, its current command, and the number of tries that remain. */
 interface Commanding {
@@ -20,9 +23,13 @@ interface Commanding {
  * @since 0.1.0
  * @category constructors
  */
-export const commanding = (nodes: ReadonlyArray<NodeId>, commands: number, tries: number): Workload.Client<Words> => {
+export const commanding = (
+  nodes: ReadonlyArray<NodeId>,
+  commands: number,
+  tries: number
+): Workload.Client<Vocabulary> => {
   const failed = (state: Commanding): Commanding => ({ ...state, tries: state.tries - 1 })
-  const request = ({ done, session }: Commanding): Words["request"] =>
+  const request = ({ done, session }: Commanding): Vocabulary["request"] =>
     session === undefined
       ? { _tag: "OpenSession" }
       : {
@@ -32,7 +39,7 @@ export const commanding = (nodes: ReadonlyArray<NodeId>, commands: number, tries
         lowest: done + 1,
         command: { _tag: "Put", key: "k", value: String(done + 1) }
       }
-  return Workload.client<Words, Commanding>({
+  return Workload.client<Vocabulary, Commanding>({
     initial: { session: undefined, done: 0, tries },
     asks: (state) =>
       state.tries > 0 && state.done < commands ? nodes.map((node) => ({ node, request: request(state) })) : [],

@@ -8,10 +8,13 @@
 import type { NodeId } from "../../core/NodeId.js"
 import type { RequestId } from "../../core/Protocol.js"
 import type { Member } from "../../lab/simulation/Scenario.js"
+import type * as KeyValue from "../../protocols/key-value/KeyValue.js"
 import * as Invariants from "../../protocols/multi-paxos/Invariants.js"
 import type { Violation } from "../../protocols/multi-paxos/Monitor.js"
 import { Monitor } from "../../protocols/multi-paxos/Monitor.js"
-import type { Vocabulary } from "./MultiPaxosKeyValue.js"
+import type { MultiPaxos } from "../../protocols/multi-paxos/Types.js"
+
+type Vocabulary = MultiPaxos<KeyValue.Store, KeyValue.Command, KeyValue.Result>
 
 const remaining = [
   Invariants.DecidedPrefix,

@@ -8,6 +8,7 @@
 import type { NodeId } from "../../core/NodeId.js"
 import type { RequestId } from "../../core/Protocol.js"
 import type { Member } from "../../lab/simulation/Scenario.js"
+import type * as KeyValue from "../../protocols/key-value/KeyValue.js"
 import {
   LeaderHasAllAckedValues,
   Listener,
@@ -24,7 +25,9 @@ import {
 import type { Violation } from "../../protocols/raft/Members.js"
 import { Monitor } from "../../protocols/raft/Monitor.js"
 import * as Steps from "../../protocols/raft/StepInvariants.js"
-import type { Vocabulary } from "./RaftKeyValue.js"
+import type { Raft } from "../../protocols/raft/Types.js"
+
+type Vocabulary = Raft<KeyValue.Store, KeyValue.Command, KeyValue.Result>
 
 const remaining = [
   LeaderHasAllAckedValues,

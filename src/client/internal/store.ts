@@ -5,6 +5,8 @@
  */
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Encoding from "effect/Encoding"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type * as Stream from "effect/Stream"
@@ -21,7 +23,6 @@ import type {
   WriteError
 } from "../ClientError.js"
 import { withTag } from "./batch.js"
-import { contentOf, valueOf } from "./bytes.js"
 import { onlyRead } from "./failures.js"
 import { grant, secondsOf } from "./lease.js"
 import type { Members } from "./members.js"
@@ -161,3 +162,34 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
     }
   }
 }
+
+// Values as bytes. The store holds text: bytes that are not UTF-8 are stored in base 64.
+
+const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true })
+
+const textOf = (bytes: Uint8Array): string | undefined => {
+  try {
+    return strict.decode(bytes)
+  } catch {
+    return undefined
+  }
+}
+
+const valueOf = ({ bytes, contentType, lease }: Content) => {
+  const text = textOf(bytes)
+  return {
+    ...lease !== undefined && { lease },
+    ...contentType !== undefined && { contentType },
+    ...text === undefined
+      ? { value: Encoding.encodeBase64(bytes), encoding: "base64" as const }
+      : { value: text }
+  }
+}
+
+const contentOf = ({ contentType, encoding, lease, value }: Entry): Content => ({
+  bytes: encoding === undefined
+    ? new TextEncoder().encode(value)
+    : Either.getOrElse(Encoding.decodeBase64(value), () => new Uint8Array()), // the store has encoded it
+  contentType,
+  lease
+})

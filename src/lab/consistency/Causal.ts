@@ -20,10 +20,10 @@
  *
  * @since 0.1.0
  */
-import { type Dataflow, INITIAL } from "./internal/dataflow.js"
+import { type Dataflow, INITIAL, type Spending } from "./internal/dataflow.js"
 import { judge } from "./internal/judge.js"
 import { causalOrder, cyclic, forEachRival, overwritten, rivalOfInitial } from "./internal/patterns.js"
-import { Precedence, type Spending } from "./internal/precedence.js"
+import { Precedence } from "./internal/precedence.js"
 import type { Transactions } from "./Transactions.js"
 import type { Budget, Verdict, Violation } from "./Verdict.js"
 

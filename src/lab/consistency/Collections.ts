@@ -9,8 +9,7 @@
  *
  * @since 0.1.0
  */
-import { jsonText } from "./internal/json.js"
-import { acknowledged, answers, valueKey } from "./internal/values.js"
+import { acknowledged, answers, jsonText, valueKey } from "./internal/values.js"
 import type { Specification, Value } from "./Specification.js"
 
 /**

@@ -18,12 +18,11 @@
  * @since 0.1.0
  */
 import type { History, Operation } from "./History.js"
+import { Exhausted, type Spending } from "./internal/dataflow.js"
 import { interleave, type Unit } from "./internal/interleaving.js"
-import { jsonText } from "./internal/json.js"
 import { meterOf, spendingOf } from "./internal/judge.js"
-import { Exhausted, type Spending } from "./internal/precedence.js"
 import { type Meter, Transitions } from "./internal/transitions.js"
-import { same } from "./internal/values.js"
+import { jsonText, same } from "./internal/values.js"
 import type { Specification, Value } from "./Specification.js"
 import type { Budget, Reason, Verdict, Violation } from "./Verdict.js"
 

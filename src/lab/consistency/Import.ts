@@ -9,7 +9,7 @@ import * as PorcupineEtcd from "./importers/PorcupineEtcd.js"
 import * as PorcupineKv from "./importers/PorcupineKv.js"
 import { type Imported, ImportError, type Input, type Poll } from "./importers/Source.js"
 import * as Synod from "./importers/Synod.js"
-import { Spending } from "./internal/precedence.js"
+import { Spending } from "./internal/dataflow.js"
 
 export { type Imported, ImportError, type Input }
 

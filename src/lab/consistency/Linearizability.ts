@@ -18,9 +18,9 @@
  * @since 0.1.0
  */
 import type { History, Operation } from "./History.js"
-import { coreOf } from "./internal/core.js"
+import { type Core, coreOf } from "./internal/core.js"
+import { Exhausted } from "./internal/dataflow.js"
 import { meterOf, spendingOf } from "./internal/judge.js"
-import { Exhausted } from "./internal/precedence.js"
 import { decide } from "./internal/unambiguous.js"
 import { type CommitRule, type Progress, Search } from "./internal/wgl.js"
 import type { Specification } from "./Specification.js"
@@ -39,24 +39,8 @@ export interface Options extends Budget {
   readonly core?: number
 }
 
-/**
- * A small part of a history that cannot be linearized, and that therefore refutes the whole history.
- *
- * `operations` are required. `optional` are updates that may take effect at any time after their call, or never. No
- * choice of them explains `operations`. Operations that change nothing and are not in `operations` are left out.
- *
- * `isMinimal` means that every one of `operations` is needed: if it becomes optional too (or is left out, if it changes
- * nothing), the rest can be explained. For this, every one of `optional` is needed as well. It is false if the steps
- * ran out before the core was that small.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Core {
-  readonly operations: ReadonlyArray<number>
-  readonly optional: ReadonlyArray<number>
-  readonly isMinimal: boolean
-}
+/** @since 0.1.0 */
+export type { Core } from "./internal/core.js"
 
 /**
  * The verdict with its evidence. Operations are named by `Operation.id`.

@@ -19,59 +19,21 @@
  * @since 0.1.0
  */
 import type { ProcessId } from "./History.js"
-import { AppendedTwice, observe } from "./internal/appended.js"
+import { type Anomaly, AppendedTwice, type ListTransaction, observe } from "./internal/appended.js"
+import { Exhausted, type Spending } from "./internal/dataflow.js"
 import type { Dependency } from "./internal/dependencies.js"
 import { worstCycle } from "./internal/dependencies.js"
 import type { IsolationLevel, Ordering } from "./internal/isolation.js"
 import { excluded } from "./internal/isolation.js"
 import { spendingOf } from "./internal/judge.js"
-import { Exhausted, type Spending } from "./internal/precedence.js"
-import type { Value } from "./Specification.js"
 import type { Budget, Reason } from "./Verdict.js"
 
 export { AppendedTwice } from "./internal/appended.js"
 export type { Dependency } from "./internal/dependencies.js"
 export type { IsolationLevel, Ordering } from "./internal/isolation.js"
 
-/**
- * One step of a transaction. `values` is undefined if the result of the read is not known.
- *
- * @since 0.1.0
- * @category models
- */
-export type ListOperation =
-  | { readonly kind: "append"; readonly key: string; readonly value: Value }
-  | { readonly kind: "read"; readonly key: string; readonly values: ReadonlyArray<Value> | undefined }
-
-/**
- * A transaction. `call` and `return` are its positions in real time. If the outcome is unknown, `return` is Infinity.
- * Transactions of one process do not overlap.
- *
- * @since 0.1.0
- * @category models
- */
-export interface ListTransaction {
-  readonly process: ProcessId
-  readonly outcome: "committed" | "aborted" | "unknown"
-  readonly operations: ReadonlyArray<ListOperation>
-  readonly call: number
-  readonly return: number
-}
-
-/**
- * An anomaly, with the name that Elle gives it. A read shows `G1a`, `G1b`, `internal`, `incompatible-order` or
- * `phantom`. A cycle is `G0`, `G1c`, `G-single-item`, `G-nonadjacent-item` or `G2-item`, with the suffix `-process` or
- * `-realtime` if it depends on session order or real time. Transactions are named by their index.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Anomaly {
-  readonly name: string
-  readonly transactions: ReadonlyArray<number>
-  /** For a cycle: why each transaction comes before the next one. */
-  readonly dependencies: ReadonlyArray<Dependency>
-}
+/** @since 0.1.0 */
+export type { Anomaly, ListOperation, ListTransaction } from "./internal/appended.js"
 
 /**
  * The verdict. `ruledOut` are the weakest isolation levels that the history violates.

@@ -20,10 +20,11 @@
  * @since 0.1.0
  */
 import type { History, Operation } from "./History.js"
+import { Exhausted } from "./internal/dataflow.js"
 import { interleaveFlow } from "./internal/flowSearch.js"
 import { interleave, type Unit } from "./internal/interleaving.js"
 import { judge, meterOf, spendingOf } from "./internal/judge.js"
-import { Exhausted, Precedence } from "./internal/precedence.js"
+import { Precedence } from "./internal/precedence.js"
 import { saturateTotal } from "./internal/totalOrder.js"
 import { type Meter, Transitions } from "./internal/transitions.js"
 import * as Linearizability from "./Linearizability.js"

@@ -20,9 +20,8 @@
  *
  * @since 0.1.0
  */
-import { type Dataflow, INITIAL, latestBelow, type UnitRead } from "./internal/dataflow.js"
+import { type Dataflow, INITIAL, latestBelow, type Spending, type UnitRead } from "./internal/dataflow.js"
 import { judge } from "./internal/judge.js"
-import type { Spending } from "./internal/precedence.js"
 import { valueKey } from "./internal/values.js"
 import { type VersionEdge, VersionGraph } from "./internal/versionGraph.js"
 import type { Value } from "./Specification.js"

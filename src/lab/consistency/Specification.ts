@@ -8,7 +8,7 @@
  *
  * @since 0.1.0
  */
-import { acknowledged, same, valueKey } from "./internal/values.js"
+import { acknowledged, same, type Value, valueKey } from "./internal/values.js"
 
 /**
  * Describes a sequential object with states `S`, inputs `I` and outputs `O`. These are immutable values and never
@@ -89,14 +89,8 @@ export type Access =
   | { readonly _tag: "Take" }
   | { readonly _tag: "Acquire" | "Release"; readonly holder: string }
 
-/**
- * A value that a register can hold and a history file can contain. Null means that nothing was written. An integer that
- * a double cannot represent exactly is a bigint. `5` and `5n` are different values, and the importers produce `5`.
- *
- * @since 0.1.0
- * @category models
- */
-export type Value = string | number | bigint | boolean | null
+/** @since 0.1.0 */
+export type { Value } from "./internal/values.js"
 
 /**
  * Operations of a register. A read returns the value, a write returns null, and a compare-and-set returns whether it

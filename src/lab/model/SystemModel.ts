@@ -12,6 +12,7 @@ import type { Protocol, Vocabulary } from "../../core/Protocol.js"
 import type { Effect } from "../../core/Recorder.js"
 import type { SystemFairness } from "./Fairness.js"
 import * as TimerBudget from "./internal/TimerBudget.js"
+import type { TimerCount } from "./internal/TimerBudget.js"
 import type { NetworkModel } from "./NetworkModel.js"
 import type { Cut, Partitions } from "./Partition.js"
 import type { Property } from "./Property.js"
@@ -71,14 +72,8 @@ export interface Local<P extends Vocabulary> {
   readonly deadlines?: ReadonlyArray<readonly [earliest: number, latest: number]> | undefined
 }
 
-/**
- * How often timers have fired, or may fire: all of them together, or each by name. The name of a timer is the timer
- * itself if it is a string, and otherwise its `_tag`. Timers that are not named have no limit, and are not counted.
- *
- * @since 0.1.0
- * @category models
- */
-export type TimerCount = number | { readonly [timer: string]: number }
+/** @since 0.1.0 */
+export type { TimerCount } from "./internal/TimerBudget.js"
 
 /**
  * How many faults have happened, or may happen.

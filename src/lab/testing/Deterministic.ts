@@ -42,6 +42,7 @@ import * as Globals from "./internal/Globals.js"
 import * as Order from "./internal/Order.js"
 import { shrink } from "./internal/shrink.js"
 import { Simulator } from "./internal/Simulator.js"
+import type { Entry } from "./internal/Transcript.js"
 import { NonDeterminism, type SimulationError } from "./SimulationError.js"
 
 /**
@@ -84,24 +85,8 @@ export interface RunOptions extends Schedule {
   readonly trace?: boolean
 }
 
-/**
- * One entry of a trace: a fiber had its turn (`turn`), was interrupted between two operations (`cut`), was delayed
- * (`stall`), or logged a line (`log`).
- *
- * @since 0.1.0
- * @category models
- */
-export interface Entry {
-  /** Virtual milliseconds from the start of the run. */
-  readonly millis: number
-  /**
-   * The fiber: its number in the order of first appearance, and its innermost span or its actor, for example `#3
-   * transfer`.
-   */
-  readonly who: string
-  readonly what: "turn" | "cut" | "stall" | "log"
-  readonly text: string
-}
+/** @since 0.1.0 */
+export type { Entry } from "./internal/Transcript.js"
 
 /**
  * The result of one run.

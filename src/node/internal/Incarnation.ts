@@ -12,6 +12,7 @@ import type { ActorRef } from "../../actor/ActorRef.js"
 import { unsafeTell } from "../../actor/ActorRef.js"
 import type { Self } from "../../actor/Self.js"
 import { TransientMap } from "../../core/internal/TransientMap.js"
+import type { NodeId } from "../../core/NodeId.js"
 import * as Prng from "../../core/Prng.js"
 import type { RequestId, Vocabulary } from "../../core/Protocol.js"
 import { requestId } from "../../core/Protocol.js"
@@ -22,14 +23,50 @@ import { Storage } from "../../storage/Storage.js"
 import type { AppendError, CheckpointError, OpenError } from "../../storage/StorageError.js"
 import * as Durations from "../../time/Durations.js"
 import type { RecoveryFailed } from "../NodeError.js"
-import type { NodeOptions } from "../ProtocolNode.js"
 import { CheckpointPlan } from "./CheckpointPlan.js"
 import { Driver } from "./Driver.js"
 import * as Fragments from "./Fragments.js"
-import type { Letter, Question } from "./NodeInput.js"
-import { Crash, Deliver, Durable, Tick } from "./NodeInput.js"
+import type { NodeOptions } from "./NodeOptions.js"
 import { frameBeside, Pieces } from "./Pieces.js"
 import { recover, recovering } from "./Recovery.js"
+
+/** A message from the network. */
+export class Deliver<P extends Vocabulary> {
+  readonly _tag = "Deliver"
+  constructor(readonly from: NodeId, readonly message: P["message"]) {}
+}
+
+/** A request of a local client. It survives a crash while it waits. */
+export class Question<P extends Vocabulary> {
+  readonly _tag = "Question"
+  constructor(
+    /** Unique among the requests of the node. */
+    readonly number: number,
+    readonly request: P["request"],
+    readonly onReply: (reply: P["reply"] | undefined) => void
+  ) {}
+}
+
+/** The disk has reported something to this lifetime of the node. */
+export class Durable<P extends Vocabulary> {
+  readonly _tag = "Durable"
+  constructor(readonly life: Life<P>) {}
+}
+
+/** A timer is due, the node has own work, or its journal has grown. */
+export class Tick<P extends Vocabulary> {
+  readonly _tag = "Tick"
+  constructor(readonly life: Life<P>, readonly duty: "timer" | "checkpoint") {}
+}
+
+/** Crashes the node with this defect. */
+export class Crash {
+  readonly _tag = "Crash"
+  constructor(readonly defect: unknown) {}
+}
+
+/** @internal */
+export type Letter<P extends Vocabulary> = Deliver<P> | Question<P> | Durable<P> | Tick<P> | Crash
 
 /** What all lifetimes of a node share. */
 export class Shared<P extends Vocabulary> {

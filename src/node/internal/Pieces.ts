@@ -8,8 +8,8 @@ import type { Vocabulary } from "../../core/Protocol.js"
 import type { Codec } from "../../network/Codec.js"
 import { Writer } from "../../network/Codec.js"
 import type { Frame } from "../../storage/Storage.js"
-import type { NodeOptions } from "../ProtocolNode.js"
 import { cut } from "./Fragments.js"
+import type { NodeOptions } from "./NodeOptions.js"
 
 /** A piece ends with the step with which it reaches this size. */
 const pieceBytes = 262_144

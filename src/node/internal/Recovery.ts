@@ -13,8 +13,8 @@ import { CodecError, Reader } from "../../network/Codec.js"
 import type { Recovered } from "../../storage/Storage.js"
 import { turn } from "../../time/EventLoop.js"
 import { NodeHalted, RecoveryFailed } from "../NodeError.js"
-import type { NodeOptions } from "../ProtocolNode.js"
 import * as Fragments from "./Fragments.js"
+import type { NodeOptions } from "./NodeOptions.js"
 
 /** The number of bytes that are decoded between two pauses. They take about a millisecond. */
 const pauseBytes = 262_144

@@ -8,15 +8,11 @@
  *
  * @since 0.1.0
  */
+import type { Kind } from "./internal/checkpointImages.js"
 import type { Statement } from "./Types.js"
 
-/**
- * `Whole`: the hash of the encoded image. `Tree`: a hash over the tree of the state.
- *
- * @since 0.1.0
- * @category models
- */
-export type Kind = "Whole" | "Tree"
+/** @since 0.1.0 */
+export type { Kind } from "./internal/checkpointImages.js"
 
 /** No hash contains a colon. */
 const prefix = "tree:"

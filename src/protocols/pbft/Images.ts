@@ -13,52 +13,13 @@
  *
  * @since 0.1.0
  */
-import type { RequestId } from "../../core/Protocol.js"
-import type { Image, SnapshotArrived, SnapshotDue } from "../replication/Types.js"
 import type { Config } from "./Config.js"
-import type { Kind } from "./Digests.js"
 import { kindOf } from "./Digests.js"
+import type { Kind, Own } from "./internal/checkpointImages.js"
 import type { Draft, Out } from "./Node.js"
 
-/**
- * The state of this replica at a checkpoint that is not stable.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Own<S, R> {
-  readonly sequence: number
-  /** Undefined if the protocol encodes the states. */
-  readonly image: Image<S, R> | undefined
-  /** What the replica keeps of it. Undefined until the application has made it. */
-  readonly data: Uint8Array | undefined
-  /** The digests that this replica has signed, at most one of each kind. */
-  readonly digests: ReadonlyArray<string>
-  /** The request of the application that brought the data. */
-  readonly asked: RequestId | undefined
-}
-
-/**
- * An image that the application makes. `kind` is the kind of digest that the other replicas use. If `isSettled` is not
- * set, the application may choose the other kind.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Due<S, R> {
-  readonly index: number
-  readonly image: Image<S, R>
-  readonly kind: Kind
-  readonly isSettled: boolean
-}
-
-/**
- * What a replica requests from its application.
- *
- * @since 0.1.0
- * @category models
- */
-export type Asking<S, R> = (SnapshotDue<S, R> & Due<S, R>) | SnapshotArrived
+/** @since 0.1.0 */
+export type { Asking, Due, Own } from "./internal/checkpointImages.js"
 
 /** Returns the kind of digest that others use for this checkpoint, if this replica has not signed that kind. */
 const lacking = <S, C, R>(

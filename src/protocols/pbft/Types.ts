@@ -9,7 +9,7 @@ import type { Sessions } from "../replication/Sessions.js"
 import type { Report } from "../replication/Snapshots.js"
 import type { Applied, Arrived, Operation, Reply, Request, SnapshotReply } from "../replication/Types.js"
 import type { Signature } from "./Authenticator.js"
-import type { Asking, Due, Own } from "./Images.js"
+import type { Asking, Due, Own } from "./internal/checkpointImages.js"
 
 /**
  * A request of a replica's client, signed by this replica. A read is ordered like a command, and changes nothing.

@@ -7,35 +7,22 @@
  */
 import { Log } from "../../core/Log.js"
 import type { NodeId } from "../../core/NodeId.js"
-import type { Outbox } from "../../core/Protocol.js"
 import { apply, endOfStep } from "../replication/Applying.js"
 import { abandon, answer } from "../replication/Requests.js"
 import * as Snapshots from "../replication/Snapshots.js"
 import type { Administered, Reply } from "../replication/Types.js"
 import type { Config } from "./Config.js"
 import * as Configuration from "./Configuration.js"
+import type { Draft, Out } from "./internal/Draft.js"
 import * as Membership from "./Membership.js"
 import type { Leader } from "./Progress.js"
 import { copyLeader } from "./Progress.js"
-import type { Entry, Pending, Raft, Record, Role, Snapshot, State, Tenure } from "./Types.js"
+import type { Entry, Pending, Record, Role, Snapshot, State, Tenure } from "./Types.js"
 
 export { answer }
 
-/**
- * A state under construction.
- *
- * @since 0.1.0
- * @category models
- */
-export type Draft<S, C, R> = { -readonly [K in keyof State<S, C, R>]: State<S, C, R>[K] }
-
-/**
- * The outbox of a Raft node.
- *
- * @since 0.1.0
- * @category models
- */
-export type Out<S, C, R> = Outbox<Raft<S, C, R>>
+/** @since 0.1.0 */
+export type { Draft, Out } from "./internal/Draft.js"
 
 /**
  * Returns a draft that equals `state`. It is one literal because a spread of this many fields costs ten times as much.

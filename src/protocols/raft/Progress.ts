@@ -5,7 +5,7 @@
  */
 import type { NodeId } from "../../core/NodeId.js"
 import { sizeOf } from "../replication/Applying.js"
-import type { Draft, Out } from "./Node.js"
+import type { Draft, Out } from "./internal/Draft.js"
 import type { Entry, Message, Progress, Role, Tenure } from "./Types.js"
 
 export { sizeOf }

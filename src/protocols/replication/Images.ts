@@ -16,6 +16,7 @@
 import * as Canonical from "../../core/Canonical.js"
 import type { NodeId } from "../../core/NodeId.js"
 import type { Draft, Replica } from "./Applying.js"
+import type { Incoming } from "./internal/Incoming.js"
 import type { Limits } from "./Limits.js"
 import { bytesAfterInstalling } from "./Snapshots.js"
 import type { Arrived, Image, SnapshotArrived, SnapshotRestored, StateMachine } from "./Types.js"
@@ -83,22 +84,8 @@ export const renewed = (
   index: number
 ): Uint8Array => layout === undefined || renewed === undefined ? bytes : renewed(bytes, layout, index)
 
-/**
- * A partly received snapshot.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Incoming {
-  readonly index: number
-  readonly term: number
-  readonly size: number
-  readonly digest: string
-  readonly received: number
-  readonly chunks: ReadonlyArray<Uint8Array>
-  /** The digest of these chunks. It is computed with each chunk, because that of a large image takes long. */
-  readonly lanes: readonly [number, number]
-}
+/** @since 0.1.0 */
+export type { Incoming } from "./internal/Incoming.js"
 
 /**
  * A part of a snapshot's data. `size` and `digest` describe all of the data.

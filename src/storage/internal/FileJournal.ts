@@ -7,7 +7,6 @@
  * write. Saving this extra write takes 8 % off the time of an uncontended lock.
  */
 import { Buffer, constants } from "node:buffer"
-import type { Frame, Limits, Stats } from "../Storage.js"
 import { type AppendError, StorageClosed, StorageFailed, StorageOverloaded, StorageTooLarge } from "../StorageError.js"
 import { bounded, CheckpointRefused, writeCheckpoint } from "./Checkpoint.js"
 import { codeOf, type FileSystem, replaceFile, writeAll } from "./FileSystem.js"
@@ -25,6 +24,7 @@ import {
 import * as Metrics from "./journalMetrics.js"
 import { checkpointName, type Found, headerName, type Segment } from "./Recovery.js"
 import { type Active, closeActive, openActive, SegmentFiles } from "./Segments.js"
+import type { Frame, Limits, Stats } from "./types.js"
 
 export interface Bounds extends Limits {
   readonly segmentBytes: number

@@ -5,7 +5,6 @@
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import { createHash, randomBytes } from "node:crypto"
-import type { FileOptions, Journal, OpenOptions, StorageService } from "../Storage.js"
 import {
   type AppendError,
   type CheckpointError,
@@ -28,6 +27,7 @@ import { pagesOf } from "./pageStore.js"
 import { checkpointName, type Found, headerName, indexOf, readIfThere, recover } from "./Recovery.js"
 import { toleratesDamage } from "./Salvage.js"
 import { type Active, closeActive, isTemporary, openActive } from "./Segments.js"
+import type { FileOptions, Journal, OpenOptions, StorageService } from "./types.js"
 
 /** The folder in which a replica keeps its states on disk. */
 export const statesName = "state"

@@ -4,7 +4,6 @@
  */
 import type { Buffer } from "node:buffer"
 import { nextTurn } from "../../time/EventLoop.js"
-import type { Frame } from "../Storage.js"
 import { StorageCorrupt } from "../StorageError.js"
 import { checksum } from "./Checksum.js"
 import { codeOf, type FileSystem } from "./FileSystem.js"
@@ -19,6 +18,7 @@ import {
   markBytes,
   segmentHeaderBytes
 } from "./Format.js"
+import type { Frame } from "./types.js"
 
 export interface Segment {
   readonly path: string

@@ -6,8 +6,8 @@ import * as Effect from "effect/Effect"
 import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import type { Pages } from "../Pages.js"
-import type { Frame, Journal } from "../Storage.js"
 import type { AppendError, StorageFailed } from "../StorageError.js"
+import type { Frame, Journal } from "./types.js"
 
 export interface FaultyDisk {
   readonly stats: { failedJournals: number; delayed: number }

@@ -1,6 +1,6 @@
 /** The default limits of journals, for files and for memory. */
 import { constants } from "node:buffer"
-import type { FileOptions, Limits } from "../Storage.js"
+import type { FileOptions, Limits } from "./types.js"
 
 /** A file is read into one buffer, so everything that is written must fit, with its headers. */
 export const readableBytes = constants.MAX_LENGTH - 4096

@@ -38,10 +38,10 @@
  * @since 0.1.0
  */
 import type { Event, History, ProcessId } from "../History.js"
-import { forEachObject, Inexact, jsonText, parseJson } from "../internal/json.js"
+import { forEachObject, Inexact, parseJson } from "../internal/json.js"
 import { processOf } from "../internal/numbers.js"
 import { begun, complete, dataOf, isTransaction, type OpenTransaction, stepOf } from "../internal/steps.js"
-import { isValue } from "../internal/values.js"
+import { isValue, jsonText } from "../internal/values.js"
 import type { Value } from "../Specification.js"
 import type { Step } from "../Transactions.js"
 import { collect, excerpt, type Imported, ImportError, type Input, type Poll } from "./Source.js"

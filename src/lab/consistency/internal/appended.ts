@@ -1,10 +1,49 @@
 /** Finds the anomalies that single reads of lists show, and the dependencies between transactions. */
-import type { Anomaly, ListTransaction } from "../ListAppend.js"
+import type { ProcessId } from "../History.js"
 import type { Value } from "../Specification.js"
+import type { Spending } from "./dataflow.js"
 import type { Dependency } from "./dependencies.js"
-import { jsonText } from "./json.js"
-import type { Spending } from "./precedence.js"
-import { same } from "./values.js"
+import { jsonText, same } from "./values.js"
+
+/**
+ * One step of a transaction. `values` is undefined if the result of the read is not known.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type ListOperation =
+  | { readonly kind: "append"; readonly key: string; readonly value: Value }
+  | { readonly kind: "read"; readonly key: string; readonly values: ReadonlyArray<Value> | undefined }
+
+/**
+ * A transaction. `call` and `return` are its positions in real time. If the outcome is unknown, `return` is Infinity.
+ * Transactions of one process do not overlap.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface ListTransaction {
+  readonly process: ProcessId
+  readonly outcome: "committed" | "aborted" | "unknown"
+  readonly operations: ReadonlyArray<ListOperation>
+  readonly call: number
+  readonly return: number
+}
+
+/**
+ * An anomaly, with the name that Elle gives it. A read shows `G1a`, `G1b`, `internal`, `incompatible-order` or
+ * `phantom`. A cycle is `G0`, `G1c`, `G-single-item`, `G-nonadjacent-item` or `G2-item`, with the suffix `-process` or
+ * `-realtime` if it depends on session order or real time. Transactions are named by their index.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Anomaly {
+  readonly name: string
+  readonly transactions: ReadonlyArray<number>
+  /** For a cycle: why each transaction comes before the next one. */
+  readonly dependencies: ReadonlyArray<Dependency>
+}
 
 /**
  * The history appends the same value to the same key twice, so a read does not show which append it saw.

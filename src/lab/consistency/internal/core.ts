@@ -7,11 +7,29 @@
  * either.
  */
 import type { Operation } from "../History.js"
-import type { Core } from "../Linearizability.js"
 import type { Specification } from "../Specification.js"
-import { Exhausted } from "./precedence.js"
+import { Exhausted } from "./dataflow.js"
 import { decide } from "./unambiguous.js"
 import { Search } from "./wgl.js"
+
+/**
+ * A small part of a history that cannot be linearized, and that therefore refutes the whole history.
+ *
+ * `operations` are required. `optional` are updates that may take effect at any time after their call, or never. No
+ * choice of them explains `operations`. Operations that change nothing and are not in `operations` are left out.
+ *
+ * `isMinimal` means that every one of `operations` is needed: if it becomes optional too (or is left out, if it changes
+ * nothing), the rest can be explained. For this, every one of `optional` is needed as well. It is false if the steps
+ * ran out before the core was that small.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Core {
+  readonly operations: ReadonlyArray<number>
+  readonly optional: ReadonlyArray<number>
+  readonly isMinimal: boolean
+}
 
 const MEMORY = 64 * 1024 * 1024
 const SLICE = 16_384

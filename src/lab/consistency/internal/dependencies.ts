@@ -2,7 +2,7 @@
  * Finds the worst cycle of dependencies between transactions. The classes are those of Adya (MIT 1999), and the one of
  * snapshot isolation (Cerone and Gotsman, PODC 2016).
  */
-import type { Spending } from "./precedence.js"
+import type { Spending } from "./dataflow.js"
 
 /**
  * `ww`: `to` overwrote the version of `from`. `wr`: `to` read it. `rw`: `to` overwrote the version that `from` read.

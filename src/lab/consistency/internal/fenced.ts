@@ -17,7 +17,7 @@
  */
 import type { Operation } from "../History.js"
 import type { Access } from "../Specification.js"
-import type { Problem } from "./unambiguous.js"
+import type { Problem } from "./problem.js"
 
 const OPEN = Number.POSITIVE_INFINITY
 

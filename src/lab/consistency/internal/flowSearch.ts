@@ -4,9 +4,9 @@
  * A key must not be overwritten while a unit still has to read its current version. This rule and the saturated order
  * are all that must be checked. They leave few dead ends, because most are noticed before the search enters them.
  */
-import { type Dataflow, INITIAL } from "./dataflow.js"
+import { type Dataflow, INITIAL, type Spending } from "./dataflow.js"
 import { type Guard, interleave, type Unit } from "./interleaving.js"
-import type { Precedence, Spending } from "./precedence.js"
+import type { Precedence } from "./precedence.js"
 import type { Meter } from "./transitions.js"
 
 export const interleaveFlow = (

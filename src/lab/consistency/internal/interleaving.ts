@@ -6,7 +6,7 @@
  * Two sound prunings: a unit that is pure in every state and legal now is placed without a branch point, and an
  * optional unit that would change nothing is not tried. The caller may pass an order that every interleaving must keep.
  */
-import { Exhausted, type Spending } from "./precedence.js"
+import { Exhausted, type Spending } from "./dataflow.js"
 import type { Meter } from "./transitions.js"
 
 /** One step of a unit: an operation class on one object. */

@@ -38,16 +38,6 @@ const unmarked = (_: string, value: unknown): unknown => {
   return Object.fromEntries(Object.entries(value).map(([key, field]) => [key.slice(1), field]))
 }
 
-/** Like `JSON.stringify`, but also accepts bigints. */
-export const jsonText = (value: unknown, number: (value: number) => string = JSON.stringify): string => {
-  if (typeof value === "bigint") return String(value)
-  if (typeof value === "number") return number(value)
-  if (Array.isArray(value)) return `[${value.map((item) => jsonText(item, number)).join()}]`
-  if (typeof value !== "object" || value === null) return JSON.stringify(value)
-  const fields = Object.entries(value).filter(([, field]) => field !== undefined)
-  return `{${fields.map(([name, field]) => `${JSON.stringify(name)}:${jsonText(field, number)}`).join()}}`
-}
-
 /**
  * Calls `visit` for each object of a text, with its first line. Objects may be bare or in one array, and may span
  * several lines.

@@ -4,8 +4,7 @@
  */
 import type { Transactions } from "../Transactions.js"
 import type { Budget, Verdict, Violation } from "../Verdict.js"
-import { type Dataflow, resolve } from "./dataflow.js"
-import { Exhausted, Spending } from "./precedence.js"
+import { type Dataflow, Exhausted, resolve, Spending } from "./dataflow.js"
 import type { Meter } from "./transitions.js"
 
 /**

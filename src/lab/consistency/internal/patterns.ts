@@ -3,8 +3,8 @@
  * impossible.
  */
 import type { Edge, Pattern, Violation } from "../Verdict.js"
-import { type Dataflow, INITIAL, latestBelow } from "./dataflow.js"
-import { Precedence, type Spending } from "./precedence.js"
+import { type Dataflow, INITIAL, latestBelow, type Spending } from "./dataflow.js"
+import { Precedence } from "./precedence.js"
 
 export const cyclic = (pattern: Pattern, path: ReadonlyArray<Edge>): Violation => ({
   pattern,

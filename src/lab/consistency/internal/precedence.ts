@@ -7,52 +7,7 @@
  * reads one array element.
  */
 import type { Edge } from "../Verdict.js"
-import { type Dataflow, INITIAL } from "./dataflow.js"
-
-/** The budget that is left for a check. All its parts share it. */
-export class Spending {
-  steps = 0
-  bytes = 0
-  private nextPoll = 0
-  private unseen = 0
-  constructor(
-    readonly maxSteps: number,
-    readonly maxBytes: number,
-    private readonly isInterrupted: (() => boolean) | undefined
-  ) {}
-  /** Counts steps. Throws `Exhausted` if a limit is exceeded. */
-  step(count = 1): void {
-    this.steps += count
-    if (this.steps > this.maxSteps) throw new Exhausted("steps")
-    if (this.steps < this.nextPoll) return
-    this.nextPoll = this.steps + 4096
-    if (this.isInterrupted?.() === true) throw new Exhausted("interrupted")
-  }
-  /**
-   * Counts work that is not a step of a search, such as parsing. From time to time it calls `isInterrupted`, and throws
-   * `Exhausted` if that returns true.
-   */
-  poll(work = 1): void {
-    this.unseen += work
-    if (this.unseen < 65_536) return
-    this.unseen = 0
-    if (this.isInterrupted?.() === true) throw new Exhausted("interrupted")
-  }
-  allocate(bytes: number): void {
-    this.bytes += bytes
-    if (this.bytes > this.maxBytes) throw new Exhausted("memory")
-  }
-  free(bytes: number): void {
-    this.bytes -= bytes
-  }
-}
-
-/** Thrown to end a check from any depth. The checkers turn it into `unknown`. */
-export class Exhausted extends Error {
-  constructor(readonly reason: "steps" | "memory" | "interrupted") {
-    super(reason)
-  }
-}
+import { type Dataflow, INITIAL, type Spending } from "./dataflow.js"
 
 /** An edge to another unit, with its reason. */
 export interface Link {

@@ -8,9 +8,9 @@
  * checking (CAV 2019).
  */
 import type { Violation } from "../Verdict.js"
-import { type Dataflow, INITIAL, type SessionWriters } from "./dataflow.js"
+import { type Dataflow, INITIAL, type SessionWriters, type Spending } from "./dataflow.js"
 import { causalOrder, cyclic, forEachRival, overwritten } from "./patterns.js"
-import { Precedence, type Spending } from "./precedence.js"
+import { Precedence } from "./precedence.js"
 
 export const saturateTotal = (flow: Dataflow, spending: Spending): Precedence | Violation => {
   const order = causalOrder(flow, spending)

@@ -17,31 +17,14 @@
  * can be explained.
  */
 import type { Operation } from "../History.js"
-import type { Specification, Value } from "../Specification.js"
+import type { Specification } from "../Specification.js"
 import { makeFencedProblem } from "./fenced.js"
+import type { Accessed, Problem } from "./problem.js"
 import { isByPriority } from "./unambiguousPriorityQueue.js"
 import { isInOrder, makeItemsProblem } from "./unambiguousQueue.js"
 import { makeRegisterProblem } from "./unambiguousRegister.js"
 import { isNested } from "./unambiguousStack.js"
 import { isValue } from "./values.js"
-
-/** The history of one object, prepared for questions about its prefixes. */
-export interface Problem {
-  /** Can the events before `cut` be explained? */
-  readonly isExplained: (cut: number) => boolean
-  /** Returns an order that explains the events before `cut`, as indices of operations. Missing if no order is known. */
-  readonly order?: (cut: number) => ReadonlyArray<number>
-}
-
-/** An operation with its result, classified by `Specification.access`. */
-export interface Accessed {
-  readonly kind: "read" | "write" | "enqueue" | "dequeue" | "push" | "pop" | "insert" | "take"
-  /** The value that was written or returned. Undefined if it is unknown. */
-  readonly value: Value | undefined
-  readonly call: number
-  /** Infinity if the outcome is unknown. */
-  readonly return: number
-}
 
 export type Decision<I, O> =
   | { readonly verdict: "consistent"; readonly order?: ReadonlyArray<Operation<I, O>> }

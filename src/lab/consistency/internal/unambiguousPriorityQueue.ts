@@ -6,7 +6,7 @@
  * first such moment, and inserted as late as possible, they do not conflict. Takes O(n log n) for n values.
  */
 import { Cover } from "./cover.js"
-import type { Item } from "./unambiguousQueue.js"
+import type { Item } from "./problem.js"
 
 const OPEN = Number.POSITIVE_INFINITY
 

@@ -3,18 +3,9 @@
  * `unambiguous.ts`.
  */
 import type { Value } from "../Specification.js"
-import type { Accessed, Problem } from "./unambiguous.js"
+import type { Accessed, Item, Problem } from "./problem.js"
 
 const OPEN = Number.POSITIVE_INFINITY
-
-/** A value, from its enqueue to its dequeue. If it was never dequeued, its dequeue is called at Infinity. */
-export interface Item {
-  readonly value: Value
-  readonly enqueueCall: number
-  readonly enqueueReturn: number
-  readonly dequeueCall: number
-  readonly dequeueReturn: number
-}
 
 /**
  * Prepares a queue, stack or priority queue. `isOrdered` returns whether values can leave in an order that fits their

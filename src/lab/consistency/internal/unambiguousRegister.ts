@@ -2,7 +2,7 @@
  * Checks the zones of a register in which each value is written once. See `unambiguous.ts`. Uses typed arrays, because
  * a history may have a million operations.
  */
-import type { Accessed, Problem } from "./unambiguous.js"
+import type { Accessed, Problem } from "./problem.js"
 
 const OPEN = Number.POSITIVE_INFINITY
 

@@ -1,5 +1,13 @@
 /** Compares scalar values, and turns them into unique texts. */
-import type { Value } from "../Specification.js"
+
+/**
+ * A value that a register can hold and a history file can contain. Null means that nothing was written. An integer that
+ * a double cannot represent exactly is a bigint. `5` and `5n` are different values, and the importers produce `5`.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type Value = string | number | bigint | boolean | null
 
 /** Compares like the keys of a `Map`: NaN equals NaN. */
 export const same = (a: Value, b: Value): boolean => a === b || (a !== a && b !== b)
@@ -29,3 +37,13 @@ export const acknowledged = (output: Value | undefined): boolean => output === u
 /** Returns true if the result is as expected, or unknown. */
 export const answers = (output: Value | undefined, expected: Value): boolean =>
   output === undefined || same(output, expected)
+
+/** Like `JSON.stringify`, but also accepts bigints. */
+export const jsonText = (value: unknown, number: (value: number) => string = JSON.stringify): string => {
+  if (typeof value === "bigint") return String(value)
+  if (typeof value === "number") return number(value)
+  if (Array.isArray(value)) return `[${value.map((item) => jsonText(item, number)).join()}]`
+  if (typeof value !== "object" || value === null) return JSON.stringify(value)
+  const fields = Object.entries(value).filter(([, field]) => field !== undefined)
+  return `{${fields.map(([name, field]) => `${JSON.stringify(name)}:${jsonText(field, number)}`).join()}}`
+}

@@ -2,7 +2,7 @@
  * The relation "earlier version than" between the writes to one key. Its versions can be ordered if and only if it has
  * no cycle.
  */
-import type { Spending } from "./precedence.js"
+import type { Spending } from "./dataflow.js"
 
 export interface VersionEdge {
   readonly from: number

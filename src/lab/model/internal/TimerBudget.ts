@@ -1,6 +1,14 @@
 /** How often timers may still fire: one budget for all of them, or one for each name. */
 import { encode } from "../../../core/Canonical.js"
-import type { TimerCount } from "../SystemModel.js"
+
+/**
+ * How often timers have fired, or may fire: all of them together, or each by name. The name of a timer is the timer
+ * itself if it is a string, and otherwise its `_tag`. Timers that are not named have no limit, and are not counted.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type TimerCount = number | { readonly [timer: string]: number }
 
 /** Returns every limit. */
 export const bounds = (bound: TimerCount): ReadonlyArray<number> =>

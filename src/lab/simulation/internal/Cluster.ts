@@ -18,8 +18,7 @@ import { Clients } from "./Clients.js"
 import { draw } from "./liars.js"
 import { Links } from "./Links.js"
 import { Mark, stamp } from "./marks.js"
-import { Nemesis } from "./Nemesis.js"
-import type { Host } from "./Node.js"
+import { Nemesis, noCounters, type Target } from "./Nemesis.js"
 import { SimulatedNode } from "./Node.js"
 
 /**
@@ -35,24 +34,8 @@ interface Scheduled<P extends Vocabulary> {
   next: Scheduled<P> | undefined
 }
 
-/** Returns the counters of a run, all zero. */
-export const noCounters = () => ({
-  delivered: 0,
-  dropped: 0,
-  duplicated: 0,
-  crashes: 0,
-  restarts: 0,
-  partitions: 0,
-  pauses: 0,
-  grayFailures: 0,
-  damagedDisks: 0,
-  flushes: 0,
-  tornFlushes: 0,
-  lateReplies: 0
-})
-
 /** @internal */
-export class Cluster<P extends Vocabulary> implements Host<P> {
+export class Cluster<P extends Vocabulary> implements Target<P> {
   readonly nodes: ReadonlyArray<SimulatedNode<P>>
   readonly digest = new Digest()
   readonly counters = noCounters()

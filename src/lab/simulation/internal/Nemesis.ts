@@ -8,14 +8,40 @@ import type { Choice } from "../../../core/Choice.js"
 import { chance } from "../../../core/Choice.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
 import type { FaultPlan } from "../Faults.js"
-import type { Cluster } from "./Cluster.js"
+import type { Member, Scenario } from "../Scenario.js"
+import type { Watcher } from "../Watcher.js"
 import type { Grudge } from "./Grudge.js"
 import * as Grudges from "./Grudge.js"
 import { Mark, stamp } from "./marks.js"
-import type { SimulatedNode } from "./Node.js"
+import type { Host, SimulatedNode } from "./Node.js"
+
+/** Returns the counters of a run, all zero. */
+export const noCounters = () => ({
+  delivered: 0,
+  dropped: 0,
+  duplicated: 0,
+  crashes: 0,
+  restarts: 0,
+  partitions: 0,
+  pauses: 0,
+  grayFailures: 0,
+  damagedDisks: 0,
+  flushes: 0,
+  tornFlushes: 0,
+  lateReplies: 0
+})
 
 /** The maximum duration of a gray failure, in microseconds. */
 const longest = 3_000_000
+
+/** The cluster, as far as faults need it. */
+export interface Target<P extends Vocabulary> extends Host<P> {
+  readonly nodes: ReadonlyArray<SimulatedNode<P>>
+  readonly scenario: Scenario<P>
+  readonly members: ReadonlyArray<Member<P>>
+  readonly counters: ReturnType<typeof noCounters>
+  readonly watcher?: Watcher | undefined
+}
 
 /** @internal */
 export class Nemesis<P extends Vocabulary> {
@@ -34,7 +60,7 @@ export class Nemesis<P extends Vocabulary> {
   private readonly robbing: Choice
   private hasLostDisk = false
 
-  constructor(private readonly cluster: Cluster<P>, private readonly choice: Choice) {
+  constructor(private readonly cluster: Target<P>, private readonly choice: Choice) {
     const { length } = cluster.nodes
     this.cutUntil = Array.from({ length: length * length }, () => 0)
     this.lossyUntil = Array.from({ length: length * length }, () => 0)

@@ -23,14 +23,13 @@ import { Dispatcher } from "../../../actor/Dispatcher.js"
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Choice } from "../../../core/Choice.js"
 import * as Prng from "../../../core/Prng.js"
-import type { Entry } from "../Deterministic.js"
 import { Deadlock, Escape, type SimulationError, TurnLimit } from "../SimulationError.js"
 import { Fibers } from "./Fibers.js"
 import * as Globals from "./Globals.js"
 import type { Order, Task } from "./Order.js"
 import * as services from "./services.js"
 import { Timers } from "./Timers.js"
-import { Transcript } from "./Transcript.js"
+import { type Entry, Transcript } from "./Transcript.js"
 
 export interface Setup {
   /** The seed for the random numbers of the program. */

@@ -1,6 +1,23 @@
 /** The record of a run: always a hash, and optionally a trace. */
 
-import type { Entry } from "../Deterministic.js"
+/**
+ * One entry of a trace: a fiber had its turn (`turn`), was interrupted between two operations (`cut`), was delayed
+ * (`stall`), or logged a line (`log`).
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Entry {
+  /** Virtual milliseconds from the start of the run. */
+  readonly millis: number
+  /**
+   * The fiber: its number in the order of first appearance, and its innermost span or its actor, for example `#3
+   * transfer`.
+   */
+  readonly who: string
+  readonly what: "turn" | "cut" | "stall" | "log"
+  readonly text: string
+}
 
 export class Transcript {
   readonly entries: Array<Entry> = []

@@ -4,7 +4,7 @@
  * to the event loop, so that a busy pair of nodes cannot delay timers.
  */
 import type { NodeId } from "../../../core/NodeId.js"
-import type { JoinOptions } from "../../Network.js"
+import type { JoinOptions } from "../types.js"
 import type { Ledger } from "./counters.js"
 
 const turnSize = 1_024

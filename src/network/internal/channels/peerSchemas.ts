@@ -1,6 +1,6 @@
 /** The latest declarations that the peers of a node have sent. They are kept while a peer is disconnected. */
 import type { NodeId } from "../../../core/NodeId.js"
-import type { PeerSpeech } from "../../Network.js"
+import type { PeerSpeech } from "../types.js"
 
 /** Maximum number of peers. A further one replaces the one that was heard of longest ago. */
 const mostPeers = 1_024

@@ -2,8 +2,62 @@
 import type { Choice } from "../../../core/Choice.js"
 import { happens } from "../../../core/Choice.js"
 import type { NodeId } from "../../../core/NodeId.js"
-import type { Delay, FaultStats, LinkFaults } from "../../FaultInjection.js"
 import * as Grudge from "../../Grudge.js"
+
+/**
+ * How long a message takes, in milliseconds. `exponential` uses a table of 16 quantiles, so that every JavaScript
+ * engine gives the same results.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type Delay =
+  | { readonly _tag: "Constant"; readonly millis: number }
+  | { readonly _tag: "Uniform"; readonly min: number; readonly max: number }
+  | { readonly _tag: "Exponential"; readonly min: number; readonly mean: number }
+  | {
+    readonly _tag: "LongTail"
+    readonly min: number
+    readonly typical: number
+    readonly tail: number
+    readonly probability: number
+  }
+
+/**
+ * The faults of a link. Probabilities are in [0, 1], and default to 0.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface LinkFaults {
+  readonly loss?: number | undefined
+  readonly duplication?: number | undefined
+  /** The message is delayed by up to `within` milliseconds (default 50), and later ones may overtake it. */
+  readonly reordering?: { readonly probability: number; readonly within?: number | undefined } | undefined
+  /**
+   * Bits of the encoded message change. With "checked" a checksum notices it, and the message is lost and counted. With
+   * "unchecked" the message is delivered if it can still be decoded.
+   */
+  readonly corruption?: { readonly probability: number; readonly mode: "checked" | "unchecked" } | undefined
+  readonly delay?: Delay | undefined
+}
+
+/**
+ * The effects on messages since the layer was built.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface FaultStats {
+  readonly passed: number
+  readonly lost: number
+  readonly cut: number
+  readonly duplicated: number
+  readonly reordered: number
+  readonly corrupted: number
+  readonly delayed: number
+  readonly overflowed: number
+}
 
 /** Quantiles of the exponential distribution in thousandths of its mean, at (i + 1/2) / 16. */
 const exponential = [32, 98, 170, 247, 330, 421, 521, 633, 758, 901, 1_068, 1_269, 1_520, 1_856, 2_367, 3_466]

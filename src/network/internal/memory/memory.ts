@@ -2,14 +2,14 @@
 import * as Effect from "effect/Effect"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import * as Codec from "../../Codec.js"
-import type { Endpoint, JoinOptions, MemoryOptions, NetworkService } from "../../Network.js"
 import { NetworkJoinError } from "../../NetworkError.js"
 import * as Ledger from "../channels/counters.js"
 import { declarationOf } from "../channels/declarations.js"
 import { Deliveries, type Inbox, makeInbox } from "../channels/inbox.js"
 import { Incompatible, Line } from "../channels/peerChannel.js"
 import { Speeches } from "../channels/peerSchemas.js"
-import { ownVersion } from "../tcp/handshake.js"
+import type { Endpoint, JoinOptions, MemoryOptions, NetworkService } from "../types.js"
+import { ownVersion } from "../version.js"
 
 interface Member {
   readonly inbox: Inbox

@@ -5,7 +5,7 @@
  */
 import * as Schema from "effect/Schema"
 import type { NodeId } from "../../../core/NodeId.js"
-import type { Address } from "../../Network.js"
+import type { Address } from "../../TcpOptions.js"
 
 /** Maximum number of peers beyond the configuration. A new peer replaces the one that was heard of longest ago. */
 const maxLearned = 256

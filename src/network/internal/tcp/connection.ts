@@ -2,13 +2,18 @@
  * One socket, from its first byte to its last: the handshake with a time limit, then the frames of a session. An error
  * in the bytes is counted and logged once. It ends only this connection.
  */
+import type * as Net from "node:net"
+import type { Duplex } from "node:stream"
 import { CodecError } from "../../Bytes.js"
-import type { DropReason, TcpLimits } from "../../Network.js"
+import type { TcpLimits } from "../../TcpOptions.js"
 import type { Ledger } from "../channels/counters.js"
+import type { DropReason } from "../types.js"
 import { beats } from "./controlMessages.js"
 import { beat, frame, FrameError, FrameParser, isBeat } from "./frame.js"
 import { type Established, maxHandshakeBytes, type Step } from "./handshake.js"
-import type { Link } from "./wire.js"
+
+/** A connection. The remote address and port identify its other end. */
+export type Link = Duplex & Pick<Net.Socket, "remoteAddress" | "remotePort">
 
 /** Handles a frame of an authenticated connection. Returning false ends the connection. */
 export type OnFrame = (data: Uint8Array, start: number, end: number) => boolean

@@ -3,20 +3,35 @@
  * `words` for the protocol.
  */
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
-import type { Address } from "../../Network.js"
+import type { Address, TcpLimits, TcpOptions } from "../../TcpOptions.js"
+import type { Identified } from "../types.js"
+import type { AddressBook } from "./addressBook.js"
+import type { Link } from "./connection.js"
 import { beats, forPeer, fromPeer, type Word, wordChannel, wordCodec } from "./controlMessages.js"
-import type { Host } from "./tcp.js"
-import type { Link } from "./wire.js"
+import type { Outbound } from "./outbound.js"
 
 /** The time limit for a peer that never sent its heartbeat interval. */
 const unknownPatienceMillis = 15_000
+
+/** A node's own address, and its peers with their addresses and connections. */
+export interface Peers {
+  readonly options: TcpOptions & Identified
+  readonly limits: TcpLimits
+  /** The port of the listener. 0 until it listens. */
+  port: number
+  readonly book: AddressBook
+  /** Starts to dial a peer at its address in the address book, and closes earlier connections. */
+  readonly toDial: (peer: NodeId) => void
+  readonly outbound: Map<NodeId, Outbound>
+  readonly inbound: Map<NodeId, Link>
+}
 
 export class Contacts {
   /** For connected peers, the milliseconds between two heartbeats. */
   private readonly rhythms = new Map<NodeId, number>()
   private readonly addresses = new Map<NodeId, Address>()
 
-  constructor(private readonly host: Omit<Host, "contacts">) {}
+  constructor(private readonly host: Peers) {}
 
   /** How long a connection may be silent, in milliseconds. */
   patienceMillis(peer: string): number {

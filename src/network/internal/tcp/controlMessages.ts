@@ -12,7 +12,7 @@ import * as Schema from "effect/Schema"
 import type { NodeId } from "../../../core/NodeId.js"
 import { Reader } from "../../Bytes.js"
 import type { Codec } from "../../Codec.js"
-import type { Address } from "../../Network.js"
+import type { Address } from "../../TcpOptions.js"
 import { PeerAddress } from "./addressBook.js"
 
 /** Node ids, and so the names of channels, have no control characters. */

@@ -10,14 +10,13 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { NodeId } from "../../../core/NodeId.js"
 import { makeStopwatch } from "../../../time/Durations.js"
-import type { Address } from "../../Network.js"
+import type { Address } from "../../TcpOptions.js"
 import { declarationOf } from "../channels/declarations.js"
-import { converse } from "./connection.js"
+import { converse, type Link } from "./connection.js"
 import { frame } from "./frame.js"
 import * as Handshake from "./handshake.js"
 import { Outbound } from "./outbound.js"
-import type { Host } from "./tcp.js"
-import type { Link } from "./wire.js"
+import type { Host } from "./wire.js"
 
 const defaultReconnect: Schedule.Schedule<unknown> = Schedule.exponential("50 millis").pipe(
   Schedule.union(Schedule.spaced("400 millis")),

@@ -18,16 +18,8 @@ import { Buffer } from "node:buffer"
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import { Reader, Writer } from "../../Bytes.js"
-import type { DropReason } from "../../Network.js"
-
-/** The version in every HELLO, and that of a peer without a mark. */
-export const firstVersion = 3
-
-/**
- * The version of this release. From version 4 on, a node declares the meaning of the bytes on its channels. From
- * version 5 on, a replica checks the states that its commands produce. Two nodes use the lower one of their versions.
- */
-export const ownVersion = 5
+import type { DropReason } from "../types.js"
+import { firstVersion, ownVersion } from "../version.js"
 
 /** Maximum size of a handshake frame. */
 export const maxHandshakeBytes = 4_096

@@ -10,12 +10,12 @@ import { CodecError, Reader } from "../../Bytes.js"
 import { maxDeclarationLength } from "../channels/declarations.js"
 import { receive } from "../channels/inbox.js"
 import { Incompatible, Line } from "../channels/peerChannel.js"
-import type { OnFrame } from "./connection.js"
+import { firstVersion } from "../version.js"
+import type { Link, OnFrame } from "./connection.js"
 import { readWord, wordChannel } from "./controlMessages.js"
 import { FrameError } from "./frame.js"
-import { type Established, firstVersion } from "./handshake.js"
-import type { Host } from "./tcp.js"
-import type { Link } from "./wire.js"
+import type { Established } from "./handshake.js"
+import type { Host } from "./wire.js"
 
 export const inboundSession = (host: Host, { peer: from, version }: Established, socket: Link): OnFrame => {
   const { contacts, deliveries, inboxes, ledger, limits, speeches } = host

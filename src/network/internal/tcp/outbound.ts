@@ -7,11 +7,12 @@
 import { Buffer } from "node:buffer"
 import { Writer } from "../../Bytes.js"
 import type { Codec } from "../../Codec.js"
-import type { DropReason, TcpLimits } from "../../Network.js"
+import type { TcpLimits } from "../../TcpOptions.js"
 import { shortened } from "../channels/declarations.js"
+import type { DropReason } from "../types.js"
+import { firstVersion } from "../version.js"
+import type { Link } from "./connection.js"
 import { headerBytes, seal } from "./frame.js"
-import { firstVersion } from "./handshake.js"
-import type { Link } from "./wire.js"
 
 const flushBytes = 64 * 1024
 const copyBytes = 4 * 1024

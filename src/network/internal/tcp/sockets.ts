@@ -6,10 +6,10 @@ import * as Effect from "effect/Effect"
 import * as Net from "node:net"
 import * as Tls from "node:tls"
 import type { NodeId } from "../../../core/NodeId.js"
-import type { Address } from "../../Network.js"
 import { NetworkListenError } from "../../NetworkError.js"
-import type { Host } from "./tcp.js"
-import type { Link, Wire } from "./wire.js"
+import type { Address } from "../../TcpOptions.js"
+import type { Link } from "./connection.js"
+import type { Host, Wire } from "./wire.js"
 
 const keepAliveInitialDelay = 5_000
 const common = { noDelay: true, keepAlive: true, keepAliveInitialDelay }

@@ -8,30 +8,23 @@ import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
-import type {
-  Address,
-  Endpoint,
-  JoinOptions,
-  NetworkService,
-  TcpLimits,
-  TcpOptions,
-  TlsOptions
-} from "../../Network.js"
 import { NetworkJoinError, NetworkListenError } from "../../NetworkError.js"
+import type { Address, TcpLimits, TcpOptions, TlsOptions } from "../../TcpOptions.js"
 import * as Ledger from "../channels/counters.js"
 import { declarationOf } from "../channels/declarations.js"
 import { Deliveries, type Inbox, makeInbox } from "../channels/inbox.js"
 import { Speeches } from "../channels/peerSchemas.js"
+import type { Endpoint, Identified, JoinOptions, NetworkService } from "../types.js"
+import { ownVersion } from "../version.js"
 import { AddressBook } from "./addressBook.js"
 import * as Remembered from "./addressFile.js"
-import { converse } from "./connection.js"
+import { converse, type Link } from "./connection.js"
 import { Contacts } from "./contacts.js"
 import { keepDialled } from "./dialer.js"
 import * as Handshake from "./handshake.js"
 import { inboundSession } from "./inbound.js"
-import type { Outbound } from "./outbound.js"
 import { endsOf, sockets } from "./sockets.js"
-import type { Link, Wire } from "./wire.js"
+import type { Host, Wire } from "./wire.js"
 
 const defaultLimits: TcpLimits = {
   maxFrameBytes: 16 * 1024 * 1024,
@@ -45,42 +38,6 @@ const defaultLimits: TcpLimits = {
 }
 
 const selfCapacity = 65_536
-
-/** Options with a checked id. */
-export interface Identified {
-  readonly node: NodeId
-}
-
-/** The state that the listener, the connections and the endpoints of one node share. */
-export interface Host {
-  readonly options: TcpOptions & Identified
-  readonly connect: Wire<never>["connect"]
-  readonly limits: TcpLimits
-  readonly ledger: Ledger.Ledger
-  readonly book: AddressBook
-  readonly contacts: Contacts
-  /** Starts to dial a peer at its address in the address book, and closes earlier connections. */
-  readonly toDial: (peer: NodeId) => void
-  /** The functions to call immediately when a peer dials this node. */
-  readonly awaited: Map<NodeId, () => void>
-  /** The port of the listener. 0 until it listens. */
-  port: number
-  /** The present certificates. */
-  tls: TlsOptions | undefined
-  /** Gives new ones to the listener. It throws if they cannot be used. */
-  renew: (tls: TlsOptions) => void
-  readonly inboxes: Map<string, Inbox>
-  readonly speeches: Speeches
-  readonly deliveries: Deliveries
-  readonly outbound: Map<NodeId, Outbound>
-  readonly inbound: Map<NodeId, Link>
-  readonly sockets: Set<Link>
-  /** Incoming connections before the end of their handshake, the oldest first. */
-  readonly greeting: Map<string, Link>
-  readonly isPaused: () => boolean
-  /** Set when the Scope closes. Connections that end afterwards are not reported. */
-  isClosing: boolean
-}
 
 /** HMAC pads a key with zeros, so a secret of zeros is an empty one. */
 export const hasSecret = ({ secret }: Pick<TcpOptions, "secret">): boolean => secret.replaceAll("\0", "").trim() !== ""
@@ -128,7 +85,7 @@ export const makeLinked = <E>(
       isClosing: false
     }
     const host: Host = Object.assign(uninformed, { contacts: new Contacts(uninformed) })
-    host.speeches.meet(options.node, Handshake.ownVersion)
+    host.speeches.meet(options.node, ownVersion)
     yield* Effect.acquireRelease(wire.listen(host, (link) => serve(host, link)), (stop) => close(host, stop))
     const dials = yield* FiberMap.make<NodeId>()
     // ends connections to an earlier address

@@ -1,16 +1,37 @@
 /**
- * How a network opens and accepts its connections: TCP sockets, or links through a server (`packets`). A connection
- * carries bytes in order, or ends.
+ * The state of one node on the network, and how it opens and accepts its connections: TCP sockets, or links through a
+ * server (`packets`). A connection carries bytes in order, or ends.
  */
 import type * as Effect from "effect/Effect"
-import type * as Net from "node:net"
-import type { Duplex } from "node:stream"
 import type { NodeId } from "../../../core/NodeId.js"
-import type { Address } from "../../Network.js"
-import type { Host } from "./tcp.js"
+import type { Address, TlsOptions } from "../../TcpOptions.js"
+import type * as Ledger from "../channels/counters.js"
+import type { Deliveries, Inbox } from "../channels/inbox.js"
+import type { Speeches } from "../channels/peerSchemas.js"
+import type { Link } from "./connection.js"
+import type { Contacts, Peers } from "./contacts.js"
 
-/** A connection. The remote address and port identify its other end. */
-export type Link = Duplex & Pick<Net.Socket, "remoteAddress" | "remotePort">
+/** The state that the listener, the connections and the endpoints of one node share. */
+export interface Host extends Peers {
+  readonly connect: Wire<never>["connect"]
+  readonly ledger: Ledger.Ledger
+  readonly contacts: Contacts
+  /** The functions to call immediately when a peer dials this node. */
+  readonly awaited: Map<NodeId, () => void>
+  /** The present certificates. */
+  tls: TlsOptions | undefined
+  /** Gives new ones to the listener. It throws if they cannot be used. */
+  renew: (tls: TlsOptions) => void
+  readonly inboxes: Map<string, Inbox>
+  readonly speeches: Speeches
+  readonly deliveries: Deliveries
+  readonly sockets: Set<Link>
+  /** Incoming connections before the end of their handshake, the oldest first. */
+  readonly greeting: Map<string, Link>
+  readonly isPaused: () => boolean
+  /** Set when the Scope closes. Connections that end afterwards are not reported. */
+  isClosing: boolean
+}
 
 export interface Wire<E> {
   /**

@@ -9,14 +9,14 @@ import type { NodeId } from "../../../core/NodeId.js"
 import { isNodeId } from "../../../core/NodeId.js"
 import { CodecError, Writer } from "../../Bytes.js"
 import type * as Codec from "../../Codec.js"
-import type { DropReason, Endpoint, JoinOptions, NetworkService, WorkersOptions } from "../../Network.js"
 import { NetworkJoinError } from "../../NetworkError.js"
 import * as Ledger from "../channels/counters.js"
 import { declarationOf } from "../channels/declarations.js"
 import { Deliveries, type Inbox, makeInbox } from "../channels/inbox.js"
 import { Incompatible, Line } from "../channels/peerChannel.js"
 import { Speeches } from "../channels/peerSchemas.js"
-import { ownVersion } from "../tcp/handshake.js"
+import type { DropReason, Endpoint, JoinOptions, NetworkService, WorkersOptions } from "../types.js"
+import { ownVersion } from "../version.js"
 
 const capacity = 65_536
 
