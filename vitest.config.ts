@@ -1,22 +1,36 @@
+import { availableParallelism } from "node:os"
 import { setFlagsFromString } from "node:v8"
 import { defineConfig } from "vitest/config"
 import { compiledFiles, compiledSource } from "./test/compiled.js"
 import { LongestFirst } from "./test/longestFirst.js"
+import { scaled } from "./test/scale.js"
 
-const live = "test/**/*.live.test.ts"
+/** The name of a file decides its project, and the scripts of package.json choose projects. */
+const named = (kind: string) => [`test/**/*.${kind}.test.ts`]
 
-/** These files replace clocks and timers of the whole process. */
-const alone = ["test/actor/RealTime.live.test.ts"]
+/** vitest would leave one processor free, which on two doubles the time. */
+const processors = availableParallelism()
 
 /**
  * Most functions of a test run too briefly to repay their optimization, which took a fifth of the processor time.
  * Searches allocate fast. Worker threads have the flags of this process, and forks get them as arguments.
  */
-const flags = ["--interrupt-budget=1000000", "--min-semi-space-size=64", "--max-semi-space-size=64"]
+const flags = [
+  // later versions of V8 do not have this flag
+  ...process.versions.node.startsWith("20.") ? ["--interrupt-budget=1000000"] : [],
+  "--min-semi-space-size=64",
+  "--max-semi-space-size=64"
+]
 for (const flag of flags) setFlagsFromString(flag)
 
 // Node.js would read these certificates at the start of each process, and the tests reach only the loopback interface
 delete process.env["NODE_EXTRA_CA_CERTS"]
+
+/** Tests on virtual time only compute. */
+const virtual = { pool: "threads", sequence: { groupOrder: 0, concurrent: true } } as const
+
+/** Tests with sockets, disks, processes and real time start after the others, which need all processors. */
+const real = { pool: "forks", sequence: { groupOrder: 1 } } as const
 
 export default defineConfig({
   plugins: [compiledSource],
@@ -26,35 +40,28 @@ export default defineConfig({
     forceRerunTriggers: ["**/src/**/*.ts", "**/package.json"],
     setupFiles: ["test/setup.ts"],
     fakeTimers: { toFake: undefined },
+    silent: "passed-only",
     // These limits only end a test that hangs. Tests share processors, and hooks delete folders on a busy disk.
-    testTimeout: 180_000,
+    testTimeout: scaled(180_000),
     hookTimeout: 180_000,
     sequence: { sequencer: LongestFirst },
-    pool: "threads",
-    // vitest leaves one processor free, which on two doubles the time, and loads Effect anew for each file: 459 s instead of 293
+    // With isolation, each file would load Effect anew. Live tests also wait, so more of them run together.
     poolOptions: {
-      threads: { maxThreads: 2, isolate: false },
-      forks: { minForks: 3, maxForks: 3, isolate: false, execArgv: flags }
+      threads: { maxThreads: processors, isolate: false },
+      forks: { minForks: 1, maxForks: processors + 1, isolate: false, execArgv: flags }
     },
     projects: [
       {
-        extends: true,
-        test: {
-          name: "virtual",
-          include: ["test/**/*.test.ts"],
-          exclude: [live],
-          sequence: { groupOrder: 0, concurrent: true }
-        }
+        name: "quick",
+        include: ["test/**/*.test.ts"],
+        exclude: ["smoke", "slow", "live", "alone"].flatMap(named),
+        ...virtual
       },
-      {
-        // sockets, disks, processes and real time: after the others, which need all processors. These also wait, so three run together
-        extends: true,
-        test: { name: "live", include: [live], exclude: alone, pool: "forks", sequence: { groupOrder: 1 } }
-      },
-      {
-        extends: true,
-        test: { name: "alone", include: alone, pool: "forks", isolate: true, sequence: { groupOrder: 2 } }
-      }
-    ]
+      { name: "smoke", include: named("smoke"), ...real },
+      { name: "slow", include: named("slow"), ...virtual },
+      { name: "live", include: named("live"), ...real },
+      // these files replace clocks and timers of the whole process
+      { name: "alone", include: named("alone"), pool: "forks", isolate: true, sequence: { groupOrder: 2 } }
+    ].map((test) => ({ extends: true as const, test }))
   }
 })

@@ -1,41 +1,37 @@
-/** The order in which vitest starts the test files. */
+/**
+ * The order in which vitest starts the test files. `durations.json` has the seconds of the long files, and `npm run
+ * test:durations` measures them again. A file that it does not name still runs.
+ */
 import fs from "node:fs"
+import path from "node:path"
 import { fileURLToPath } from "node:url"
-import { BaseSequencer, type TestSpecification } from "vitest/node"
+import { BaseSequencer, type TestModule, type TestSpecification } from "vitest/node"
+import type { Reporter } from "vitest/reporters"
 
-/** Test files that take 20 seconds or more, the longest first. */
-const long = [
-  "catalogue/mutants/Mutants.test.ts",
-  "services/replica/Conformance.live.test.ts",
-  "catalogue/verified/Verified.test.ts",
-  "lab/testing/Laws.test.ts",
-  "catalogue/theory/Witnesses.test.ts",
-  "cli/Killed.live.test.ts",
-  "benchmarks/Command.live.test.ts",
-  "released/Upgrade.live.test.ts",
-  "cli/OperationsPage.live.test.ts",
-  "examples.live.test.ts",
-  "lab/explorer/Html.live.test.ts",
-  "services/replica/disk/DiskState.live.test.ts",
-  "storage/Damage.live.test.ts",
-  "cli/Backup.live.test.ts",
-  "storage/Kill.live.test.ts"
-].map((name) => fileURLToPath(new URL(name, import.meta.url)))
+const folder = fileURLToPath(new URL(".", import.meta.url))
+const file = path.join(folder, "durations.json")
+const durations: { readonly [name: string]: number } = JSON.parse(fs.readFileSync(file, "utf8"))
 
-const missing = long.filter((file) => !fs.existsSync(file))
-if (missing.length > 0) throw new Error(`test/longestFirst.ts names files that do not exist: ${missing.join(", ")}`)
-
-const rank = ({ moduleId }: TestSpecification): number => {
-  const place = long.indexOf(moduleId)
-  return place === -1 ? long.length : place
-}
+const nameOf = ({ moduleId }: TestSpecification | TestModule): string =>
+  path.relative(folder, moduleId).replaceAll(path.sep, "/")
 
 /**
- * Starts the longest files first, so that no processor is idle while the last file runs. Without the durations of an
- * earlier run, vitest starts the largest files first, and some of the longest tests are in the smallest files.
+ * Starts the longest files first, so that no processor is idle while the last file runs. In a fresh clone vitest
+ * starts the largest files first, and some of the longest tests are in the smallest files.
  */
 export class LongestFirst extends BaseSequencer {
   override async sort(files: Array<TestSpecification>): Promise<Array<TestSpecification>> {
-    return (await super.sort(files)).toSorted((a, b) => rank(a) - rank(b))
+    return (await super.sort(files)).toSorted((a, b) => (durations[nameOf(b)] ?? 0) - (durations[nameOf(a)] ?? 0))
+  }
+}
+
+/** Writes the files that took 3 seconds or more to `durations.json`. */
+export default class DurationsReporter implements Reporter {
+  onTestRunEnd(modules: ReadonlyArray<TestModule>): void {
+    const long = modules
+      .map((module) => [nameOf(module), Math.round(module.diagnostic().duration / 1000)] as const)
+      .filter(([, seconds]) => seconds >= 3)
+      .toSorted(([, a], [, b]) => b - a)
+    fs.writeFileSync(file, `${JSON.stringify(Object.fromEntries(long), undefined, 2)}\n`)
   }
 }

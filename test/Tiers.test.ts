@@ -1,0 +1,40 @@
+/** No test is left out: each file is in one tier, and the gate runs each tier. */
+import { describe, expect, it } from "@effect/vitest"
+import { execFile } from "node:child_process"
+import fs from "node:fs"
+import path from "node:path"
+import process from "node:process"
+import { fileURLToPath } from "node:url"
+import { promisify } from "node:util"
+
+const root = fileURLToPath(new URL("..", import.meta.url))
+const read = (name: string) => fs.readFileSync(path.join(root, name), "utf8")
+const { scripts }: { readonly scripts: { readonly [name: string]: string } } = JSON.parse(read("package.json"))
+
+const tiers = ["test", "test:slow", "test:live"]
+const projectsOf = (tier: string) => [...scripts[tier]!.matchAll(/--project (\w+)/g)].map(([, project]) => project)
+
+/** Files that are named like tests, and files in `test` that declare a suite when they are loaded. */
+const testFiles = ["test", "src", "benchmarks", "examples"]
+  .flatMap((top) =>
+    fs.readdirSync(path.join(root, top), { recursive: true, encoding: "utf8" }).map((name) => path.join(top, name))
+  )
+  .filter((name) =>
+    /\.(test|spec)\.[cm]?[jt]sx?$/.test(name) || (/^test.*\.ts$/.test(name) && /^(describe|it)[.(]/m.test(read(name)))
+  )
+
+describe("the tiers", () => {
+  it("have each test file exactly once", async () => {
+    const list = ["node_modules/vitest/vitest.mjs", "list", "--filesOnly", "--json"]
+    const { stdout } = await promisify(execFile)(process.execPath, list, { cwd: root })
+    const listed: ReadonlyArray<{ readonly file: string; readonly projectName: string }> = JSON.parse(stdout)
+    const run = tiers.flatMap(projectsOf).flatMap((project) =>
+      listed.filter(({ projectName }) => projectName === project).map(({ file }) => path.relative(root, file))
+    )
+    expect(run.toSorted()).toEqual(testFiles.toSorted())
+  })
+
+  it.each(tiers)("the gate runs %s", (tier) => {
+    expect(read(".ci/run")).toMatch(new RegExp(`^stage "[^"]+" suite ${tier}$`, "m"))
+  })
+})

@@ -1,0 +1,16 @@
+/** How much the tests try. `SYNOD_SCALE=10` runs ten times as many seeds and generated cases, and the longest searches. */
+import process from "node:process"
+
+const given = process.env["SYNOD_SCALE"] ?? "1"
+if (!/^[1-9]\d*$/.test(given)) throw new RangeError(`SYNOD_SCALE must be a positive integer, got "${given}"`)
+
+const scale = Number(given)
+
+/** Whether to run the searches that are too long for every change. */
+export const isSoak: boolean = scale > 1
+
+/** Returns the number of seeds, rounds or generated cases for this run. `count` is the number in an ordinary run. */
+export const scaled = (count: number): number => count * scale
+
+/** Returns the seeds from 1 to `scaled(count)`. */
+export const seedsTo = (count: number): ReadonlyArray<number> => Array.from({ length: scaled(count) }, (_, i) => i + 1)
