@@ -47,8 +47,8 @@ export default defineConfig({
     sequence: { sequencer: LongestFirst },
     // With isolation, each file would load Effect anew. Live tests also wait, so more of them run together.
     poolOptions: {
-      threads: { maxThreads: processors, isolate: false },
-      forks: { minForks: 1, maxForks: processors + 1, isolate: false, execArgv: flags }
+      threads: { minThreads: processors, maxThreads: processors, isolate: false },
+      forks: { minForks: processors + 1, maxForks: processors + 1, isolate: false, execArgv: flags }
     },
     projects: [
       {

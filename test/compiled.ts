@@ -14,27 +14,36 @@ const folder = fileURLToPath(new URL("../build/src/", import.meta.url))
 
 export const compiledFiles = /\/build\/src\//
 
-/** Writes only what has changed, because another run of tests may be reading the folder. */
+const tsconfig = fileURLToPath(new URL("../tsconfig.base.json", import.meta.url))
+
+const namesIn = (top: string) => fs.readdirSync(top, { recursive: true, encoding: "utf8" })
+
+/** Unlike the time of modification, this time also moves when a file is renamed or restored. */
+const changedAt = (file: string): number => fs.statSync(file, { throwIfNoEntry: false })?.ctimeMs ?? 0
+
+/** Compiles only what has changed. That saves seconds, and another run of tests may be reading the folder. */
 const compile = (): void => {
-  const { outputFiles } = buildSync({
-    entryPoints: [`${src}**/*.ts`],
-    outbase: src,
-    outdir: folder,
-    write: false,
-    format: "esm",
-    sourcemap: true,
-    sourcesContent: false,
-    tsconfig: fileURLToPath(new URL("../tsconfig.base.json", import.meta.url)),
-    target: "es2022"
-  })
-  for (const { path: file, text } of outputFiles) {
-    if (fs.existsSync(file) && fs.readFileSync(file, "utf8") === text) continue
-    fs.mkdirSync(path.dirname(file), { recursive: true })
-    fs.writeFileSync(file, text)
+  fs.mkdirSync(folder, { recursive: true })
+  const settings = changedAt(tsconfig)
+  const modules = new Set(namesIn(src).filter((name) => name.endsWith(".ts")).map((name) => name.slice(0, -3)))
+  const stale = [...modules].filter((name) =>
+    changedAt(`${folder}${name}.js`) <= Math.max(settings, changedAt(`${src}${name}.ts`))
+  )
+  if (stale.length > 0) {
+    buildSync({
+      entryPoints: stale.map((name) => `${src}${name}.ts`),
+      outbase: src,
+      outdir: folder,
+      format: "esm",
+      sourcemap: true,
+      sourcesContent: false,
+      tsconfig,
+      target: "es2022"
+    })
   }
-  const current = new Set(outputFiles.map(({ path: file }) => file))
-  for (const name of fs.readdirSync(folder, { recursive: true, encoding: "utf8" })) {
-    if (/\.js(\.map)?$/.test(name) && !current.has(folder + name)) fs.rmSync(folder + name)
+  for (const name of namesIn(folder)) {
+    const module = /^(.*)\.js(\.map)?$/.exec(name)?.[1]
+    if (module !== undefined && !modules.has(module)) fs.rmSync(folder + name)
   }
 }
 

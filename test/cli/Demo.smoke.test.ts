@@ -1,13 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { readFileSync, rmSync } from "node:fs"
 import { dirname } from "node:path"
-import { buildFirst, refusal, synod } from "./support.js"
-
-buildFirst()
+import { call, refusal } from "./support.js"
 
 describe.sequential("synod demo", () => {
   it("crashes a leader and isolates a node under load, and the history is linearizable", async () => {
-    const { status, stderr, stdout } = await synod(["demo", "--json"])
+    const { status, stderr, stdout } = await call(["demo", "--json"])
     assert.strictEqual(status, 0, stderr)
     const report = JSON.parse(stdout)
     try {
@@ -23,7 +21,7 @@ describe.sequential("synod demo", () => {
       assert.isAbove(report.elapsedMillis, 0)
       const lines = readFileSync(report.history, "utf8").trimEnd().split("\n")
       assert.strictEqual(lines.filter((line) => line.includes("\"invoke\"")).length, report.operations)
-      const judged = await synod(["check-history", report.history, "--format", "synod", "--model", "kv", "--json"])
+      const judged = await call(["check-history", report.history, "--format", "synod", "--model", "kv", "--json"])
       assert.strictEqual(judged.status, 0)
       assert.deepInclude(JSON.parse(judged.stdout), { verdict: "consistent", operations: report.operations })
     } finally {
@@ -32,6 +30,6 @@ describe.sequential("synod demo", () => {
   })
 
   it("reports in one line that it cannot write the history", async () => {
-    assert.match(refusal(await synod(["demo", "--json", "--history", "/nowhere/at/all.jsonl"])), /^synod: --history: /)
+    assert.match(refusal(await call(["demo", "--json", "--history", "/nowhere/at/all.jsonl"])), /^synod: --history: /)
   })
 })

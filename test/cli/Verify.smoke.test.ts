@@ -1,11 +1,9 @@
 import { assert, describe, it } from "@effect/vitest"
-import { buildFirst, call, refusal, synod } from "./support.js"
-
-buildFirst()
+import { call, refusal } from "./support.js"
 
 describe.sequential("synod verify", () => {
   it("shows every cell, and ends with status 0 if each is as documented", async () => {
-    const { status, stdout } = await synod(["verify", "flood-set", "--json"])
+    const { status, stdout } = await call(["verify", "flood-set", "--json"])
     assert.strictEqual(status, 0)
     const { asDocumented, protocol, results } = JSON.parse(stdout)
     assert.strictEqual(protocol, "flood-set")

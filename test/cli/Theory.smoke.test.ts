@@ -2,9 +2,7 @@ import { afterAll, assert, describe, it } from "@effect/vitest"
 import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { buildFirst, call, refusal, synod } from "./support.js"
-
-buildFirst()
+import { call, refusal } from "./support.js"
 
 const folder = mkdtempSync(join(tmpdir(), "synod-cli-"))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
@@ -29,7 +27,7 @@ describe.sequential("synod theory", () => {
 
   it("refuses an unknown number", async () => {
     assert.strictEqual(
-      refusal(await synod(["theory", "9.9.9"])),
+      refusal(await call(["theory", "9.9.9"])),
       "synod: no statement \"9.9.9\"; synod theory lists them"
     )
   })
