@@ -11,13 +11,18 @@ export const turn: Effect.Effect<void> = Effect.async((resume) => {
 })
 
 /** Lets everything that is ready run to its end: some turns of the event loop, no time. */
-export const settle: Effect.Effect<void> = Effect.repeatN(turn, 7)
+export const settle: Effect.Effect<void> = Effect.async((resume) => {
+  const next = (left: number) => left === 0 ? resume(Effect.void) : void setImmediate(next, left - 1)
+  next(8)
+})
 
 /**
- * Before each step the clock of Effect lets three timers of a real millisecond pass: four fifths of what a test took
- * that moves it often.
+ * Before it wakes a fiber, the clock of Effect forks a watchdog, compares snapshots of the supervised fibers, and lets
+ * three timers of a real millisecond pass. That was most of the time of a test that moves the clock often.
  */
-const quick = TestClock.testClockWith((clock) => Effect.sync(() => Object.assign(clock, { yieldTimer: settle })))
+const quick = TestClock.testClockWith((clock) =>
+  Effect.sync(() => Object.assign(clock, { awaitSuspended: () => settle }))
+)
 
 /** Moves the time. */
 export const adjust: typeof TestClock.adjust = (duration) => Effect.zipRight(quick, TestClock.adjust(duration))
