@@ -1,7 +1,7 @@
 /**
  * The names that `synod` also exports from "synod/lab" and "synod/catalogue". Import them from there.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 
 /**

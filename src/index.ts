@@ -63,7 +63,7 @@ export * as FaultInjection from "./network/FaultInjection.js"
 export * as Grudge from "./network/Grudge.js"
 /** @since 0.1.0 */
 export * as Network from "./network/Network.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export * as SchemaChange from "./network/SchemaChange.js"
 /** @since 0.1.0 */
 export * as ProtocolNode from "./node/ProtocolNode.js"
@@ -111,7 +111,7 @@ export * as QuorumRegister from "./protocols/register/QuorumRegister.js"
 export * as ReliableLinkProtocol from "./protocols/reliable-link/index.js"
 /** @since 0.1.0 */
 export * as Replication from "./protocols/replication/index.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export * as SharedLogProtocol from "./protocols/shared-log/index.js"
 /** @since 0.1.0 */
 export * as SnapshotProtocol from "./protocols/snapshot/Snapshot.js"
@@ -137,11 +137,11 @@ export * as KeyValue from "./services/KeyValue.js"
 export * as LeaderElection from "./services/LeaderElection.js"
 /** @since 0.1.0 */
 export * as LockError from "./services/LockError.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export * as LogConsensus from "./services/LogConsensus.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export * as MachineChange from "./services/MachineChange.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export * as MemoryLog from "./services/MemoryLog.js"
 /** @since 0.1.0 */
 export * as MultiPaxos from "./services/MultiPaxos.js"
@@ -151,13 +151,13 @@ export * as MutualExclusion from "./services/MutualExclusion.js"
 export * as Pbft from "./services/Pbft.js"
 /** @since 0.1.0 */
 export * as Raft from "./services/Raft.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export * as ReplicaMetrics from "./services/ReplicaMetrics.js"
 /** @since 0.1.0 */
 export * as ReplicatedStateMachine from "./services/ReplicatedStateMachine.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export * as SharedLog from "./services/SharedLog.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export * as SharedLogError from "./services/SharedLogError.js"
 /** @since 0.1.0 */
 export * as TransactionalStore from "./services/TransactionalStore.js"

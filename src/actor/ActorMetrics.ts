@@ -77,7 +77,7 @@ export const layer = (interval: Duration.DurationInput = "10 seconds"): Layer.La
  * ActorMetrics.layerConfig(Config.duration("METRICS_INTERVAL"))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (

@@ -301,7 +301,7 @@ export const layerLocal = (options: LocalOptions = {}): Layer.Layer<ActorSystem>
  * ActorSystem.layerLocalConfig({ tracing: Config.boolean("TRACING"), shutdown: Config.duration("SHUTDOWN") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerLocalConfig = (
@@ -384,7 +384,7 @@ export const layer = (options: NetworkOptions): Layer.Layer<ActorSystem, Network
  * ActorSystem.layerConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (

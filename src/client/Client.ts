@@ -21,7 +21,7 @@
  * program.pipe(Effect.provide(Layer.provide(client, FetchHttpClient.layer)))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type * as HttpClient from "@effect/platform/HttpClient"
 import * as Config from "effect/Config"
@@ -45,19 +45,19 @@ import * as store from "./internal/store.js"
 
 export type {
   /**
-   * @since 0.1.0
+   * @since 0.2.0
    * @category models
    */
   CampaignOptions,
   /**
-   * @since 0.1.0
+   * @since 0.2.0
    * @category models
    */
   Elections,
   /**
    * The leader of an election, as others see it. `token` is its fencing token.
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category models
    */
   Leader
@@ -67,17 +67,17 @@ export type {
   /**
    * A lock that is held until its Scope closes.
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category models
    */
   Lock,
   /**
-   * @since 0.1.0
+   * @since 0.2.0
    * @category models
    */
   LockOptions,
   /**
-   * @since 0.1.0
+   * @since 0.2.0
    * @category models
    */
   Locks
@@ -85,41 +85,41 @@ export type {
 
 export type {
   /**
-   * @since 0.1.0
+   * @since 0.2.0
    * @category models
    */
   Comparison,
   /**
    * A value as bytes.
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category models
    */
   Content,
   /**
-   * @since 0.1.0
+   * @since 0.2.0
    * @category models
    */
   Entry,
   /**
-   * @since 0.1.0
+   * @since 0.2.0
    * @category models
    */
   Leases,
   /**
-   * @since 0.1.0
+   * @since 0.2.0
    * @category models
    */
   ListOptions,
   /**
-   * @since 0.1.0
+   * @since 0.2.0
    * @category models
    */
   ReadOptions,
   /**
    * The operations on keys.
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category models
    */
   Store
@@ -127,7 +127,7 @@ export type {
 
 export type {
   /**
-   * @since 0.1.0
+   * @since 0.2.0
    * @category models
    */
   WatchOptions
@@ -136,7 +136,7 @@ export type {
 /**
  * The options of a client.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Options {
@@ -151,7 +151,7 @@ export interface Options {
 /**
  * The operations of a client.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface ClientService extends Store {
@@ -162,7 +162,7 @@ export interface ClientService extends Store {
 /**
  * The tag of the client.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category tags
  */
 export class Client extends Context.Tag("synod/Client")<Client, ClientService>() {}
@@ -182,7 +182,7 @@ export class Client extends Context.Tag("synod/Client")<Client, ClientService>()
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const make = (
@@ -215,7 +215,7 @@ export const make = (
  * const client = Layer.provide(Client.layer({ endpoints: ["http://127.0.0.1:8101"] }), FetchHttpClient.layer)
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layer = (options: Options): Layer.Layer<Client, InvalidEndpoint, HttpClient.HttpClient> =>
@@ -235,7 +235,7 @@ export const layer = (options: Options): Layer.Layer<Client, InvalidEndpoint, Ht
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (
@@ -254,7 +254,7 @@ export const layerConfig = (
  * const colour = Client.get("colour", { level: "stale" }) // from the copy of one member, which may be older
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const get = Effect.serviceFunctionEffect(Client, (client) => client.get)
@@ -269,7 +269,7 @@ export const get = Effect.serviceFunctionEffect(Client, (client) => client.get)
  * const program = Client.put("colour", "blue")
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const put = Effect.serviceFunctionEffect(Client, (client) => client.put)
@@ -288,7 +288,7 @@ export const put = Effect.serviceFunctionEffect(Client, (client) => client.put)
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const compareAndSet = Effect.serviceFunctionEffect(Client, (client) => client.compareAndSet)
@@ -309,7 +309,7 @@ export const compareAndSet = Effect.serviceFunctionEffect(Client, (client) => cl
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const transact = Effect.serviceFunctionEffect(Client, (client) => client.transact)
@@ -332,7 +332,7 @@ export const transact = Effect.serviceFunctionEffect(Client, (client) => client.
  *   }))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const list = Effect.serviceFunctionEffect(Client, (client) => client.list)
@@ -350,7 +350,7 @@ export {
    * const program = Client.delete("stock/apples")
    * ```
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category operations
    */
   remove as delete
@@ -370,7 +370,7 @@ export {
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const watch = (...options: Parameters<Store["watch"]>) =>
@@ -390,7 +390,7 @@ export const watch = (...options: Parameters<Store["watch"]>) =>
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const withLock = <A, E, R>(

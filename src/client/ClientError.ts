@@ -1,7 +1,7 @@
 /**
  * The errors of a client. Except for `LockLost` and `InvalidEndpoint` they are those of the HTTP API.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Data from "effect/Data"
 import type { BadRequest, Forbidden, MaybeExecuted, NotExecuted, TooLarge, Unauthorized } from "../contract/terms.js"
@@ -9,7 +9,7 @@ import type { BadRequest, Forbidden, MaybeExecuted, NotExecuted, TooLarge, Unaut
 /**
  * Why a read fails.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export type ReadError = BadRequest | Forbidden | NotExecuted | Unauthorized
@@ -17,7 +17,7 @@ export type ReadError = BadRequest | Forbidden | NotExecuted | Unauthorized
 /**
  * Why a write fails. Only `OutcomeUnknown` leaves open whether it was executed.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export type WriteError = ReadError | MaybeExecuted | TooLarge
@@ -26,14 +26,14 @@ export {
   /**
    * The request is invalid, and `message` names the reason. Nothing was executed.
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category errors
    */
   BadRequest,
   /**
    * The token does not permit the request. Nothing was executed.
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category errors
    */
   Forbidden,
@@ -41,28 +41,28 @@ export {
    * The outcome is unknown: the operation may have been executed, or may still be. Read the key before you repeat a
    * write.
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category errors
    */
   MaybeExecuted as OutcomeUnknown,
   /**
    * No member could execute the operation in time. Nothing was executed, and nothing will be.
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category errors
    */
   NotExecuted as Unavailable,
   /**
    * The value is too large. Nothing was executed.
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category errors
    */
   TooLarge,
   /**
    * The client has no valid token. Nothing was executed.
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category errors
    */
   Unauthorized
@@ -72,14 +72,14 @@ export {
   /**
    * No member keeps the revision any more: list the keys again, and watch from the revision after the listing.
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category errors
    */
   Compacted,
   /**
    * The lease has ended, or never existed. Nothing was executed.
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category errors
    */
   LeaseNotFound
@@ -89,7 +89,7 @@ export {
   /**
    * The lock was not free in time. The client has left the queue.
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category errors
    */
   LockTimeout
@@ -99,7 +99,7 @@ export {
  * The lease of a lock could not be renewed in time, so another client may hold the lock. The protected resource must
  * refuse the `token` once it has seen a larger one.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export class LockLost extends Data.TaggedError("LockLost")<{ readonly key: string; readonly token: number }> {
@@ -111,7 +111,7 @@ export class LockLost extends Data.TaggedError("LockLost")<{ readonly key: strin
 /**
  * The address of a member is invalid.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export class InvalidEndpoint extends Data.TaggedError("InvalidEndpoint")<{ readonly endpoint: string }> {

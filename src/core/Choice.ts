@@ -96,7 +96,7 @@ export const random = (seed: number, weights: Weights = {}): Choice => new Rando
  * Returns the line to print for a seed that was drawn because the caller gave no choice. It tells how to repeat the
  * run.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const seedLine = (what: string, seed: number): string =>

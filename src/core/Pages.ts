@@ -5,14 +5,14 @@
  * This file holds only what the writers and readers of pages share. A store of pages implements `PageReader` and
  * `PageWriter`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 
 /**
  * The name of a page: 32 hexadecimal digits in lower case, the first 16 bytes of the SHA-256 of its content. The
  * content is the names of the children and the bytes.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type PageName = string
@@ -21,7 +21,7 @@ export type PageName = string
  * An immutable piece of a value. A page can have any size, because an entry of a map is never divided. Most pages have
  * between 2 and 64 KiB.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Page {
@@ -38,7 +38,7 @@ export interface Page {
  * Values that were read from pages can refer to pages that they have not read yet. A store keeps these pages as long as
  * such a value is in use.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface PageReader {
@@ -49,7 +49,7 @@ export interface PageReader {
  * Adds pages to a store. The children of a page are written before the page. Therefore a store that has a page has all
  * pages below it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface PageWriter {
@@ -66,7 +66,7 @@ export interface PageWriter {
  * Thrown by `PageReader.read` for a page that is missing or damaged. The value that needs the page is incomplete, so
  * the node that holds it has to stop.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export class PageLost extends Error {

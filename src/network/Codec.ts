@@ -83,7 +83,7 @@ export const bytes: Codec<Uint8Array> = {
  * }) {}
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category combinators
  */
 export const persistentMap = <V>(
@@ -115,7 +115,7 @@ export const persistentMap = <V>(
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category combinators
  */
 export const combine = <A, const Parts extends ReadonlyArray<unknown>>(

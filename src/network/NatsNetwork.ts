@@ -11,7 +11,7 @@
  * cluster proves which nodes are its members, but it does not encrypt: use TLS, and accounts or permissions to keep
  * other users of the server from these subjects.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type * as Config from "effect/Config"
 import type { ConfigError } from "effect/ConfigError"
@@ -22,13 +22,13 @@ import * as Network from "./Network.js"
 
 export {
   /**
-   * @since 0.1.0
+   * @since 0.2.0
    * @category errors
    */
   BrokerError
 } from "./NetworkError.js"
 
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export type { NatsLogin, NatsOptions } from "./internal/types.js"
 
 /**
@@ -50,7 +50,7 @@ export type { NatsLogin, NatsOptions } from "./internal/types.js"
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layer: (options: NatsOptions) => Layer.Layer<Network.Network, Network.BrokerError> = Network.layerNats
@@ -72,7 +72,7 @@ export const layer: (options: NatsOptions) => Layer.Layer<Network.Network, Netwo
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (

@@ -112,14 +112,14 @@ export const layerTcp = (options: TcpOptions): Layer.Layer<Network, NetworkListe
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerTcpConfig = (
   options: Config.Config.Wrap<TcpOptions>
 ): Layer.Layer<Network, ConfigError | NetworkListenError> => configured(options, layerTcp)
 
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export type { BrokerOptions } from "./internal/types.js"
 
 /**
@@ -133,7 +133,7 @@ export type { BrokerOptions } from "./internal/types.js"
  * Network.layerNats({ servers: "nats://10.0.0.1", cluster: "shop", secret: "change me", node: "a", peers: ["a", "b"] })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerNats = (options: NatsOptions): Layer.Layer<Network, BrokerError> =>

@@ -50,7 +50,7 @@ export class NetworkListenError extends Data.TaggedError("NetworkListenError")<{
  * - `forbidden`: the user lacks a permission;
  * - `payload`: the server accepts only messages that are too small for the handshake.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export class BrokerError extends Data.TaggedError("BrokerError")<{

@@ -2,7 +2,7 @@
  * Values in pages (core/Pages): a large value becomes a root page and the pages below it. Its next version shares the
  * pages of everything that has not changed.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import { readName, readPage, writeName } from "../codec/pages/content.js"
 import type { Codec, Paged } from "../codec/types.js"
@@ -39,7 +39,7 @@ const pieceBytes = 65_536
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category encoding
  */
 export function* toPages<A>(codec: Codec<A>, value: A, pages: PageWriter): Generator<void, PageName> {
@@ -63,7 +63,7 @@ export function* toPages<A>(codec: Codec<A>, value: A, pages: PageWriter): Gener
  * const applesIn = (root: PageName, pages: PageReader) => fromPages(stock, root, pages).get("apples")
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category decoding
  */
 export const fromPages = <A>(codec: Codec<A>, root: PageName, pages: PageReader): A =>
@@ -95,7 +95,7 @@ export const fromPages = <A>(codec: Codec<A>, root: PageName, pages: PageReader)
  * }
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category combinators
  */
 export const pagedBy = <A>(codec: Codec<A>): Paged<A> => codec.paged ?? whole(codec)

@@ -12,7 +12,7 @@
  * database can listen to them, so the messages are not secret there. The secret of the cluster proves which nodes are
  * its members. A proxy that pools transactions, such as PgBouncer, does not forward notifications.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { PgClient } from "@effect/sql-pg/PgClient"
 import { PgClient as PgClientTag } from "@effect/sql-pg/PgClient"
@@ -27,7 +27,7 @@ import { type BrokerError, type BrokerOptions, Network } from "./Network.js"
 
 export {
   /**
-   * @since 0.1.0
+   * @since 0.2.0
    * @category errors
    */
   BrokerError
@@ -49,7 +49,7 @@ export {
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layer = (options: BrokerOptions): Layer.Layer<Network, BrokerError, PgClient> => {
@@ -74,7 +74,7 @@ export const layer = (options: BrokerOptions): Layer.Layer<Network, BrokerError,
  * }).pipe(Layer.provide(PgClient.layerConfig({ url: Config.redacted("DATABASE_URL") })))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (

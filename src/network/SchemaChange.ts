@@ -14,7 +14,7 @@
  * const change = SchemaChange.check(before, after) // { _tag: "Safe", ... }
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Data from "effect/Data"
 import * as Either from "effect/Either"
@@ -34,7 +34,7 @@ import { fromSchema } from "./Codec.js"
  * Describes what the bytes of a codec mean. It is plain JSON, so store it with `JSON.stringify`. Two descriptions with
  * the same fingerprint read all bytes in the same way.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Description extends description.Description {}
@@ -43,12 +43,12 @@ export interface Description extends description.Description {}
  * A Schema or a codec. The codec must come from `Codec.fromSchema`, have a `format`, or be a combinator of `Codec` with
  * such a part.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Shape<A, I> = Schema.Schema<A, I> | Codec<A>
 
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export type { Difference } from "../codec/translation/differences.js"
 
 /**
@@ -58,7 +58,7 @@ export type { Difference } from "../codec/translation/differences.js"
  *   values or have their default. `skipped` are removed fields. `widened` are types that accept more than before.
  * - `Unsafe`: some old values would be refused.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Verdict =
@@ -78,7 +78,7 @@ export type Verdict =
 /**
  * No old value can be read with the new Schema and keep its meaning.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export class IncompatibleSchema extends Data.TaggedError("IncompatibleSchema")<{
@@ -92,7 +92,7 @@ export class IncompatibleSchema extends Data.TaggedError("IncompatibleSchema")<{
 /**
  * A stored description is invalid, or a codec has no description.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export class InvalidDescription extends Data.TaggedError("InvalidDescription")<{ readonly reason: string }> {
@@ -114,7 +114,7 @@ export class InvalidDescription extends Data.TaggedError("InvalidDescription")<{
  * const stored = JSON.stringify(SchemaChange.describe(order)) // for `check` and `decoder`
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const describe = <A, I>(shape: Shape<A, I>): Description => description.describeSide(derive(shape))
@@ -122,7 +122,7 @@ export const describe = <A, I>(shape: Shape<A, I>): Description => description.d
 /**
  * Whether a codec has a description: it or one of its parts was derived from a Schema, or has a `format`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category guards
  */
 export const isDescribed = <A>(codec: Codec<A>): boolean => composition.isDescribed(codec)
@@ -140,7 +140,7 @@ export const isDescribed = <A>(codec: Codec<A>): boolean => composition.isDescri
  * if (verdict._tag === "Unsafe") console.log(verdict.differences.map(({ message }) => message))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category checks
  */
 export const check = <A, I, B, J>(
@@ -164,7 +164,7 @@ export const check = <A, I, B, J>(
  * How a value is read that contains more than the new Schema, such as a removed field. By default this part is skipped.
  * With `lossless`, the value is refused with a `CodecError`, unless the part is `undefined` or has its default.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface ReadOptions {
@@ -192,7 +192,7 @@ export interface ReadOptions {
  * decode(new Codec.Reader(stored)) // { amount: 3 }
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category decoding
  */
 export const decoder = <A, I>(
@@ -210,7 +210,7 @@ export const decoder = <A, I>(
 /**
  * Reads a value in one layout, and writes it in another.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Translate = (input: Reader, output: Writer) => void
@@ -237,7 +237,7 @@ export type Translate = (input: Reader, output: Writer) => void
  * }
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category decoding
  */
 export const translator = <A, I, B, J>(
@@ -263,7 +263,7 @@ export const translator = <A, I, B, J>(
  * lossOf?.(new Codec.Reader(bytes)) // the difference at "note"
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category checks
  */
 export const loss = <A, I, B, J>(

@@ -1,7 +1,7 @@
 /**
  * The options and limits of a node on TCP, for `Network.layerTcp`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type * as Schedule from "effect/Schedule"
 import type * as Stream from "effect/Stream"

@@ -40,7 +40,7 @@ export class RecoveryFailed extends Data.TaggedError("RecoveryFailed")<{
  * The node has reached something in its log that it cannot execute as the other nodes do. It stops, and is not
  * restarted, because this would happen again.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export class NodeHalted extends Data.TaggedError("NodeHalted")<{ readonly detail: string }> {

@@ -24,7 +24,7 @@
  * program.pipe(Effect.provide(store))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -37,7 +37,7 @@ import { Consensus } from "./ReplicatedStateMachine.js"
 /**
  * The store over an algorithm, such as `Raft.layer`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layer: Layer.Layer<KeyValue, StartError, Consensus> = Layer.scoped(

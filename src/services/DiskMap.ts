@@ -10,7 +10,7 @@
  *
  * Limits: an encoded key has at most 1,900 bytes. `set` refuses a longer one with a `RangeError`, and reads do not find it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Effect from "effect/Effect"
 import type { Engine } from "./DiskState.js"
@@ -40,7 +40,7 @@ export type { DiskMap, DiskMapVersion, Range, ReadonlyDiskMap } from "./internal
  * }) {}
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const engine: Engine<DiskMap> = {

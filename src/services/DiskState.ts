@@ -34,7 +34,7 @@
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -50,7 +50,7 @@ export type { Definition, Engine, OpenState } from "./internal/replica/disk/engi
 /**
  * The class that `Tag` returns: a `Context.Tag` with its layer.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface TagClass<Self, Name extends string, T, C, R> extends Context.TagClass<Self, Name, Replica<T, C, R>> {
@@ -80,7 +80,7 @@ export interface TagClass<Self, Name extends string, T, C, R> extends Context.Ta
  * }) {}
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const Tag =
@@ -116,7 +116,7 @@ export const Tag =
  *     }))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const replicate = <T, C, const R, CI, RI, C0 = never, R0 = never, CI0 = never, RI0 = never>(

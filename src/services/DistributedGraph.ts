@@ -85,7 +85,7 @@ export const layer = (options: Options): Layer.Layer<DistributedGraph, StartErro
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (
@@ -130,7 +130,7 @@ export {
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const breadthFirstSearch = Effect.serviceFunctionEffect(DistributedGraph, (graph) => graph.breadthFirstSearch)
@@ -145,7 +145,7 @@ export const breadthFirstSearch = Effect.serviceFunctionEffect(DistributedGraph,
  * const lengths = DistributedGraph.shortestPaths(0) // `Infinity` for a vertex that cannot be reached
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const shortestPaths = Effect.serviceFunctionEffect(DistributedGraph, (graph) => graph.shortestPaths)
@@ -160,7 +160,7 @@ export const shortestPaths = Effect.serviceFunctionEffect(DistributedGraph, (gra
  * const components = DistributedGraph.components()
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const components = Effect.serviceFunctionEffect(DistributedGraph, (graph) => graph.components)
@@ -175,7 +175,7 @@ export const components = Effect.serviceFunctionEffect(DistributedGraph, (graph)
  * const ranks = DistributedGraph.pageRank({ rounds: 20, damping: 0.9 }) // by default 10 rounds and 0.85
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const pageRank = Effect.serviceFunctionEffect(DistributedGraph, (graph) => graph.pageRank)
@@ -190,7 +190,7 @@ export const pageRank = Effect.serviceFunctionEffect(DistributedGraph, (graph) =
  * const communities = DistributedGraph.communities({ rounds: 20 }) // by default 10 rounds
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const communities = Effect.serviceFunctionEffect(DistributedGraph, (graph) => graph.communities)
@@ -205,7 +205,7 @@ export const communities = Effect.serviceFunctionEffect(DistributedGraph, (graph
  * const coefficients = DistributedGraph.clustering({ onRound: ({ round }) => console.log(`round ${round}`) })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const clustering = Effect.serviceFunctionEffect(DistributedGraph, (graph) => graph.clustering)
@@ -220,7 +220,7 @@ export const clustering = Effect.serviceFunctionEffect(DistributedGraph, (graph)
  * const values = DistributedGraph.run("degrees", { least: 2 }) // a program of your own, with its parameters
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const run = Effect.serviceFunctionEffect(DistributedGraph, (graph) => graph.run)

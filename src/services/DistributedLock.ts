@@ -131,7 +131,7 @@ export class DistributedLock extends Context.Tag("synod/DistributedLock")<Distri
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layer = DistributedLock.layer
@@ -147,7 +147,7 @@ export const layer = DistributedLock.layer
  * DistributedLock.layerConfig({ lease: Config.duration("LEASE") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (
@@ -166,7 +166,7 @@ export const layerConfig = (
  * Effect.runPromise(Effect.provide(program, DistributedLock.layerMemory))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerMemory = DistributedLock.layerMemory
@@ -182,7 +182,7 @@ export const layerMemory = DistributedLock.layerMemory
  * const program = DistributedLock.withLock("invoices")((grant) => Effect.log(`holding it with token ${grant.token}`))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const withLock = (name: string, options?: LockOptions) =>
@@ -205,7 +205,7 @@ export const withLock = (name: string, options?: LockOptions) =>
  * }))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const acquire = Effect.serviceFunctionEffect(DistributedLock, (locks) => locks.acquire)
@@ -221,7 +221,7 @@ export const acquire = Effect.serviceFunctionEffect(DistributedLock, (locks) => 
  * const program = Effect.scoped(Effect.map(DistributedLock.tryAcquire("invoices"), Option.isSome)) // false if it is held
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const tryAcquire = Effect.serviceFunctionEffect(DistributedLock, (locks) => locks.tryAcquire)

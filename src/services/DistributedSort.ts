@@ -208,7 +208,7 @@ export class DistributedSort extends Context.Tag("synod/DistributedSort")<Distri
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layer = DistributedSort.layer
@@ -228,7 +228,7 @@ export const layer = DistributedSort.layer
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (
@@ -248,7 +248,7 @@ export const layerConfig = (
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const run = Effect.serviceFunctionEffect(DistributedSort, (sort) => sort.run)
@@ -268,7 +268,7 @@ export const run = Effect.serviceFunctionEffect(DistributedSort, (sort) => sort.
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const stream = <E, R>(

@@ -90,7 +90,7 @@ export const layerTimeout = (options: TimeoutOptions): Layer.Layer<FailureDetect
  * FailureDetector.layerTimeoutConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerTimeoutConfig = (
@@ -132,7 +132,7 @@ export const layerAdaptive = (
  * FailureDetector.layerAdaptiveConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerAdaptiveConfig = (
@@ -178,7 +178,7 @@ export const layerPhiAccrual = (
  * FailureDetector.layerPhiAccrualConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerPhiAccrualConfig = (
@@ -216,7 +216,7 @@ export const layerSwim = (options: Options): Layer.Layer<FailureDetector, StartE
  * FailureDetector.layerSwimConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerSwimConfig = (
@@ -234,7 +234,7 @@ export const layerSwimConfig = (
  * const isAlone = Effect.map(FailureDetector.view, ({ nodes, suspected }) => suspected.size === nodes.length - 1)
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const view = Effect.flatMap(FailureDetector, (detector) => detector.view)
@@ -250,7 +250,7 @@ export const view = Effect.flatMap(FailureDetector, (detector) => detector.view)
  * const areAllUp = Effect.map(FailureDetector.suspected, (nodes) => nodes.size === 0)
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const suspected = Effect.flatMap(FailureDetector, (detector) => detector.suspected)
@@ -266,7 +266,7 @@ export const suspected = Effect.flatMap(FailureDetector, (detector) => detector.
  * const log = Stream.runForEach(FailureDetector.views, ({ suspected }) => Console.log([...suspected]))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const views = Stream.unwrap(Effect.map(FailureDetector, (detector) => detector.views))
@@ -282,7 +282,7 @@ export const views = Stream.unwrap(Effect.map(FailureDetector, (detector) => det
  * const log = Stream.runForEach(FailureDetector.changes, ({ _tag, node }) => Console.log(`${_tag} ${node}`))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const changes = Stream.unwrap(Effect.map(FailureDetector, (detector) => detector.changes))
@@ -297,7 +297,7 @@ export const changes = Stream.unwrap(Effect.map(FailureDetector, (detector) => d
  * const opinion = FailureDetector.opinion(NodeId.make("b"))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const opinion = Effect.serviceFunctionEffect(FailureDetector, (detector) => detector.opinion)
@@ -312,7 +312,7 @@ export const opinion = Effect.serviceFunctionEffect(FailureDetector, (detector) 
  * const program = FailureDetector.watch(NodeId.make("d"))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const watch = Effect.serviceFunctionEffect(FailureDetector, (detector) => detector.watch)
@@ -327,7 +327,7 @@ export const watch = Effect.serviceFunctionEffect(FailureDetector, (detector) =>
  * const program = FailureDetector.forget(NodeId.make("d"))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const forget = Effect.serviceFunctionEffect(FailureDetector, (detector) => detector.forget)

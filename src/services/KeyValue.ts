@@ -47,21 +47,21 @@ import type {
   Unavailable
 } from "./ReplicatedStateMachine.js"
 import { Consensus, machine } from "./ReplicatedStateMachine.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export type { Change, WatchOptions } from "./internal/key-value/watch.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export type { Details, Entry } from "../protocols/key-value/Entries.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export type { Compare, Operation, Transacted, Transaction } from "../protocols/key-value/Transaction.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export type { Content } from "./internal/key-value/bytes.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export type { Leases } from "./internal/key-value/leases.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export type { Leased } from "../protocols/key-value/Leases.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export { LeaseNotFound } from "./internal/key-value/transactions.js"
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export type { ListOptions, Page } from "./internal/key-value/listing.js"
 
 /**
@@ -183,7 +183,7 @@ export class KeyValue extends Context.Tag("synod/KeyValue")<KeyValue, KeyValueSe
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layer = KeyValue.layer
@@ -200,7 +200,7 @@ export const layer = KeyValue.layer
  * KeyValue.get("colour", { level: "stale" }) // reads the copy of this node at once
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const get = Effect.serviceFunctionEffect(KeyValue, (store) => store.get)
@@ -222,7 +222,7 @@ export const get = Effect.serviceFunctionEffect(KeyValue, (store) => store.get)
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const put = Effect.serviceFunctionEffect(KeyValue, (store) => store.put)
@@ -237,7 +237,7 @@ export const put = Effect.serviceFunctionEffect(KeyValue, (store) => store.put)
  * const program = KeyValue.compareAndSet("colour", "blue", "red") // writes "red" only if the value is "blue"
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const compareAndSet = Effect.serviceFunctionEffect(KeyValue, (store) => store.compareAndSet)
@@ -259,7 +259,7 @@ export const compareAndSet = Effect.serviceFunctionEffect(KeyValue, (store) => s
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const list = Effect.serviceFunctionEffect(KeyValue, (store) => store.list)
@@ -279,7 +279,7 @@ export const list = Effect.serviceFunctionEffect(KeyValue, (store) => store.list
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const watch = (options?: WatchOptions): Stream.Stream<Change, Compacted, KeyValue> =>
@@ -305,7 +305,7 @@ export const watch = (options?: WatchOptions): Stream.Stream<Change, Compacted, 
  *   })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const entry = Effect.serviceFunctionEffect(KeyValue, (store) => store.entry)
@@ -331,7 +331,7 @@ export {
    * })
    * ```
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category operations
    */
   transactHere as transact
@@ -350,7 +350,7 @@ export {
    * const program = KeyValue.delete("colour")
    * ```
    *
-   * @since 0.1.0
+   * @since 0.2.0
    * @category operations
    */
   remove as delete
@@ -371,7 +371,7 @@ export {
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const make = (replica: KeyValueService["replica"]): KeyValueService => ({

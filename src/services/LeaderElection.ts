@@ -159,7 +159,7 @@ export const layerConsensus = <E, R>(
  * const cleaner = LeaderElection.whileLeading(clean)
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const whileLeading = <A, E, R>(

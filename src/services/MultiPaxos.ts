@@ -108,7 +108,7 @@ export const layer = (options: Options): Layer.Layer<Consensus, never, Network |
  * MultiPaxos.layerConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (

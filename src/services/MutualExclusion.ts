@@ -167,7 +167,7 @@ export class MutualExclusion extends Context.Tag("synod/MutualExclusion")<Mutual
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerLamport = MutualExclusion.layerLamport
@@ -183,7 +183,7 @@ export const layerLamport = MutualExclusion.layerLamport
  * MutualExclusion.layerLamportConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerLamportConfig = (options: Config.Config.Wrap<Options>): Configured =>
@@ -201,7 +201,7 @@ export const layerLamportConfig = (options: Config.Config.Wrap<Options>): Config
  * MutualExclusion.layerRicartAgrawala({ node: "rome", nodes: ["rome", "oslo"], resendInterval: "500 millis" })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerRicartAgrawala = MutualExclusion.layerRicartAgrawala
@@ -217,7 +217,7 @@ export const layerRicartAgrawala = MutualExclusion.layerRicartAgrawala
  * MutualExclusion.layerRicartAgrawalaConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerRicartAgrawalaConfig = (options: Config.Config.Wrap<Options>): Configured =>
@@ -235,7 +235,7 @@ export const layerRicartAgrawalaConfig = (options: Config.Config.Wrap<Options>):
  * MutualExclusion.layerMaekawa({ node: "a", nodes: ["a", "b", "c", "d", "e", "f", "g", "h", "i"] })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerMaekawa = MutualExclusion.layerMaekawa
@@ -251,7 +251,7 @@ export const layerMaekawa = MutualExclusion.layerMaekawa
  * MutualExclusion.layerMaekawaConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerMaekawaConfig = (options: Config.Config.Wrap<Options>): Configured =>
@@ -271,7 +271,7 @@ export const layerMaekawaConfig = (options: Config.Config.Wrap<Options>): Config
  * const scanner = MutualExclusion.layerSuzukiKasami({ node: "a", nodes, name: "scanner" })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerSuzukiKasami = MutualExclusion.layerSuzukiKasami
@@ -287,7 +287,7 @@ export const layerSuzukiKasami = MutualExclusion.layerSuzukiKasami
  * MutualExclusion.layerSuzukiKasamiConfig({ node: Config.string("NODE"), nodes: Config.array(Config.string(), "NODES") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerSuzukiKasamiConfig = (options: Config.Config.Wrap<Options>): Configured =>
@@ -309,7 +309,7 @@ export const layerSuzukiKasamiConfig = (options: Config.Config.Wrap<Options>): C
  * }))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const acquire = Effect.flatMap(MutualExclusion, (exclusion) => exclusion.acquire)
@@ -325,7 +325,7 @@ export const acquire = Effect.flatMap(MutualExclusion, (exclusion) => exclusion.
  * const program = MutualExclusion.withLock((token) => Effect.log(`only this node writes, with token ${token}`))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const withLock = <A, E, R>(

@@ -165,7 +165,7 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (

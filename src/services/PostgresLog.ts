@@ -27,7 +27,7 @@
  * program.pipe(Effect.provide(Layer.provide(KeyValue.KeyValue.layer, consensus)))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as PgClients from "@effect/sql-pg/PgClient"
 import type * as Config from "effect/Config"
@@ -54,7 +54,7 @@ const { PgClient } = PgClients
 type PgClient = PgClients.PgClient
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Options {
@@ -85,7 +85,7 @@ export interface Options {
  * const engine = Layer.provide(PostgresLog.layer({ schema: "orders", lease: "5 seconds" }), client)
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layer = (options: Options = {}): Layer.Layer<SharedLog, LogError, PgClient> => {
@@ -128,7 +128,7 @@ export const layer = (options: Options = {}): Layer.Layer<SharedLog, LogError, P
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (
@@ -148,7 +148,7 @@ export const layerConfig = (
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConnect = (
@@ -171,7 +171,7 @@ export const layerConnect = (
  * const engine = PostgresLog.layerConnectConfig({ url: Config.redacted("DATABASE_URL") }, { schema: Config.string("SCHEMA") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConnectConfig = (
@@ -194,7 +194,7 @@ export const layerConnectConfig = (
  * const deploy = PostgresLog.migrate({ schema: "orders" }).pipe(Effect.provide(owner))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category effects
  */
 export const migrate = (options: Pick<Options, "schema"> = {}): Effect.Effect<void, LogError, PgClient> => {

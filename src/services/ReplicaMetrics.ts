@@ -21,7 +21,7 @@
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -54,7 +54,7 @@ import type { Replica } from "./ReplicatedStateMachine.js"
  * const metrics = ReplicaMetrics.layer(Orders, "1 minute") // needs the layer of Orders, and the Network
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layer = <S, C, R, E, Env>(

@@ -1,7 +1,7 @@
 /**
  * The status and the counters of a replica, for operators and dashboards.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../core/NodeId.js"
 import type { NodeStats } from "../node/ProtocolNode.js"
@@ -46,7 +46,7 @@ export interface MemberStatus {
  * A version of the machine that is not in force yet. It waits for the members that do not know it, or that this node
  * has never been connected to.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface VersionChange {
@@ -59,7 +59,7 @@ export interface VersionChange {
 /**
  * A size and its limit, in bytes.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Size {
@@ -71,7 +71,7 @@ export interface Size {
  * The size of the encoded state, which is estimated between two snapshots, and the size of the largest command that was
  * proposed at this node.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Sizes {
@@ -83,7 +83,7 @@ export interface Sizes {
  * The progress of a node that receives a large state from another one. `totalBytes` is the size of the whole state.
  * Parts that the node already has are not sent, so `bytes` may end below it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface CatchUp {

@@ -142,7 +142,7 @@ export class ApplyFailed extends Data.TaggedError("ApplyFailed")<{ readonly deta
 /**
  * A defect: the command was executed at a node with another Schema, and this node cannot read its result.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export class ResultUnreadable extends Data.TaggedError("ResultUnreadable")<{ readonly detail: string }> {

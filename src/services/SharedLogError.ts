@@ -1,14 +1,14 @@
 /**
  * The errors of a shared log (`SharedLog`). Each has the engine's own error as its `cause`, if there is one.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Data from "effect/Data"
 
 /**
  * The engine cannot be reached, did not answer in time, or has no room. Nothing was written. Trying again may help.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export class LogUnavailable extends Data.TaggedError("LogUnavailable")<{
@@ -25,7 +25,7 @@ export class LogUnavailable extends Data.TaggedError("LogUnavailable")<{
  * The connection was lost, or the answer did not come in time, after the request was sent. The entries may have been
  * appended, or may still be appended.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export class LogOutcomeUnknown extends Data.TaggedError("LogOutcomeUnknown")<{
@@ -41,7 +41,7 @@ export class LogOutcomeUnknown extends Data.TaggedError("LogOutcomeUnknown")<{
 /**
  * The requested entries were removed. The newest snapshot contains their effect.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export class LogCompacted extends Data.TaggedError("LogCompacted")<{
@@ -68,7 +68,7 @@ export class LogCompacted extends Data.TaggedError("LogCompacted")<{
  *   application.
  * - `Damaged`: the newest snapshot cannot be read. `detail` names its log and its position.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export class LogRefused extends Data.TaggedError("LogRefused")<{
@@ -94,7 +94,7 @@ export class LogRefused extends Data.TaggedError("LogRefused")<{
  * The engine has lost entries that it had confirmed: it was restored from a backup, or an asynchronous standby was
  * promoted. Entries that were read before may be missing now, so the reader must not continue from its state.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export class LogWentBack extends Data.TaggedError("LogWentBack")<{
@@ -114,7 +114,7 @@ export class LogWentBack extends Data.TaggedError("LogWentBack")<{
 /**
  * The errors of every operation of a log.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export type LogError = LogUnavailable | LogRefused | LogWentBack

@@ -122,7 +122,7 @@ export const layer = (options: Options): Layer.Layer<TwoPhaseCommit, StartError,
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (
@@ -172,7 +172,7 @@ export const layerReplicated = (
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerReplicatedConfig = (
@@ -227,7 +227,7 @@ export const layerPaxosCommit = (
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerPaxosCommitConfig = (
@@ -250,7 +250,7 @@ export const layerPaxosCommitConfig = (
  *   ]).pipe(Effect.map(({ _tag }) => _tag === "Committed"))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category operations
  */
 export const run = Effect.serviceFunctionEffect(TwoPhaseCommit, (commit) => commit.run)

@@ -9,7 +9,7 @@
  *
  * Each page has all of its children: a page is written after them. So if a page exists, everything below it exists.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type * as Effect from "effect/Effect"
 import type { Page, PageLost, PageName, PageReader, PageWriter } from "../core/Pages.js"
@@ -19,7 +19,7 @@ import type { StorageClosed, StorageFailed } from "./StorageError.js"
 /**
  * Sizes of a store.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface PageStats {
@@ -36,7 +36,7 @@ export interface PageStats {
 /**
  * The open pages of a journal.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Pages extends PageReader, PageWriter {
@@ -94,7 +94,7 @@ export interface Pages extends PageReader, PageWriter {
  * The errors of a store of pages. After `StorageFailed` (the disk is full, a missing permission, a failed sync), the
  * store writes nothing more until it is opened again. Durable pages can still be read.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category errors
  */
 export type PagesError = StorageFailed | StorageClosed

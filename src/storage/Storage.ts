@@ -91,7 +91,7 @@ export const layerFile = (options: FileOptions): Layer.Layer<Storage> =>
  * Storage.layerFileConfig({ directory: Config.string("DATA") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerFileConfig = (options: Config.Config.Wrap<FileOptions>): Layer.Layer<Storage, ConfigError> =>

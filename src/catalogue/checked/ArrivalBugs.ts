@@ -2,7 +2,7 @@
  * Planted bugs for any replicated log: wrong handling of a snapshot that has arrived, while the application has not
  * restored its image.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Outbox, Protocol, Vocabulary } from "../../core/Protocol.js"
 import type { Arrived } from "../../protocols/replication/Types.js"

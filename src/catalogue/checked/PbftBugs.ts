@@ -251,7 +251,7 @@ export const planted = (name: string): Plant => {
 /**
  * Returns what these bugs break, by name, for the entry of the model that shows them.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category accessors
  */
 export const mutantsOf = (names: ReadonlyArray<string>): { readonly [name: string]: string } =>

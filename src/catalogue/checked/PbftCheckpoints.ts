@@ -10,7 +10,7 @@
  *
  * Checked, with every claim true in every state: without a crash 5,912 distinct states, with one 377,946.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
 import * as NodeIds from "../../core/NodeId.js"
@@ -39,7 +39,7 @@ import type { Plant, Words } from "./PbftBugs.js"
 import { mutantsOf, planted } from "./PbftBugs.js"
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Options {
@@ -62,7 +62,7 @@ const falseState = machine.encode({
 /**
  * Builds the model.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const pbftCheckpoints = ({ crashes, plant }: Options): SystemModel<Words, undefined> => {

@@ -1,7 +1,7 @@
 /**
  * Clients for the model of Raft that do more than repeat one kind of request.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
 import * as Workload from "../../lab/model/Workload.js"
@@ -20,7 +20,7 @@ interface Commanding {
 /**
  * Opens a session and then sends commands. It repeats a command if the answer leaves open whether it was executed.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const commanding = (

@@ -6,7 +6,7 @@
  * Model: asynchronous. Messages may be delayed for any time, and reordered. Nodes and the log crash and restart.
  * Bounds: the numbers of requests, beats, crashes and restarts.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
 import * as NodeIds from "../../core/NodeId.js"
@@ -26,7 +26,7 @@ import type { Rules } from "../../protocols/shared-log/Types.js"
 /**
  * Replicas of the key-value store and their log.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Words = Whole<KeyValue.Store, KeyValue.Command, KeyValue.Result>
@@ -34,7 +34,7 @@ export type Words = Whole<KeyValue.Store, KeyValue.Command, KeyValue.Result>
 /**
  * Bugs to plant, each as one rule that is replaced.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constants
  */
 export const bugs: { readonly [name: string]: { readonly bug: string; readonly rules: Partial<Rules> } } = {
@@ -52,7 +52,7 @@ export const bugs: { readonly [name: string]: { readonly bug: string; readonly r
 export const log = NodeIds.make("log")
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Options {
@@ -74,7 +74,7 @@ interface Seen {
 /**
  * Builds the model within these bounds.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const sharedLog = (options: Options): SystemModel<Words, Seen> => {

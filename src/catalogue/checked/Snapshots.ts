@@ -1,7 +1,7 @@
 /**
  * Claims of models of replicated logs about snapshots.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type * as KeyValue from "../../protocols/key-value/KeyValue.js"
 import { machine } from "../../protocols/key-value/KeyValue.js"
@@ -21,7 +21,7 @@ interface Node {
  * Whether the images on disk and in memory belong to the index of their snapshot: they contain every session that was
  * used by then, and none that was used later.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category predicates
  */
 export const areOfTheirIndex = ({ durable, state }: Node): boolean =>

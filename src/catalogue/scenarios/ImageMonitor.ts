@@ -1,7 +1,7 @@
 /**
  * Checks that a snapshot belongs to the index that it names: some node must have had this image at that index.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Canonical from "../../core/Canonical.js"
 import type { Member } from "../../lab/simulation/Scenario.js"
@@ -10,7 +10,7 @@ import type { Image, StateMachine } from "../../protocols/replication/Types.js"
 /**
  * The vocabulary of a protocol whose nodes take snapshots.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Words<S, R> {
@@ -25,7 +25,7 @@ export interface Words<S, R> {
 /**
  * Stores the state at each index, and compares new snapshots with it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export class ImageMonitor<S, R> {

@@ -3,7 +3,7 @@
  * it, decided entries may be on fewer disks than a quorum, and the promise of a node starts again. The decisions of all
  * nodes must still agree, and the observations of the clients are checked separately.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
 import type { RequestId } from "../../core/Protocol.js"
@@ -26,7 +26,7 @@ const remaining = [
 ]
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export class LossMonitor {

@@ -2,7 +2,7 @@
  * A key-value store on a shared log, with its clients. The log is one of the nodes. What must always be true of the
  * nodes is checked after every step, and the observations of the clients at the end.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as NodeIds from "../../core/NodeId.js"
 import type { Member, Parameters, Scenario } from "../../lab/simulation/Scenario.js"
@@ -18,7 +18,7 @@ import * as KeyValueClients from "./KeyValueClients.js"
 /**
  * The parameters of the scenario, as they are stored on a tape.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Shape {
@@ -35,7 +35,7 @@ export interface Shape {
 /**
  * Returns the scenario `shared-log`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const make = (options: Shape): Scenario<Words> => {
@@ -92,7 +92,7 @@ const leads = (state: Words["state"]): boolean => !isKeeper(state) && state.lead
  * Returns the scenario for the parameters of a tape, which can come from anyone. Returns a line that names the error if
  * they are invalid.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const fromParameters = (given: Parameters): Scenario<Words> | string => {

@@ -2,7 +2,7 @@
  * Clients of a key-value store whose requests are transactions over the same few keys. Their observations must be those
  * of transactions that were executed one after the other, in an order that agrees with time.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
 import { makeRecorder } from "../../lab/consistency/History.js"
@@ -56,7 +56,7 @@ const specification: Specification<Values, Transaction, string> = {
 /**
  * What all such clients of a run have observed.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export class Observed {
@@ -72,7 +72,7 @@ export class Observed {
 }
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export class TransactionClient implements Client<Replicated> {

@@ -1,7 +1,7 @@
 /**
  * Witnesses of 4.3.1: Byzantine fault tolerance, with the PBFT that runs in production and with a naive version.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
 import * as NodeIds from "../../core/NodeId.js"
@@ -139,7 +139,7 @@ const lies = "the primary says everything that it can sign, in view 0"
 const seedBounds = "4 nodes, f = 1, none of which lies; asynchronous"
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category rows
  */
 export const rows: ReadonlyArray<Row> = [

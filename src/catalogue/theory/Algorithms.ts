@@ -2,7 +2,7 @@
  * Witnesses of 6.1.1: a distributed algorithm is a relation between inputs and outputs that holds in every order of
  * messages.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import { bugs } from "../checked/BreadthFirstSearchBugs.js"
 import type { Options } from "../checked/Sort.js"
@@ -18,7 +18,7 @@ const sorting = "3 nodes, 4 values; every order of messages"
 const searching = "3 nodes, 5 vertices; every order of messages"
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category rows
  */
 export const rows: ReadonlyArray<Row> = [

@@ -2,7 +2,7 @@
  * Non-blocking atomic commit: what Paxos Commit adds to two-phase commit, and what no protocol can guarantee during a
  * partition.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import { encode } from "../../core/Canonical.js"
 import type { NodeId } from "../../core/NodeId.js"
@@ -116,7 +116,7 @@ const replicated = paxosCommit({ f: 1, participants: 1, takeovers: 1 })
 const threePhases = "three-phase commit of 3 nodes in synchronous rounds"
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category rows
  */
 export const rows: ReadonlyArray<Row> = [

@@ -2,7 +2,7 @@
  * Witnesses of 7.3.1: the distributed lock, with the files that run in production and with a
  * naive version, and the purpose of fencing tokens.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { ActionModel } from "../../lab/model/ActionModel.js"
 import { make } from "../../lab/model/ActionModel.js"
@@ -140,7 +140,7 @@ const seedLacks = (rule: keyof Rules, property: string, words: string): Witness 
 const paused = "2 holders that each add one to a counter; a lease may end while its holder is paused"
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category rows
  */
 export const rows: ReadonlyArray<Row> = [

@@ -2,7 +2,7 @@
  * Witnesses of 6.3.1: breadth-first search on a partitioned graph, with the files that run in production and with a
  * naive version.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { SystemModel } from "../../lab/model/SystemModel.js"
 import type { Column } from "../../protocols/graph/Computation.js"
@@ -76,7 +76,7 @@ const noneOnTheWay = "no partition ends while a vertex is on its way to it"
 /**
  * Builds the model of a breadth-first search on three partitions, whose messages may overtake each other.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const partitioned = (bug?: Bug): SystemModel<Words, ReadonlyArray<number>> => {
@@ -107,7 +107,7 @@ export const partitioned = (bug?: Bug): SystemModel<Words, ReadonlyArray<number>
 /**
  * The claim about the search in every order of messages.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constants
  */
 export const right = "distances and parents are those of one machine"
@@ -126,7 +126,7 @@ const graphs = "all 4,096 directed graphs of 4 vertices, 2 partitions"
 const levels = "5 vertices in 3 partitions; asynchronous, every order of messages"
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category rows
  */
 export const rows: ReadonlyArray<Row> = [

@@ -1,7 +1,7 @@
 /**
  * Witnesses of 6.2.1: the distributed sort, with the files that run in production and with a naive version.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import { merge } from "../../protocols/sort/Merge.js"
 import { ascending } from "../../protocols/sort/Splitters.js"
@@ -14,7 +14,7 @@ import { decided, system } from "./Witness.js"
 /**
  * The claim about a job in every order of messages.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constants
  */
 export const isSorted = "what is answered as sorted is, and stays so"
@@ -22,7 +22,7 @@ export const isSorted = "what is answered as sorted is, and stays so"
 /**
  * The claim that such an answer exists.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constants
  */
 export const isAnswered = "it can be sorted"
@@ -30,7 +30,7 @@ export const isAnswered = "it can be sorted"
 /**
  * The claim that no output is refused as wrong. Production compares it with the counts and sums of the input.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constants
  */
 export const noFailure = "no job fails"
@@ -97,7 +97,7 @@ const small = "all lists of up to 5 values, 3 of them distinct, over 1 to 3 node
 const reordered = "3 nodes, 3 values, each in a message of its own; every order of messages"
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category rows
  */
 export const rows: ReadonlyArray<Row> = [

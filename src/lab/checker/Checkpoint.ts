@@ -6,7 +6,7 @@
  * The data contain records, lists, Maps, Sets, numbers, texts and typed arrays. `v8.serialize` of Node.js can write them.
  * The typed arrays have most of the data. Several fields may share one of them, and must still share it afterwards.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Exploration } from "./Checker.js"
 import { Refusal } from "./internal/Refusal.js"
@@ -19,7 +19,7 @@ import { SymmetricSpace } from "./internal/symmetry/SymmetricSpace.js"
 /**
  * The state of a search.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Checkpoint {
@@ -49,7 +49,7 @@ const notSaved = new Set(["space", "judge", "vector", "batch"])
  * writeFileSync("search.bin", serialize(save(exploration)))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category checkpoints
  */
 export const save = <S>(exploration: Exploration<S>): Checkpoint => {
@@ -82,7 +82,7 @@ export const save = <S>(exploration: Exploration<S>): Checkpoint => {
  * const report = exploration.run() // continues the search of the other process
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category checkpoints
  */
 export const load = <S>(exploration: Exploration<S>, { claims, covered, search, stores }: Checkpoint): void => {

@@ -48,7 +48,7 @@ export const models: ReadonlyArray<Model> = [...modelNames, "list-append"]
  * The consistency levels that a file can be checked at: the levels of `Consistency`, and the isolation levels of
  * transactions. For transactions, `linearizable` means strict serializability.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Consistency = AnyLevel
@@ -56,7 +56,7 @@ export type Consistency = AnyLevel
 /**
  * All level names.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export const consistencies: ReadonlyArray<Consistency> = [...levels, ...isolationLevels.toReversed()]
@@ -112,7 +112,7 @@ export type FileResult = (Result | Verdict | Eventual) & Partial<ListFindings> &
  * Parses a value as typed on a command line: `5`, `true`, `nil` or `null`; `"5"` is a string, and so is any other text.
  * Returns undefined for a number that cannot be represented without rounding.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category importing
  */
 export const parseValue = (text: string): Value | undefined => {

@@ -54,7 +54,7 @@ export interface Transactions {
  * A step of a transaction, as its client recorded it. `value` is missing if the result of a read is not known. The
  * `value` of a list is the whole list.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Step =
@@ -64,7 +64,7 @@ export type Step =
 /**
  * A whole transaction as one operation of a history. The results of its reads are in its steps, so its output is null.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface TransactionInput {

@@ -87,7 +87,7 @@ export const describe = <P extends Vocabulary>(event: Event<P>): string => {
 /**
  * Returns the kind of an event: what happens, and the name of the message or timer, such as `deliver Vote`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category rendering
  */
 export const kindOf = <P extends Vocabulary>(event: Event<P>): string => {
@@ -107,7 +107,7 @@ export const kindOf = <P extends Vocabulary>(event: Event<P>): string => {
 /**
  * Returns the name of a message or a timer: the text itself, its `_tag`, or the name of the first item of a list.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category rendering
  */
 export const nameOf = (value: unknown): string => {

@@ -7,7 +7,7 @@
  *
  * Source: M. Abadi and L. Lamport, "The existence of refinement mappings", 1991.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import { encode } from "../../core/Canonical.js"
 import type { Vocabulary } from "../../core/Protocol.js"
@@ -22,7 +22,7 @@ type Values = { readonly [name: string]: unknown }
  * A simpler model, and how a state looks in it. `reads` names the part of the state on which `view` depends, as in a
  * claim.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Refinement<S, V extends Values, R> extends Pick<Claim<R>, "reads"> {
@@ -53,7 +53,7 @@ export interface Refinement<S, V extends Values, R> extends Pick<Claim<R>, "read
  * Checker.checkSystem(refined).properties.at(-1)?.verdict // "holds"
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const ofSystem = <P extends Vocabulary, H, V extends Values>(
@@ -90,7 +90,7 @@ export const ofSystem = <P extends Vocabulary, H, V extends Values>(
  * Checker.check(refined).properties[0]?.verdict // "holds"
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const ofActions = <W extends Values, V extends Values>(

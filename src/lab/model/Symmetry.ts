@@ -141,7 +141,7 @@ type Entry = { readonly term: number }
 /**
  * Whether a value is a `Log`, perhaps of another copy of the package. It is recognised by its fields.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category guards
  */
 export const isLog = (value: object): value is Log<Entry> => "floorTerm" in value && "truncateFrom" in value
@@ -149,7 +149,7 @@ export const isLog = (value: object): value is Log<Entry> => "floorTerm" in valu
 /**
  * Whether a value is a `PersistentMap`, perhaps of another copy of the package.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category guards
  */
 export const isPersistentMap = (value: object): value is PersistentMap<unknown> =>

@@ -6,7 +6,7 @@
  * are left to the checker, and `unjudged` names them. The others are judged after each step that changes a node, and in
  * the end. Claims about whole runs must hold when the faults have ended.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import { fingerprint } from "../../core/Canonical.js"
 import type { NodeId } from "../../core/NodeId.js"
@@ -20,7 +20,7 @@ import type { Client, ClientApi, Member, Scenario, Session } from "./Scenario.js
 /**
  * A scenario, and the claims of the model that a simulation cannot judge.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface ModelScenario<P extends Vocabulary> extends Scenario<P> {
@@ -45,7 +45,7 @@ const longestPause = 400
  *   Simulation.runSeeds(ModelScenario.ofSystem(model), 1, 1_000, { faults: "all", duration: 5_000, calm: 5_000 })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const ofSystem = <P extends Vocabulary, H>(model: SystemModel<P, H>): ModelScenario<P> => {

@@ -1,7 +1,7 @@
 /**
  * The heartbeats of a node, and what it concludes from those of others. `Heartbeat` makes a protocol of them.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
 import type { Millis, NodeContext, Outbox, Types } from "../../core/Protocol.js"

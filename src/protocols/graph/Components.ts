@@ -8,7 +8,7 @@
  * labels that it joined. All partitions join these labels in the same way.
  * Source: union-find with path halving, Tarjan and van Leeuwen, "Worst-case analysis of set union algorithms", 1984.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Computation, Said } from "./Computation.js"
 import { Growing } from "./Growing.js"
@@ -17,7 +17,7 @@ import type { Partition } from "./Partition.js"
 /**
  * `labels` has, for each own vertex, a vertex of its component.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Labels = {
@@ -28,7 +28,7 @@ export type Labels = {
 /**
  * Creates the computation of the components at one partition.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category computations
  */
 export const components = (partition: Partition): Computation<Labels> => {

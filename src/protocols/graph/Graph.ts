@@ -90,7 +90,7 @@ export const make = (options: Options): Graph => {
 /**
  * Returns the id of a vertex by its name, as text. It is the name itself, unless the graph has `ids`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category accessors
  */
 export const idOf = ({ ids }: Pick<Graph, "ids">, name: number): string => String(ids === undefined ? name : ids[name])
@@ -98,7 +98,7 @@ export const idOf = ({ ids }: Pick<Graph, "ids">, name: number): string => Strin
 /**
  * Returns the name of the vertex with an id, or `undefined` if there is no such vertex.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category accessors
  */
 export const nameOf = ({ ids, names }: Pick<Graph, "ids" | "names">, id: bigint): number | undefined => {

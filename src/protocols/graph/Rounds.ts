@@ -2,7 +2,7 @@
  * The rounds of one job at one node: it computes a round when the messages of all partitions are here, keeps its own
  * messages for nodes that crash, and ends with the result.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
 import type { Millis, NodeContext, Outbox } from "../../core/Protocol.js"

@@ -1,12 +1,12 @@
 /**
  * What an executed command has changed in the store.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Command, Result } from "./KeyValue.js"
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Event =
@@ -16,7 +16,7 @@ export type Event =
 /**
  * Returns the changes of a command, in their order.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category semantics
  */
 export const eventsOf = (command: Command, { applied, leased, transacted }: Result): ReadonlyArray<Event> => {

@@ -3,7 +3,7 @@
  *
  * The index of the claims follows from the leases. Each member computes its own, and no snapshot has it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Draft } from "../../core/PersistentMap.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
@@ -11,7 +11,7 @@ import { PersistentMap } from "../../core/PersistentMap.js"
 /**
  * The leases that claim a lock, by its name.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Claims = PersistentMap<PersistentMap<true>>
@@ -19,7 +19,7 @@ export type Claims = PersistentMap<PersistentMap<true>>
 /**
  * Returns the prefix of all claims to a lock.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category accessors
  */
 export const claimPrefix = (name: string): string => `${name}/`
@@ -27,7 +27,7 @@ export const claimPrefix = (name: string): string => `${name}/`
 /**
  * Returns the key of the claim that a lease has to a lock.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category accessors
  */
 export const claimKey = (name: string, lease: number): string => `${claimPrefix(name)}${lease}`
@@ -50,7 +50,7 @@ export const setClaim = (claims: Draft<PersistentMap<true>>, key: string, lease:
 /**
  * Returns the claims among the keys of all leases.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category accessors
  */
 export const claimsIn = (

@@ -4,7 +4,7 @@
  * A store begins as a plain map, and costs nothing more. The first transaction or lease makes it count. What was there
  * before has the revision of that moment.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Packer } from "../../core/internal/trie.js"
 import type { Draft } from "../../core/PersistentMap.js"
@@ -15,7 +15,7 @@ import { claimsIn, setClaim } from "./Claims.js"
 /**
  * What the store knows about a key besides its value. The terms are those of etcd.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Details {
@@ -35,7 +35,7 @@ export interface Details {
 /**
  * A key with its value. The details (`Details`) are absent as long as the store does not count.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Entry {
@@ -50,7 +50,7 @@ export interface Entry {
 }
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Lease {
@@ -64,7 +64,7 @@ export interface Lease {
 /**
  * What a store knows if it counts.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Ledger {
@@ -81,7 +81,7 @@ type Term = Pick<Lease, "renewals" | "ttl">
 /**
  * Leases by id.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Terms = Iterable<readonly [id: string, lease: Term]>
@@ -89,7 +89,7 @@ export type Terms = Iterable<readonly [id: string, lease: Term]>
 /**
  * A store that may know more about its keys than their values.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export abstract class EntryStore extends PersistentMap<string> {
@@ -107,7 +107,7 @@ export abstract class EntryStore extends PersistentMap<string> {
 /**
  * The values of a store that counts, with its ledger.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export class CountingStore extends EntryStore {
@@ -152,7 +152,7 @@ export class CountingStore extends EntryStore {
 /**
  * Returns the ledger of a store in memory, or `undefined` if the store does not count.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category accessors
  */
 export const ledgerOf = (store: PersistentMap<string>): Ledger | undefined =>
@@ -161,7 +161,7 @@ export const ledgerOf = (store: PersistentMap<string>): Ledger | undefined =>
 /**
  * Returns a key with its value and its details, or `undefined` if the store does not have the key.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category accessors
  */
 export const entryOf = (store: PersistentMap<string>, key: string): Entry | undefined => {
@@ -175,7 +175,7 @@ const uncounted = (begun: number): Details => ({ createRevision: begun, modRevis
 /**
  * A map while commands change it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Table<A> {
@@ -188,7 +188,7 @@ export interface Table<A> {
 /**
  * A store that counts, while commands change it. Its tables are in memory (`CountingDraft`) or on disk.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export class Counting {
@@ -284,7 +284,7 @@ export interface Packers {
 /**
  * A store in memory that counts, while commands change it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export class CountingDraft extends Counting {

@@ -3,7 +3,7 @@
  *
  * Keys are ordered as JavaScript compares strings: by UTF-16 code units.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 
 /** Chunks have between half and twice as many keys. */
@@ -15,7 +15,7 @@ const stepKeys = 512
 type Keys = ReadonlyArray<string>
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export class KeyOrder {

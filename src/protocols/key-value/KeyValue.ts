@@ -108,7 +108,7 @@ export const applyAll = (
  * Executes a command on a store that does not count, and changes the store. Returns `undefined` if the store has to
  * count for it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category semantics
  */
 export const execute = (store: Table<string>, command: Command): Result | undefined => {
@@ -132,7 +132,7 @@ export const execute = (store: Table<string>, command: Command): Result | undefi
 /**
  * Executes a command on a store that counts, and changes the store. `revision` is the number of the command.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category semantics
  */
 export const count = (store: Counting, command: Command, revision: number): Result => {

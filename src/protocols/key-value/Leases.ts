@@ -4,12 +4,12 @@
  * The machine has no clock. One node measures the time since the last renewal, and orders the end of the lease by a
  * command, which names the number of renewals that the node has seen. If the lease was renewed meanwhile, it continues.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Counting } from "./Entries.js"
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type LeaseRequest =
@@ -21,7 +21,7 @@ export type LeaseRequest =
 /**
  * The result of a request: the lease, and the keys that have ended with it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Leased {
@@ -36,7 +36,7 @@ export interface Leased {
  * Executes a request for a lease, and changes the store. Returns "LeaseNotFound" if the lease has ended. `revision` is
  * the number of the command, and becomes the id of a granted lease.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category semantics
  */
 export const lease = (store: Counting, request: LeaseRequest, revision: number): Leased | "LeaseNotFound" => {

@@ -2,14 +2,14 @@
  * Transactions over several keys: comparisons, and the operations that follow if all of them hold, or if one does not.
  * The semantics are those of etcd.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Counting, Details, Entry } from "./Entries.js"
 
 /**
  * How a comparison relates what the store has to the given value.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Relation = "=" | "!=" | "<" | ">"
@@ -17,7 +17,7 @@ export type Relation = "=" | "!=" | "<" | ">"
 /**
  * A condition on a key. An absent key has the revisions, the version and the lease 0. No comparison of its value holds.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Compare =
@@ -31,7 +31,7 @@ export type Compare =
   }
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Operation =
@@ -48,7 +48,7 @@ export type Operation =
 /**
  * A transaction. The operations are executed in their order, and each sees those before it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Transaction {
@@ -61,7 +61,7 @@ export interface Transaction {
 /**
  * The result of one operation.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Done =
@@ -72,7 +72,7 @@ export type Done =
 /**
  * The result of a transaction.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Transacted {
@@ -93,7 +93,7 @@ const maxReadCharacters = 2_097_152
  * Executes a transaction, and changes the store. Returns "LeaseNotFound" if an operation names a lease that has ended,
  * and "TooLarge" if the values that it reads or the keys of a lease exceed their limits.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category semantics
  */
 export const transact = (

@@ -59,7 +59,7 @@ export const cycleOf = (
 /**
  * Returns the owners for which an owner waits.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export const waitsFor = (table: Table, owner: Owner): ReadonlyArray<Owner> =>
   table.requestsOf(owner).filter(({ waits }) => waits > 0).flatMap(({ names, seq }) =>

@@ -18,7 +18,7 @@
  * Non-goals: to continue when no quorum remains without the blank disks.
  * Source: designed for this project. It relies on the handover between configurations (`Epochs.ts`).
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
 import type { Protocol } from "../../core/Protocol.js"
@@ -33,7 +33,7 @@ import { copy, follower, persist } from "./Node.js"
 import type { MultiPaxos, State } from "./Types.js"
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Options {
@@ -48,7 +48,7 @@ export interface Options {
  * Adds the admission of nodes with a blank disk to Multi-Paxos. Such a node neither promises nor accepts until the
  * cluster has admitted it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const admitting = <S, C, R>(

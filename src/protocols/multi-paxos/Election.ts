@@ -134,7 +134,7 @@ export const standing = (election: Election, place: number): Election => {
 /**
  * Gives up an election or the leadership, so that another node may start one.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category transitions
  */
 export const yielding = (election: Election): Election => ({ ...election, own: Ballots.none, isServed: false })

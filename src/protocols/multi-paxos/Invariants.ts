@@ -332,7 +332,7 @@ export const StateOrdering: Invariant = {
 /**
  * A snapshot contains what the log lacks, on the disk too, and the configuration that was in effect at its index.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category invariants
  */
 export const SnapshotCoversLog: Invariant = {

@@ -2,7 +2,7 @@
  * The application's part in the snapshots of Multi-Paxos: it makes the images of this node, and restores those that
  * arrive.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { RequestId } from "../../core/Protocol.js"
 import * as Snapshots from "../replication/Snapshots.js"

@@ -3,7 +3,7 @@
  * `Election.ts` the leader election, `Epochs.ts` the membership, and `Invariants.ts` the invariants. `Monitor.ts`
  * checks the same invariants at a cost that depends only on what a step changed.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 export * as Admission from "./Admission.js"
 export * as Config from "./Config.js"

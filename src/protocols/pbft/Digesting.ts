@@ -5,7 +5,7 @@
  * If the protocol leaves the kind of digest open, each replica chooses one. So replicas disagree about it as they do
  * during an upgrade.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Outbox, Protocol } from "../../core/Protocol.js"
 import type { StateMachine } from "../replication/Types.js"
@@ -17,7 +17,7 @@ import type { Pbft } from "./Types.js"
 /**
  * Adds digests to the images that the application makes and restores.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category transformers
  */
 export const digesting = <S, C, R>(

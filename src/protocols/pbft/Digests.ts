@@ -6,12 +6,12 @@
  * signs the other one if f + 1 replicas did. The view of the statement is the kind, so the two signatures of a replica
  * do not contradict each other.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Kind } from "./internal/checkpointImages.js"
 import type { Statement } from "./Types.js"
 
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export type { Kind } from "./internal/checkpointImages.js"
 
 /** No hash contains a colon. */
@@ -20,7 +20,7 @@ const prefix = "tree:"
 /**
  * Returns the digest of a checkpoint from a hash over the tree of its state.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const ofTree = (hash: string): string => prefix + hash
@@ -28,7 +28,7 @@ export const ofTree = (hash: string): string => prefix + hash
 /**
  * Returns the kind of a digest.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category accessors
  */
 export const kindOf = (digest: string): Kind => digest.startsWith(prefix) ? "Tree" : "Whole"
@@ -36,7 +36,7 @@ export const kindOf = (digest: string): Kind => digest.startsWith(prefix) ? "Tre
 /**
  * Returns the statement that a replica makes when it signs a checkpoint.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const statementOf = <A extends { readonly sequence: number; readonly digest: string }>(

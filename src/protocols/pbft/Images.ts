@@ -11,14 +11,14 @@
  *
  * After a crash the replica executes the same batches again, and requests the same images.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Config } from "./Config.js"
 import { kindOf } from "./Digests.js"
 import type { Kind, Own } from "./internal/checkpointImages.js"
 import type { Draft, Out } from "./Node.js"
 
-/** @since 0.1.0 */
+/** @since 0.2.0 */
 export type { Asking, Due, Own } from "./internal/checkpointImages.js"
 
 /** Returns the kind of digest that others use for this checkpoint, if this replica has not signed that kind. */

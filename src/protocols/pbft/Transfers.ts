@@ -2,7 +2,7 @@
  * The transfer of a state to a replica whose missing batches were removed. A stable checkpoint certifies the state, so
  * a source that lies is found out.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
 import type { RequestId } from "../../core/Protocol.js"

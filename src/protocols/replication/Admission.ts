@@ -7,7 +7,7 @@
  * A node that starts records the disk of each other one. So a member that returns without its disk is not mistaken for
  * one that starts for the first time.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
 import * as Quorum from "../../core/Quorum.js"
@@ -15,7 +15,7 @@ import * as Quorum from "../../core/Quorum.js"
 /**
  * For each node, the number of the disk that it had when the cluster was new.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Disks = ReadonlyArray<readonly [NodeId, number]>
@@ -31,7 +31,7 @@ export type Wish = "begin" | "return" | "join"
 /**
  * The messages between nodes with blank disks and other nodes when a cluster starts.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Greeting =
@@ -44,7 +44,7 @@ export type Greeting =
  * A node with a blank disk. It neither votes nor acknowledges, and sends greetings to `others` until it is admitted.
  * `known` says which of them have known its disk from the start.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Newcomer {

@@ -12,7 +12,7 @@
  * advances in parts, because a follower needs no third index to remember what its leader decided. It suffices that
  * answers, snapshots and changes of the membership depend on `applied`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Log } from "../../core/Log.js"
 import type { NodeId } from "../../core/NodeId.js"
@@ -28,7 +28,7 @@ import type { Applied, Arrived, Due, Image, Operation, StateMachine } from "./Ty
 /**
  * An entry of a log: an operation of a client, or an entry that only the algorithm interprets.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Entry<C> =
@@ -51,7 +51,7 @@ export interface Pending {
 /**
  * The part of a node's state that all algorithms have. `Snapshot` is a snapshot with its configuration.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Replica<S, R, Snapshot> {
@@ -74,7 +74,7 @@ export interface Replica<S, R, Snapshot> {
 /**
  * A state under construction.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Draft<State> = { -readonly [K in keyof State]: State[K] }

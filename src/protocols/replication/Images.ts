@@ -42,7 +42,7 @@ const partBytes = 65_536
  * Computes the digest of an image before it is needed, and yields often, so that the caller can pause. `digestOf` then
  * takes no time.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category accessors
  */
 export function* digesting(bytes: Uint8Array): Generator<void, void> {
@@ -90,7 +90,7 @@ export type { Incoming } from "./internal/Incoming.js"
 /**
  * A part of a snapshot's data. `size` and `digest` describe all of the data.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Chunk {

@@ -10,7 +10,7 @@
  * snapshot of everything that was applied, as it does before a stop, while it makes an image; that image then comes too
  * late.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Millis, Outbox, Protocol, RequestId, Vocabulary } from "../../core/Protocol.js"
 import { requestId } from "../../core/Protocol.js"
@@ -28,7 +28,7 @@ import type {
 /**
  * The vocabulary of a protocol whose application makes and restores the images of snapshots.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Imaged<S, R> extends Vocabulary {
@@ -48,7 +48,7 @@ const own: RequestId = requestId(0, 0xffffffff)
  * Combines the protocol with an application that makes and restores its images. The application answers within `within`
  * milliseconds.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category transformers
  */
 export const imaging = <S, R, P extends Imaged<S, R>>(

@@ -8,7 +8,7 @@
  * Non-goals: to judge a list that contradicts the data. The code that starts the node does this
  * (`services/internal/replica/origin`).
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
 import type { Outbox, Protocol, Vocabulary } from "../../core/Protocol.js"
@@ -17,7 +17,7 @@ import type { Outbox, Protocol, Vocabulary } from "../../core/Protocol.js"
  * The record. `nodes` are the first members of the cluster. A node that joined later is not among them, and its list
  * may be empty.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Origin {
@@ -37,7 +37,7 @@ const maxLayouts = 64
 /**
  * The vocabulary of a protocol whose nodes remember their origin. Older data have no such record.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Remembering<P extends Vocabulary> extends Vocabulary {
@@ -54,7 +54,7 @@ export interface Remembering<P extends Vocabulary> extends Vocabulary {
 /**
  * Whether a record of the journal is that of the origin.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category guards
  */
 export const isOrigin = (record: unknown): record is Origin =>
@@ -65,7 +65,7 @@ export const isOrigin = (record: unknown): record is Origin =>
  * in data without an origin, if they are still there. If `layout` differs from the layout in the data, the origin is
  * written again before anything else.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category transformers
  */
 export const remembering = <P extends Vocabulary>(

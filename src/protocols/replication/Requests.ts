@@ -17,7 +17,7 @@ type Forwarding<C, R> =
 /**
  * The part of an outbox that answers clients, of this node and of others.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Outlet<R, C = never> {

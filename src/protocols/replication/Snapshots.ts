@@ -9,7 +9,7 @@
  * The members of a cluster apply the same entries, so they would all make their images at the same time. Each member
  * therefore waits longer for its first image, according to its position among the members, and the images stay apart.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Log } from "../../core/Log.js"
 import type { NodeId } from "../../core/NodeId.js"
@@ -35,7 +35,7 @@ import type {
 /**
  * What was applied: the last index, and the number of bytes after the last snapshot.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Progress {
@@ -213,7 +213,7 @@ interface Rules<S, R, State, Snapshot> {
 /**
  * A request of the application about a snapshot.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Report<S, R> = SnapshotMade | TakeSnapshot | SnapshotRestored<S, R> | SnapshotLost

@@ -10,7 +10,7 @@ import type { Sessions } from "./Sessions.js"
 /**
  * The content of a snapshot: a state with its session table.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Image<out S, out R> {
@@ -75,7 +75,7 @@ export interface StateMachine<S, C, R> {
  * A snapshot of everything up to `index` is due, and the application makes it. The image never changes, so the
  * application may encode it while the node continues. It answers with `SnapshotMade`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface SnapshotDue<out S, out R> {
@@ -87,7 +87,7 @@ export interface SnapshotDue<out S, out R> {
 /**
  * A snapshot is written, and the log before it removed.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface SnapshotTaken {
@@ -100,7 +100,7 @@ export interface SnapshotTaken {
  * What a node remembers of a snapshot that it requested: all fields except the data, as they were at the time of the
  * request.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Due<Snapshot, S, R> = Omit<Snapshot, "data"> & { readonly image: Image<S, R> }
@@ -109,7 +109,7 @@ export type Due<Snapshot, S, R> = Omit<Snapshot, "data"> & { readonly image: Ima
  * The application's answer to `SnapshotDue`. `data` is what the machine's `decode` restores the image from: the image
  * itself, or a reference to it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface SnapshotMade {
@@ -125,7 +125,7 @@ export interface SnapshotMade {
  * one due. It replaces a snapshot whose image is being made. An application does this before it stops the node, so that
  * the next start applies no command again.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface TakeSnapshot {
@@ -138,7 +138,7 @@ export interface TakeSnapshot {
  * later snapshot or asked for another one. `SnapshotAwaited`: the node has emitted `SnapshotDue`, and waits for the
  * image.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type SnapshotReply =
@@ -150,7 +150,7 @@ export type SnapshotReply =
  * The snapshot of another node arrived, and the application restores its image. The node continues meanwhile. The
  * application answers with `SnapshotRestored` or with `SnapshotLost`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface SnapshotArrived {
@@ -169,7 +169,7 @@ export interface SnapshotArrived {
  * A snapshot that arrived, until the application has restored its image or the node has got further without it. It is
  * not durable: after a crash the snapshot is sent again.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Arrived<Snapshot> {
@@ -183,7 +183,7 @@ export interface Arrived<Snapshot> {
  * the image from it after a restart. The answer is `SnapshotKept`, or `SnapshotUnwanted` if the node restarted or got
  * further meanwhile.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface SnapshotRestored<out S, out R> {
@@ -199,7 +199,7 @@ export interface SnapshotRestored<out S, out R> {
  * The application cannot restore the snapshot, because a part of it no longer exists. The node takes the next snapshot
  * that it is sent. The answer is `SnapshotUnwanted`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface SnapshotLost {
@@ -328,7 +328,7 @@ export interface Applied<out C, out R> {
 /**
  * All local requests to a node: those of clients, of operators and of its application.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Asked<C, S = unknown, R = unknown> =
@@ -342,7 +342,7 @@ export type Asked<C, S = unknown, R = unknown> =
 /**
  * The answers to these requests.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Answered<R> = Reply<R> | Administered | SnapshotReply

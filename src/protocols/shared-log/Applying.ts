@@ -1,7 +1,7 @@
 /**
  * Applies the entries of the log: executes operations, answers clients, and takes snapshots.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import { Execution } from "../replication/Execution.js"
 import { serve } from "../replication/Requests.js"

@@ -5,7 +5,7 @@
  * If the network repeats an append, this node writes it twice. Engines do not, but sessions must not depend on that.
  * Random choices decide whether positions have gaps, and whether the answer to an append has the position before it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
 import type { Protocol, Types } from "../../core/Protocol.js"
@@ -14,7 +14,7 @@ import type { Config, Entry, Message, SharedLog } from "./Types.js"
 /**
  * The content of the log. `floor` is the position up to which entries were removed.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Ledger<C> {
@@ -28,7 +28,7 @@ export interface Ledger<C> {
 /**
  * The records that the log writes to its disk.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Kept<C> =
@@ -39,7 +39,7 @@ export type Kept<C> =
 /**
  * The state of the log. `applied` is the end of the log, and `machine` never changes: tools expect both at every node.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface KeeperState<S, C> {
@@ -56,7 +56,7 @@ export interface KeeperState<S, C> {
 /**
  * The types of a system of nodes with their log.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Whole<S, C, R> = Types<
@@ -70,7 +70,7 @@ export type Whole<S, C, R> = Types<
 /**
  * Whether a state is that of the log, and not that of another node.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category guards
  */
 export const isKeeper = <S, C>(state: object): state is KeeperState<S, C> => "ledger" in state
@@ -188,7 +188,7 @@ const pageOf = <C>(
  * Returns the protocol of each node in a simulated system: the node `config.log` is the log, and the others run `node`.
  * `elects` says whether the log also names the leader, and tells all nodes when it has grown.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const together = <S, C, R>(

@@ -1,7 +1,7 @@
 /**
  * Checks the invariants of replicas on a shared log during a run, after each step.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Canonical from "../../core/Canonical.js"
 import type { NodeId } from "../../core/NodeId.js"
@@ -18,7 +18,7 @@ import type { State } from "./Types.js"
  * - `ReadIndexFresh`: a read sees every command that was answered before the read began.
  * - `SameStateAtPosition`: all nodes have the same state at the same position.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Violation {
@@ -29,7 +29,7 @@ export interface Violation {
 /**
  * Observes a system, and keeps the first violation.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export class Monitor<S, C, R> {

@@ -2,7 +2,7 @@
  * What all parts of this protocol do: copy the state of a node into a draft, send requests to the log, and answer
  * clients when the log does not answer.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Outbox } from "../../core/Protocol.js"
 import type { Config, Open, SharedLog, State } from "./Types.js"
@@ -10,13 +10,13 @@ import type { Config, Open, SharedLog, State } from "./Types.js"
 /**
  * A state that a handler is building.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Draft<S, C, R> = { -readonly [K in keyof State<S, C, R>]: State<S, C, R>[K] }
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Out<S, C, R> = Outbox<SharedLog<S, C, R>>

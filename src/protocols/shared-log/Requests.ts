@@ -1,7 +1,7 @@
 /**
  * The requests of clients, operators and the application to a node.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { RequestId } from "../../core/Protocol.js"
 import { onRestoration } from "../replication/Snapshots.js"

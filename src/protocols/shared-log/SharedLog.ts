@@ -17,7 +17,7 @@
  *
  * Source: M. Balakrishnan et al., Virtual Consensus in Delos, OSDI 2020: state machines on a log behind an interface.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { Protocol } from "../../core/Protocol.js"
 import { advance, isAwaited } from "./Applying.js"
@@ -29,7 +29,7 @@ import type { Config, Message, Rules, SharedLog, State } from "./Types.js"
 /**
  * The rules as published.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constants
  */
 export const published: Rules = {
@@ -40,7 +40,7 @@ export const published: Rules = {
 /**
  * Adds the defaults to a configuration. Throws a `RangeError` that names an invalid option.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const config = <S, C, R>(
@@ -81,7 +81,7 @@ const positive = [
 /**
  * Returns the protocol of a node. The node `config.log` must keep the log.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const protocol = <S, C, R>(config: Config<S, C, R>): Protocol<SharedLog<S, C, R>> => ({

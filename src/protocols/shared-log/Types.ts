@@ -1,7 +1,7 @@
 /**
  * The types of replicated state machines on a shared log.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
 import type { Millis, RequestId, Types } from "../../core/Protocol.js"
@@ -21,7 +21,7 @@ import type {
 /**
  * The options of a node. They should be the same at all nodes.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Config<S, C, R> {
@@ -66,7 +66,7 @@ export interface Config<S, C, R> {
 /**
  * The rules on which the guarantee depends.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Rules {
@@ -79,7 +79,7 @@ export interface Rules {
 /**
  * An operation with its position in the log.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Entry<C> {
@@ -91,7 +91,7 @@ export interface Entry<C> {
  * Identifies a request to the log, and its answer. `life` is the number of times that the node has started, so that it
  * ignores answers to requests from before a crash.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Ticket {
@@ -102,7 +102,7 @@ export interface Ticket {
 /**
  * The messages between a node and the log. The first five are requests of the node.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Message<C> =
@@ -153,7 +153,7 @@ export type Message<C> =
 /**
  * An operation that a client of this node waits for.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Waiting<C> {
@@ -164,7 +164,7 @@ export interface Waiting<C> {
 /**
  * A request to the log that has no answer yet. `since` is the beat in which it was sent.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Open {
@@ -175,7 +175,7 @@ export interface Open {
 /**
  * The state of a node.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface State<S, C, R> {
@@ -231,7 +231,7 @@ export interface State<S, C, R> {
 /**
  * The record that a node writes at each start. The durable state is the number of these records.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Life {
@@ -239,7 +239,7 @@ export interface Life {
 }
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Event<S, C, R> =
@@ -253,7 +253,7 @@ export type Event<S, C, R> =
  * `beat` asks for new entries, and gives up lost requests. `flush` sends the requests of a batch. `image` and `restore`
  * are for a simulated application (`replication/Imaging.ts`).
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Timer = "beat" | "flush" | "image" | "restore"
@@ -261,7 +261,7 @@ export type Timer = "beat" | "flush" | "image" | "restore"
 /**
  * The types of this protocol for a state machine with states S, commands C and results R.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type SharedLog<S, C, R> = Types<{

@@ -92,7 +92,7 @@ export type KindName = keyof typeof kinds
  * Records of any width, ordered by their first bytes: `record32:8` has 32 bytes and a key of 8. The width is a multiple
  * of 4, and the key has at least 8 bytes.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type RecordName = `record${number}:${number}`
@@ -100,7 +100,7 @@ export type RecordName = `record${number}:${number}`
 /**
  * Returns the kind with this name, or `undefined` for an invalid name. Names are those of `kinds`, and `RecordName`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category accessors
  */
 export const find = (name: string): Kind | undefined => {

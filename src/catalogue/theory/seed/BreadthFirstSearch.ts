@@ -7,7 +7,7 @@
  * Model: asynchronous. Messages may overtake each other. The naive search assumes that a message is delivered in the
  * call that sends it, which no network does.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeId } from "../../../core/NodeId.js"
 import * as NodeIds from "../../../core/NodeId.js"
@@ -19,7 +19,7 @@ import { make, noHistory } from "../../../lab/model/SystemModel.js"
 /**
  * The rules that the naive algorithm lacks.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Rules {
@@ -36,7 +36,7 @@ export interface Rules {
 /**
  * The rules of the naive algorithm.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constants
  */
 export const asWritten: Rules = { firstHop: false, noDistance: false, improvement: false, inFlight: false }
@@ -44,7 +44,7 @@ export const asWritten: Rules = { firstHop: false, noDistance: false, improvemen
 /**
  * The rules of the corrected algorithm.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constants
  */
 export const corrected: Rules = { firstHop: true, noDistance: true, improvement: true, inFlight: true }
@@ -58,7 +58,7 @@ interface State {
 /**
  * The vocabulary of the protocol. A message is a distance.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Words = Types<{ state: State; message: number; timer: "round" }>
@@ -100,7 +100,7 @@ const vertex = ({ firstHop, improvement }: Rules, place: number): Protocol<Words
 /**
  * Builds the model with four vertices, and the claim that the distances are correct when the search has ended.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const search = (rules: Rules): SystemModel<Words, undefined> => {

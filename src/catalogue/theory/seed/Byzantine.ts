@@ -4,7 +4,7 @@
  * Message flow: Prepare -> Prepared, then Commit -> Committed, with 2f + 1 answers to each. It fails
  * even without a Byzantine node: any node may propose in the round, and only the proposer learns the decision.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { NodeContext, Outbox, Protocol, Types } from "../../../core/Protocol.js"
 import type { SystemModel } from "../../../lab/model/SystemModel.js"
@@ -32,7 +32,7 @@ interface State {
 /**
  * The vocabulary of the protocol. An event is a decision.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Words = Types<{ state: State; message: Message; timer: "propose"; event: number }>
@@ -79,7 +79,7 @@ const node = (proposal: number | undefined, isOneValue: boolean): Protocol<Words
  * Builds the model with four nodes, the first of which propose. With `isOneValue` a node prepares only the first value
  * of the round. Without this rule, it prepares every one.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const agreement = (proposers: 1 | 2, isOneValue: boolean): SystemModel<Words, Told<number>> =>

@@ -5,7 +5,7 @@
  * Two fibers of one node and one fiber of another use it. Its calls are atomic, and a waiting caller does not
  * prevent others from releasing the lock.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type { ActionModel } from "../../../lab/model/ActionModel.js"
 import { make } from "../../../lab/model/ActionModel.js"
@@ -15,7 +15,7 @@ import * as Lock from "../../packs/Lock.js"
 /**
  * The rules that the naive algorithm lacks.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Rules {
@@ -30,7 +30,7 @@ export interface Rules {
 /**
  * The rules of the naive algorithm.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constants
  */
 export const asWritten: Rules = { count: false, fibers: false, leavesQueue: false }
@@ -38,7 +38,7 @@ export const asWritten: Rules = { count: false, fibers: false, leavesQueue: fals
 /**
  * The rules of the corrected algorithm.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constants
  */
 export const corrected: Rules = { count: true, fibers: true, leavesQueue: true }
@@ -54,7 +54,7 @@ interface Fiber {
  * `queue` has the waiting fibers, as the lock sees them. `holds` is 1 while the lock is held, or the number of entries
  * if these are counted.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Variables = {
@@ -67,7 +67,7 @@ const fibers = ["fiber.a1", "fiber.a2", "fiber.b1"] as const
 /**
  * Builds the lock with these rules. A fiber enters once more while it is inside.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const lock = (rules: Rules): ActionModel<Variables> => {

@@ -4,13 +4,13 @@
  * In each round, its merge removes the first value of every part and keeps only the smallest. From [1, 3] and [2, 4] it
  * returns [1, 3].
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 
 /**
  * Sorts values on this number of nodes, at least one, with the naive merge.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category algorithms
  */
 export const mergeSort = (nodes: number, values: ReadonlyArray<number>): ReadonlyArray<number> =>
@@ -28,7 +28,7 @@ const distribute = (nodes: number, values: ReadonlyArray<number>): ReadonlyArray
 /**
  * Merges sorted parts naively: each round keeps the smallest head, and loses the others.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category algorithms
  */
 export const merge = (parts: ReadonlyArray<ReadonlyArray<number>>): ReadonlyArray<number> => {

@@ -10,7 +10,7 @@
  * Non-goals: recovery after a crash.
  * Source: D. Skeen, "Nonblocking commit protocols", SIGMOD 1981.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as NodeIds from "../../../core/NodeId.js"
 import type { NodeContext, Outbox, Protocol, Types } from "../../../core/Protocol.js"
@@ -42,7 +42,7 @@ interface State {
 /**
  * The vocabulary of the protocol. An event is a vote or a decision.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Words = Types<{ state: State; message: Message; timer: "tick"; event: Vote | Decision }>
@@ -131,7 +131,7 @@ const nodes = ["c", "p", "q"].map(NodeIds.make)
 /**
  * Builds the model with a coordinator c and two other nodes in synchronous rounds. All of them vote.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const threePhaseCommit = (crashes = 0): SystemModel<Words, Told<Vote | Decision>> => {
