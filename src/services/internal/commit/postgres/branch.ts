@@ -3,18 +3,18 @@
  *
  * @internal
  */
-import * as SqlClient from "@effect/sql/SqlClient"
 import type { Connection } from "@effect/sql/SqlConnection"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import type { Rows } from "../../../../postgres/sessions.js"
+import type { Row, Rows } from "../../../../postgres/sessions.js"
 import { terminateSelf } from "../../../../postgres/sessions.js"
 import { codeOf, identifier, quoted, readOnly, reasonOf, standby } from "../../../../postgres/sql.js"
 import * as Durations from "../../../../time/Durations.js"
 import type { TxId } from "../../../AtomicCommit.js"
 import { VoteNo } from "../../../AtomicCommit.js"
 import type { Access } from "./connections.js"
+import { Work, written } from "./work.js"
 
 /** SQLSTATEs that matter here. @internal */
 export const code = {
@@ -38,7 +38,8 @@ const ownBackend = `${backendOf("pg_backend_pid()", "now()")} AS backend`
  * The work can set its isolation level only before the first query, so the query has a transaction of its own. All
  * transactions of one request have the same start.
  */
-const begin = `BEGIN; SELECT ${ownBackend}, ${standby}; COMMIT; BEGIN`
+const begin = `BEGIN; SELECT ${ownBackend}, ${standby};
+  COMMIT; BEGIN`
 
 /** @internal */
 export interface Branch {
@@ -69,10 +70,11 @@ export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared
         const backend = String(begun?.["backend"])
         isStandby = begun?.["standby"] === true
         const own = cancellable(connection, access, backend)
-        const answer = yield* Effect.provideService(restore(branch.work), SqlClient.TransactionConnection, [own, 0])
-        const isReadOnly = answer === "ReadOnly" && !(yield* hasWritten(connection))
+        const work = new Work(own)
+        const answer = yield* work.run(restore(branch.work))
+        const isReadOnly = answer === "ReadOnly" && !(yield* hasWritten(connection, begun))
         if (isStandby && !isReadOnly) return yield* new VoteNo({ reason: "the server is a standby" })
-        if (!isReadOnly) yield* restore(conclude(own, branch.role, backend))
+        if (!isReadOnly) yield* restore(conclude(own, begun, branch.role))
         return { backend, isReadOnly }
       }).pipe(Effect.onError((cause) =>
         // the address may lead to the primary by now
@@ -89,25 +91,39 @@ export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared
     })
   ).pipe(Effect.scoped, Effect.catchAllCause((cause) => Effect.fail(refused(Cause.squash(cause)))))
 
-/** A transaction that failed leaves nothing. Writes to temporary tables cannot be told from others, or be prepared. */
-const hasWritten = (connection: Connection): Effect.Effect<boolean, SqlError> =>
-  run(connection, "SELECT 1 WHERE txid_current_if_assigned() IS NOT NULL AND pg_my_temp_schema() = 0").pipe(
-    Effect.map((rows) => rows.length > 0),
-    Effect.catchIf((error) => codeOf(error) === code.failedBefore, () => Effect.succeed(false))
-  )
+/** A transaction that failed leaves nothing. */
+const hasWritten = (connection: Connection, begun: Row | undefined): Effect.Effect<boolean, SqlError | VoteNo> =>
+  Effect.map(inspect(connection, begun, `SELECT ${written}, ${ownBackend}`), (row) => row?.["written"] === true)
 
 /**
  * Only the role that prepares a transaction may end it, so this returns from a role that the work has set. Deferred
- * triggers run before, with the role of the work. Fails if the work has ended its transaction.
+ * triggers run before, with the role of the work.
  */
-const conclude = (connection: Connection, role: string, backend: string): Effect.Effect<void, SqlError | VoteNo> =>
-  run(
+const conclude = (
+  connection: Connection,
+  begun: Row | undefined,
+  role: string
+): Effect.Effect<void, SqlError | VoteNo> =>
+  inspect(
     connection,
-    `SET CONSTRAINTS ALL IMMEDIATE; SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL ROLE ${identifier(role)};
-     SELECT ${ownBackend}`
-  ).pipe(
-    Effect.catchIf((error) => codeOf(error) === code.failedBefore, () => Effect.succeed<Rows>([])),
-    Effect.flatMap((rows) => rows.flat()[0]?.["backend"] === backend ? Effect.void : new VoteNo({ reason: rolledBack }))
+    begun,
+    `SET CONSTRAINTS ALL IMMEDIATE;
+     SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL ROLE ${identifier(role)}; SELECT ${ownBackend}`
+  ).pipe(Effect.flatMap((row) => row === undefined ? new VoteNo({ reason: rolledBack }) : Effect.void))
+
+/** Returns the row of the statements, or undefined if the transaction has failed. Fails if it is another transaction. */
+const inspect = (
+  connection: Connection,
+  begun: Row | undefined,
+  statements: string
+): Effect.Effect<Row | undefined, SqlError | VoteNo> =>
+  run(connection, statements).pipe(
+    Effect.map((rows) => rows.flat()[0]),
+    Effect.catchIf((error) => codeOf(error) === code.failedBefore, () => Effect.succeed(undefined)),
+    Effect.filterOrFail(
+      (row) => row === undefined || row["backend"] === begun?.["backend"],
+      () => new VoteNo({ reason: endedByWork })
+    )
   )
 
 /**
@@ -138,9 +154,11 @@ const cancellable = (connection: Connection, access: Access, backend: string): C
   }
 }
 
-const rolledBack =
-  "PostgreSQL rolled the transaction back, because one of its statements had failed or had ended it. " +
+const rolledBack = "PostgreSQL rolled the transaction back, because one of its statements had failed. " +
   "To go on after a statement that fails, run it in sql.withTransaction"
+
+const endedByWork = "the work has ended its transaction, so its writes may be committed although the transaction " +
+  "aborts: check its data"
 
 const run = (connection: Connection, statement: string): Effect.Effect<Rows, SqlError> =>
   connection.executeUnprepared(statement, [], undefined)
