@@ -72,7 +72,7 @@ export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared
         const own = cancellable(connection, access, backend)
         const work = new Work(own)
         const answer = yield* work.run(restore(branch.work))
-        const isReadOnly = answer === "ReadOnly" && !(yield* hasWritten(connection, begun))
+        const isReadOnly = answer === "ReadOnly" && !(yield* hasWritten(connection, begun, work))
         if (isStandby && !isReadOnly) return yield* new VoteNo({ reason: "the server is a standby" })
         if (!isReadOnly) yield* restore(conclude(own, begun, branch.role))
         return { backend, isReadOnly }
@@ -91,9 +91,19 @@ export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared
     })
   ).pipe(Effect.scoped, Effect.catchAllCause((cause) => Effect.fail(refused(Cause.squash(cause)))))
 
-/** A transaction that failed leaves nothing. */
-const hasWritten = (connection: Connection, begun: Row | undefined): Effect.Effect<boolean, SqlError | VoteNo> =>
-  Effect.map(inspect(connection, begun, `SELECT ${written}, ${ownBackend}`), (row) => row?.["written"] === true)
+/** Fails if a statement that failed has undone the writes of others. */
+const hasWritten = (
+  connection: Connection,
+  begun: Row | undefined,
+  work: Work
+): Effect.Effect<boolean, SqlError | VoteNo> =>
+  Effect.flatMap(
+    inspect(connection, begun, `SELECT ${written}, ${ownBackend}`),
+    (row) =>
+      row === undefined && work.mayHaveWritten
+        ? new VoteNo({ reason: rolledBack })
+        : Effect.succeed(row?.["written"] === true)
+  )
 
 /**
  * Only the role that prepares a transaction may end it, so this returns from a role that the work has set. Deferred

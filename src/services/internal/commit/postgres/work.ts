@@ -23,10 +23,16 @@ import { commandsOf } from "./commands.js"
 export const written = "txid_current_if_assigned() IS NOT NULL AND pg_my_temp_schema() = 0 AS written"
 
 const ends = /^(COMMIT|END|ABORT|PREPARE TRANSACTION '|ROLLBACK(?! (WORK |TRANSACTION )?TO )) /
+const writes = /^(INSERT|UPDATE|DELETE|MERGE) /
+/** These write nothing, and may come before SET TRANSACTION. */
+const controls = /^(SET|RESET|SHOW|LOCK|BEGIN|START|SAVEPOINT|RELEASE|ROLLBACK) /
 
 export class Work {
   /** Why the branch must not be prepared, also if the work catches the error. */
   private refusal: string | undefined
+  private hasWritten = false
+  /** Whether a statement has succeeded since PostgreSQL was asked for writes. */
+  private isUnchecked = false
   private readonly connection: Connection
 
   constructor(private readonly inner: Connection) {
@@ -38,6 +44,11 @@ export class Work {
       executeStream: (text, ...rest) =>
         Stream.unwrap(this.send(text, (sent) => Effect.succeed(inner.executeStream(sent, ...rest))))
     }
+  }
+
+  /** Whether a statement that succeeded may have written. After one that failed, PostgreSQL no longer tells. */
+  get mayHaveWritten(): boolean {
+    return this.hasWritten || this.isUnchecked
   }
 
   run<A, E>(work: Effect.Effect<A, E>): Effect.Effect<A, E | VoteNo> {
@@ -55,8 +66,23 @@ export class Work {
       const ending = commands.find(({ words }) => ends.test(words))
       if (ending !== undefined) this.refusal ??= endsItself(ending)
       if (this.refusal !== undefined) return new SqlError({ cause: new Error(this.refusal), message: this.refusal })
-      return execute(text)
+      return Effect.tap(Effect.zipRight(this.checkWrites(), execute(text)), () => {
+        this.hasWritten ||= commands.some(({ words }) => writes.test(words))
+        this.isUnchecked ||= commands.some(({ words }) => !controls.test(words))
+      })
     })
+  }
+
+  /** Asks before the next statement, which may fail. */
+  private checkWrites(): Effect.Effect<void> {
+    if (this.hasWritten || !this.isUnchecked) return Effect.void
+    this.isUnchecked = false
+    return this.inner.executeUnprepared(`SELECT ${written}`, [], undefined).pipe(
+      Effect.onExit((exit) =>
+        Effect.sync(() => this.hasWritten ||= exit._tag === "Failure" || exit.value[0]?.["written"] !== false)
+      ),
+      Effect.ignore
+    )
   }
 }
 
