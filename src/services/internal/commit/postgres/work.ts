@@ -20,7 +20,11 @@ import { commandsOf } from "./commands.js"
  * A column that says whether the transaction has written or locked a row. Writes to temporary tables cannot be prepared,
  * and do not count.
  */
-export const written = "txid_current_if_assigned() IS NOT NULL AND pg_my_temp_schema() = 0 AS written"
+export const written = `txid_current_if_assigned() IS NOT NULL AND (pg_my_temp_schema() = 0 OR EXISTS (
+  SELECT FROM pg_locks JOIN pg_class ON oid = relation
+  WHERE pid = pg_backend_pid() AND mode <> 'AccessShareLock' AND relpersistence <> 't'
+    AND relnamespace <> 'pg_catalog'::regnamespace
+)) AS written`
 
 const ends = /^(COMMIT|END|ABORT|PREPARE TRANSACTION '|ROLLBACK(?! (WORK |TRANSACTION )?TO )) /
 const writes = /^(INSERT|UPDATE|DELETE|MERGE) /
