@@ -38,7 +38,7 @@ const ownBackend = `${backendOf("pg_backend_pid()", "now()")} AS backend`
  * The work can set its isolation level only before the first query, so the query has a transaction of its own. All
  * transactions of one request have the same start.
  */
-const begin = `BEGIN; SELECT ${ownBackend}, ${standby};
+const begin = `BEGIN; SELECT ${ownBackend}, ${standby}, session_user AS login, current_setting('role') AS role;
   COMMIT; BEGIN`
 
 /** @internal */
@@ -98,7 +98,7 @@ const hasWritten = (
   work: Work
 ): Effect.Effect<boolean, SqlError | VoteNo> =>
   Effect.flatMap(
-    inspect(connection, begun, `SELECT ${written}, ${ownBackend}`),
+    inspect(connection, begun, `${restoreRole(begun)}; SELECT ${written}, ${ownBackend}`),
     (row) =>
       row === undefined && work.mayHaveWritten
         ? new VoteNo({ reason: rolledBack })
@@ -117,9 +117,13 @@ const conclude = (
   inspect(
     connection,
     begun,
-    `SET CONSTRAINTS ALL IMMEDIATE;
+    `SET CONSTRAINTS ALL IMMEDIATE; ${restoreRole(begun)};
      SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL ROLE ${identifier(role)}; SELECT ${ownBackend}`
   ).pipe(Effect.flatMap((row) => row === undefined ? new VoteNo({ reason: rolledBack }) : Effect.void))
+
+/** A function may have set a role for the session, which the next user of the connection would have. */
+const restoreRole = (begun: Row | undefined): string =>
+  `SET SESSION AUTHORIZATION ${quoted(String(begun?.["login"]))}; SET ROLE ${quoted(String(begun?.["role"]))}`
 
 /** Returns the row of the statements, or undefined if the transaction has failed. Fails if it is another transaction. */
 const inspect = (

@@ -30,6 +30,7 @@ const ends = /^(COMMIT|END|ABORT|PREPARE TRANSACTION '|ROLLBACK(?! (WORK |TRANSA
 const writes = /^(INSERT|UPDATE|DELETE|MERGE) /
 /** These write nothing, and may come before SET TRANSACTION. */
 const controls = /^(SET|RESET|SHOW|LOCK|BEGIN|START|SAVEPOINT|RELEASE|ROLLBACK) /
+const setsSession = /^SET (?!LOCAL |TRANSACTION |CONSTRAINTS )/
 
 export class Work {
   /** Why the branch must not be prepared, also if the work catches the error. */
@@ -70,7 +71,7 @@ export class Work {
       const ending = commands.find(({ words }) => ends.test(words))
       if (ending !== undefined) this.refusal ??= endsItself(ending)
       if (this.refusal !== undefined) return new SqlError({ cause: new Error(this.refusal), message: this.refusal })
-      return Effect.tap(Effect.zipRight(this.checkWrites(), execute(text)), () => {
+      return Effect.tap(Effect.zipRight(this.checkWrites(), execute(local(text, commands))), () => {
         this.hasWritten ||= commands.some(({ words }) => writes.test(words))
         this.isUnchecked ||= commands.some(({ words }) => !controls.test(words))
       })
@@ -89,6 +90,15 @@ export class Work {
     )
   }
 }
+
+/** PREPARE TRANSACTION keeps the settings of the session, also if the branch is rolled back later. */
+const local = (text: string, commands: ReadonlyArray<Command>): string =>
+  commands.filter(({ words }) => setsSession.test(words)).reduceRight((sql, { afterVerb, words }) => {
+    const rest = sql.slice(afterVerb)
+    const hasScope = /^SET SESSION (?!AUTHORIZATION |CHARACTERISTICS )/.test(words)
+    if (hasScope && !/^\s+session\s/i.test(rest)) return sql
+    return `${sql.slice(0, afterVerb)} LOCAL${hasScope ? rest.replace(/^\s+session/i, "") : rest}`
+  }, text)
 
 const endsItself = ({ words }: Command): string =>
   `the participant rolled the transaction back, because its work tried to end it with ${words.split(" ", 1)[0]}. ` +
