@@ -14,7 +14,7 @@ import * as Durations from "../../../../time/Durations.js"
 import type { TxId } from "../../../AtomicCommit.js"
 import { VoteNo } from "../../../AtomicCommit.js"
 import type { Access } from "./connections.js"
-import { Work, written } from "./work.js"
+import { database, Work, written } from "./work.js"
 
 /** SQLSTATEs that matter here. @internal */
 export const code = {
@@ -38,7 +38,8 @@ const ownBackend = `${backendOf("pg_backend_pid()", "now()")} AS backend`
  * The work can set its isolation level only before the first query, so the query has a transaction of its own. All
  * transactions of one request have the same start.
  */
-const begin = `BEGIN; SELECT ${ownBackend}, ${standby}, session_user AS login, current_setting('role') AS role;
+const begin =
+  `BEGIN; SELECT ${ownBackend}, ${standby}, ${database}, session_user AS login, current_setting('role') AS role;
   COMMIT; BEGIN`
 
 /** @internal */
@@ -70,7 +71,7 @@ export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared
         const backend = String(begun?.["backend"])
         isStandby = begun?.["standby"] === true
         const own = cancellable(connection, access, backend)
-        const work = new Work(own)
+        const work = new Work(access.sql, own, String(begun?.["database"]))
         const answer = yield* work.run(restore(branch.work))
         const isReadOnly = answer === "ReadOnly" && !(yield* hasWritten(connection, begun, work))
         if (isStandby && !isReadOnly) return yield* new VoteNo({ reason: "the server is a standby" })

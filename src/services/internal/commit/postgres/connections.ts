@@ -40,7 +40,7 @@ export class Access {
   /** Runs a statement that must not wait for work. */
   readonly run = new Runner(this.sessions, timeoutMillis).run
 
-  constructor(private readonly sql: SqlClient) {
+  constructor(readonly sql: SqlClient) {
     this.spare = new Spare(borrowed(sql), () => this.mayWait)
   }
 

@@ -10,11 +10,19 @@
 import * as SqlClient from "@effect/sql/SqlClient"
 import type { Connection } from "@effect/sql/SqlConnection"
 import { SqlError } from "@effect/sql/SqlError"
+import * as Statement from "@effect/sql/Statement"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as FiberRef from "effect/FiberRef"
+import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import { reasonOf } from "../../../../postgres/sql.js"
 import { VoteNo } from "../../../AtomicCommit.js"
 import type { Command } from "./commands.js"
 import { commandsOf } from "./commands.js"
+
+/** A column that is equal for all connections to one database of a running server. */
+export const database = "extract(epoch FROM pg_postmaster_start_time()) || ' ' || current_database() AS database"
 
 /**
  * A column that says whether the transaction has written or locked a row. Writes to temporary tables cannot be prepared,
@@ -40,7 +48,12 @@ export class Work {
   private isUnchecked = false
   private readonly connection: Connection
 
-  constructor(private readonly inner: Connection) {
+  /** `reached` is the column `database` of the connection. */
+  constructor(
+    private readonly client: SqlClient.SqlClient,
+    private readonly inner: Connection,
+    private readonly reached: string
+  ) {
     this.connection = {
       execute: (text, ...rest) => this.send(text, (sent) => inner.execute(sent, ...rest)),
       executeRaw: (text, ...rest) => this.send(text, (sent) => inner.executeRaw(sent, ...rest)),
@@ -57,11 +70,19 @@ export class Work {
   }
 
   run<A, E>(work: Effect.Effect<A, E>): Effect.Effect<A, E | VoteNo> {
+    const checking =
+      (outer: Option.Option<Statement.Statement.Transformer>): Statement.Statement.Transformer =>
+      (statement, sql, ...rest) =>
+        Effect.zipRight(
+          this.checkClient(statement, sql),
+          Option.isSome(outer) ? outer.value(statement, sql, ...rest) : Effect.succeed(statement)
+        )
     return work.pipe(
       Effect.tap(() => this.refusal === undefined ? Effect.void : new VoteNo({ reason: this.refusal })),
       // a fiber that outlives the work would write in the transaction of the next user of the connection
       Effect.ensuring(Effect.sync(() => this.refusal = "the work of the participant has ended")),
-      Effect.provideService(SqlClient.TransactionConnection, [this.connection, 0])
+      Effect.provideService(SqlClient.TransactionConnection, [this.connection, 0]),
+      Effect.locallyWith(Statement.currentTransformer, (outer) => Option.some(checking(outer)))
     )
   }
 
@@ -89,7 +110,31 @@ export class Work {
       Effect.ignore
     )
   }
+
+  /** In a transaction, `@effect/sql` sends the statements of every client to its connection. */
+  private checkClient(statement: Statement.Statement<unknown>, sql: Statement.Constructor): Effect.Effect<void> {
+    const source = sourceOf(statement)
+    if (source === sourceOf(this.client.unsafe("")) || databases.get(source) === this.reached) return Effect.void
+    return Effect.gen(this, function*() {
+      const current = yield* Effect.serviceOption(SqlClient.TransactionConnection)
+      if (Option.getOrUndefined(current)?.[0] !== this.connection) return
+      const found = yield* sql.unsafe(`SELECT ${database}`).values.pipe(
+        Effect.locally(Statement.currentTransformer, Option.none()),
+        Effect.locallyWith(FiberRef.currentContext, Context.omit(SqlClient.TransactionConnection)),
+        Effect.either
+      )
+      if (found._tag === "Right" && found.right[0]?.[0] === this.reached) databases.set(source, this.reached)
+      else this.refusal ??= found._tag === "Right" ? otherClient : `${otherClient} (${reasonOf(found.left)})`
+    })
+  }
 }
+
+/** What the statements of one client have in common. `Statement` has no public way to tell its client. */
+const sourceOf = (statement: object): object =>
+  "acquirer" in statement && statement.acquirer instanceof Object ? statement.acquirer : Statement
+
+/** The databases that the other clients have reached. */
+const databases = new WeakMap<object, string>()
 
 /** PREPARE TRANSACTION keeps the settings of the session, also if the branch is rolled back later. */
 const local = (text: string, commands: ReadonlyArray<Command>): string =>
@@ -103,3 +148,6 @@ const local = (text: string, commands: ReadonlyArray<Command>): string =>
 const endsItself = ({ words }: Command): string =>
   `the participant rolled the transaction back, because its work tried to end it with ${words.split(" ", 1)[0]}. ` +
   "The work already runs in a transaction. For an inner one, use sql.withTransaction"
+
+const otherClient = "the work used a client of another database, whose statements would run in the database of the " +
+  "participant. Give that database a participant of its own"
