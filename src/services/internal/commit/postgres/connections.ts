@@ -3,7 +3,8 @@
  *
  * Work may wait for a row that a prepared branch has locked, and holds a connection of the pool meanwhile. So the
  * statements that end a branch or cancel its work must not wait for that pool. They run on connections of their own.
- * If the client has no driver, one connection of its pool is set aside before work may wait for another transaction.
+ * One connection is set aside before work may wait for another transaction, because the server may allow no further one
+ * later. It comes from the pool of the client if that has no driver, or if the server refuses the driver.
  *
  * @internal
  */
@@ -24,24 +25,29 @@ import type { TxId } from "../../../AtomicCommit.js"
 const timeoutMillis = 10_000
 
 /** A participant has no Scope, so its connections end by themselves, and do not keep the process alive. */
-const limits = { max: 4, idleTimeoutMillis: 2_000, allowExitOnIdle: true }
+const limits = { idleTimeoutMillis: 2_000, allowExitOnIdle: true }
 
 export class Access {
   /** The branches that may hold locks or wait for them, by name. */
   private readonly branches = new Map<string, { readonly tx: TxId; isWorking: boolean }>()
   private readonly spare: Spare
-  /** Undefined until the client was examined. */
-  private chosen: Sessions | undefined
+  private isExamined = false
+  /** Where the spare connection comes from. */
+  private source: Sessions
+  /** Further connections, for the time when the spare one is in use. Undefined without a driver. */
+  private further: Sessions | undefined
   private readonly examination = Effect.unsafeMakeSemaphore(1)
   /** The branches that wait for a connection. Only the first latch is open. */
   private readonly queue: Array<Effect.Latch> = []
-  private readonly sessions: Sessions = (onTaken, isWanted) => (this.chosen ?? this.spare.sessions)(onTaken, isWanted)
+  private readonly sessions: Sessions = (...all) =>
+    ((this.spare.isBusy ? this.further : undefined) ?? this.spare.sessions)(...all)
 
   /** Runs a statement that must not wait for work. */
   readonly run = new Runner(this.sessions, timeoutMillis).run
 
   constructor(readonly sql: SqlClient) {
-    this.spare = new Spare(borrowed(sql), () => this.mayWait)
+    this.source = borrowed(sql)
+    this.spare = new Spare((...all) => this.source(...all), () => this.mayWait)
   }
 
   /** Runs a statement as another role. The connection is reset and dropped afterwards, so that nothing else has that role. */
@@ -56,20 +62,20 @@ export class Access {
       release: drop,
       drop
     })
-    const sessions: Sessions = (onTaken, isWanted) =>
-      this.sessions((taken) => onTaken(Either.map(taken, inRole)), isWanted)
+    const sessions: Sessions = (onTaken, ...rest) =>
+      this.sessions((taken) => onTaken(Either.map(taken, inRole)), ...rest)
     return new Runner(sessions, timeoutMillis).run(statement)
   }
 
   /** Chooses the connections, once. */
   readonly examine: Effect.Effect<void, SqlError> = Effect.suspend(() =>
-    this.chosen !== undefined ? Effect.void : this.examination.withPermits(1)(Effect.gen(this, function*() {
-      if (this.chosen !== undefined) return
+    this.isExamined ? Effect.void : this.examination.withPermits(1)(Effect.gen(this, function*() {
+      if (this.isExamined) return
       const driver = yield* driverOf(this.sql)
-      if (Either.isLeft(driver)) yield* Effect.logWarning(`participant: ${sharing(driver.left)}`)
-      this.chosen = Either.isLeft(driver)
-        ? this.spare.sessions
-        : pooled(driver.right, borrowed(this.sql), limits).sessions
+      this.isExamined = true
+      if (Either.isLeft(driver)) return yield* Effect.logWarning(`participant: ${sharing(driver.left)}`)
+      this.source = pooled(driver.right, this.source, { ...limits, max: 1 }).sessions
+      this.further = pooled(driver.right, this.spare.sessions, { ...limits, max: 3 }).sessions
     }))
   )
 
@@ -81,10 +87,9 @@ export class Access {
         branch.isWorking = false
         this.spare.settle()
       }))
-    const ready = Effect.suspend(() =>
-      this.chosen !== this.spare.sessions
-        ? this.open
-        : Effect.flatMap(enter, () => this.mayWait ? this.open : Effect.void)
+    const ready = Effect.flatMap(
+      enter,
+      () => !this.spare.isHeld && (this.mayWait || this.further !== undefined) ? this.open : Effect.void
     )
     // our own connections may have taken a place that the server had for the pool
     const connection = Effect.retry(reserve(this.sql), {
@@ -120,7 +125,7 @@ export class Access {
 
   /** Opens a connection for `run` before work can take the last one that the server or the pool allows. */
   private readonly open = Effect.async<void, SqlError>((resume, signal) =>
-    this.sessions((taken) => resume(Either.map(taken, ({ release }) => release())), () => !signal.aborted)
+    this.spare.sessions((taken) => resume(Either.map(taken, ({ release }) => release())), () => !signal.aborted)
   )
 
   /** Whether work may wait for a branch of another transaction. */
@@ -134,9 +139,13 @@ export class Access {
 class Spare {
   private readonly waiting: Array<Done<Session>> = []
   private held: Session | undefined
-  private isBusy = false
+  isBusy = false
 
   constructor(private readonly pool: Sessions, private readonly isNeeded: () => boolean) {}
+
+  get isHeld(): boolean {
+    return this.held !== undefined
+  }
 
   readonly sessions: Sessions = (onTaken) => {
     this.waiting.push(onTaken)
