@@ -54,6 +54,7 @@ export class Runner {
   attempt(statement: Statement, values: ReadonlyArray<unknown>, onDone: Done<Rows>): void {
     let isWanted = true
     let drop: (() => void) | undefined
+    let refusal: Error | undefined
     const done: Done<Rows> = (result) => {
       if (!isWanted) return
       isWanted = false
@@ -62,7 +63,10 @@ export class Runner {
     }
     const timer = setTimeout(() => {
       drop?.()
-      done(Either.left(new SqlError({ cause: new Error(noAnswer), message: noAnswer })))
+      const reason = drop !== undefined
+        ? noAnswer
+        : `${noAnswer}: no connection is ready${refusal ? ` (${refusal.message})` : ""}`
+      done(Either.left(new SqlError({ cause: new Error(reason), message: reason })))
     }, Math.min(this.timeoutMillis, longestTimer))
     const send = (left: number): void =>
       this.sessions((taken) => {
@@ -77,7 +81,9 @@ export class Runner {
           if (Either.isLeft(result) && this.isRepeatable(result.left) && left > 0 && isWanted) send(left - 1)
           else done(result)
         })
-      }, () => isWanted)
+      }, () =>
+        isWanted, (cause) =>
+        refusal = cause)
     send(mostAttempts)
   }
 

@@ -43,8 +43,11 @@ export interface Session {
   readonly drop: () => void
 }
 
-/** Takes a connection. `isWanted` says whether the caller still waits for it. */
-export type Sessions = (onTaken: Done<Session>, isWanted: () => boolean) => void
+/**
+ * Takes a connection. `isWanted` says whether the caller still waits for it. `onRefused` tells that the server refuses a
+ * new connection, so that the caller waits for one that is in use.
+ */
+export type Sessions = (onTaken: Done<Session>, isWanted: () => boolean, onRefused?: (cause: Error) => void) => void
 
 /** Opens connections with the address and the login of a `PgClient`. */
 export interface Driver {
@@ -126,14 +129,15 @@ export const pooled = (
   pool.on("error", ignore).on("connect", (client) => client.on("error", ignore))
   const open = new Set<Pg.PoolClient>()
   pool.on("connect", (client) => open.add(client)).on("remove", (client) => open.delete(client))
-  const sessions: Sessions = (onTaken, isWanted) =>
+  const sessions: Sessions = (onTaken, isWanted, onRefused) =>
     pool.connect((cause, client) => {
       if (!cause && client !== undefined) return onTaken(Either.right(ownSession(client)))
       if (!isRefusedLogin(cause) || !isWanted()) {
         return onTaken(Either.left(new SqlError({ cause, message: "Failed to acquire connection" })))
       }
-      if (codeOf(cause) !== tooManyConnections || open.size === 0) return spare(onTaken, isWanted)
-      setTimeout(sessions, crowdedMillis, onTaken, isWanted)
+      if (cause) onRefused?.(cause)
+      if (codeOf(cause) !== tooManyConnections || open.size === 0) return spare(onTaken, isWanted, onRefused)
+      setTimeout(sessions, crowdedMillis, onTaken, isWanted, onRefused)
     })
   return {
     sessions,

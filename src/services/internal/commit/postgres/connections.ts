@@ -137,7 +137,9 @@ export class Access {
 
 /** One connection of a pool, whose users take turns. It returns to the pool when nobody needs it. */
 class Spare {
-  private readonly waiting: Array<Done<Session>> = []
+  private readonly waiting: Array<{ readonly onTaken: Done<Session>; readonly onRefused: Parameters<Sessions>[2] }> = []
+  /** Why the server refused the connection that this waits for. */
+  private refusal: Error | undefined
   private held: Session | undefined
   isBusy = false
 
@@ -147,8 +149,9 @@ class Spare {
     return this.held !== undefined
   }
 
-  readonly sessions: Sessions = (onTaken) => {
-    this.waiting.push(onTaken)
+  readonly sessions: Sessions = (onTaken, _, onRefused) => {
+    if (this.refusal !== undefined) onRefused?.(this.refusal)
+    this.waiting.push({ onTaken, onRefused })
     this.settle()
   }
 
@@ -160,13 +163,21 @@ class Spare {
       return
     }
     this.isBusy = true
-    if (this.held !== undefined) return next(Either.right(this.turn(this.held)))
-    this.pool((taken) => {
-      this.held = Either.getOrUndefined(taken)
-      this.isBusy = Either.isRight(taken)
-      next(Either.map(taken, (session) => this.turn(session)))
-      this.settle()
-    }, () => true)
+    if (this.held !== undefined) return next.onTaken(Either.right(this.turn(this.held)))
+    this.pool(
+      (taken) => {
+        this.refusal = undefined
+        this.held = Either.getOrUndefined(taken)
+        this.isBusy = Either.isRight(taken)
+        next.onTaken(Either.map(taken, (session) => this.turn(session)))
+        this.settle()
+      },
+      () => true,
+      (cause) => {
+        this.refusal = cause
+        next.onRefused?.(cause)
+      }
+    )
   }
 
   private end(how: "drop" | "release"): void {
