@@ -20,7 +20,7 @@ import { appendFailure, engine, failure, tooLarge } from "./errors.js"
 import type { Notifications } from "./notifications.js"
 import { pieceBytes, snapshotsOf } from "./snapshots.js"
 import type { Run, Statements } from "./statements.js"
-import { idOf, rowWith } from "./statements.js"
+import { idOf, markBits, rowWith } from "./statements.js"
 
 const limits: Limits = { appendBytes: 4_194_304, appendEntries: 4_096, pieceBytes }
 
@@ -51,12 +51,11 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
   let nextMark = firstMark
 
   const head: Log["head"] = Effect.suspend(() => {
-    const { position } = last // an append that is answered meanwhile may have moved the head after this was read
-    return Effect.flatMap(run(statements.head, id), (rows) => {
+    const { mark, position } = last // an append that is answered meanwhile may have moved the head after this was read
+    return Effect.flatMap(run(statements.head, id, position, mark), (rows) => {
       const row = rowWith("head", rows)
       if (row === undefined) return last.gone
-      const head = Number(row["head"])
-      return head < position ? last.wentBack(position, head) : Effect.succeed(head)
+      return last.lossIn(row, position) ?? Effect.succeed(Number(row["head"]))
     })
   })
 
@@ -70,12 +69,24 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
       return () => {}
     }
     const [statement, parameters] = entries.length === 1
-      ? [statements.appendOne, [id, bufferOf(entries[0]!), mark, last.position]]
-      : [statements.append, [id, entries.length, Buffer.concat(entries), starts, lengths, mark, last.position]]
+      ? [statements.appendOne, [id, bufferOf(entries[0]!), mark, last.position, last.mark]]
+      : [statements.append, [
+        id,
+        entries.length,
+        Buffer.concat(entries),
+        starts,
+        lengths,
+        mark,
+        last.position,
+        last.mark
+      ]]
     runner.attempt(statement, parameters, (result) => {
-      if (Either.isLeft(result)) return onDone(Exit.fail(appendFailure(result.left)))
+      if (Either.isLeft(result)) {
+        nextMark += 2 ** markBits // others may have read these entries, and this client would not notice their loss
+        return onDone(Exit.fail(appendFailure(result.left)))
+      }
       const [row] = result.right
-      // nothing was appended: the head is gone, or below what was seen
+      // nothing was appended: the log is gone, or lacks what was seen
       if (row === undefined) return void Effect.runCallback(Effect.zipRight(head, last.gone), { onExit: onDone })
       const previous = Number(row["previous"])
       last.saw(previous + entries.length, String(mark))
@@ -88,13 +99,14 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
   const read = (after: number, limit: number): ReturnType<Log["read"]> =>
     Effect.suspend(() => {
       const { mark, position } = last
-      return Effect.flatMap(run(statements.read, id, after, limit, position), (rows): ReturnType<Log["read"]> => {
+      return Effect.flatMap(run(statements.read, id, after, limit, position, mark), (rows): ReturnType<Log["read"]> => {
         const first = rowWith("head", rows)
         if (first === undefined) return last.gone
         const [head, floor] = [Number(first["head"]), Number(first["floor"])]
-        if (head < position) return last.wentBack(position, head)
-        if (position > floor && String(first["seen"]) !== mark) return last.wentBack(position, undefined)
+        const loss = last.lossIn(first, position)
+        if (loss !== undefined) return loss
         if (after < floor) return new LogCompacted({ log: name, floor })
+        if (first["base"] !== null) last.saw(after, String(first["base"])) // the reader has it from a snapshot
         return Effect.succeed(pageOf(last, rows, after, limit, head))
       })
     })
@@ -122,7 +134,7 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
         renew: (term) => Effect.map(run(statements.renew, id, term, leaseMillis), ([row]) => row !== undefined),
         release: (term) => run(statements.release, id, term)
       }),
-    snapshot: snapshotsOf(run, statements, name),
+    snapshot: snapshotsOf(run, statements, name, head),
     compact
   }
   return Effect.as(create(name, run, statements), log)
@@ -131,7 +143,7 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
 /** The last entry that this client saw, by its mark. It shows whether the log has lost entries since. */
 class Last {
   position = 0
-  mark = ""
+  mark = "0"
 
   constructor(private readonly name: string) {}
 
@@ -141,14 +153,18 @@ class Last {
     this.mark = mark
   }
 
-  wentBack(seen: number, head: number | undefined): LogWentBack {
-    return new LogWentBack({ log: this.name, seen, head })
+  /** The row has the columns `head` and `seen`. */
+  lossIn(row: Row, seen: number): LogWentBack | undefined {
+    const head = Number(row["head"])
+    return row["seen"] === true
+      ? undefined
+      : new LogWentBack({ log: this.name, seen, head: head < seen ? head : undefined })
   }
 
   /** The error of a log that does not exist. */
   readonly gone = Effect.suspend((): Effect.Effect<never, LogError> =>
     this.position > 0
-      ? this.wentBack(this.position, 0)
+      ? new LogWentBack({ log: this.name, seen: this.position, head: 0 })
       : new LogRefused({
         engine,
         reason: "Configuration",

@@ -27,7 +27,8 @@ import { idOf, rowWith } from "./statements.js"
 
 export const pieceBytes = 1_048_576
 
-export const snapshotsOf = (run: Run, statements: Statements, name: string): Log["snapshot"] => {
+/** `head` fails if the log has lost entries, whose effect a snapshot of this client would bring back. */
+export const snapshotsOf = (run: Run, statements: Statements, name: string, head: Log["head"]): Log["snapshot"] => {
   const log = idOf(name)
   const newest = Effect.map(run(statements.load, log), (rows) => rowWith("id", rows))
 
@@ -43,6 +44,7 @@ export const snapshotsOf = (run: Run, statements: Statements, name: string): Log
         piece.length > pieceBytes
           ? tooLarge(`a piece with ${piece.length} bytes`)
           : run(statements.stage, log, id, count++, bufferOf(piece))).pipe(
+          Effect.zipRight(head),
           Effect.flatMap(() => run(statements.publish, log, id, position, count)),
           // pieces that this leaves go with a later snapshot
           Effect.tapError(() => Effect.forkDaemon(Effect.ignore(run(statements.discard, log, id))))

@@ -42,17 +42,37 @@ export const statementsOf = (tables: Tables) => ({ ...logStatements(tables), ...
 const isWhole = (piece: string): string =>
   `kept.pieces = (SELECT count(*) FROM ${piece} AS part WHERE part.log = kept.log AND part.id = kept.id)`
 
+/** Marks that differ only in this number of low bits are of one writer. */
+export const markBits = 20
+
+/** The number of writers whose last compacted entry stays in the table. */
+const mostWriters = 1_024
+
+/**
+ * Whether the row `log` still has the entry that a client saw.
+ *
+ * For compacted entries, a later entry of the same writer proves this: a writer stops when the log has lost what it saw,
+ * and takes other marks after a failure. Nothing is known of positions below the first row.
+ */
+const hasSeen = (entry: string, position: string, mark: string): string =>
+  `CASE WHEN ${position}::bigint > log.floor
+    THEN EXISTS (SELECT FROM ${entry} WHERE log = $1 AND position = ${position} AND mark = ${mark}::bigint)
+    ELSE coalesce((SELECT min(position) FROM ${entry} WHERE log = $1) > ${position}, true) OR EXISTS (
+      SELECT FROM ${entry} WHERE log = $1 AND position BETWEEN ${position} AND log.floor
+        AND mark >> ${markBits} = ${mark}::bigint >> ${markBits})
+    END`
+
 const logStatements = ({ entry, lease, log, piece, snapshot }: Tables) => ({
   find: `SELECT standby, name FROM ${server} LEFT JOIN ${log} ON id = $1`,
   create: `INSERT INTO ${log} (id, name) VALUES ($1, $2) ON CONFLICT DO NOTHING`,
 
   /**
-   * $1 log, $2 number of entries, $3 all data, $4 and $5 where each begins and how long it is, $6 mark, $7 position
-   * that was seen. The update locks the head until the entries are committed. A server that confirms before it writes
-   * is told to write first.
+   * $1 log, $2 number of entries, $3 all data, $4 and $5 where each begins and how long it is, $6 mark, $7 and $8 the
+   * position and the mark that were seen. The update locks the head until the entries are committed. A server that
+   * confirms before it writes is told to write first.
    */
   append: prepared(`WITH moved AS (
-      UPDATE ${log} SET head = head + $2::int WHERE id = $1 AND head >= $7
+      UPDATE ${log} AS log SET head = head + $2::int WHERE id = $1 AND ${hasSeen(entry, "$7", "$8")}
       RETURNING head - $2::int AS previous,
         set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)
     ), added AS (
@@ -64,22 +84,26 @@ const logStatements = ({ entry, lease, log, piece, snapshot }: Tables) => ({
 
   /**
    * The same for one entry, which a busy log mostly has: the server plans it in less time. $1 log, $2 data, $3 mark, $4
-   * position that was seen.
+   * and $5 what was seen.
    */
   appendOne: prepared(`WITH moved AS (
-      UPDATE ${log} SET head = head + 1 WHERE id = $1 AND head >= $4
+      UPDATE ${log} AS log SET head = head + 1 WHERE id = $1 AND ${hasSeen(entry, "$4", "$5")}
       RETURNING head, set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)
     )
     INSERT INTO ${entry} (log, position, mark, data) SELECT $1, head, $3, $2 FROM moved RETURNING position - 1 AS previous`),
 
-  head: prepared(`SELECT standby, head FROM ${server} LEFT JOIN ${log} ON id = $1`),
+  /** $1 log, $2 and $3 what was seen. */
+  head: prepared(
+    `SELECT standby, head, ${hasSeen(entry, "$2", "$3")} AS seen FROM ${server} LEFT JOIN ${log} AS log ON id = $1`
+  ),
 
-  /** $1 log, $2 after, $3 limit, $4 position that was seen. At least one row, all from one moment. */
+  /** $1 log, $2 after, $3 limit, $4 and $5 what was seen. At least one row, all from one moment. */
   read: prepared(
-    `SELECT standby, log.head, log.floor, seen.mark AS seen, page.position, page.mark, page.data, page.count
+    `SELECT standby, log.head, log.floor, ${hasSeen(entry, "$4", "$5")} AS seen, base.mark AS base,
+      page.position, page.mark, page.data, page.count
     FROM ${server}
     LEFT JOIN ${log} AS log ON log.id = $1
-    LEFT JOIN ${entry} AS seen ON seen.log = log.id AND seen.position = $4
+    LEFT JOIN ${entry} AS base ON base.log = log.id AND base.position = $2
     LEFT JOIN LATERAL (
       SELECT * FROM (
         SELECT position, mark, data, count(*) OVER () AS count,
@@ -104,7 +128,21 @@ const logStatements = ({ entry, lease, log, piece, snapshot }: Tables) => ({
     AND $2 <= coalesce((SELECT position FROM ${snapshot} AS kept WHERE log = $1 AND ${
     isWhole(piece)
   }), 0) RETURNING floor`,
-  remove: `DELETE FROM ${entry} WHERE log = $1 AND position <= $2`
+  /**
+   * $1 log, $2 floor. The last entry of each recent writer stays without its data, for `hasSeen`. The first row stays
+   * too, unless a writer is forgotten.
+   */
+  remove: [
+    `WITH writer AS (
+      SELECT max(position) AS position FROM ${entry} WHERE log = $1 AND position <= $2 GROUP BY mark >> ${markBits}
+      ORDER BY 1 DESC LIMIT ${mostWriters}
+    )
+    DELETE FROM ${entry} WHERE log = $1 AND position <= $2 AND position NOT IN (
+      SELECT position FROM writer UNION ALL
+      SELECT min(position) FROM ${entry} WHERE log = $1 HAVING (SELECT count(*) FROM writer) < ${mostWriters}
+    )`,
+    `UPDATE ${entry} SET data = '' WHERE log = $1 AND position <= $2 AND octet_length(data) > 0`
+  ]
 })
 
 /** The column `log` of pieces that are not published yet. */
