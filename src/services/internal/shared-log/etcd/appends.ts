@@ -18,7 +18,7 @@ import { type LogError, LogOutcomeUnknown, type LogRefused } from "../../../Shar
 import { appendBy } from "../directAppend.js"
 import type { Appended, Limits, Log } from "../types.js"
 import { engine, type EtcdClient, refusal, Unanswered, unavailable, unknownOr } from "./client.js"
-import { type Keys, nameAt, positionOf } from "./keys.js"
+import { type Keys, makeUnique, nameAt, positionOf } from "./keys.js"
 import { Notifications } from "./notifications.js"
 import { countOf, exists, get, is, put, textOf, type Txn, type TxnResponse } from "./requests.js"
 import { type View, viewed } from "./view.js"
@@ -57,20 +57,22 @@ const committing = (
   client: EtcdClient,
   keys: Keys,
   view: View,
-  own: string,
   news: Notifications,
   run: (effect: Effect.Effect<void>) => void
 ) => {
   /** As the next append expects it. */
   let head: string | undefined
+  /** Changes after a try with an unknown outcome: others may have read its batch, whose loss this would not notice. */
+  let writer = makeUnique()
   let batches = 0
   /** The number of appends until the log counts as uncontended again. */
   let contended = 1
   let abort = (): void => {}
 
   const commit = (value: Uint8Array, count: number, onDone: (outcome: Outcome) => void): void => {
+    if (positionOf(view.seen) > positionOf(head)) head = view.seen // the comparison fails if the log has lost it
     const before = positionOf(head)
-    const batch = nameAt(before + count, `${own}-${batches++}`)
+    const batch = nameAt(before + count, `${writer}-${batches++}`)
     const { check, operations } = view.look()
     const looks = () => [...operations(), exists(keys.batches + batch)]
     const isContended = contended > 0
@@ -89,8 +91,15 @@ const committing = (
           return true
         }
         contended = contendedAppends
+        if (written.isRepeated) writer = makeUnique()
         const answer = isContended ? written : yield* lookAfter(client, written, looks())
-        const now = yield* check(answer)
+        const now = yield* Effect.mapError(
+          check(answer),
+          (error) =>
+            written.isRepeated && error._tag !== "LogWentBack"
+              ? new LogOutcomeUnknown({ engine, detail: error.detail, cause: error })
+              : error
+        )
         head = now.head
         if (!written.isRepeated) return false
         if (countOf(answer, viewed) > 0) return true // an earlier try of this request has written it
@@ -108,7 +117,10 @@ const committing = (
       }
       const written = Effect.mapError(
         whenFull(client, keys, batch, rest),
-        (error) => error._tag === "Unanswered" ? unknownOr(error) : error
+        (error) => {
+          writer = makeUnique()
+          return error._tag === "Unanswered" ? unknownOr(error) : error
+        }
       )
       run(
         Effect.map(
@@ -146,7 +158,7 @@ export const makeAppend = (
     }
     const news = new Notifications(keys.news + own, client.now, (told) =>
       run(Effect.ignore(client.txn({ success: [told] }))))
-    const { abort, commit } = committing(client, keys, view, own, news, run)
+    const { abort, commit } = committing(client, keys, view, news, run)
 
     const next = (): void => {
       isBusy = waiting.length > 0

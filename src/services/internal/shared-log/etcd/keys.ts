@@ -16,6 +16,8 @@ export const keysOf = (prefix: string, log: string) => {
     head: `${root}head`,
     /** The position up to which the log is compacted. */
     floor: `${root}floor`,
+    /** What is known of the compacted batches (`writers.ts`). */
+    writers: `${root}writers`,
     /** Before the names of batches. */
     batches: `${root}entries/`,
     /** Before the names of clients. Each has the last batch that its client reported. */

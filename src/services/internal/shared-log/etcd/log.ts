@@ -11,16 +11,20 @@ import { LogCompacted, type LogError } from "../../../SharedLogError.js"
 import type { Entry, Limits, Log, Page } from "../types.js"
 import { formatVersion, makeAppend } from "./appends.js"
 import { type EtcdClient, refusal, unavailable } from "./client.js"
-import { keysOf, makeUnique, ordered, positionOf } from "./keys.js"
+import { type Keys, keysOf, makeUnique, ordered, positionOf } from "./keys.js"
 import { campaignFor } from "./leadership.js"
 import { newestOf, type WatchMessage, watchOthers } from "./messages.js"
-import { get, is, put, remove, removeAll, scan, textOf, type Txn } from "./requests.js"
+import { get, is, list, put, remove, removeAll, scan, textOf, type Txn, type TxnResponse } from "./requests.js"
 import { makeSnapshots } from "./snapshots.js"
 import { View, viewed } from "./view.js"
+import { afterCompaction } from "./writers.js"
 
 /** Reads of many small batches take more of them at a time, and reads of large ones fewer. */
 const mostBatches = 64
 const goodPageBytes = 512 * 1024
+
+/** One transaction compacts at most this number of batches. */
+const compactedBatches = 8_192
 
 /** A watch without an event for this long is opened again, because its connection may be dead. */
 const watchMillis = 15_000
@@ -37,9 +41,10 @@ export const openLog = (
 ): Effect.Effect<Log, LogError, Scope.Scope> =>
   Effect.gen(function*() {
     const keys = keysOf(prefix, name)
-    const view = new View(name, keys)
     let batches = 1
     const txn = (txn: Txn) => Effect.catchTag(client.txn(txn), "Unanswered", (error) => Effect.fail(unavailable(error)))
+
+    const view = new View(name, keys, txn)
 
     const head = Effect.suspend(() => {
       const { check, operations } = view.look()
@@ -56,6 +61,7 @@ export const openLog = (
         )
         const { floor, head } = yield* check(answer)
         if (after < floor) return yield* new LogCompacted({ log: name, floor })
+        if (after === positionOf(head)) view.saw(head) // the reader may have it from a snapshot
         const found = answer.found[viewed]
         const entries: Array<Entry> = []
         let through = after
@@ -78,26 +84,6 @@ export const openLog = (
         return { entries, through: found?.hasMore === true ? through : Math.max(after, positionOf(head)) }
       })
 
-    const compact = (through: number): Effect.Effect<void, LogError> =>
-      Effect.gen(function*() {
-        const state = yield* txn({ success: [get(keys.snapshot), get(keys.floor)] })
-        const covered = positionOf(textOf(state, 0))
-        const floor = textOf(state, 1)
-        if (through > covered) {
-          return yield* refusal("NotCovered", `the newest snapshot is at ${covered}, not at ${through}`)
-        }
-        if (through <= Number(floor ?? 0)) return
-        const { succeeded } = yield* txn({
-          compare: [is(keys.floor, floor)],
-          success: [
-            put(keys.floor, String(through)),
-            remove(keys.batches, keys.batches + ordered(through + 1)),
-            removeAll(keys.news) // of clients that have ended, too
-          ]
-        })
-        if (!succeeded) yield* compact(through)
-      })
-
     const own = makeUnique()
     const append = yield* makeAppend(client, keys, view, limits, own)
 
@@ -110,9 +96,44 @@ export const openLog = (
       read,
       news: newsOf(client.watch(watchOthers(keys.news, keys.news + own)), head),
       campaign: campaignFor(client, keys, leaseMillis),
-      snapshot: makeSnapshots(client, name, keys, limits),
-      compact
+      snapshot: makeSnapshots(client, name, keys, limits, head),
+      compact: (through) => compact(txn, keys, through)
     }
+  })
+
+const compact = (
+  txn: (txn: Txn) => Effect.Effect<TxnResponse, LogError>,
+  keys: Keys,
+  through: number
+): Effect.Effect<void, LogError> =>
+  Effect.gen(function*() {
+    const until = (position: number) => keys.batches + ordered(position + 1)
+    const state = yield* txn({
+      success: [
+        get(keys.snapshot),
+        get(keys.floor),
+        get(keys.writers),
+        list(keys.batches, until(through), compactedBatches)
+      ]
+    })
+    const covered = positionOf(textOf(state, 0))
+    const floor = textOf(state, 1)
+    if (through > covered) {
+      return yield* refusal("NotCovered", `the newest snapshot is at ${covered}, not at ${through}`)
+    }
+    if (through <= Number(floor ?? 0)) return
+    const batches = state.found[3]?.pairs.map(({ key }) => key.slice(keys.batches.length)) ?? []
+    const next = state.found[3]?.hasMore === true ? positionOf(batches.at(-1)) : through
+    const { succeeded } = yield* txn({
+      compare: [is(keys.floor, floor)],
+      success: [
+        put(keys.floor, String(next)),
+        put(keys.writers, afterCompaction(textOf(state, 2), Number(floor ?? 0), next, batches)),
+        remove(keys.batches, until(next)),
+        removeAll(keys.news) // of clients that have ended, too
+      ]
+    })
+    if (!succeeded || next < through) yield* compact(txn, keys, through)
   })
 
 /** The position of the head when a watch begins, and of each batch of another client. */

@@ -71,9 +71,15 @@ const operation = (asked: Operation, encode: Encode) => {
   const key = encode(asked.key)
   switch (asked._tag) {
     case "Range": {
-      const { end, isCountOnly, limit } = asked
+      const { end, isCountOnly, isKeysOnly, limit } = asked
       return {
-        request_range: { key, range_end: end && encode(end), limit: limit?.toString(), count_only: isCountOnly }
+        request_range: {
+          key,
+          range_end: end && encode(end),
+          limit: limit?.toString(),
+          keys_only: isKeysOnly,
+          count_only: isCountOnly
+        }
       }
     }
     case "Put":

@@ -38,7 +38,13 @@ const etcdserverpb = {
     create_revision: [5, "int64"],
     value: [7, "bytes"]
   }),
-  RangeRequest: message({ key: [1, "bytes"], range_end: [2, "bytes"], limit: [3, "int64"], count_only: [9, "bool"] }),
+  RangeRequest: message({
+    key: [1, "bytes"],
+    range_end: [2, "bytes"],
+    limit: [3, "int64"],
+    keys_only: [8, "bool"],
+    count_only: [9, "bool"]
+  }),
   RangeResponse: message({ kvs: [2, "KeyValue", "repeated"], more: [3, "bool"], count: [4, "int64"] }),
   PutRequest: message({ key: [1, "bytes"], value: [2, "bytes"], lease: [3, "int64"] }),
   KeyRange: message({ key: [1, "bytes"], range_end: [2, "bytes"] }),

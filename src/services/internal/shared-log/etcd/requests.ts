@@ -12,6 +12,7 @@ export type Operation =
     readonly end?: string
     readonly limit?: number
     readonly isCountOnly?: boolean
+    readonly isKeysOnly?: boolean
   }
   | { readonly _tag: "Put"; readonly key: string; readonly value: string | Uint8Array; readonly lease?: string }
   | { readonly _tag: "Delete"; readonly key: string; readonly end: string }
@@ -70,6 +71,15 @@ export const scan = (prefix: string, first: string, limit: number): Operation =>
   key: first,
   end: endOf(prefix),
   limit
+})
+
+/** At most `limit` keys from `first` up to and without `end`, without their values. */
+export const list = (first: string, end: string, limit: number): Operation => ({
+  _tag: "Range",
+  key: first,
+  end,
+  limit,
+  isKeysOnly: true
 })
 
 export const put = (key: string, value: string | Uint8Array, lease?: string): Operation =>

@@ -19,7 +19,14 @@ const parse = (text: string): readonly [name: string, pieces: number] => {
   return [name, Number(pieces)]
 }
 
-export const makeSnapshots = (client: EtcdClient, log: string, keys: Keys, limits: Limits): Log["snapshot"] => {
+/** `head` fails if the log has lost entries, whose effect a snapshot of this client would bring back. */
+export const makeSnapshots = (
+  client: EtcdClient,
+  log: string,
+  keys: Keys,
+  limits: Limits,
+  head: Log["head"]
+): Log["snapshot"] => {
   const txn = (success: ReadonlyArray<Operation>, key?: string, value?: string) =>
     client.txn({
       ...(key !== undefined && { compare: [is(key, value)] }),
@@ -58,7 +65,7 @@ export const makeSnapshots = (client: EtcdClient, log: string, keys: Keys, limit
         if (isCovered(position, before)) return
         const name = nameAt(position, makeUnique())
         const count = yield* Effect.onExit(
-          write(name, pieces),
+          Effect.zipLeft(write(name, pieces), head),
           (exit) => Exit.isSuccess(exit) ? Effect.void : Effect.ignore(txn([removeAll(`${keys.pieces}${name}/`)]))
         )
         yield* publish(name, count, before)
