@@ -141,7 +141,7 @@ export const make = (options: Options = {}): MemoryLog => {
         save: ({ pieces, position }) =>
           Effect.flatMap(
             Stream.runCollect(pieces),
-            (all) => request(() => ledger.save({ position, pieces: [...all] }))
+            (all) => request(() => reader.save({ position, pieces: [...all] }))
           ),
         load: request(() => Effect.sync(() => ledger.snapshot)).pipe(
           Effect.map((found) =>

@@ -24,6 +24,8 @@ export class Ledger {
   readonly listeners = new Set<Queue.Queue<number>>()
   snapshot: Saved | undefined
   private entries: ReadonlyArray<Entry> = []
+  /** The positions to which the log went back. */
+  private readonly losses: Array<number> = []
   private floor = 0
   private head = 0
   private term = 0
@@ -38,17 +40,16 @@ export class Ledger {
 
   /** The log as one client sees it, who remembers the last entry that it saw. */
   reader() {
-    let last: Entry | undefined
-    const check = (): Effect.Effect<void, LogWentBack> => {
-      if (last === undefined || last.position <= this.floor) return Effect.void
-      const { position } = last
-      if (this.head < position) return Effect.fail(new LogWentBack({ log: this.name, seen: position, head: this.head }))
-      return this.entries.includes(last)
-        ? Effect.void
-        : Effect.fail(new LogWentBack({ log: this.name, seen: position, head: undefined }))
-    }
-    const saw = (entry: Entry | undefined): void => {
-      if (entry !== undefined && entry.position > (last?.position ?? 0)) last = entry
+    let seen = 0
+    /** The number of losses before this client saw that position. */
+    let known = 0
+    const check = (): Effect.Effect<void, LogWentBack> =>
+      this.losses.some((position, i) => i >= known && position < seen)
+        ? Effect.fail(new LogWentBack({ log: this.name, seen, head: this.head < seen ? this.head : undefined }))
+        : Effect.void
+    const saw = (position: number): void => {
+      seen = Math.max(seen, position)
+      known = this.losses.length
     }
     return {
       append: (data: ReadonlyArray<Uint8Array>): Effect.Effect<Appended, LogRefused | LogWentBack> =>
@@ -63,11 +64,12 @@ export class Ledger {
             const previous = this.head
             const added = data.map((one) => ({ position: this.next(), data: one }))
             this.entries = [...this.entries, ...added]
-            saw(added.at(-1))
+            saw(this.head)
             for (const listener of this.listeners) Queue.unsafeOffer(listener, this.head)
             return Effect.succeed({ positions: added.map(({ position }) => position), previous })
           })
         ),
+      save: (saved: Saved): Effect.Effect<void, LogRefused | LogWentBack> => Effect.zipRight(check(), this.save(saved)),
       head: (): Effect.Effect<number, LogWentBack> => Effect.map(check(), () => this.head),
       read: (after: number, limit: number): Effect.Effect<Page, LogCompacted | LogWentBack> =>
         Effect.zipRight(
@@ -77,7 +79,7 @@ export class Ledger {
             const from = this.entries.findIndex(({ position }) => position > after)
             const entries = from < 0 ? [] : this.entries.slice(from, from + limit)
             const isAll = from < 0 || from + limit >= this.entries.length
-            saw(entries.at(-1))
+            saw(entries.at(-1)?.position ?? (after === this.head ? after : 0))
             return Effect.succeed({ entries, through: isAll ? Math.max(after, this.head) : entries.at(-1)!.position })
           })
         )
@@ -89,7 +91,7 @@ export class Ledger {
     return this.head
   }
 
-  save(saved: Saved): Effect.Effect<void, LogRefused> {
+  private save(saved: Saved): Effect.Effect<void, LogRefused> {
     return Effect.suspend(() => {
       if (saved.pieces.some(({ length }) => length > this.limits.pieceBytes)) return refuse("TooLarge", "a piece")
       if (saved.position > (this.snapshot?.position ?? -1)) this.snapshot = saved
@@ -126,6 +128,8 @@ export class Ledger {
   goBack(position: number): void {
     this.entries = this.entries.filter((entry) => entry.position <= position)
     this.head = Math.min(this.head, position)
+    this.floor = Math.min(this.floor, position)
+    this.losses.push(position)
     if (this.snapshot !== undefined && this.snapshot.position > position) this.snapshot = undefined
   }
 }
