@@ -197,7 +197,7 @@ const logsOf = <S, C, R>(
 ) => {
   const log = (part: string) => persistently(service.open(nameOf(cluster, machine.name, part)), timeout)
   return Effect.gen(function*() {
-    const logs = { commands: yield* log("commands"), notes: yield* log("notes") }
+    const logs = { commands: yield* log("commands"), notes: yield* log("notes"), openNotes: log("notes") }
     const refuse = (
       refusal: Pick<LogRefused, "detail" | "reason">,
       isNeeded: (head: number, covered?: number) => boolean

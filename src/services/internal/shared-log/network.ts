@@ -10,6 +10,7 @@ import type { NodeId } from "../../../core/NodeId.js"
 import { encodeSync, Reader } from "../../../network/Codec.js"
 import { ownVersion } from "../../../network/internal/version.js"
 import type { Endpoint, JoinOptions, NetworkService } from "../../../network/Network.js"
+import type { LogError } from "../../SharedLogError.js"
 import type { Entries } from "./entries.js"
 import type { Contact, Received } from "./link.js"
 import { link } from "./link.js"
@@ -22,6 +23,8 @@ interface Logs {
   readonly commands: Log
   /** The notes that the nodes exchange. */
   readonly notes: Log
+  /** Opens the log of notes again, as a client that has seen nothing of it. */
+  readonly openNotes: Effect.Effect<Log, LogError, Scope.Scope>
 }
 
 /** How long the end of a node waits for the engine, to which it says farewell. It then ends without an answer. */
@@ -40,7 +43,7 @@ const patientScope = (onEnd: () => void): Effect.Effect<Scope.Scope, never, Scop
     }))
 
 export const logNetwork = <S, C, R>(
-  { commands, notes }: Logs,
+  { commands, notes, openNotes }: Logs,
   entries: Entries<S, C, R>,
   contact: Contact
 ): NetworkService => ({
@@ -58,7 +61,7 @@ export const logNetwork = <S, C, R>(
     }
     return Effect.flatMap(patientScope(() => void (isOver = true)), (own) =>
       Effect.gen(function*() {
-        const peers = yield* Peers.make(notes, {
+        const peers = yield* Peers.make(notes, openNotes, {
           node,
           speech: { protocol: ownVersion, declaration: codec.declaration ?? "" },
           onMail,

@@ -12,7 +12,7 @@ import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
-import type * as Scope from "effect/Scope"
+import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { PeerSpeech } from "../../../network/Network.js"
@@ -55,7 +55,8 @@ class Peers {
   private outgoing: Array<Note> = []
 
   constructor(
-    private readonly log: Log,
+    private log: Log,
+    private readonly reopen: Effect.Effect<Log, LogError>,
     private readonly port: Port,
     private readonly now: () => number,
     private readonly wake: Queue.Queue<number>
@@ -173,10 +174,20 @@ class Peers {
     )
   })
 
+  /** The engine has lost notes. The nodes repeat them, so this one reads what the engine has now. */
+  private readonly restart = Effect.suspend(() =>
+    Effect.map(this.reopen, (log) => {
+      this.log = log
+      this.through = this.greetAt = this.newest = 0
+      this.peers.clear()
+      Queue.unsafeOffer(this.wake, 0)
+    })
+  )
+
   /** A turn fails only if the engine fails. The next one tries again. */
   readonly run: Effect.Effect<never> = Effect.suspend(() =>
     Effect.forever(Effect.zipRight(
-      Effect.ignore(this.turn),
+      Effect.ignore(Effect.catchTag(this.turn, "LogWentBack", () => this.restart)),
       Effect.raceFirst(Queue.take(this.wake), Durations.sleep(lookMillis))
     ))
   )
@@ -190,10 +201,14 @@ class Peers {
 }
 
 /** Connects to the other nodes. This node says farewell when the Scope closes. */
-export const make = (log: Log, port: Port): Effect.Effect<Peers, never, Scope.Scope> =>
+export const make = (
+  log: Log,
+  reopen: Effect.Effect<Log, LogError, Scope.Scope>,
+  port: Port
+): Effect.Effect<Peers, never, Scope.Scope> =>
   Effect.gen(function*() {
     const wake = yield* Queue.sliding<number>(1)
-    const peers = new Peers(log, port, yield* Durations.makeStopwatch, wake)
+    const peers = new Peers(log, Scope.extend(reopen, yield* Effect.scope), port, yield* Durations.makeStopwatch, wake)
     yield* Effect.ignore(peers.begin)
     yield* Effect.addFinalizer(() => peers.end)
     yield* Effect.forkScoped(Stream.runForEach(log.news, (position) => Queue.offer(wake, position)))
