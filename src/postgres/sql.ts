@@ -54,6 +54,11 @@ export const codeOf = (error: unknown): string | undefined => {
 export const isSqlState = (code: string | undefined): code is string =>
   code !== undefined && /^[0-9A-Z]{5}$/.test(code) && code !== "EPIPE"
 
+/** The client cannot read its certificates, does not trust that of the server, or the server has no TLS. */
+export const isTlsMistake = (error: unknown): boolean =>
+  /^(ERR_OSSL_|ERR_TLS_CERT|CERT_|SELF_SIGNED|DEPTH_ZERO|UNABLE_TO)/.test(codeOf(error) ?? "") ||
+  reasonOf(error).includes("does not support SSL")
+
 /** The innermost message of an error. */
 export const reasonOf = (error: unknown): string => {
   let reason = String(error)

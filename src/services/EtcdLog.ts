@@ -40,6 +40,8 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
+import { X509Certificate } from "node:crypto"
+import { createSecureContext } from "node:tls"
 import { configured } from "../network/internal/config.js"
 import { makeStopwatch } from "../time/Durations.js"
 import { engine, makeClient, refusal, unavailable } from "./internal/shared-log/etcd/client.js"
@@ -49,7 +51,7 @@ import { openLog } from "./internal/shared-log/etcd/log.js"
 import type { Options, Tls } from "./internal/shared-log/etcd/options.js"
 import type { Transport } from "./internal/shared-log/etcd/transport.js"
 import { type Limits, SharedLog } from "./SharedLog.js"
-import type { LogError } from "./SharedLogError.js"
+import type { LogError, LogRefused } from "./SharedLogError.js"
 
 export type { Options, Tls } from "./internal/shared-log/etcd/options.js"
 
@@ -106,8 +108,8 @@ const make = <E, R>(
 }
 
 /**
- * Provides shared logs. Fails with `LogRefused` if the server is too old or its certificate is not trusted, and with
- * `LogUnavailable` if no endpoint answers. Throws a `RangeError` for an invalid option.
+ * Provides shared logs. Fails with `LogRefused` if the server is too old, its certificate is not trusted or `tls` cannot
+ * be read, and with `LogUnavailable` if no endpoint answers. Throws a `RangeError` for an invalid option.
  *
  * @example
  * ```ts
@@ -133,8 +135,24 @@ export const layer = (
   make(
     options,
     (endpoints) =>
-      grpc ? Effect.flatMap(overUndici(tls), (gateway) => overGrpc(endpoints, tls, gateway)) : overUndici(tls)
+      Effect.flatMap(
+        Effect.zipRight(checkTls(tls), overUndici(tls)),
+        (gateway) => grpc ? overGrpc(endpoints, tls, gateway) : Effect.succeed(gateway)
+      )
   )
+
+/** Node would find these mistakes only when it connects, and it skips an authority that it cannot read. */
+const checkTls = ({ ca, cert, key }: Tls = {}): Effect.Effect<void, LogRefused> => {
+  const check = (problem: string, read: () => unknown) =>
+    Effect.try({ try: read, catch: (cause) => refusal("Configuration", `${problem}: ${String(cause)}`, cause) })
+  const notPem = (option: string) => `tls.${option} cannot be read; it must be the content of a PEM file`
+  return Effect.all([
+    check(notPem("ca"), () => [ca].flat().map((one) => one && new X509Certificate(one))),
+    check(notPem("cert"), () => createSecureContext({ cert })),
+    check(notPem("key"), () => createSecureContext({ key })),
+    check("tls.key is not the key of tls.cert", () => createSecureContext({ cert, key }))
+  ], { discard: true })
+}
 
 /**
  * `layer` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.

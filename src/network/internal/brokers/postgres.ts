@@ -12,6 +12,7 @@ import { driverOf, sharing } from "../../../postgres/driver.js"
 import { listenerOf } from "../../../postgres/listen.js"
 import { Runner } from "../../../postgres/runner.js"
 import { sessionsOf } from "../../../postgres/sessions.js"
+import { isTlsMistake } from "../../../postgres/sql.js"
 import * as Durations from "../../../time/Durations.js"
 import { BrokerError } from "../../NetworkError.js"
 import type { BrokerOptions, Identified, NetworkService } from "../types.js"
@@ -44,7 +45,13 @@ const problemOf = (
 ): { readonly reason: BrokerError["reason"]; readonly detail: string } => {
   const code = cause instanceof Error && "code" in cause ? String(cause.code) : ""
   return {
-    reason: code.startsWith("28") ? "credentials" : code === "42501" ? "forbidden" : "unreachable",
+    reason: isTlsMistake(cause)
+      ? "options"
+      : code.startsWith("28")
+      ? "credentials"
+      : code === "42501"
+      ? "forbidden"
+      : "unreachable",
     detail: cause instanceof Error && cause.message !== "" ? cause.message : code === "" ? message : code
   }
 }

@@ -4,7 +4,7 @@
  * @internal
  */
 import type { SqlError } from "@effect/sql/SqlError"
-import { codeOf, isSqlState, reasonOf } from "../../../../postgres/sql.js"
+import { codeOf, isSqlState, isTlsMistake, reasonOf } from "../../../../postgres/sql.js"
 import { LogOutcomeUnknown, LogRefused, LogUnavailable } from "../../../SharedLogError.js"
 
 export const engine = "PostgreSQL"
@@ -33,6 +33,9 @@ const remedies: { readonly [reason in LogRefused["reason"]]?: string } = {
 export const failure = (error: SqlError): LogRefused | LogUnavailable => {
   const code = codeOf(error)
   const detail = reasonOf(error)
+  if (isTlsMistake(error)) {
+    return new LogRefused({ engine, reason: "Configuration", detail: `${detail}; check the option ssl`, cause: error })
+  }
   const reason = isSqlState(code)
     ? reasons[code] ?? reasons[code.slice(0, 2)]
     : /\b(password|SASL|SCRAM)\b/.test(detail) // the client cannot log in
