@@ -64,11 +64,11 @@ export const obstacleOf = (
   }
   const voters = members.filter((member) => member.role !== "learner").map((member) => member.node)
   const isCut = Quorum.vote(quorum ?? Quorum.majority(voters), isConnected) === "Lost"
+  const others = voters.filter((id) => id !== node && isConnected(id))
+  if (!isCut && others.length === 0) return "no leader is elected yet"
   return isCut
     ? `no ${quorum === undefined ? "majority" : "quorum"}: ${names(voters.filter((id) => !isConnected(id)))}`
-    : `no leader is elected, although ${
-      names(voters.filter((id) => id !== node && isConnected(id)))
-    } can be reached; ${compare}`
+    : `no leader is elected, although ${names(others)} can be reached; ${compare}`
 }
 
 const compare = "if this lasts, compare the lists of nodes that the members were started with"
