@@ -1,0 +1,41 @@
+/** A node on a shared log says what it waits for, and continues when it can. */
+import { expect, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import { Runner } from "synod/postgres/runner"
+import { obstacleOf } from "synod/services/internal/replica/status/obstacle"
+import * as MemoryLog from "synod/services/MemoryLog"
+import * as SharedLog from "synod/services/SharedLog"
+import { id, quiet } from "../support.js"
+import { logCluster, story } from "./cluster.js"
+
+it.effect("the nodes hear of each other again after the engine has lost only their notes", () =>
+  quiet(story(
+    Effect.gen(function*() {
+      const engine = MemoryLog.make()
+      const { stop, stores } = yield* logCluster((name) => SharedLog.layerMemory(engine, name))
+      yield* stores.a.put("k", "1")
+      yield* engine.goBack(JSON.stringify(["test", "key-value", "notes"]), 0)
+      yield* stop("c")
+      yield* Effect.sleep("40 seconds")
+      const { members } = yield* stores.a.replica.status
+      expect(members.map(({ node }) => node).toSorted()).toEqual(["a", "b"])
+    }),
+    500
+  )))
+
+it.effect("a single node without a leader names no others", () =>
+  quiet(story(Effect.gen(function*() {
+    const engine = MemoryLog.make()
+    const { stores } = yield* logCluster((name) => SharedLog.layerMemory(engine, name))
+    const status = yield* stores.a.replica.status
+    const alone = { ...status, leader: undefined, members: status.members.filter(({ node }) => node === id("a")) }
+    expect(obstacleOf(alone, undefined, { reachable: () => true })).toBe("no leader is elected yet")
+  }))))
+
+it.live("a statement that gets no connection from PostgreSQL says why", () =>
+  Effect.gen(function*() {
+    const runner = new Runner((_, __, onRefused) => onRefused?.(new Error("too many connections")), 1)
+    const result = yield* Effect.either(runner.run("SELECT 1"))
+    expect(Either.isLeft(result) && result.left.message).toContain("no connection is ready (too many connections)")
+  }))
