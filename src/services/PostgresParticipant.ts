@@ -74,7 +74,8 @@ export interface Options<in P> {
   /**
    * Executes the work with the client of the participant. Its statements run in the transaction that is then prepared.
    * A failure is a vote for abort. Return "ReadOnly" if nothing was written; work that has written or locked a row is
-   * prepared nevertheless. Any other result is ignored.
+   * prepared nevertheless. Any other result is ignored. The work must not end its transaction, or use a client of
+   * another database.
    */
   readonly work: (payload: P, tx: TxId) => Effect.Effect<unknown, unknown>
 }

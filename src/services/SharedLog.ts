@@ -21,8 +21,8 @@
  * 8. Termination. Every operation except `campaign` ends within the timeout of the engine, and `news` never fails.
  *
  * Model: crashes, lost connections, pauses.
- * Non-goals: engines that lose confirmed entries. A reader detects this (`LogWentBack`) if it can still compare the
- * entries that it has seen.
+ * Non-goals: engines that lose confirmed entries. A client that has seen one detects this (`LogWentBack`). After a
+ * compaction, it does so if the entry is of one of the 1,024 latest writers.
  *
  * @since 0.1.0
  */
