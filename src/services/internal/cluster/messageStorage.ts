@@ -21,6 +21,7 @@ import * as Durations from "../../../time/Durations.js"
 import type { StartError } from "../../ReplicatedStateMachine.js"
 import { Consensus } from "../../ReplicatedStateMachine.js"
 import { messagesMachine } from "./codecs.js"
+import { remoteCallsOf, withoutFalseInterrupts, withRemoteCalls } from "./departure.js"
 import type { Command, CommandOf, Origin, State, Waiting } from "./messages.js"
 import { waitingOf } from "./messages.js"
 import * as Proposals from "./proposals.js"
@@ -164,7 +165,8 @@ export const make = (
   wishedBytes: number
 ): Effect.Effect<MessageStorage["Type"], StartError, Consensus | Generator | Scope.Scope> =>
   Effect.gen(function*() {
-    const replica = yield* (yield* Consensus).replicate(messagesMachine(name))
+    const consensus = yield* Consensus
+    const replica = yield* consensus.replicate(messagesMachine(name))
     const { maxBytes, store } = yield* Proposals.make(replica, wishedBytes)
     const now = yield* Durations.makeStopwatch
     const deliveries = new Deliveries()
@@ -257,5 +259,12 @@ export const make = (
         Effect.asVoid(propose(() => ({ _tag: "Clear", address: addressText(address) }))),
       resetShards: (shards) => Effect.sync(() => deliveries.resetShards(shards))
     })
-    return withRefusals(storage, generator, now)
+    // in doubt a request is not cancelled
+    const isRepeatable = (id: Snowflake) =>
+      Effect.orElseSucceed(
+        read(({ requests }) => !requests.has(String(id)) || requests.get(String(id))!.key !== undefined),
+        () => true
+      )
+    const guarded = withRemoteCalls(withRefusals(storage, generator, now), remoteCallsOf(consensus))
+    return withoutFalseInterrupts(guarded, isRepeatable, now)
   })

@@ -14,6 +14,7 @@ import * as Durations from "../../../time/Durations.js"
 import type { StartError } from "../../ReplicatedStateMachine.js"
 import { Consensus } from "../../ReplicatedStateMachine.js"
 import { runnersMachine } from "./codecs.js"
+import { redirect, remoteCallsOf } from "./departure.js"
 import type { Command } from "./runners.js"
 import { maxRunners, registered, Watch } from "./runners.js"
 
@@ -30,7 +31,8 @@ export const make = (
     const interval = Math.min(Duration.toMillis(config.shardLockRefreshInterval), lease / 3)
     // a runner that stops while no majority is reachable does not wait long: its leases run out
     const patience = Math.min(interval, 3_000)
-    const replica = yield* (yield* Consensus).replicate(runnersMachine(name))
+    const consensus = yield* Consensus
+    const replica = yield* consensus.replicate(runnersMachine(name))
     const now = yield* Durations.makeStopwatch
     let known = 0
 
@@ -71,7 +73,12 @@ export const make = (
               })
               : Effect.succeed(machine)
         ),
-      unregister: (address) => Effect.asVoid(propose(() => ({ _tag: "Unregister", address, known }), patience)),
+      // the first thing that a runner does when it stops
+      unregister: (address) =>
+        Effect.zipLeft(
+          redirect(remoteCallsOf(consensus)),
+          propose(() => ({ _tag: "Unregister", address, known }), patience)
+        ),
       setRunnerHealth: (address, isHealthy) =>
         Effect.asVoid(propose(() => ({ _tag: "SetHealth", address, isHealthy }))),
       acquire: (address, shards) =>

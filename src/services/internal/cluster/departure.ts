@@ -1,0 +1,157 @@
+/**
+ * Keeps persisted requests alive when a runner stops or gives up a shard.
+ *
+ * @effect/cluster takes each interruption of a caller for a cancellation. It stores an `Interrupt`, and the next runner
+ * stores "interrupted" as the final reply. Two interruptions are no cancellation:
+ *
+ * - The server of a runner that stops interrupts the calls that still wait in it, and this reaches their callers.
+ * - A runner that gives up a shard interrupts its handlers. They run again elsewhere, and repeat their requests.
+ *
+ * @internal
+ */
+import { EntityNotAssignedToRunner } from "@effect/cluster/ClusterError"
+import { CurrentAddress } from "@effect/cluster/Entity"
+import type { IncomingRequest } from "@effect/cluster/Message"
+import type { MessageStorage } from "@effect/cluster/MessageStorage"
+import { Sharding } from "@effect/cluster/Sharding"
+import type { Snowflake } from "@effect/cluster/Snowflake"
+import { fiberIdTransientInterrupt } from "@effect/rpc/RpcServer"
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type * as Fiber from "effect/Fiber"
+import * as FiberId from "effect/FiberId"
+import * as HashSet from "effect/HashSet"
+import * as Option from "effect/Option"
+import type { ConsensusService } from "../../ReplicatedStateMachine.js"
+import type { AnyRpc } from "./rpc.js"
+
+type Storage = MessageStorage["Type"]
+
+/** The calls of other runners that wait in the server of this one. Each effect sends one caller to the storage. */
+export type RemoteCalls = Set<Effect.Effect<void>>
+
+/** The two storages of a node are separate layers, and have only its consensus in common. */
+const remoteCalls = new WeakMap<ConsensusService, RemoteCalls>()
+
+export const remoteCallsOf = (consensus: ConsensusService): RemoteCalls => {
+  const calls = remoteCalls.get(consensus) ?? new Set()
+  remoteCalls.set(consensus, calls)
+  return calls
+}
+
+/** Ends the calls before the server closes. Their callers then poll the storage, as after the move of a shard. */
+export const redirect = (calls: RemoteCalls): Effect.Effect<void> =>
+  Effect.suspend(() => Effect.all(Array.from(calls), { discard: true }))
+
+/**
+ * Returns a storage that records the remote calls, and refuses them once its runner has begun to stop.
+ *
+ * The call of a stream first waits for a read of the messages that began after it. So a refusal also ends the present
+ * read and the next one, without messages.
+ */
+export const withRemoteCalls = (storage: Storage, calls: RemoteCalls): Storage => {
+  const hasRefused = Effect.unsafeMakeLatch()
+  let isNextReadSkipped = false
+  const skipReads = Effect.suspend(() => {
+    isNextReadSkipped = true
+    return hasRefused.release
+  })
+
+  const register = <R extends AnyRpc>(message: IncomingRequest<R>, { isShutdown }: Sharding["Type"]) => {
+    const { address, requestId } = message.envelope
+    const ended = Effect.unsafeMakeLatch()
+    // the runners of several clusters may share a consensus
+    const end = Effect.all([skipReads, storage.unregisterReplyHandler(requestId), ended.await]).pipe(
+      Effect.whenEffect(isShutdown),
+      Effect.asVoid
+    )
+    return Effect.gen(function*() {
+      calls.add(end)
+      if (!(yield* isShutdown)) return yield* storage.registerReplyHandler(message)
+      yield* skipReads
+      return yield* new EntityNotAssignedToRunner({ address })
+    }).pipe(Effect.ensuring(Effect.suspend(() => (calls.delete(end), ended.open))))
+  }
+
+  return {
+    ...storage,
+    registerReplyHandler: (message) =>
+      Effect.flatMap(
+        Effect.serviceOption(Sharding),
+        (sharding) =>
+          message._tag === "IncomingRequest" && Option.isSome(sharding)
+            ? register(message, sharding.value)
+            : storage.registerReplyHandler(message)
+      ),
+    unprocessedMessages: (shards) =>
+      Effect.suspend(() => {
+        const isSkipped = isNextReadSkipped
+        isNextReadSkipped = false
+        if (isSkipped) return Effect.succeed([])
+        return Effect.raceFirst(
+          Effect.as(Effect.interruptible(hasRefused.await), []),
+          storage.unprocessedMessages(shards)
+        )
+      })
+  }
+}
+
+/** Whether a server that closes has caused an interruption. It may be the server of a runner or of an entity. */
+export const isByServer = (interruptors: HashSet.HashSet<FiberId.FiberId>): boolean =>
+  HashSet.some(interruptors, (id) => HashSet.has(FiberId.ids(id), fiberIdTransientInterrupt.id))
+
+/** The package sends the `Interrupt` of a call within this time, or not at all. */
+const interruptMillis = 10_000
+
+/**
+ * Returns a storage that ignores an `Interrupt` which is no cancellation. A server still interrupts its callers if it
+ * runs release 0.2.0, or if `preemptiveShutdown` is off.
+ */
+export const withoutFalseInterrupts = (
+  storage: Storage,
+  isRepeatable: (request: Snowflake) => Effect.Effect<boolean>,
+  now: () => number
+): Storage => {
+  /** The package sends a request in a fiber of its own, unless the reply is discarded. */
+  const lastSent = new WeakMap<Fiber.RuntimeFiber<unknown, unknown>, Snowflake>()
+  /** When a server interrupted the fiber of each request, oldest first. */
+  const interrupted = new Map<Snowflake, number>()
+
+  const observe = (fiber: Fiber.RuntimeFiber<unknown, unknown>) =>
+    fiber.addObserver((exit) => {
+      if (Exit.isSuccess(exit) || !isByServer(Cause.interruptors(exit.cause))) return
+      for (const [request, at] of interrupted) {
+        if (now() - at < interruptMillis) break
+        interrupted.delete(request)
+      }
+      interrupted.set(lastSent.get(fiber)!, now())
+    })
+
+  return {
+    ...storage,
+    saveRequest: (message) =>
+      Effect.tap(storage.saveRequest(message), (result) =>
+        Effect.withFiberRuntime<void>((fiber) => {
+          if (!lastSent.has(fiber)) observe(fiber)
+          lastSent.set(fiber, result._tag === "Duplicate" ? result.originalId : message.envelope.requestId)
+          return Effect.void
+        })),
+    saveEnvelope: (message) =>
+      Effect.contextWithEffect((services: Context.Context<never>) => {
+        const { _tag, requestId } = message.envelope
+        const save = storage.saveEnvelope(message)
+        if (_tag !== "Interrupt") return save
+        if (interrupted.has(requestId)) return Effect.void
+        return hasLostShard(services) ? Effect.asVoid(Effect.unlessEffect(save, isRepeatable(requestId))) : save
+      })
+  }
+}
+
+/** Whether these are the services of a handler whose runner has given up its shard. */
+const hasLostShard = (services: Context.Context<never>): boolean =>
+  Option.exists(
+    Option.all([Context.getOption(services, Sharding), Context.getOption(services, CurrentAddress)]),
+    ([sharding, { shardId }]) => !sharding.hasShardId(shardId)
+  )
