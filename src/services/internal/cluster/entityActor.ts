@@ -7,6 +7,7 @@
  *
  * @internal
  */
+import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -23,6 +24,7 @@ import { Delivery } from "../../../actor/internal/Envelope.js"
 import { RemoteAsker } from "../../../actor/internal/fiber.js"
 import { enter } from "../../../actor/internal/MailboxSlowPath.js"
 import * as Durations from "../../../time/Durations.js"
+import { isByServer } from "./departure.js"
 
 export interface EntityActor {
   /** Sends a message that is not persisted. It is lost if the actor ends. */
@@ -48,7 +50,10 @@ export const make = <E>(spawn: Effect.Effect<Ref, E>): Effect.Effect<EntityActor
   Effect.gen(function*() {
     const system = yield* ActorSystem
     let actor = yield* Effect.orDie(spawn)
-    yield* Effect.addFinalizer(() => system.stop(actor))
+    // After `entityTerminationTimeout` no reply is stored, and the next runner gets the shard. So the handler must end.
+    let isOverdue = false
+    const untilStop = Effect.onError((cause) => Effect.sync(() => isOverdue ||= isByServer(Cause.interruptors(cause))))
+    yield* Effect.addFinalizer(() => system.stop(actor, { within: isOverdue ? 0 : undefined }))
 
     const pending = new Set<Pending>()
     const isNeeded = Effect.unsafeMakeLatch(false)
@@ -110,7 +115,7 @@ export const make = <E>(spawn: Effect.Effect<Ref, E>): Effect.Effect<EntityActor
         })
       })
 
-    return { send, deliver }
+    return { send: (message) => untilStop(send(message)), deliver: (message) => untilStop(deliver(message)) }
   })
 
 /** `spawn` returns cells. */
