@@ -161,7 +161,7 @@ const messageCommand: Schema.Schema<Messages.Command> = Union(
   TaggedStruct("Clear", { address: String }),
   TaggedStruct("Upgrade", { reserve: Number }),
   submit,
-  TaggedStruct("Sweep", { place: Number, revision: Number }),
+  TaggedStruct("Sweep", { place: Number, resultPlace: Number, revision: Number }),
   TaggedStruct("Part", { message: String, number: Number, text: String }),
   TaggedStruct("Join", { count: Number, command: Union(submit, reply) })
 )
@@ -190,10 +190,13 @@ const firstState: StateCodec<Tables.FirstState> = stateCodec(1, fromSchema(Struc
 
 const upgradedState: StateCodec<Tables.State> = stateCodec(
   2,
-  fromSchema(Struct({ ...firstHead, reserve: Number, recentSpan: span, earlySpan: span, partBytes: Number })),
+  fromSchema(
+    Struct({ ...firstHead, reserve: Number, recentSpan: span, resultSpan: span, earlySpan: span, partBytes: Number })
+  ),
   {
     ...firstMaps,
     recent: persistentMap(text),
+    results: persistentMap(text),
     early: persistentMap(text),
     holds: persistentMap(ids),
     holders: persistentMap(ids),

@@ -3,12 +3,16 @@
  *
  * Above half of `maxBytes` the request that finished first is evicted, unless an open workflow needs it. An evicted
  * request stays in the reserve until a sweep, because its sender may not have read the reply yet. A request of a workflow
- * keeps its primary key there: the caller of a suspended workflow polls by repeating its request.
+ * keeps its primary key there. A full reserve drops its oldest requests, and their senders get a defect.
+ *
+ * The caller of a suspended workflow polls by repeating its request, so it would run the workflow again. Such a result
+ * is never dropped before its sweep. If there are too many of them, new workflows are refused.
  *
  * @internal
  */
 import type { Queue, Request, Tables } from "./tables.js"
-import { isClock, isCronStart, isSignal, storedParentOf } from "./workflows.js"
+import { sizeOf } from "./tables.js"
+import { isClock, isCronStart, isRun, isSignal, storedParentOf } from "./workflows.js"
 
 /** The number of finished requests that a command examines while it has room. Each command finishes at most one. */
 const looksPerCommand = 8
@@ -33,11 +37,22 @@ export const makeRoom = (tables: Tables, maxBytes: number, needed = 0): void => 
 const examine = (tables: Tables, id: string, request: Request): void => {
   if (request.heldBy !== undefined && tables.isOpen(request.heldBy)) tables.hold(request.heldBy, id)
   if (tables.holders.get(id) !== undefined || isCronStart(request)) return tables.move(id, request, "held")
+  if (isRun(request) && (wasResumed(request) || 2 * (tables.results.bytes + sizeOf(request)) <= resultBytes(tables))) {
+    return tables.move(id, request, tables.results)
+  }
   const queue = isSignal(request) && tables.byKey(request.heldBy) === undefined ? tables.early : tables.recent
   tables.move(id, request, queue, request.heldBy === undefined ? onlyReplies(request) : request)
   // the newest one stays, also if it alone exceeds the reserve
   while (queue.bytes > tables.reserve && queue.ids.size > 1) tables.remove(queue.next()!)
 }
+
+const wasResumed = ({ at, since }: Request): boolean => since !== at
+
+/** The space for the results of workflows. Those that were never suspended take at most half of it. */
+const resultBytes = ({ reserve }: Tables): number => 4 * reserve
+
+/** The size of the results above their space. For a new workflow it counts toward `maxBytes`. */
+export const excessResults = (tables: Tables): number => Math.max(0, tables.results.bytes - resultBytes(tables))
 
 const onlyReplies = (request: Request): Request => ({ ...request, key: undefined, envelope: "" })
 
@@ -45,9 +60,9 @@ const onlyReplies = (request: Request): Request => ({ ...request, key: undefined
 export const isEvicted = ({ envelope }: Request): boolean => envelope === ""
 
 /** Removes evicted requests up to a place. */
-export const sweep = (tables: Tables, place: number): void => {
+export const sweep = (tables: Tables, queue: Queue, place: number): void => {
   for (let removed = 0; removed < removalsPerSweep; removed++) {
-    const id = tables.recent.next(place)
+    const id = queue.next(place)
     if (id === undefined) return
     tables.remove(id)
   }
@@ -86,6 +101,6 @@ export const adopt = (tables: Tables): void => {
 /** Takes a request out of the reserve. */
 const restore = (tables: Tables, id: string): void => {
   const request = tables.requests.get(id)!
-  const isIn = (queue: Queue) => queue.has(id, request)
-  if (isIn(tables.recent) || isIn(tables.early)) tables.move(id, request, tables.finished)
+  const isInReserve = [tables.recent, tables.results, tables.early].some((queue) => queue.has(id, request))
+  if (isInReserve) tables.move(id, request, tables.finished)
 }

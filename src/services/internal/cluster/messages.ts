@@ -71,8 +71,8 @@ export type Command =
   /** Puts the rules of this release in force, and sets the size of the reserve. */
   | { readonly _tag: "Upgrade"; readonly reserve: number }
   | Submit
-  /** Removes evicted requests up to a place, and abandoned parts up to a revision. */
-  | { readonly _tag: "Sweep"; readonly place: number; readonly revision: number }
+  /** Removes evicted requests and results up to a place in their queues, and abandoned parts up to a revision. */
+  | { readonly _tag: "Sweep"; readonly place: number; readonly resultPlace: number; readonly revision: number }
   /** A part of the envelope or the body of a message that is too large for one command. */
   | { readonly _tag: "Part"; readonly message: string; readonly number: number; readonly text: string }
   /** Executes a command whose text is empty with the text of its parts. */
@@ -133,7 +133,8 @@ const execute = (tables: Tables, command: Command): Result => {
       tables.reserve = Math.max(1, command.reserve)
       return done
     case "Sweep":
-      Eviction.sweep(tables, command.place)
+      Eviction.sweep(tables, tables.recent, command.place)
+      Eviction.sweep(tables, tables.results, command.resultPlace)
       tables.dropParts(command.revision)
       return done
     case "Part":
@@ -183,8 +184,9 @@ const submit = (tables: Tables, content: Content, origin: Origin): Result => {
   }
   const size = sizeOf(request)
   Eviction.makeRoom(tables, maxBytes, size)
-  const excess = tables.bytes + size - maxBytes
-  if (excess > 0 && excess > allowanceOf(tables, request, origin)) return { _tag: "Full", bytes: tables.bytes }
+  const bytes = tables.bytes + (isRun(request) ? Eviction.excessResults(tables) : 0)
+  const excess = bytes + size - maxBytes
+  if (excess > 0 && excess > allowanceOf(tables, request, origin)) return { _tag: "Full", bytes }
   tables.insert(id, request)
   Eviction.keepFor(tables, origin.parent, id)
   if (isRun(request)) Eviction.open(tables, request)

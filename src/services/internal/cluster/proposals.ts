@@ -119,11 +119,15 @@ const earlierFormOf = (command: Store): Command => {
 const sweep = (replica: Messages): Effect.Effect<void, Unavailable | OutcomeUnknown> =>
   Effect.gen(function*() {
     const local = { level: "stale" } as const
-    const [place, revision] = yield* replica.read((state) => [state.recentSpan.newest, state.revision] as const, local)
+    const [place, resultPlace, revision] = yield* replica.read(
+      (state) => [state.recentSpan.newest, state.resultSpan.newest, state.revision] as const,
+      local
+    )
     yield* Durations.sleep(sweepMillis)
-    const isDue = ({ parts, recent, recentSpan }: State) =>
-      (recent.size > 0 && recentSpan.oldest < place) || Array.from(parts).some(([, { at }]) => at <= revision)
+    const isDue = ({ parts, recent, recentSpan, resultSpan, results }: State) =>
+      (recent.size > 0 && recentSpan.oldest < place) || (results.size > 0 && resultSpan.oldest < resultPlace) ||
+      Array.from(parts).some(([, { at }]) => at <= revision)
     for (let goesOn = yield* replica.read(isDue, local); goesOn; goesOn = yield* replica.read(isDue)) {
-      yield* replica.propose({ _tag: "Sweep", place, revision })
+      yield* replica.propose({ _tag: "Sweep", place, resultPlace, revision })
     }
   })

@@ -5,7 +5,8 @@
  *
  * ```
  * unfinished --final reply--> finished --room is needed--> recent --time, or no reserve--> removed
- *                              ^    |                \--> early: a signal whose workflow has not started
+ *                              ^    |                |--> results: an ended workflow --time--> removed
+ *                              |    |                \--> early: a signal whose workflow has not started
  *                              |    v
  *                               held: an open workflow needs it
  * ```
@@ -91,8 +92,10 @@ export interface FirstState extends Span {
 export interface State extends FirstState {
   readonly reserve: number
   readonly recentSpan: Span
+  readonly resultSpan: Span
   readonly earlySpan: Span
   readonly recent: PersistentMap<string>
+  readonly results: PersistentMap<string>
   readonly early: PersistentMap<string>
   readonly holds: PersistentMap<Ids>
   readonly holders: PersistentMap<Ids>
@@ -112,8 +115,10 @@ export const initial: State = {
   finished: PersistentMap.empty(),
   reserve: 0,
   recentSpan: noSpan,
+  resultSpan: noSpan,
   earlySpan: noSpan,
   recent: PersistentMap.empty(),
+  results: PersistentMap.empty(),
   early: PersistentMap.empty(),
   holds: PersistentMap.empty(),
   holders: PersistentMap.empty(),
@@ -136,8 +141,8 @@ export const sizeOf = ({ address, controls, envelope, heldBy, key, replies }: Re
 }
 
 /** The size of the whole state. */
-export const totalBytes = ({ bytes, earlySpan, partBytes, recentSpan }: State): number =>
-  bytes + recentSpan.bytes + earlySpan.bytes + partBytes
+export const totalBytes = ({ bytes, earlySpan, partBytes, recentSpan, resultSpan }: State): number =>
+  bytes + recentSpan.bytes + resultSpan.bytes + earlySpan.bytes + partBytes
 
 /** Request ids in the order in which they entered. */
 export class Queue {
@@ -185,6 +190,7 @@ export class Tables {
   /** Its `bytes` also count the unfinished and the held requests. */
   readonly finished: Queue
   readonly recent: Queue
+  readonly results: Queue
   readonly early: Queue
   private readonly unfinished: Draft<Ids>
   private readonly parts: Draft<Part>
@@ -203,6 +209,7 @@ export class Tables {
     this.partBytes = state.partBytes
     this.finished = new Queue(state, state.finished)
     this.recent = new Queue(state.recentSpan, state.recent)
+    this.results = new Queue(state.resultSpan, state.results)
     this.early = new Queue(state.earlySpan, state.early)
   }
 
@@ -219,8 +226,10 @@ export class Tables {
       finished: this.finished.ids.finish(),
       reserve: this.reserve,
       recentSpan: this.recent.span,
+      resultSpan: this.results.span,
       earlySpan: this.early.span,
       recent: this.recent.ids.finish(),
+      results: this.results.ids.finish(),
       early: this.early.ids.finish(),
       holds: this.holds.finish(),
       holders: this.holders.finish(),
@@ -258,6 +267,7 @@ export class Tables {
     if (!isFinished(request)) return "unfinished"
     if (this.finished.has(id, request)) return this.finished
     if (this.recent.has(id, request)) return this.recent
+    if (this.results.has(id, request)) return this.results
     return this.early.has(id, request) ? this.early : "held"
   }
 
