@@ -218,7 +218,11 @@ const messageState: Codec<Tables.State> = {
   }
 }
 
-export const messagesMachine = (name: string): Machine<Messages.State, Messages.Command, Messages.Result> =>
+/** `stateBytes` returns `maxStateBytes`, which is known once the replica has started. */
+export const messagesMachine = (
+  name: string,
+  stateBytes = () => Infinity
+): Machine<Messages.State, Messages.Command, Messages.Result> =>
   machine(name, {
     command: messageCommand,
     result: messageResult,
@@ -227,10 +231,5 @@ export const messagesMachine = (name: string): Machine<Messages.State, Messages.
     isInitialFixed: true,
     apply: Messages.apply,
     applyAll: Messages.applyAll,
-    growth: (state, command) => {
-      const bytes = Tables.totalBytes(Messages.apply(state, command)[0]) - Tables.totalBytes(state)
-      // a state at the limit of the consensus still accepts what ends a request
-      const isEnding = command._tag === "Control" || (command._tag === "Reply" && command.body.length <= 2_048)
-      return isEnding ? Math.min(0, bytes) : bytes
-    }
+    growth: (state, command) => Messages.growth(state, command, stateBytes())
   })

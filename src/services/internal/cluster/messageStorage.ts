@@ -26,6 +26,7 @@ import type { Command, CommandOf, Origin, State, Waiting } from "./messages.js"
 import { waitingOf } from "./messages.js"
 import * as Proposals from "./proposals.js"
 import { MissingRequests, withRefusals } from "./replies.js"
+import { whileRefused } from "./retry.js"
 import type { Request } from "./tables.js"
 import { isSuspension, parentOf, workflowKey, workflowOf } from "./workflows.js"
 
@@ -160,14 +161,23 @@ const readDelivery = ({ envelope, reply }: Waiting): Delivery => ({
 const fail = (message: string): Effect.Effect<never, PersistenceError> =>
   new PersistenceError({ cause: new Error(message) })
 
+/** An error would be the final result of a workflow, so the operations of a workflow wait. */
+const refail = <A, E>(operation: Effect.Effect<A, E>): Effect.Effect<A, PersistenceError> =>
+  Effect.flatMap(Effect.serviceOption(Workflow), (instance) =>
+    Option.isNone(instance)
+      ? PersistenceError.refail(operation)
+      : whileRefused(`ClusterStorage: workflow ${instance.value.workflow.name}`, PersistenceError.refail(operation)))
+
 export const make = (
   name: string,
   wishedBytes: number
 ): Effect.Effect<MessageStorage["Type"], StartError, Consensus | Generator | Scope.Scope> =>
   Effect.gen(function*() {
     const consensus = yield* Consensus
-    const replica = yield* consensus.replicate(messagesMachine(name))
-    const { maxBytes, store } = yield* Proposals.make(replica, wishedBytes)
+    let limit = Infinity
+    const replica = yield* consensus.replicate(messagesMachine(name, () => limit))
+    const { maxBytes, stateBytes, store } = yield* Proposals.make(replica, wishedBytes)
+    limit = stateBytes
     const now = yield* Durations.makeStopwatch
     const deliveries = new Deliveries()
     const generator = yield* Generator
@@ -178,12 +188,12 @@ export const make = (
         const one = command()
         return one._tag === "Submit" || one._tag === "Reply" ? store(one) : replica.propose(one)
       }).pipe(
-        PersistenceError.refail,
+        refail,
         Effect.tap(({ _tag }) =>
           _tag === "Incomplete" ? fail("storing the parts of the message took too long") : Effect.void
         )
       )
-    const read = <A>(f: (state: State) => A) => PersistenceError.refail(replica.read(f))
+    const read = <A>(f: (state: State) => A) => refail(replica.read(f))
     const repliesOf = (ids: ReadonlyArray<string>, isWanted: (reply: Request["replies"][number]) => boolean) =>
       Effect.map(read(({ requests }) => ids.map((id) => requests.get(id)?.replies)), (found) => ({
         replies: found.flatMap((replies) => replies?.filter(isWanted) ?? []).map(({ body }) => readReply(body)),
@@ -265,6 +275,6 @@ export const make = (
         read(({ requests }) => !requests.has(String(id)) || requests.get(String(id))!.key !== undefined),
         () => true
       )
-    const guarded = withRemoteCalls(withRefusals(storage, generator, now), remoteCallsOf(consensus))
+    const guarded = withRemoteCalls(withRefusals(storage, generator), remoteCallsOf(consensus))
     return withoutFalseInterrupts(guarded, isRepeatable, now)
   })

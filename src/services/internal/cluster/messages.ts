@@ -12,8 +12,8 @@
  */
 import * as Eviction from "./eviction.js"
 import type { Control, Request, State } from "./tables.js"
-import { isFinished, sizeOf, Tables } from "./tables.js"
-import { isRun, storedParentOf } from "./workflows.js"
+import { isFinished, sizeOf, Tables, totalBytes } from "./tables.js"
+import { isRun, isSignal, storedParentOf } from "./workflows.js"
 
 export { initial, type State } from "./tables.js"
 
@@ -203,6 +203,25 @@ const allowanceOf = (tables: Tables, request: Request, { parent, sender }: Origi
   // a child or a clock repeats its message to a workflow until it is stored, also if that workflow has ended
   if (request.heldBy !== undefined && !isRun(request)) return tables.reserve
   return sender !== undefined && tables.hasUnfinished(sender) ? tables.reserve : 0
+}
+
+/** A message up to this size is small. */
+const smallBytes = 2_048
+
+/**
+ * The growth that counts toward `maxStateBytes`, which is `stateBytes`. A state at that limit still accepts the small
+ * messages that let work end. Replies and controls are limited by the number of requests. The requests of open
+ * workflows may exceed the limit by a quarter, and the signals to them by a half.
+ */
+export const growth = (state: State, command: Command, stateBytes: number): number => {
+  const before = totalBytes(state)
+  const bytes = totalBytes(apply(state, command)[0]) - before
+  if (bytes <= 0 || command._tag === "Control") return Math.min(0, bytes)
+  if (command._tag === "Reply") return command.body.length <= smallBytes ? 0 : bytes
+  if (command._tag !== "Submit" || command.envelope.length > smallBytes) return bytes
+  const tables = new Tables(state)
+  if (!tables.isOpen(command.parent) && !tables.isOpen(command.heldBy)) return bytes
+  return before <= stateBytes * (isSignal(command) ? 1.5 : 1.25) ? 0 : bytes
 }
 
 const control = (tables: Tables, { envelope, id, kind, reply }: CommandOf<"Control">): Result => {

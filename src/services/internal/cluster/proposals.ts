@@ -19,6 +19,8 @@ type Proposal = Effect.Effect<Result, Unavailable | OutcomeUnknown>
 export interface Proposals {
   /** The limit in force: the option, unless the consensus allows less. */
   readonly maxBytes: number
+  /** `maxStateBytes` of the consensus. */
+  readonly stateBytes: number
   /** Stores a request or a reply, in parts if it is too large for one command. */
   readonly store: (command: Store) => Proposal
 }
@@ -40,6 +42,12 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
     // a state at the limit of the consensus would refuse the commands that evict
     const stateBytes = sizes?.state.limit ?? Infinity
     const maxBytes = Math.min(wishedBytes, Math.floor(stateBytes / 2))
+    // waiting would not help a message that takes most of the state
+    const refuseHuge = (command: Store) => (full: Unavailable | OutcomeUnknown) => {
+      const bytes = Buffer.byteLength(textOf(command))
+      const detail = `the message has ${bytes} bytes, which is more than half of maxStateBytes (${stateBytes})`
+      return Effect.fail(2 * bytes > stateBytes ? new Unavailable({ reason: "TooLarge", detail }) : full)
+    }
     const reserve = Math.min(maxReserveBytes, Math.floor(stateBytes / 16))
 
     let isUpgraded = false
@@ -53,7 +61,7 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
           isUpgraded
             ? Effect.catchIf(replica.propose(command), isTooLarge, () => inParts(replica, command, partBytes))
             : replica.propose(earlierFormOf(command))
-        return isUpgraded ? propose() : Effect.flatMap(upgrade, propose)
+        return Effect.catchIf(isUpgraded ? propose() : Effect.flatMap(upgrade, propose), isFull, refuseHuge(command))
       })
     // The package repeats a reply with another id, which the machine takes for the reply of another run. The same
     // command is harmless.
@@ -71,7 +79,7 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
       Effect.interruptible,
       Effect.forkScoped
     )
-    return { maxBytes, store }
+    return { maxBytes, stateBytes, store }
   })
 
 const isUnsupported = (error: Unavailable | OutcomeUnknown): boolean =>
@@ -84,6 +92,9 @@ const isUnknown = (error: Unavailable | OutcomeUnknown): boolean =>
 export const isTransient = (error: Unavailable | OutcomeUnknown): boolean =>
   isUnknown(error) || error.reason === "NoLeader" || error.reason === "Overloaded"
 
+/** Whether the state has reached `maxStateBytes`. */
+export const isFull = (error: Unavailable | OutcomeUnknown): boolean => error.reason === "Full"
+
 const isTooLarge = (error: Unavailable | OutcomeUnknown): boolean =>
   error._tag === "Unavailable" && error.reason === "TooLarge"
 
@@ -95,13 +106,18 @@ const inParts = (replica: Messages, command: Store, partBytes: number): Proposal
       return yield* new Unavailable({ reason: "TooLarge", detail })
     }
     let count = 0
+    const join = (count: number) => replica.propose({ _tag: "Join", count, command: withText(command, "") })
+    // Parts that wait for room would keep it from each other. A `Join` with a missing part removes them.
+    const orRemove = (proposal: Proposal) =>
+      Effect.tapError(proposal, (error) => isFull(error) && count > 0 ? Effect.ignore(join(count + 1)) : Effect.void)
     for (let start = 0, end = 0; start < bytes.length; start = end) {
       end = Math.min(bytes.length, start + Math.ceil(partBytes))
       while (end < bytes.length && isInsideCharacter(bytes[end]!)) end++
       const text = bytes.toString("utf8", start, end)
-      yield* replica.propose({ _tag: "Part", message: messageOf(command), number: count++, text })
+      yield* orRemove(replica.propose({ _tag: "Part", message: messageOf(command), number: count, text }))
+      count++
     }
-    return yield* replica.propose({ _tag: "Join", count, command: withText(command, "") })
+    return yield* orRemove(join(count))
   })
 
 const isInsideCharacter = (byte: number): boolean => (byte & 0xc0) === 0x80

@@ -16,22 +16,15 @@ import type { ReplyEncoded } from "@effect/cluster/Reply"
 import { ReplyWithContext } from "@effect/cluster/Reply"
 import type { Generator } from "@effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
-import * as Durations from "../../../time/Durations.js"
-import { OutcomeUnknown, Unavailable } from "../../ReplicatedStateMachine.js"
-import { isTransient } from "./proposals.js"
+import { Unavailable } from "../../ReplicatedStateMachine.js"
+import { whileRefused } from "./retry.js"
 import type { AnyRpc } from "./rpc.js"
 import { annotationsOf } from "./rpc.js"
 
 type Storage = MessageStorage["Type"]
 
-/**
- * How long a reply is repeated while the consensus is unavailable. With the default lease, the runner has given up its
- * shards by then, and the request is delivered again.
- */
-const outageMillis = 30_000
-
 /** Returns a storage whose requests are answered with a defect if their reply is refused. */
-export const withRefusals = (storage: Storage, ids: Generator["Type"], now: () => number): Storage => {
+export const withRefusals = (storage: Storage, ids: Generator["Type"]): Storage => {
   /** Messages for streams whose caller has got such a defect. The next read of the storage delivers them. */
   const endings: Array<IncomingEnvelope> = []
 
@@ -40,15 +33,8 @@ export const withRefusals = (storage: Storage, ids: Generator["Type"], now: () =
     const { envelope, lastSentReply } = message
     const { address, requestId } = envelope
     let isRefused = false
-    let failingSince: number | undefined
-    const save = (reply: ReplyWithContext<R>): Effect.Effect<void, MalformedMessage | PersistenceError> =>
-      storage.saveReply(reply).pipe(
-        Effect.map(() => void (failingSince = undefined)),
-        Effect.catchIf(
-          (error) => isOutage(error) && now() - (failingSince ??= now()) < outageMillis,
-          () => Effect.zipRight(Durations.sleep(200), save(reply))
-        )
-      )
+    const what = `the reply to ${envelope.tag} of ${address.entityType}`
+    const save = (reply: ReplyWithContext<R>) => whileRefused(`ClusterStorage: ${what}`, storage.saveReply(reply))
     const discard = ({ reply, rpc }: ReplyWithContext<R>) =>
       Effect.sync(() => {
         isRefused = true
@@ -64,9 +50,7 @@ export const withRefusals = (storage: Storage, ids: Generator["Type"], now: () =
         if (isRefused) return discard(reply)
         return Effect.catchIf(save(reply), isPermanent, ({ cause }) => {
           const why = cause instanceof Error ? cause.message : String(cause)
-          const defect = new Error(
-            `ClusterStorage cannot store the reply to ${envelope.tag} of ${address.entityType}: ${why}`
-          )
+          const defect = new Error(`ClusterStorage cannot store ${what}: ${why}`)
           return save(ReplyWithContext.fromDefect({ id: ids.unsafeNext(), requestId, defect })).pipe(
             Effect.zipRight(Effect.logError(defect.message)),
             Effect.zipRight(discard(reply))
@@ -85,12 +69,9 @@ export const withRefusals = (storage: Storage, ids: Generator["Type"], now: () =
   }
 }
 
-const isOutage = ({ cause }: MalformedMessage | PersistenceError): boolean =>
-  (cause instanceof Unavailable || cause instanceof OutcomeUnknown) && isTransient(cause)
-
 const isPermanent = ({ _tag, cause }: MalformedMessage | PersistenceError): boolean =>
   _tag === "MalformedMessage" ||
-  (cause instanceof Unavailable && (cause.reason === "TooLarge" || cause.reason === "Full"))
+  (cause instanceof Unavailable && cause.reason === "TooLarge")
 
 /** How long a caller polls for a request that the storage does not have. */
 const patienceMillis = 5_000
