@@ -25,7 +25,7 @@ import { remoteCallsOf, withoutFalseInterrupts, withRemoteCalls } from "./depart
 import type { Command, CommandOf, Origin, State, Waiting } from "./messages.js"
 import { waitingOf } from "./messages.js"
 import * as Proposals from "./proposals.js"
-import { MissingRequests, withRefusals } from "./replies.js"
+import { AlreadyReplied, MissingRequests, withRefusals } from "./replies.js"
 import { whileRefused } from "./retry.js"
 import type { Request } from "./tables.js"
 import { isSuspension, parentOf, workflowKey, workflowOf } from "./workflows.js"
@@ -233,7 +233,7 @@ export const make = (
           })),
           ({ _tag }) =>
             _tag === "Replied"
-              ? fail(`request ${reply.requestId} already has this reply from another run`)
+              ? new PersistenceError({ cause: new AlreadyReplied(reply.requestId) })
               : Effect.void
         ).pipe((saving) => reply._tag === "Chunk" ? saving : deliveries.answer(reply.requestId, saving)),
       clearReplies: (id) => Effect.asVoid(propose(() => ({ _tag: "Reset", id: String(id) }))),

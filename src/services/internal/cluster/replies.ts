@@ -23,6 +23,13 @@ import { annotationsOf } from "./rpc.js"
 
 type Storage = MessageStorage["Type"]
 
+/** The cause of the `PersistenceError` for a reply that another run of the request has stored first. */
+export class AlreadyReplied extends Error {
+  constructor(request: string) {
+    super(`request ${request} already has this reply from another run`)
+  }
+}
+
 /** Returns a storage whose requests are answered with a defect if their reply is refused. */
 export const withRefusals = (storage: Storage, ids: Generator["Type"]): Storage => {
   /** Messages for streams whose caller has got such a defect. The next read of the storage delivers them. */
@@ -34,7 +41,13 @@ export const withRefusals = (storage: Storage, ids: Generator["Type"]): Storage 
     const { address, requestId } = envelope
     let isRefused = false
     const what = `the reply to ${envelope.tag} of ${address.entityType}`
-    const save = (reply: ReplyWithContext<R>) => whileRefused(`ClusterStorage: ${what}`, storage.saveReply(reply))
+    const save = (reply: ReplyWithContext<R>) =>
+      Effect.catchIf(
+        whileRefused(`ClusterStorage: ${what}`, storage.saveReply(reply)),
+        ({ cause }) => cause instanceof AlreadyReplied && reply.reply._tag === "WithExit",
+        // the callers that wait at this runner then read the first reply
+        () => storage.unregisterReplyHandler(requestId)
+      )
     const discard = ({ reply, rpc }: ReplyWithContext<R>) =>
       Effect.sync(() => {
         isRefused = true
