@@ -1,0 +1,67 @@
+/** The connections between the runners of an Effect cluster, in memory. */
+import * as RunnerHealth from "@effect/cluster/RunnerHealth"
+import { RpcClientProtocol } from "@effect/cluster/Runners"
+import * as RunnerServer from "@effect/cluster/RunnerServer"
+import * as RpcClient from "@effect/rpc/RpcClient"
+import { RpcClientError } from "@effect/rpc/RpcClientError"
+import type { FromClientEncoded, FromServerEncoded } from "@effect/rpc/RpcMessage"
+import * as RpcServer from "@effect/rpc/RpcServer"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Mailbox from "effect/Mailbox"
+import * as Option from "effect/Option"
+
+/** A mailbox whose messages a fiber of the current Scope handles. */
+const inboxOf = <A>(handle: (message: A) => Effect.Effect<void>) =>
+  Effect.tap(
+    Mailbox.make<A>(),
+    (inbox) => Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.flatMap(inbox.take, handle))))
+  )
+
+/** Returns the layer of `Sharding` for each port. */
+export const makeConnections = () => {
+  const servers = new Map<number, Mailbox.Mailbox<readonly [number, FromClientEncoded]>>()
+  const clients: Array<{ readonly port: number; readonly inbox: Mailbox.Mailbox<FromServerEncoded> }> = []
+  const error = new RpcClientError({ reason: "Protocol", message: "the connection is closed" })
+  const features = { supportsAck: true, supportsTransferables: false }
+
+  const listen = (port: number) =>
+    RpcServer.Protocol.make((write) =>
+      Effect.gen(function*() {
+        servers.set(port, yield* inboxOf(([id, request]: readonly [number, FromClientEncoded]) => write(id, request)))
+        yield* Effect.addFinalizer(() => {
+          servers.delete(port)
+          const connected = clients.filter((client) => client.port === port)
+          return Effect.forEach(connected, ({ inbox }) => inbox.offer({ _tag: "ClientProtocolError", error }))
+        })
+        return {
+          ...features,
+          disconnects: yield* Mailbox.make<number>(),
+          send: (id, response) => Effect.asVoid(clients[id]!.inbox.offer(response)),
+          end: () => Effect.void,
+          clientIds: Effect.succeed(new Set()),
+          initialMessage: Effect.succeed(Option.none()),
+          supportsSpanPropagation: false
+        }
+      })
+    )
+
+  const connect = ({ port }: { readonly port: number }) =>
+    RpcClient.Protocol.make((write) =>
+      Effect.map(inboxOf(write), (inbox) => {
+        const id = clients.push({ port, inbox }) - 1
+        const send = (request: FromClientEncoded) =>
+          Effect.asVoid(Effect.suspend((): Effect.Effect<boolean, RpcClientError> =>
+            servers.get(port)?.offer([id, request]) ?? Effect.fail(error)
+          ))
+        return { ...features, send }
+      })
+    )
+
+  return (port: number) =>
+    Layer.provide(RunnerServer.layerWithClients, [
+      Layer.scoped(RpcServer.Protocol, listen(port)),
+      Layer.succeed(RpcClientProtocol, connect),
+      RunnerHealth.layerNoop
+    ])
+}
