@@ -21,7 +21,7 @@ import { going, quiet } from "../support.js"
 import { start } from "./clusterRunner.js"
 
 /** What the handler does at its first attempt. Later attempts finish at once. */
-const Kind = Schema.Literal("plain", "slow", "stuck", "stash", "requeue", "crash", "stop", "flood")
+const Kind = Schema.Literal("plain", "slow", "overdue", "stuck", "stash", "requeue", "crash", "stop", "flood")
 type Kind = typeof Kind.Type
 
 const payload = { number: Schema.Int, kind: Kind }
@@ -43,6 +43,8 @@ const world = (options?: ActorEntity.Options) => {
       attempted.add(message.number)
       const finish = () => (finished.push(message.number), done)
       if (kind === "slow") return Effect.delay(Effect.sync(finish), "1 second")
+      // a little longer than `entityTerminationTimeout`
+      if (kind === "overdue") return Effect.delay(Effect.sync(finish), "19 seconds")
       if (kind === "stuck") return Effect.never
       if ((kind === "stash" || kind === "requeue") && self.unsafeStash(message)) {
         if (kind === "requeue") self.unstashAll()
@@ -97,6 +99,19 @@ describe("ActorEntity: a persisted message", () => {
       expect(finished.toSorted()).toEqual([0, 1, 2])
     }))
 
+  for (const tag of ["Credit", "Debit"] as const) {
+    story(`whose handler outlasts the stop of its entity is completed once (${tag})`, () =>
+      Effect.gen(function*() {
+        const { attempted, finished, runner } = world()
+        const first = yield* runner()
+        yield* first.client[tag]({ number: 0, kind: "overdue" }, discard)
+        yield* Effect.repeat(Effect.sleep(500), { until: () => attempted.size > 0 })
+        yield* first.leave
+        yield* (yield* runner()).client.Debit({ number: 1, kind: "slow" })
+        expect(finished.toSorted()).toEqual([0, 1])
+      }))
+  }
+
   story("is confirmed when it was handled, and not when it was stashed", () =>
     Effect.gen(function*() {
       const { finished, runner } = world()
@@ -150,7 +165,7 @@ describe("ActorEntity: a persisted message", () => {
           const numbers = Array.from({ length: 14 }, (_, number) => number)
           let current = yield* runner()
           for (const number of numbers) {
-            const kind: Kind = pick(Kind.literals.filter((one) => one !== "stuck"))
+            const kind: Kind = pick(Kind.literals.filter((one) => one !== "stuck" && one !== "overdue"))
             yield* pick([current.client.Credit, current.client.Debit])({ number, kind }, discard)
             yield* Effect.sleep(pick([0, 0, 500]))
             if (choice.below(8, "stop") > 0) continue

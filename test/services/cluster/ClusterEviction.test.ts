@@ -23,7 +23,9 @@ const isOpen = ({ keys, requests }: State, workflow: string): boolean => {
 const history = (seed: number) =>
   generate(seed, 400).flatMap((command, index): ReadonlyArray<Command> => {
     if (index === 3 * seed) return [upgrade, command]
-    return index > 3 * seed && index % 25 === 0 ? [{ _tag: "Sweep", place: 1e9, revision: 1e9 }, command] : [command]
+    return index > 3 * seed && index % 25 === 0
+      ? [{ _tag: "Sweep", place: 1e9, resultPlace: 1e9, revision: 1e9 }, command]
+      : [command]
   })
 
 describe("the messages of a cluster", () => {
@@ -66,6 +68,38 @@ describe("the messages of a cluster", () => {
     expect(checked).toBeGreaterThan(10_000)
   })
 
+  it("law: only a sweep removes the result of a workflow that was resumed", () => {
+    let checked = 0
+    for (const seed of Array.from({ length: 30 }, (_, index) => index + 1)) {
+      const resumed = new Set<string>()
+      generate(seed, 400).reduce((before, command) => {
+        const state = after(before, [command])
+        const { heldBy, key } = ("id" in command && before.requests.get(command.id)) || {}
+        if (command._tag === "Reset" && key !== undefined && key === heldBy) resumed.add(command.id)
+        for (const id of resumed) {
+          if (command._tag === "Clear" && !state.requests.has(id)) resumed.delete(id)
+          else if (++checked > 0 && !state.requests.has(id)) expect.fail(`seed ${seed}: request ${id} is gone`)
+        }
+        return state
+      }, after(machine.initial, [upgrade]))
+    }
+    expect(checked).toBeGreaterThan(1_000)
+  })
+
+  it("refuses new workflows while too many results wait, and accepts them after the sweep", () => {
+    const run = (number: number) => {
+      const [id, key] = [String(number), `Workflow/Job/${number}/run/`]
+      const request = { id, key, heldBy: key, shard: "", address: id, envelope: "{}", deliverAt: undefined, maxBytes }
+      const reply = { id, reply: id, sequence: undefined, isSuspended: false, body: "x".repeat(2_000), maxBytes }
+      return [{ _tag: "Save", ...request }, { _tag: "Reset", id }, { _tag: "Reply", ...reply }] as const
+    }
+    const full = after(machine.initial, [upgrade, ...Array.from({ length: 50 }, (_, number) => run(number)).flat()])
+    expect(totalBytes(full)).toBeLessThan(2.5 * maxBytes)
+    expect(machine.apply(full, run(50)[0])[1]._tag).toBe("Full")
+    const swept = after(full, [{ _tag: "Sweep", place: 0, resultPlace: 1e9, revision: 0 }])
+    expect(machine.apply(swept, run(50)[0])[1]._tag).toBe("Done")
+  })
+
   it("law: a state is the same in one batch, command by command, and through snapshots", () => {
     for (const seed of seeds) {
       const stepwise = history(seed).reduce((state, command, index) => {
@@ -89,10 +123,10 @@ describe("the messages of a cluster", () => {
       expect(machine.apply(ended, { _tag: "Save", ...large, ...none })[1]).toEqual({ _tag: "Done" })
       const cleared = after(ended, [
         ...Array.from(ended.addresses, ([address]) => ({ _tag: "Clear", address } as const)),
-        { _tag: "Sweep", place: 0, revision: ended.revision }
+        { _tag: "Sweep", place: 0, resultPlace: 0, revision: ended.revision }
       ])
-      const { early, finished, holders, holds, keys, parts, recent, requests, unfinished } = cleared
-      const maps = [early, finished, holders, holds, keys, parts, recent, requests, unfinished]
+      const { early, finished, holders, holds, keys, parts, recent, requests, results, unfinished } = cleared
+      const maps = [early, finished, holders, holds, keys, parts, recent, requests, results, unfinished]
       expect([totalBytes(cleared), ...maps.map(({ size }) => size)].filter((size) => size !== 0)).toEqual([])
     }
   })

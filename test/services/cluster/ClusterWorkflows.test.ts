@@ -12,14 +12,17 @@ import * as Activity from "@effect/workflow/Activity"
 import * as DurableClock from "@effect/workflow/DurableClock"
 import * as DurableDeferred from "@effect/workflow/DurableDeferred"
 import * as Workflow from "@effect/workflow/Workflow"
-import type { WorkflowEngine } from "@effect/workflow/WorkflowEngine"
+import type { WorkflowEngine, WorkflowInstance } from "@effect/workflow/WorkflowEngine"
 import * as Cause from "effect/Cause"
 import * as Cron from "effect/Cron"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import { encodeSync } from "synod/network/Codec"
 import * as ClusterStorage from "synod/services/ClusterStorage"
 import type { ConsensusService } from "synod/services/ReplicatedStateMachine"
 import { Consensus, Unavailable } from "synod/services/ReplicatedStateMachine"
@@ -27,8 +30,8 @@ import { soleConsensus } from "../soleConsensus.js"
 import { going, quiet } from "../support.js"
 import { execute, generate, nodeOf } from "./clusterWorkload.js"
 
-/** A consensus that refuses commands above 1 MiB, as the real ones do. */
-const limitedConsensus = ({ isAvailable = (): boolean => true, stateBytes = 2 ** 31 } = {}): ConsensusService => {
+/** A consensus that refuses commands above 1 MiB and a state above its limit, as the real ones do. */
+const limitedConsensus = ({ isAvailable = (): boolean => true, stateBytes = Infinity } = {}): ConsensusService => {
   const shared = soleConsensus()
   return {
     ...shared,
@@ -39,11 +42,18 @@ const limitedConsensus = ({ isAvailable = (): boolean => true, stateBytes = 2 **
           ...status,
           sizes: { state: { bytes: 0, limit: stateBytes }, command: { bytes: 0, limit: 1_048_576 } }
         })),
+        read: (f) => Effect.suspend(() => isAvailable() ? replica.read(f) : new Unavailable({ reason: "NoLeader" })),
         propose: (command) =>
           Effect.suspend(() => {
             if (!isAvailable()) return new Unavailable({ reason: "NoLeader" })
             const isTooLarge = Buffer.byteLength(JSON.stringify(command)) > 1_048_576
-            return isTooLarge ? new Unavailable({ reason: "TooLarge" }) : replica.propose(command)
+            if (isTooLarge) return new Unavailable({ reason: "TooLarge" })
+            if (stateBytes === Infinity) return replica.propose(command)
+            const isFull = replica.read((state) => {
+              const growth = machine.growth!(state, command)
+              return growth > 0 && encodeSync(machine.state, state).length + growth > stateBytes
+            })
+            return Effect.flatMap(isFull, (is) => is ? new Unavailable({ reason: "Full" }) : replica.propose(command))
           })
       }))
   }
@@ -119,6 +129,52 @@ describe("ClusterStorage", () => {
     return [Layer.merge(Pay.toLayer(() => charge), order), tell, smallReserve()]
   })
 
+  story("keeps the result of a workflow between two polls of its caller, whatever passes through", () => {
+    let charges = 0
+    const charge = Activity.make({ name: "charge", success: Schema.String, execute: Effect.sync(() => `${++charges}`) })
+    const Patient = Workflow.make({
+      name: "Order",
+      payload: { id: Schema.String },
+      success: Schema.String,
+      idempotencyKey: ({ id }) => id,
+      suspendedRetrySchedule: Schedule.spaced("59 seconds")
+    })
+    const tell = Effect.gen(function*() {
+      const caller = yield* Effect.fork(Patient.execute({ id: "1" }))
+      yield* Effect.all([Effect.sleep("10 seconds"), ship("1"), Effect.sleep("6 seconds"), churn])
+      expect(yield* Fiber.join(caller)).toBe("1")
+    })
+    return [Order.toLayer(() => Effect.zipLeft(charge, DurableDeferred.await(Shipped))), tell, smallReserve()]
+  })
+
+  for (const [count, size] of [[3, 9_000], [7, 2_500], [8, 1_000]] as const) {
+    story(`law: accepted workflows end well at maxStateBytes (${count} with results of ${size} bytes)`, () => {
+      let runs = 0
+      const execute = Effect.sync(() => (runs++, "x".repeat(size)))
+      const step = (name: string) => Activity.make({ name, success: Schema.String, execute })
+      const last = Activity.make({ name: "last", success: Schema.String, execute: Effect.succeed("done") })
+      const accepted = Effect.unsafeMakeLatch()
+      const order = Effect.all([accepted.await, step("pack"), DurableDeferred.await(Shipped)])
+      const ids = Array.from({ length: count }, (_, id) => String(id))
+      const tell = Effect.gen(function*() {
+        yield* Effect.forEach(ids, (id) => Order.execute({ id }, { discard: true }))
+        const results = yield* Effect.fork(Effect.forEach(ids, (id) => Order.execute({ id }), { concurrency: count }))
+        yield* Effect.all([accepted.open, Effect.sleep("10 seconds"), Effect.forEach(ids, ship)])
+        expect([yield* Fiber.join(results), runs]).toEqual([ids.map(() => "done"), count])
+      })
+      return [Order.toLayer(() => Effect.zipRight(order, last)), tell, smallReserve()]
+    })
+  }
+
+  story("refuses a reply that maxStateBytes can never hold", () => [
+    Order.toLayer(() => Effect.succeed("x".repeat(30_000))),
+    Effect.map(
+      Effect.exit(Order.execute({ id: "1" })),
+      (exit) => expect(errorOf(exit)).toMatch(/the message has \d+ bytes.* half of maxStateBytes/)
+    ),
+    smallReserve()
+  ])
+
   story("keeps a signal that comes before its workflow", () => [
     Order.toLayer(() => Effect.as(DurableDeferred.await(Shipped), "shipped")),
     Effect.gen(function*() {
@@ -181,15 +237,25 @@ describe("ClusterStorage", () => {
     return [Counter.toLayer(handlers), tell]
   })
 
-  story("stores a reply after a short outage of the consensus", () => {
-    let isAvailable = true
-    const outage = Effect.suspend(() => {
-      isAvailable = false
-      return Effect.forkDaemon(Effect.delay(Effect.sync(() => isAvailable = true), "15 seconds"))
+  const steps: Record<string, Effect.Effect<unknown, never, WorkflowEngine | WorkflowInstance>> = {
+    "its reply": Effect.void,
+    "an activity": Activity.make({ name: "pack", execute: Effect.void }),
+    "a signal": DurableDeferred.await(Shipped)
+  }
+  for (const [name, step] of Object.entries(steps)) {
+    story(`lets a workflow outlast an outage of the consensus before ${name}`, () => {
+      let isAvailable = true
+      const outage = Effect.suspend(() => {
+        isAvailable = false
+        return Effect.forkDaemon(Effect.delay(Effect.sync(() => isAvailable = true), "45 seconds"))
+      })
+      return [
+        Order.toLayer(() => Effect.as(Effect.zipRight(outage, step), "done")),
+        Effect.map(Effect.zipRight(ship("1"), Order.execute({ id: "1" })), (result) => expect(result).toBe("done")),
+        limitedConsensus({ isAvailable: () => isAvailable })
+      ]
     })
-    const tell = Effect.map(Order.execute({ id: "1" }), (result) => expect(result).toBe("done"))
-    return [Order.toLayer(() => Effect.as(outage, "done")), tell, limitedConsensus({ isAvailable: () => isAvailable })]
-  })
+  }
 
   story("keeps the first run of a cron job, which each start of the job repeats", () => {
     const cron = Cron.unsafeParse("*/20 * * * * *")
