@@ -110,31 +110,26 @@ export const runnersMachine = (name: string): Machine<Runners.State, Runners.Com
 
 // ---- messages
 
-const request: Schema.Schema<Tables.Request> = Struct({
-  at: Number,
-  since: Number,
+const sent = {
   shard: String,
   address: String,
   envelope: String,
   key: UndefinedOr(String),
   deliverAt: UndefinedOr(Number),
-  heldBy: UndefinedOr(String),
+  heldBy: UndefinedOr(String)
+}
+
+const request: Schema.Schema<Tables.Request> = Struct({
+  at: Number,
+  since: Number,
+  ...sent,
   replies: Array(Struct({ id: String, sequence: UndefinedOr(Number), isAcknowledged: Boolean, body: String })),
   controls: Array(Struct({ kind: Literal("AckChunk", "Interrupt"), at: Number, envelope: String })),
   isSuspended: Boolean,
   place: UndefinedOr(Number)
 })
 
-const content = {
-  id: String,
-  shard: String,
-  address: String,
-  envelope: String,
-  key: UndefinedOr(String),
-  deliverAt: UndefinedOr(Number),
-  heldBy: UndefinedOr(String),
-  maxBytes: Number
-}
+const content = { id: String, ...sent, maxBytes: Number }
 
 const submit = TaggedStruct("Submit", { ...content, parent: UndefinedOr(String), sender: UndefinedOr(String) })
 

@@ -11,21 +11,15 @@
  * @internal
  */
 import * as Eviction from "./eviction.js"
-import type { Control, Request, State } from "./tables.js"
+import type { Control, Request, Sent, State } from "./tables.js"
 import { isFinished, sizeOf, Tables, totalBytes } from "./tables.js"
 import { isRun, isSignal, storedParentOf } from "./workflows.js"
 
 export { initial, type State } from "./tables.js"
 
 /** A new request. */
-export interface Content {
+export interface Content extends Sent {
   readonly id: string
-  readonly shard: string
-  readonly address: string
-  readonly envelope: string
-  readonly key: string | undefined
-  readonly deliverAt: number | undefined
-  readonly heldBy: string | undefined
   readonly maxBytes: number
 }
 

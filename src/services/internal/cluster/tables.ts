@@ -32,23 +32,26 @@ export interface Control {
   readonly envelope: string
 }
 
-/**
- * - `at`: the revision at which the request was saved. Requests are delivered in this order.
- * - `since`: the revision at which its delivery became due. A reset of the request changes it.
- * - `heldBy`: the workflow to which it belongs.
- * - `replies`: the last acknowledged chunk, later ones, and the final reply.
- * - `controls`: at most one of each kind.
- * - `place`: its place in its queue, or in the last one. Undefined while it is unfinished.
- */
-export interface Request {
-  readonly at: number
-  readonly since: number
+/** What the sender says about a request. `heldBy` is the workflow to which it belongs. */
+export interface Sent {
   readonly shard: string
   readonly address: string
   readonly envelope: string
   readonly key: string | undefined
   readonly deliverAt: number | undefined
   readonly heldBy: string | undefined
+}
+
+/**
+ * - `at`: the revision at which the request was saved. Requests are delivered in this order.
+ * - `since`: the revision at which its delivery became due. A reset of the request changes it.
+ * - `replies`: the last acknowledged chunk, later ones, and the final reply.
+ * - `controls`: at most one of each kind.
+ * - `place`: its place in its queue, or in the last one. Undefined while it is unfinished.
+ */
+export interface Request extends Sent {
+  readonly at: number
+  readonly since: number
   readonly replies: ReadonlyArray<Reply>
   readonly controls: ReadonlyArray<Control>
   readonly isSuspended: boolean
