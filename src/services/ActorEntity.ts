@@ -13,6 +13,7 @@
  * | the mailbox is full | receives `MailboxFull`; a persisted request waits in the storage |
  * | the sender is interrupted | a waiting request leaves the mailbox. A running handler completes, unless it uses `Actor.interruptible` |
  * | the entity is idle, or its shard moves | nothing. The actor stops with its `stopping`; persisted requests without a reply are handled by the next one |
+ * | a handler outlasts `entityTerminationTimeout` | keeps waiting if its request is persisted. The handler is interrupted, and the next actor handles the request |
  *
  * The state of an actor lasts as long as the actor: load it in `initial` and save it in the handlers if it must outlive
  * that. `initial` and the handlers can ask for `Entity.CurrentAddress`. If `initial` fails, it is tried again, and
