@@ -202,10 +202,13 @@ const allowanceOf = (tables: Tables, request: Request, { parent, sender }: Origi
 /** A message up to this size is small. */
 const smallBytes = 2_048
 
+/** Multiples of `maxStateBytes`. A snapshot may have twice that size. */
+const margins = { request: 1.2, signal: 1.4, afterSignal: 1.6 }
+
 /**
  * The growth that counts toward `maxStateBytes`, which is `stateBytes`. A state at that limit still accepts the small
  * messages that let work end. Replies and controls are limited by the number of requests. The requests of open
- * workflows may exceed the limit by a quarter, and the signals to them by a half.
+ * workflows have margins above the limit. Each step toward an end has a larger one, so that no earlier step uses it up.
  */
 export const growth = (state: State, command: Command, stateBytes: number): number => {
   const before = totalBytes(state)
@@ -214,9 +217,14 @@ export const growth = (state: State, command: Command, stateBytes: number): numb
   if (command._tag === "Reply") return command.body.length <= smallBytes ? 0 : bytes
   if (command._tag !== "Submit" || command.envelope.length > smallBytes) return bytes
   const tables = new Tables(state)
-  if (!tables.isOpen(command.parent) && !tables.isOpen(command.heldBy)) return bytes
-  return before <= stateBytes * (isSignal(command) ? 1.5 : 1.25) ? 0 : bytes
+  const workflow = [command.parent, command.heldBy].find((one) => tables.isOpen(one))
+  if (workflow === undefined) return bytes
+  if (before <= stateBytes * (isSignal(command) ? margins.signal : margins.request)) return 0
+  return before <= stateBytes * margins.afterSignal && !isSignal(command) && hasSignal(tables, workflow) ? 0 : bytes
 }
+
+const hasSignal = (tables: Tables, workflow: string): boolean =>
+  Array.from(tables.addresses.get(tables.byKey(workflow)!.address)!).some(([id]) => isSignal(tables.requests.get(id)!))
 
 const control = (tables: Tables, { envelope, id, kind, reply }: CommandOf<"Control">): Result => {
   const request = tables.requests.get(id)
