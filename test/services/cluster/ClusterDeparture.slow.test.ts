@@ -21,6 +21,7 @@ import * as Choice from "synod/core/Choice"
 import * as ClusterStorage from "synod/services/ClusterStorage"
 import type { ConsensusService } from "synod/services/ReplicatedStateMachine"
 import { Consensus } from "synod/services/ReplicatedStateMachine"
+import { seedsTo } from "../../scale.js"
 import { soleConsensus } from "../soleConsensus.js"
 import { going, quiet } from "../support.js"
 import { makeConnections } from "./runnerConnections.js"
@@ -139,7 +140,7 @@ describe("A persisted request", () => {
       expect(yield* Fiber.join(failures)).toEqual([])
     }))
 
-  for (let seed = 1; seed <= 4; seed++) {
+  for (const seed of seedsTo(4)) {
     story(`law: is answered, whenever runners come and go (seed ${seed})`, () =>
       Effect.gen(function*() {
         const choice = Choice.random(seed)
