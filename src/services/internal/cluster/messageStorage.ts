@@ -176,105 +176,113 @@ export const make = (
     const consensus = yield* Consensus
     let limit = Infinity
     const replica = yield* consensus.replicate(messagesMachine(name, () => limit))
-    const { maxBytes, stateBytes, store } = yield* Proposals.make(replica, wishedBytes)
-    limit = stateBytes
+    const proposals = yield* Proposals.make(replica, wishedBytes)
+    limit = proposals.stateBytes
     const now = yield* Durations.makeStopwatch
-    const deliveries = new Deliveries()
     const generator = yield* Generator
-    const missingRequests = new MissingRequests(generator, now)
-
-    const propose = (command: () => Command) =>
-      Effect.suspend(() => {
-        const one = command()
-        return one._tag === "Submit" || one._tag === "Reply" ? store(one) : replica.propose(one)
-      }).pipe(
-        refail,
-        Effect.tap(({ _tag }) =>
-          _tag === "Incomplete" ? fail("storing the parts of the message took too long") : Effect.void
-        )
-      )
-    const read = <A>(f: (state: State) => A) => refail(replica.read(f))
-    const repliesOf = (ids: ReadonlyArray<string>, isWanted: (reply: Request["replies"][number]) => boolean) =>
-      Effect.map(read(({ requests }) => ids.map((id) => requests.get(id)?.replies)), (found) => ({
-        replies: found.flatMap((replies) => replies?.filter(isWanted) ?? []).map(({ body }) => readReply(body)),
-        missing: ids.filter((_, index) => found[index] === undefined)
-      }))
-
-    const storage = yield* makeEncoded({
-      saveEnvelope: (options) =>
-        Effect.flatMap(
-          Effect.flatMap(Effect.context<never>(), (services) => propose(() => commandOf(options, services, maxBytes))),
-          (result): Effect.Effect<SaveResult.Encoded, PersistenceError> => {
-            switch (result._tag) {
-              case "Duplicate":
-                return Effect.succeed(SaveResultEncoded.Duplicate({
-                  originalId: Snowflake(result.original),
-                  lastReceivedReply: Option.map(Option.fromNullable(result.reply), readReply)
-                }))
-              case "Full":
-                return fail(
-                  `the messages have ${result.bytes} bytes, and the limit is ${maxBytes} (maxBytes of ClusterStorage)`
-                )
-              default:
-                return Effect.succeed(SaveResultEncoded.Success())
-            }
-          }
-        ),
-      saveReply: (reply) =>
-        Effect.flatMap(
-          propose(() => ({
-            _tag: "Reply",
-            id: reply.requestId,
-            reply: reply.id,
-            sequence: reply._tag === "Chunk" ? reply.sequence : undefined,
-            isSuspended: isSuspended(reply),
-            body: JSON.stringify(reply),
-            maxBytes
-          })),
-          ({ _tag }) =>
-            _tag === "Replied"
-              ? new PersistenceError({ cause: new AlreadyReplied(reply.requestId) })
-              : Effect.void
-        ).pipe((saving) => reply._tag === "Chunk" ? saving : deliveries.answer(reply.requestId, saving)),
-      clearReplies: (id) => Effect.asVoid(propose(() => ({ _tag: "Reset", id: String(id) }))),
-      requestIdForPrimaryKey: (key) =>
-        Effect.map(read(({ keys }) => keys.get(key)), (id) => Option.map(Option.fromNullable(id), Snowflake)),
-      repliesFor: (ids) =>
-        Effect.map(
-          repliesOf(ids, ({ isAcknowledged }) => !isAcknowledged),
-          ({ missing, replies }) => [...replies, ...missingRequests.repliesFor(missing)]
-        ),
-      repliesForUnfiltered: (ids) => Effect.map(repliesOf(ids, () => true), ({ replies }) => replies),
-      unprocessedMessages: (shards, time) =>
-        Effect.suspend(() => {
-          deliveries.beginRead()
-          return Effect.map(
-            read((state) => deliveries.take(state, shards, time, now())),
-            (taken) => taken.map(readDelivery)
-          )
-        }),
-      unprocessedMessagesById: (ids, time) =>
-        Effect.map(
-          read(({ requests }) =>
-            ids.flatMap((id) => {
-              const request = requests.get(String(id))
-              return request === undefined ? [] : waitingOf(String(id), request, time).slice(0, 1)
-            }).sort((a, b) => a.at - b.at)
-          ),
-          (waiting) => waiting.map(readDelivery)
-        ),
-      resetAddress: (address: Address) =>
-        Effect.sync(() => deliveries.resetAddress(address.shardId.toString(), addressText(address))),
-      clearAddress: (address: Address) =>
-        Effect.asVoid(propose(() => ({ _tag: "Clear", address: addressText(address) }))),
-      resetShards: (shards) => Effect.sync(() => deliveries.resetShards(shards))
-    })
+    const storage = yield* makeEncoded(encodedOf(replica, proposals, new MissingRequests(generator, now), now))
     // in doubt a request is not cancelled
     const isRepeatable = (id: Snowflake) =>
       Effect.orElseSucceed(
-        read(({ requests }) => !requests.has(String(id)) || requests.get(String(id))!.key !== undefined),
+        replica.read(({ requests }) => !requests.has(String(id)) || requests.get(String(id))!.key !== undefined),
         () => true
       )
     const guarded = withRemoteCalls(withRefusals(storage, generator), remoteCallsOf(consensus))
     return withoutFalseInterrupts(guarded, isRepeatable, now)
   })
+
+const encodedOf = (
+  replica: Proposals.Messages,
+  { maxBytes, store }: Proposals.Proposals,
+  missingRequests: MissingRequests,
+  now: () => number
+): Encoded => {
+  const deliveries = new Deliveries()
+
+  const propose = (command: () => Command) =>
+    Effect.suspend(() => {
+      const one = command()
+      return one._tag === "Submit" || one._tag === "Reply" ? store(one) : replica.propose(one)
+    }).pipe(
+      refail,
+      Effect.tap(({ _tag }) =>
+        _tag === "Incomplete" ? fail("storing the parts of the message took too long") : Effect.void
+      )
+    )
+  const read = <A>(f: (state: State) => A) => refail(replica.read(f))
+  const repliesOf = (ids: ReadonlyArray<string>, isWanted: (reply: Request["replies"][number]) => boolean) =>
+    Effect.map(read(({ requests }) => ids.map((id) => requests.get(id)?.replies)), (found) => ({
+      replies: found.flatMap((replies) => replies?.filter(isWanted) ?? []).map(({ body }) => readReply(body)),
+      missing: ids.filter((_, index) => found[index] === undefined)
+    }))
+
+  return {
+    saveEnvelope: (options) =>
+      Effect.flatMap(
+        Effect.flatMap(Effect.context<never>(), (services) => propose(() => commandOf(options, services, maxBytes))),
+        (result): Effect.Effect<SaveResult.Encoded, PersistenceError> => {
+          switch (result._tag) {
+            case "Duplicate":
+              return Effect.succeed(SaveResultEncoded.Duplicate({
+                originalId: Snowflake(result.original),
+                lastReceivedReply: Option.map(Option.fromNullable(result.reply), readReply)
+              }))
+            case "Full":
+              return fail(
+                `the messages have ${result.bytes} bytes, and the limit is ${maxBytes} (maxBytes of ClusterStorage)`
+              )
+            default:
+              return Effect.succeed(SaveResultEncoded.Success())
+          }
+        }
+      ),
+    saveReply: (reply) =>
+      Effect.flatMap(
+        propose(() => ({
+          _tag: "Reply",
+          id: reply.requestId,
+          reply: reply.id,
+          sequence: reply._tag === "Chunk" ? reply.sequence : undefined,
+          isSuspended: isSuspended(reply),
+          body: JSON.stringify(reply),
+          maxBytes
+        })),
+        ({ _tag }) =>
+          _tag === "Replied"
+            ? new PersistenceError({ cause: new AlreadyReplied(reply.requestId) })
+            : Effect.void
+      ).pipe((saving) => reply._tag === "Chunk" ? saving : deliveries.answer(reply.requestId, saving)),
+    clearReplies: (id) => Effect.asVoid(propose(() => ({ _tag: "Reset", id: String(id) }))),
+    requestIdForPrimaryKey: (key) =>
+      Effect.map(read(({ keys }) => keys.get(key)), (id) => Option.map(Option.fromNullable(id), Snowflake)),
+    repliesFor: (ids) =>
+      Effect.map(
+        repliesOf(ids, ({ isAcknowledged }) => !isAcknowledged),
+        ({ missing, replies }) => [...replies, ...missingRequests.repliesFor(missing)]
+      ),
+    repliesForUnfiltered: (ids) => Effect.map(repliesOf(ids, () => true), ({ replies }) => replies),
+    unprocessedMessages: (shards, time) =>
+      Effect.suspend(() => {
+        deliveries.beginRead()
+        return Effect.map(
+          read((state) => deliveries.take(state, shards, time, now())),
+          (taken) => taken.map(readDelivery)
+        )
+      }),
+    unprocessedMessagesById: (ids, time) =>
+      Effect.map(
+        read(({ requests }) =>
+          ids.flatMap((id) => {
+            const request = requests.get(String(id))
+            return request === undefined ? [] : waitingOf(String(id), request, time).slice(0, 1)
+          }).sort((a, b) => a.at - b.at)
+        ),
+        (waiting) => waiting.map(readDelivery)
+      ),
+    resetAddress: (address: Address) =>
+      Effect.sync(() => deliveries.resetAddress(address.shardId.toString(), addressText(address))),
+    clearAddress: (address: Address) =>
+      Effect.asVoid(propose(() => ({ _tag: "Clear", address: addressText(address) }))),
+    resetShards: (shards) => Effect.sync(() => deliveries.resetShards(shards))
+  }
+}

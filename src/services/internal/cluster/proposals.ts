@@ -13,7 +13,7 @@ import type { Command, Result, State, Store } from "./messages.js"
 import { messageOf, textOf, withText } from "./messages.js"
 import { isRun } from "./workflows.js"
 
-type Messages = Replica<State, Command, Result>
+export type Messages = Replica<State, Command, Result>
 type Proposal = Effect.Effect<Result, Unavailable | OutcomeUnknown>
 
 export interface Proposals {
