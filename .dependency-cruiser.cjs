@@ -1,6 +1,6 @@
 /**
- * The rules for imports: which folder of src (a "room") may import which others, what pure rooms must not import, and
- * which files may use the internals of fibers. `scripts/architecture.test.mjs` tests each rule.
+ * The rules for imports: which folder of src (a "room") and which feature may import which others, what pure rooms must
+ * not import, and which files may use the internals of fibers. `scripts/architecture.test.mjs` tests each rule.
  */
 
 /** The rooms that each room may import, besides itself. If a may import b, and b may import c, then a may import c. */
@@ -41,6 +41,58 @@ const rooms = {
   cli: [...served, ...searched, "lab/testing", "lab/explorer", "catalogue", "contract", "client", "input", "server"]
 }
 
+/** The folders of features in the `internal` folder of a room, and the other features that each may import. */
+const features = {
+  services: {
+    replica: [],
+    "key-value": ["replica"],
+    lock: ["replica"],
+    commit: ["replica"],
+    "shared-log": ["replica"],
+    cluster: ["replica"],
+    "mutual-exclusion": [],
+    detector: [],
+    bulk: [],
+    sort: ["bulk"],
+    graph: ["bulk"]
+  },
+  network: {
+    channels: [],
+    memory: ["channels"],
+    threads: ["channels"],
+    tcp: ["channels"],
+    brokers: ["channels", "tcp"],
+    bulk: [],
+    faults: []
+  },
+  cli: {
+    arguments: [],
+    process: [],
+    output: ["process"],
+    models: ["arguments"],
+    admin: ["arguments", "output", "process"],
+    node: ["admin", "process"],
+    check: ["arguments", "models", "output", "process"],
+    explore: ["process"],
+    simulate: ["arguments", "models"],
+    demo: [],
+    sort: ["output", "process"],
+    graph: ["process"]
+  }
+}
+
+/** The internal files that other rooms may import: the start of their path, and of the paths of those importers. */
+const shared = {
+  "core/internal/": [""],
+  "actor/internal/": ["lab/testing/", "services/internal/(cluster|detector|lock)/"],
+  "network/internal/(channels/|config|version)": ["actor/", "services/"],
+  "node/internal/": ["services/internal/(replica|key-value)/"],
+  "storage/internal/": ["services/internal/(replica|key-value|sort)/", "cli/internal/admin/"],
+  "services/internal/(replica|key-value)/": ["server/", "cli/internal/admin/"],
+  "services/internal/sort/replaceFile": ["cli/internal/output/"],
+  "lab/model/internal/": ["lab/checker/"]
+}
+
 const pure = "^src/(core|protocols|lab/(model|simulation|checker|consistency)|catalogue)/"
 
 /** The simulator can run in worker threads of Node. Only the files that start there may import modules of Node. */
@@ -64,10 +116,49 @@ const direction = Object.entries(rooms).map(([room, allowed]) => ({
   to: { path: "^src/", pathNot: `^src/(${[room, ...allowed].join("|")})/` }
 }))
 
+const featureRules = Object.entries(features).flatMap(([room, table]) => [
+  ...Object.entries(table).map(([feature, allowed]) => ({
+    name: "feature",
+    comment: `src/${room}/internal/${feature} may import only these features: ${[feature, ...allowed].join(", ")}`,
+    severity: "error",
+    from: { path: `^src/${room}/internal/${feature}/` },
+    to: { path: `^src/${room}/internal/[^/]+/`, pathNot: `^src/${room}/internal/(${[feature, ...allowed].join("|")})/` }
+  })),
+  {
+    name: "known-feature",
+    comment: "Add this folder to the table `features`. Without an entry, no rule applies to it.",
+    severity: "error",
+    from: { path: `^src/${room}/internal/[^/]+/`, pathNot: `^src/${room}/internal/(${Object.keys(table).join("|")})/` },
+    to: {}
+  }
+])
+
+/** `$1` is the room of the importer. */
+const ofRoom = "^src/((?:lab/)?[^/]+)/"
+const foreignInternals = "Use the public modules of the other room, or add the import to the table `shared`."
+const internalRules = [
+  {
+    name: "foreign-internals",
+    comment: foreignInternals,
+    severity: "error",
+    from: { path: ofRoom },
+    to: { path: "^src/.*/internal/", pathNot: ["^src/$1/", ...Object.keys(shared).map((path) => `^src/${path}`)] }
+  },
+  ...Object.entries(shared).map(([path, importers]) => ({
+    name: "foreign-internals",
+    comment: foreignInternals,
+    severity: "error",
+    from: { path: ofRoom, pathNot: importers.map((importer) => `^src/${importer}`) },
+    to: { path: `^src/${path}`, pathNot: "^src/$1/" }
+  }))
+]
+
 /** @type {import("dependency-cruiser").IConfiguration} */
 module.exports = {
   forbidden: [
     ...direction,
+    ...featureRules,
+    ...internalRules,
     {
       name: "known-room",
       comment: "Add this folder of src to the table `rooms`. Without an entry, no rule applies to it.",
@@ -145,7 +236,7 @@ module.exports = {
       name: "declared",
       comment: "src may import only dependencies and peer dependencies, because users do not install devDependencies.",
       severity: "error",
-      from: { path: "^src/" },
+      from: { path: "^src/", pathNot: "^src/cli/" }, // the command line is bundled with its dependencies
       to: { dependencyTypes: ["npm-dev", "npm-no-pkg", "npm-unknown"], dependencyTypesNot: ["npm", "npm-peer"] }
     },
     {
