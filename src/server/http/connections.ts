@@ -2,13 +2,29 @@
  * The connections of an HTTP server. Their number is limited, and the end of each response is reported, whatever ends
  * it.
  */
+import { Buffer } from "node:buffer"
 import { readFileSync } from "node:fs"
 import * as Http from "node:http"
 import * as Https from "node:https"
 import type * as Net from "node:net"
 import process from "node:process"
 import type { Certificates } from "../security/secrets.js"
-import { unreadable } from "./clientError.js"
+
+// Responds to data that Node cannot read as an HTTP request. Node's own response has a status without a reason.
+
+/** Returns the complete response. The connection is closed after it. */
+const unreadable = (code: string | undefined): string => {
+  const [status, message] = reasons[code ?? ""] ?? [400, `the request is not valid HTTP/1.1 (${code ?? "unknown"})`]
+  const body = JSON.stringify({ _tag: "BadRequest", executed: false, message })
+  return `HTTP/1.1 ${status} ${Http.STATUS_CODES[status]}\r\nConnection: close\r\nContent-Type: application/json\r\n` +
+    `Content-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`
+}
+
+const reasons: { readonly [code: string]: readonly [number, string] } = {
+  HPE_HEADER_OVERFLOW: [431, `the path and the headers have at most ${Http.maxHeaderSize} bytes together`],
+  HPE_INVALID_URL: [400, "the path has a character that must be percent-encoded"],
+  ERR_HTTP_REQUEST_TIMEOUT: [408, "the request did not arrive in time"]
+}
 
 /** Called with true if the response was sent, and with false if its connection was lost. */
 type OnOver = (hasLeft: boolean) => void

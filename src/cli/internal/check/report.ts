@@ -5,10 +5,40 @@ import { toText } from "../../../lab/explorer/Text.js"
 import type { Trace } from "../../../lab/explorer/Trace.js"
 import { printLine } from "../../Output.js"
 import type { Unreached } from "./branches.js"
-import type { Subject } from "./subject.js"
-import { sentence } from "./subject.js"
-import { traceJson } from "./traces.js"
+import { sentence, type Subject } from "./subject.js"
 import * as CheckWalks from "./walks.js"
+
+// Traces of the checker as JSON, for programs.
+
+/** Returns a state as JSON. Sets are arrays, Maps are arrays of pairs, and values that JSON lacks are strings. */
+const plainState = (value: unknown): unknown => {
+  if (typeof value === "bigint") return `${value}n`
+  if (value === undefined) return null
+  if (typeof value !== "object" || value === null) return value
+  if (value instanceof Uint8Array) return Array.from(value)
+  if (value instanceof Map) return Array.from(value, ([key, item]) => [plainState(key), plainState(item)])
+  if (value instanceof Set || Array.isArray(value)) return Array.from(value, plainState)
+  if ("toJSON" in value && typeof value.toJSON === "function") return plainState(value.toJSON())
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, plainState(item)]))
+}
+
+/** Returns the traces that were found, with the summary of the run. */
+const traceJson = (summary: object, report: Report<unknown>): string =>
+  `${
+    JSON.stringify({
+      ...summary,
+      traces: report.properties.flatMap(({ loop, name, trace, verdict }) =>
+        trace === undefined
+          ? []
+          : [{
+            property: name,
+            verdict,
+            ...(loop === undefined ? {} : { loop }),
+            steps: trace.map(({ event, state }) => ({ event: event ?? null, state: plainState(state) }))
+          }]
+      )
+    })
+  }\n`
 
 /**
  * The trace of the first violation, or of the first witness without one, in the format of the file's extension. For

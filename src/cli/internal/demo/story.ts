@@ -3,16 +3,53 @@
  * were observed at the members.
  */
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../../core/NodeId.js"
+import type { KeyValueInput, Value } from "../../../lab/consistency/Specification.js"
 import type { FaultControl } from "../../../network/FaultInjection.js"
 import type { KeyValueService } from "../../../services/KeyValue.js"
-import type { Status } from "../../../services/ReplicatedStateMachine.js"
+import type { OutcomeUnknown, Status, Unavailable } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
 import { CheckFailed } from "../../Errors.js"
-import { storeEndpoint } from "./storeEndpoint.js"
 import * as Workload from "./workload.js"
+import type { Execute, Outcome } from "./workload.js"
+
+// A store as the clients of the workload use it. Every failure is an outcome.
+
+/**
+ * `Unavailable` guarantees that nothing was executed, which is `fail`. `OutcomeUnknown` guarantees nothing, which is
+ * `info`.
+ */
+const storeEndpoint = (store: KeyValueService, timeoutMillis: number): Execute => {
+  const options = { timeout: timeoutMillis }
+  const execute = (input: KeyValueInput): Effect.Effect<Value, Unavailable | OutcomeUnknown> => {
+    switch (input._tag) {
+      case "Get":
+        return Effect.map(store.get(input.key, options), Option.getOrNull)
+      case "Put":
+        return Effect.as(store.put(input.key, String(input.value), options), null)
+      case "Delete":
+        return store.delete(input.key, options)
+      case "Cas":
+        return Effect.map(
+          store.compareAndSet(input.key, input.from === null ? null : String(input.from), String(input.to), options),
+          ({ written }) => written
+        )
+      case "Append":
+        return Effect.die(new TypeError("a key-value store has no append"))
+    }
+  }
+  return (input) =>
+    execute(input).pipe(
+      Effect.map((value): Outcome => ({ _tag: "Ok", value })),
+      Effect.catchTags({
+        Unavailable: () => Effect.succeed<Outcome>({ _tag: "Fail" }),
+        OutcomeUnknown: () => Effect.succeed<Outcome>({ _tag: "Info" })
+      })
+    )
+}
 
 /** A node of the demo: its store, and the faults of its network. */
 export interface Member {

@@ -9,24 +9,82 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import type { LifeFiber } from "../../../actor/internal/fiber.js"
-import { ended, interrupt, withFiber } from "../../../actor/internal/fiber.js"
-import type { Mode } from "../../../protocols/lock/index.js"
-import { exclusive, permits, shared, tokenOf } from "../../../protocols/lock/index.js"
-import type { LockError } from "../../LockError.js"
-import { SessionLost } from "../../LockError.js"
+import { ended, interrupt, type LifeFiber, withFiber } from "../../../actor/internal/fiber.js"
+import {
+  type Command,
+  exclusive,
+  type Mode,
+  type Owner,
+  permits,
+  type Result,
+  shared,
+  type State,
+  tokenOf
+} from "../../../protocols/lock/index.js"
+import { type LockError, SessionLost } from "../../LockError.js"
+import type { Applied } from "../../ReplicatedStateMachine.js"
 import { acquireInCluster } from "./acquire.js"
 import type { LockClient } from "./client.js"
-import { Cohorts } from "./cohortAcquire.js"
-import { eventsOf, infoOf } from "./inspection.js"
+import { Cohorts } from "./cohort.js"
 import { heldScoped, inSpan } from "./metrics.js"
-import type { Asker, Held } from "./owner.js"
-import { askerOf, runIn, Section } from "./owner.js"
-import type { Hold } from "./reentry.js"
-import { entering } from "./reentry.js"
-import type { Ask, Restore } from "./request.js"
-import { cohortOf } from "./request.js"
-import type { DistributedLockService, HoldOrUnavailable, LockGrant, LockOptions } from "./types.js"
+import { type Asker, askerOf, type Held, runIn, Section } from "./owner.js"
+import { entering, type Hold } from "./reentry.js"
+import { type Ask, cohortOf, type Restore } from "./request.js"
+import type { DistributedLockService, HoldOrUnavailable, LockEvent, LockGrant, LockInfo, LockOptions } from "./types.js"
+
+// Information about a lock for people, read from the machine and its log.
+
+/** @internal */
+const infoOf = (state: State, name: string): LockInfo => {
+  const lock = state.locks.get(name)
+  const said = ({ holder, session }: Owner) => ({
+    owner: { session, holder },
+    node: state.sessions.get(String(session))?.node ?? ""
+  })
+  return {
+    holders: lock?.holds.map((hold) => ({ ...said(hold), holds: hold.requests.length, token: tokenOf(hold) })) ?? [],
+    queue: lock?.queue.map((waiter) => ({ ...said(waiter), queuedAt: waiter.at })) ?? []
+  }
+}
+
+/** Returns the effects of a command on a name, first the one on its own owner. @internal */
+const eventsOf = (
+  { command, result: { answer, woken }, revision }: Applied<Command, Result>,
+  name: string
+): ReadonlyArray<LockEvent> => {
+  const event = (_tag: LockEvent["_tag"], { holder, session }: Owner, token?: bigint): LockEvent => ({
+    _tag,
+    revision,
+    owner: { session, holder },
+    token
+  })
+  const own = (): ReadonlyArray<LockEvent> => {
+    switch (command._tag) {
+      case "Acquire": {
+        if (!command.names.includes(name)) return []
+        if (answer._tag === "Queued") return [event("Queued", command)]
+        const grant = answer._tag === "Granted" ? answer.grants.find((one) => one.name === name) : undefined
+        return grant === undefined ? [] : [event("Granted", command, tokenOf(grant))]
+      }
+      case "Cancel":
+        return answer._tag === "Cancelled" && answer.names.includes(name) ? [event("Cancelled", command)] : []
+      case "Release":
+        return answer._tag === "Released" && answer.freed.includes(name) ? [event("Released", command)] : []
+      case "Close":
+      case "Expire": {
+        const { session } = command
+        const lost = answer._tag === "Ended" ? answer.lost.filter(({ names }) => names.includes(name)) : []
+        return lost.map(({ holder }) => event("Expired", { session, holder }))
+      }
+      default:
+        return []
+    }
+  }
+  const granted = woken.flatMap((one) =>
+    one.grants.filter((grant) => grant.name === name).map((grant) => event("Granted", one, tokenOf(grant)))
+  )
+  return [...own(), ...granted]
+}
 
 /** How long a stopping node waits for the release of its locks. After that its lease ends them. */
 const closeMillis = 1_000
