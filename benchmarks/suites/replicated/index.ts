@@ -106,12 +106,12 @@ const overHttp = (
 /** The client, and the same fibers in the process of the leader. */
 const fibers = (kind: Calls["kind"], expected: (n: number) => string): Group => {
   const inFlight = 256
-  const client = (name: string, http: "NodeHttp" | "layerUndici"): Implementation => ({
-    name,
+  const client: Implementation = {
+    name: "synod/client",
     role: "ours",
     version: versionOf("effect"),
-    start: () => import("./overHttp.js").then((all) => byFibers(() => all.connectEffect(http), kind, inFlight)())
-  })
+    start: () => import("./overHttp.js").then(({ connectEffect }) => byFibers(connectEffect, kind, inFlight)())
+  }
   return {
     name: `${kind} by fibers`,
     unit: `${kind}s per second`,
@@ -121,8 +121,7 @@ const fibers = (kind: Calls["kind"], expected: (n: number) => string): Group => 
     expected,
     settings: { "in flight": inFlight, processes: 3, keys: small.keys, "value bytes": small.valueBytes },
     implementations: [
-      client("synod/client", "NodeHttp"),
-      client("synod/client over layerUndici", "layerUndici"),
+      client,
       {
         name: "a member's own calls",
         role: "floor",

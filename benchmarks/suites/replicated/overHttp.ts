@@ -1,5 +1,4 @@
 /** `synod node` and etcd with their defaults, over HTTP. One client has connections to all members. */
-import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import * as Cause from "effect/Cause"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
@@ -59,10 +58,8 @@ export const connectNodes = async (inFlight: number): Promise<Client> =>
 export const connectEtcd = async (inFlight: number): Promise<Client> =>
   clientOf(await Etcd.startMembers(), inFlight, Dialects.etcd)
 
-const httpClients = { NodeHttp: NodeHttp.layer(), layerUndici: NodeHttpClient.layerUndici }
-
 /** `synod/client` in this process. It stays with the leader, whose own calls are the other side of the comparison. */
-export const connectEffect = async (http: keyof typeof httpClients): Promise<Client> => {
+export const connectEffect = async (): Promise<Client> => {
   const { clientPorts, stop } = await startNodes()
   await Promise.all(clientPorts.map(ready))
   const origins = clientPorts.map((port) => `http://127.0.0.1:${port}`)
@@ -70,7 +67,7 @@ export const connectEffect = async (http: keyof typeof httpClients): Promise<Cli
   const leader = nodes.indexOf(status.leader)
   const runtime = ManagedRuntime.make(
     SynodClient.layer({ endpoints: [...origins.slice(leader), ...origins.slice(0, leader)] }).pipe(
-      Layer.provide(httpClients[http])
+      Layer.provide(NodeHttp.layer())
     )
   )
   const store = await runtime.runPromise(SynodClient.Client)

@@ -4,16 +4,21 @@
  *
  * @internal
  */
+import * as HttpBody from "@effect/platform/HttpBody"
+import type { HttpClientError } from "@effect/platform/HttpClientError"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import type { Operation } from "../../contract/batch.js"
 import { Outcome, shortType } from "../../contract/batch.js"
+import type { Forbidden, TooLarge, Unauthorized, Unavailable } from "../ClientError.js"
 import { BadRequest } from "../ClientError.js"
-import { unknown } from "./failures.js"
+import { accepted, unknown } from "./failures.js"
 import type { Member } from "./members.js"
-import type { BatchError } from "./posting.js"
+
+/** The errors of a whole batch. */
+export type BatchError = BadRequest | Forbidden | HttpClientError | TooLarge | Unauthorized | Unavailable
 
 export type Asked = typeof Operation.Type
 type Answer = typeof Outcome.Type
@@ -65,10 +70,17 @@ const send = (
 ): Effect.Effect<ReadonlyArray<unknown>, BatchError> => {
   const operations = batch.map(isShort ? inShort : ({ operation }) => operation)
   const accept = batch.some(({ needsEntry }) => needsEntry) ? "application/json" : eitherForm
-  return Effect.map(member.postBatch(JSON.stringify({ operations }), accept), ({ bytes, contentType }) => {
-    if (!isShort && contentType?.startsWith(shortType) === true) modern.add(member)
-    return outcomesIn(bytes)
-  })
+  const body = HttpBody.text(JSON.stringify({ operations }), "application/json")
+  return member.http.post("/batch", { body, accept }).pipe(
+    Effect.flatMap(accepted),
+    // A response remembers its body until the next major collection. Each minor one would copy a text, but no bytes.
+    Effect.flatMap((response) =>
+      Effect.map(response.arrayBuffer, (bytes) => {
+        if (!isShort && response.headers["content-type"]?.startsWith(shortType) === true) modern.add(member)
+        return outcomesIn(bytes)
+      })
+    )
+  )
 }
 
 /** Executes operations at a member. Returns the outcomes in the same order. */
@@ -87,7 +99,7 @@ export const execute = (
 const decoder = new TextDecoder()
 
 /** Reads a body. One that cannot be read has no outcomes, so the outcome of each operation is unknown. */
-const outcomesIn = (bytes: Uint8Array): ReadonlyArray<unknown> => {
+const outcomesIn = (bytes: ArrayBuffer): ReadonlyArray<unknown> => {
   try {
     const body: unknown = JSON.parse(decoder.decode(bytes))
     return Predicate.isRecord(body) && Array.isArray(body["outcomes"]) ? body["outcomes"] : []

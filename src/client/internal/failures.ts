@@ -44,7 +44,7 @@ export const accepted = (response: HttpClientResponse.HttpClientResponse) =>
   response.status === 200 ? Effect.succeed(response) : refusalIn(response)
 
 /** Fails with the refusal in the body of a response, or with an error with its status. */
-export const refusalIn = (response: HttpClientResponse.HttpClientResponse) =>
+const refusalIn = (response: HttpClientResponse.HttpClientResponse) =>
   Effect.matchEffect(Effect.flatMap(response.json, Schema.decodeUnknown(Refused)), {
     onFailure: () =>
       Effect.fail(new HttpClientError.ResponseError({ request: response.request, response, reason: "StatusCode" })),

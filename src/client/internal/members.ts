@@ -16,7 +16,6 @@ import * as Durations from "../../time/Durations.js"
 import { InvalidEndpoint, OutcomeUnknown, Unavailable } from "../ClientError.js"
 import type { Foreign, Settled } from "./failures.js"
 import { isRetryable, settle, unknown, Unreadable } from "./failures.js"
-import { directly, type Post, shortcuts, through } from "./posting.js"
 
 /** One request may take this long. By default a member itself answers earlier. */
 export const requestMillis = 6_000
@@ -30,12 +29,11 @@ const apiOf = (baseUrl: string, httpClient: HttpClient.HttpClient) =>
     )
   })
 
-/** One member. `http` requests the streams, which `api` does not. Its paths begin with a slash. */
+/** One member. `http` requests the batches and the streams, which `api` does not. Its paths begin with a slash. */
 export interface Member {
   readonly url: string
   readonly api: Effect.Effect.Success<ReturnType<typeof apiOf>>
   readonly http: HttpClient.HttpClient
-  readonly postBatch: Post
 }
 
 /** How to ask a member. */
@@ -126,7 +124,6 @@ export const make = (
 ): Effect.Effect<Members, InvalidEndpoint, HttpClient.HttpClient> =>
   Effect.gen(function*() {
     const given = yield* HttpClient.HttpClient
-    const shortcut = shortcuts.get(given)
     const http = HttpClient.mapRequest(given, token === undefined ? identity : HttpClientRequest.bearerToken(token))
     const members = yield* Effect.forEach(endpoints.length === 0 ? [""] : endpoints, (endpoint) =>
       Effect.gen(function*() {
@@ -136,12 +133,7 @@ export const make = (
         }
         const url = endpoint.replace(/\/+$/, "")
         const own = HttpClient.mapRequest(http, HttpClientRequest.prependUrl(url))
-        return {
-          url,
-          api: yield* apiOf(url, http),
-          http: own,
-          postBatch: shortcut === undefined ? through(own) : directly(shortcut, url, token)
-        }
+        return { url, api: yield* apiOf(url, http), http: own }
       }))
     return new Members(members, timeoutMillis)
   })

@@ -16,14 +16,13 @@ import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { maxBatch } from "../../contract/batch.js"
 import { OutcomeUnknown, Unavailable } from "../ClientError.js"
-import type { Asked, Done, Refusal } from "./batch.js"
+import type { Asked, BatchError, Done, Refusal } from "./batch.js"
 import { execute, outcomeOf } from "./batch.js"
 import { type Caller, currentCaller, park, type Resume, resumeHere } from "./callers.js"
 import { isRetryable, onlyRead, unavailable, unknown } from "./failures.js"
 import type { Settled } from "./failures.js"
 import type { Member, Members } from "./members.js"
 import { late, requestMillis } from "./members.js"
-import type { BatchError } from "./posting.js"
 
 const maxRequests = 2
 
