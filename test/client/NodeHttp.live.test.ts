@@ -1,4 +1,4 @@
-/** The shortcut of `NodeHttp`, compared with its twin: the same requests through the `HttpClient`. */
+/** Batches through `NodeHttp`, and what the client makes of each answer. */
 import { HttpClient, HttpClientRequest } from "@effect/platform"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Deferred, Effect, Either, Exit, identity, Layer, Option, Scope } from "effect"
@@ -13,8 +13,6 @@ import { serveStore } from "../server/realStore.js"
 import { quiet } from "../services/support.js"
 
 type Derive = (http: HttpClient.HttpClient) => HttpClient.HttpClient
-
-const twin: Derive = HttpClient.mapRequest(identity)
 
 const connect = (options: Client.Options, derive: Derive = identity, tls?: NodeHttp.Options) =>
   Effect.gen(function*() {
@@ -52,7 +50,7 @@ const outcomeOf = (client: Client.ClientService) =>
 const cutOff: Respond = (response) =>
   void response.writeHead(200, { "content-length": 100 }).write("{", () => response.destroy())
 
-describe("the shortcut for batches", () => {
+describe("batches through NodeHttp", () => {
   it.scopedLive.each<{ readonly name: string; readonly respond: Respond; readonly is: string }>([
     { name: "outcomes", respond: answer(200, `{"outcomes":[true]}`), is: "done" },
     { name: "many chunks", respond: answer(200, `{"outcomes":[true]${" ".repeat(500_000)}}`), is: "done" },
@@ -67,14 +65,14 @@ describe("the shortcut for batches", () => {
     { name: "no response", respond: (response) => void response.destroy(), is: "OutcomeUnknown ConnectionLost" },
     { name: "half a response", respond: cutOff, is: "OutcomeUnknown" }
   ])(
-    "sends the same request as its twin, and gives the same outcome for $name",
+    "gives the right outcome for $name",
     ({ is, respond }) =>
       Effect.gen(function*() {
         const { origin, requests } = yield* serve(respond)
         const options = { endpoints: [`${origin}/behind/a/proxy/`], token: "secret" }
         assert.include(yield* outcomeOf(yield* connect(options)), is)
-        assert.include(yield* outcomeOf(yield* connect(options, twin)), is)
-        assert.deepEqual(requests[0], requests.at(-1))
+        assert.strictEqual(requests[0]!.url, "/behind/a/proxy/batch")
+        assert.deepInclude(requests[0]!.headers, { authorization: "Bearer secret" })
       })
   )
 
@@ -84,7 +82,7 @@ describe("the shortcut for batches", () => {
       assert.strictEqual(yield* outcomeOf(client), "Unavailable Unreachable")
     }))
 
-  it.scopedLive("is not taken by a derived HttpClient", () =>
+  it.scopedLive("passes the middleware of a derived HttpClient", () =>
     Effect.gen(function*() {
       const { origin, requests } = yield* serve(answer(200, `{"outcomes":[true]}`))
       const marking = HttpClient.mapRequest(HttpClientRequest.setHeader("mark", "1"))
