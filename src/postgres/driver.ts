@@ -30,9 +30,10 @@ export const driverOf = (sql: SqlClient): Effect.Effect<Either.Either<Driver, st
     if ("host" in config && (config.host ?? config.url ?? config.stream ?? process.env["PGHOST"]) === undefined) {
       return Either.left("the configuration of the client has no host")
     }
-    const loaded = yield* Effect.either(Effect.tryPromise(() => import("pg")))
-    if (Either.isLeft(loaded)) return Either.left("the package pg cannot be imported")
-    const driver = { pg: loaded.right, config }
+    // bundlers accept a missing package before `catch`
+    const pg = yield* Effect.promise(() => import("pg").catch(() => undefined))
+    if (pg === undefined) return Either.left("the package pg cannot be imported")
+    const driver = { pg, config }
     for (let attempt = 1;; attempt++) {
       const [expected] = yield* new Runner(borrowed(sql), probeMillis).run(identity)
       const found = yield* withClient(driver, (client) => client.query<Row>(identity)).pipe(

@@ -21,6 +21,15 @@ import { leastPacketBytes, Packets } from "./packets.js"
 
 type Client = typeof import("@nats-io/transport-node")
 
+const clientName = "@nats-io/transport-node"
+
+/**
+ * Bundlers accept a missing package before `catch`. A bundled client cannot start where the bundle has no `require`, so
+ * the second import, which bundlers do not follow, takes the installed one.
+ */
+const loadClient = (): Promise<Client> =>
+  import("@nats-io/transport-node").catch(() => import(/* webpackIgnore: true */ /* @vite-ignore */ clientName))
+
 /** Subjects and other arguments of a NATS command share 4,096 bytes. */
 const longestToken = 256
 
@@ -55,7 +64,7 @@ export const makeNats = (
     yield* checkOptions(options, name)
 
     const client = yield* Effect.tryPromise({
-      try: () => import("@nats-io/transport-node"),
+      try: loadClient,
       catch: () => fail("missing-client", "install the package @nats-io/transport-node")
     })
     const connection = yield* Effect.acquireRelease(

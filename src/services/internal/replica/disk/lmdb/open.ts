@@ -71,9 +71,14 @@ const bytesOf = (tree: Tree): number => {
   return (treeBranchPageCount + treeLeafPageCount + overflowPages) * pageSize
 }
 
+const packageName = "lmdb"
+
+/** The package finds its native code from its own folder, so bundlers must not follow this import. */
+const loadLmdb = (): Promise<typeof import("lmdb")> => import(/* webpackIgnore: true */ /* @vite-ignore */ packageName)
+
 /** Opens a file with LMDB, which reads only its heads. The package is loaded here, so that others do not need it. */
 export const openRoot = async (path: string, readOnly = false): Promise<Root> => {
-  const { open } = await import("lmdb").catch((cause: unknown) => {
+  const { open } = await loadLmdb().catch((cause: unknown) => {
     throw new Error("install the package lmdb, which keeps the data", { cause })
   })
   await withLmdbFile(path, () => [].values()) // checks the heads
