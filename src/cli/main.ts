@@ -13,8 +13,4 @@ import { version } from "./internal/version.js"
 const words = process.argv.slice(2)
 // loading the commands takes most of the time of a short one
 if (words.length === 1 && words[0] === "--version") process.stdout.write(`${version}\n\n`)
-else if (words[0] === "check" && !words.some((word) => /^--coverage|[./]/.test(word))) {
-  void import("./internal/compiled.js").then(({ main }) => main("check"))
-} else if (words[0] === "node" && !words.some((word) => /^--(completions|wizard)/.test(word))) {
-  void import("./internal/compiled.js").then(({ main }) => main("node"))
-} else void import("./internal/commandLine.js").then(({ main }) => main()) // a model in a file needs modules
+else void import("./internal/commandLine.js").then(({ main }) => main())

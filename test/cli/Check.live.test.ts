@@ -29,17 +29,6 @@ describe.sequential("synod check", () => {
     assert.isAbove(report.cpuMillis, 0)
   })
 
-  it.each(["check", "node"])("%s starts with the code that V8 compiled during the build", (command) => {
-    const bundle = JSON.stringify(new URL("compiled.js", pathToFileURL(built)).href)
-    const script = `import(${bundle}).then(({ load }) => console.log(load("${command}").script.cachedDataRejected))`
-    assert.strictEqual(execFileSync(process.execPath, ["-e", script], { encoding: "utf8" }), "false\n")
-  })
-
-  it.each(["check", "node"])("the bundle of %s is ASCII, because it is read as Latin-1", (command) => {
-    const text = readFileSync(new URL(`${command}.cjs`, pathToFileURL(built)), "utf8")
-    assert.deepStrictEqual(text.match(/.{0,20}\P{ASCII}/gu), null)
-  })
-
   it("counts orbits with --symmetry", async () => {
     const { stdout } = await call(["check", "two-phase-commit", "--resource-managers", "5", "--symmetry", "--json"])
     assert.deepInclude(reportOf(stdout), { distinctStates: 314, complete: true })

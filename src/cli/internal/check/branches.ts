@@ -93,8 +93,8 @@ export const inClaims = (predicates: ReadonlyArray<Predicate>): ReadonlyArray<Un
   return [...found.values()].flat()
 }
 
-/** The sources of this package, which a module of the user contains in part. */
-const ours = new URL("../../src/", import.meta.url).href
+/** The folder dist of this package, of which a module of the user contains a part. This code runs in dist/cli. */
+const ours = new URL("../", import.meta.url).href
 
 /** Sources are named from the root of the file system. */
 const isForeign = (source: string): boolean =>

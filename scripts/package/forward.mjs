@@ -1,12 +1,12 @@
 // Some programs import files of dist instead of modules of the package. For a module that has moved since a release,
 // this script creates a file at the old path that exports the module from its new path. package.json has both paths.
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { dirname, join, posix } from "node:path"
+import { manifest, root } from "./manifest.mjs"
 
 /** Returns the old and the new path of each moved module, without the file extension. */
-const forwarded = (root) => {
-  const { exports } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
-  return Object.entries(exports).flatMap(([from, to]) => {
+const forwarded = () =>
+  Object.entries(manifest.exports).flatMap(([from, to]) => {
     if (to?.default === undefined || from === "." || from === "./*") return []
     const [old, target] = [from.slice(2), to.default.replace(/^\.\/dist\//, "").replace(/\.js$/, "")]
     if (old === target) return []
@@ -15,10 +15,9 @@ const forwarded = (root) => {
       .filter((file) => file.endsWith(".js") && !file.split("/").includes("internal"))
       .map((file) => [old.replace("*", file.slice(0, -3)), target.replace("*", file.slice(0, -3))])
   })
-}
 
-export const forward = (root) => {
-  for (const [old, target] of forwarded(root)) {
+export const forward = () => {
+  for (const [old, target] of forwarded()) {
     const file = join(root, "dist", old)
     if (existsSync(`${file}.js`)) continue
     mkdirSync(dirname(file), { recursive: true })

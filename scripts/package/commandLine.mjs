@@ -1,0 +1,65 @@
+// Bundles the command line into dist/cli, together with its dependencies. A command loads only the files that it needs.
+// Without this, a short command would spend most of its time on finding and reading 850 modules, and every application
+// would have to install packages that only the command line uses. All files are in one folder, because worker threads
+// are started from files in the folder of the current file.
+import { build } from "esbuild"
+import { chmodSync, copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { root } from "./manifest.mjs"
+
+const folder = join(root, "dist", "cli")
+
+const threads = ["check/checkWorker", "graph/graphThread", "simulate/seedWorker", "sort/sortThread"]
+
+/** `scripts/kill-rounds.mjs` runs this module with its own copy of Effect. */
+const workload = "internal/demo/workload"
+
+/** The script of the page `/docs`. It has 2 MB, and is read on request. */
+const swagger = "internal/httpApiSwagger.js"
+
+/** Returns the licences of the packages in a bundle, which must be distributed with their code. */
+const licences = (files) => {
+  const homes = files.map((file) => /^(.*node_modules\/(?:@[^/]+\/)?[^/]+)\//.exec(file)?.[1])
+  return [...new Set(homes.filter((home) => home !== undefined))].toSorted().map((home) => {
+    const { license, name, version } = JSON.parse(readFileSync(join(root, home, "package.json"), "utf8"))
+    const file = readdirSync(join(root, home)).find((entry) => /^licen[cs]e/i.test(entry))
+    const text = file === undefined ? `${license}\n` : readFileSync(join(root, home, file), "utf8")
+    return `${name} ${version}\n\n${text}`
+  }).join(`\n${"-".repeat(80)}\n`)
+}
+
+const common = {
+  absWorkingDir: root,
+  tsconfig: "tsconfig.base.json",
+  platform: "node",
+  target: "node20",
+  format: "esm",
+  logLevel: "warning"
+}
+
+export const writeCommandLine = async () => {
+  const { metafile } = await build({
+    ...common,
+    entryPoints: ["src/cli/main.ts", ...threads.map((name) => `src/cli/internal/${name}.ts`)],
+    outdir: folder,
+    entryNames: "[name]",
+    bundle: true,
+    splitting: true,
+    // Node.js reads and parses the whole text at each start; names stay, for errors
+    minifyWhitespace: true,
+    minifySyntax: true,
+    metafile: true,
+    // two packages load other files from their own folders
+    external: ["esbuild", "lmdb", `./${swagger}`],
+    // CommonJS dependencies call `require`. The modules of a bundle share one scope, so this import has a name that
+    // occurs in no source file.
+    banner: {
+      js:
+        `import { createRequire as bundleRequire } from "node:module"; const require = bundleRequire(import.meta.url);`
+    }
+  })
+  await build({ ...common, entryPoints: [`src/cli/${workload}.ts`], outfile: join(folder, `${workload}.js`) })
+  copyFileSync(join(root, "node_modules", "@effect", "platform", "dist", "esm", swagger), join(folder, swagger))
+  writeFileSync(join(folder, "LICENCES.txt"), licences(Object.keys(metafile.inputs)))
+  chmodSync(join(folder, "main.js"), 0o755)
+}

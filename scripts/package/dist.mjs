@@ -1,0 +1,13 @@
+// Writes the folder dist. Its three parts are independent, and are written at the same time.
+// usage: node scripts/package/dist.mjs    scripts/build.mjs runs it.
+import process from "node:process"
+import { writeCommandLine } from "./commandLine.mjs"
+import { writeDeclarations } from "./declarations.mjs"
+import { forward } from "./forward.mjs"
+import { writeLibrary } from "./library.mjs"
+
+const outcomes = await Promise.allSettled([writeDeclarations(), writeCommandLine(), writeLibrary()])
+const errors = outcomes.filter(({ status }) => status === "rejected").map(({ reason }) => reason.message)
+for (const error of errors) console.error(error)
+if (errors.length === 0) forward()
+else process.exitCode = 1

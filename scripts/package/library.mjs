@@ -1,0 +1,115 @@
+// Writes the library twice. Node.js spends more time on finding and reading a small module than on running it, so it
+// gets a few joined files in dist/internal. Each public module has a file in dist, which exports its names from there.
+// Bundlers take the single modules in dist/modules, so that they can leave out what a program does not use.
+import { decode, encode } from "@jridgewell/sourcemap-codec"
+import { transform } from "esbuild"
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
+import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path"
+import { rollup } from "rollup"
+import { publicModules, root } from "./manifest.mjs"
+
+const source = join(root, "src")
+const fileOf = (name) => join(source, `${name}.ts`)
+const nameOf = (file) => relative(source, file).split(sep).join("/").slice(0, -".ts".length)
+
+const write = (name, text) => {
+  const file = join(root, "dist", name)
+  mkdirSync(dirname(file), { recursive: true })
+  writeFileSync(file, text)
+}
+
+/** Returns a module and everything that it imports. */
+const reached = (first, getModuleInfo) => {
+  const ids = new Set([first])
+  for (const id of ids) for (const other of getModuleInfo(id).importedIds) ids.add(other)
+  return ids
+}
+
+/**
+ * Returns the joined file of each module that `synod` imports. Other modules may need optional packages, and remain
+ * apart. Each folder has up to three files, so that a module loads Effect and Schema only if it needs them.
+ */
+const filesOf = (getModuleInfo) => {
+  const files = new Map()
+  for (const id of reached(fileOf("index"), getModuleInfo)) {
+    const [room, ...rest] = nameOf(id).split("/")
+    if (!isAbsolute(id) || rest.length === 0) continue
+    const packages = [...reached(id, getModuleInfo)].filter((other) => !isAbsolute(other))
+    const weight = packages.length === 0 ? "pure" : packages.includes("effect/Schema") ? "schema" : "effect"
+    // the explorer imports the catalogue, and the public modules of the codecs are in `network`
+    files.set(id, `${rest[0] === "explorer" ? rest[0] : room === "codec" ? "network" : room}-${weight}`)
+  }
+  return files
+}
+
+/**
+ * Gives the objects that stand for modules their prototype afterwards. V8 keeps a literal without a prototype as a
+ * dictionary, and would search it at each call such as `ActorRef.tell`. All lines keep their numbers.
+ */
+const withFastNamespaces = (code) =>
+  code.replaceAll(
+    /(?<=Object\.defineProperty\()\{\n\s*__proto__: null,([^{}]*)\}/g,
+    "Object.setPrototypeOf({\n$1}, null)"
+  )
+
+const { compilerOptions } = JSON.parse(readFileSync(join(root, "tsconfig.base.json"), "utf8"))
+
+/** Translates each module that a public one reaches. In a joined file, esbuild would rename classes. */
+const plugin = {
+  name: "modules",
+  resolveId: (path, importer) =>
+    importer === undefined ? path : resolve(dirname(importer), path.replace(/\.js$/, ".ts")),
+  load: async (id) => {
+    const { code, map } = await transform(readFileSync(id, "utf8"), {
+      loader: "ts",
+      target: "node20",
+      tsconfigRaw: { compilerOptions },
+      sourcefile: id,
+      sourcemap: true,
+      sourcesContent: false
+    })
+    write(`modules/${nameOf(id)}.js`, code)
+    return { code, map }
+  },
+  renderChunk: (code) => ({ code: withFastNamespaces(code), map: null })
+}
+
+/** Keeps of a source map what names the file and the line in a stack trace. The columns would take four times as much. */
+const byLines = ({ file, mappings, sources, version }) => {
+  const beginsLine = (segment, at, all) => at === 0 || segment[1] !== all[at - 1][1] || segment[2] !== all[at - 1][2]
+  const lines = decode(mappings).map((segments) => segments.filter(beginsLine).map((segment) => segment.slice(0, 4)))
+  return { version, file, sources, names: [], mappings: encode(lines) }
+}
+
+export const writeLibrary = async () => {
+  const build = await rollup({
+    input: Object.fromEntries(publicModules().map((name) => [name, fileOf(name)])),
+    external: (id) => !id.startsWith(".") && !isAbsolute(id),
+    treeshake: false,
+    preserveEntrySignatures: "strict",
+    plugins: [plugin],
+    onwarn: ({ code, message }) => {
+      // some modules have only types; a cycle between the joined files is an error
+      if (code !== "CIRCULAR_DEPENDENCY" && code !== "EMPTY_BUNDLE") throw new Error(message)
+    }
+  })
+  let files
+  const { output } = await build.generate({
+    dir: join(root, "dist"),
+    chunkFileNames: "internal/[name].js",
+    manualChunks: (id, { getModuleInfo }) => (files ??= filesOf(getModuleInfo)).get(id),
+    onlyExplicitManualChunks: true,
+    hoistTransitiveImports: false,
+    generatedCode: "es2015",
+    sourcemap: "hidden",
+    sourcemapExcludeSources: true
+  })
+  for (const { code, fileName, map } of output.filter(({ type }) => type === "chunk")) {
+    // a file that only passes names on is in no stack trace
+    if (code.split("\n").every((line) => /^((import|export) .*;)?$/.test(line))) write(fileName, code)
+    else {
+      write(fileName, `${code}//# sourceMappingURL=${map.file}.map\n`)
+      write(`${fileName}.map`, JSON.stringify(byLines(map)))
+    }
+  }
+}
