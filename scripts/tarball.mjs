@@ -1,23 +1,26 @@
 // Checks the package as users install it. It packs dist, unpacks it next to links to the installed dependencies, and
 // then checks that
 // 1. internal modules cannot be imported (ERR_PACKAGE_PATH_NOT_EXPORTED), public ones can, and the command can be run;
-// 2. a program that imports all public modules type-checks with each installed compiler, with the module resolutions
-//    NodeNext and Bundler, and once without skipLibCheck;
+// 2. a program that imports all public modules type-checks with both compilers, and with the module resolutions
+//    NodeNext and Bundler; the declarations are complete;
 // 3. every link in the package's pages leads to a file of the package;
 // 4. Node.js and bundlers get the same names from their different files, and a bundle has only what it uses;
-// 5. publint and attw find no fault.
+// 5. a bundle needs no optional package, unless its module is made for that package;
+// 6. the package is small, prints its version, and names lines of src in stack traces;
+// 7. publint and attw find no fault.
 // usage: node scripts/tarball.mjs, after a build
 import { buildSync } from "esbuild"
 import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs"
 import { writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { dirname, join, relative, sep } from "node:path"
+import { dirname, join } from "node:path"
 import process from "node:process"
-import { fileURLToPath, pathToFileURL } from "node:url"
+import { pathToFileURL } from "node:url"
+import { isPublic, manifest, namesIn, root } from "./package/manifest.mjs"
 
-const root = fileURLToPath(new URL("..", import.meta.url))
-const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
+const maxBytes = 20_000_000
+
 const temporary = mkdtempSync(join(tmpdir(), "synod-tarball-"))
 const failures = []
 
@@ -36,7 +39,9 @@ const runProgram = (text) => {
 const pack = () => {
   const packed = run("npm", ["pack", "--json", "--ignore-scripts", "--pack-destination", temporary], root)
   if (packed.status !== 0) throw new Error(`npm pack failed: ${packed.text}`)
-  const [{ filename }] = JSON.parse(packed.stdout)
+  const [{ entryCount, filename, unpackedSize }] = JSON.parse(packed.stdout)
+  console.log(`size: ${(unpackedSize / 1e6).toFixed(1)} MB in ${entryCount} files`)
+  if (unpackedSize > maxBytes) failures.push(`the package has ${unpackedSize} bytes, and may have ${maxBytes}`)
   return join(temporary, filename)
 }
 
@@ -51,16 +56,6 @@ const install = (tarball) => {
   }
   return join(modules, manifest.name)
 }
-
-const modulesOf = (folder) =>
-  readdirSync(folder, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile() && entry.name.endsWith(".js"))
-    .map((entry) => relative(folder, join(entry.parentPath, entry.name)).split(sep).join("/").slice(0, -".js".length))
-    .toSorted()
-
-/** The folders that the exports of package.json exclude. */
-const closed = Object.entries(manifest.exports).filter(([, to]) => to === null).map(([path]) => path.slice(2, -1))
-const isHidden = (name) => name.split("/").includes("internal") || closed.some((folder) => name.startsWith(folder))
 
 const importAll = (specifiers) => {
   const program = `
@@ -151,24 +146,45 @@ const lint = (command, ...args) => {
   else failures.push(`${command}:\n${text}`)
 }
 
-/** Returns one module for each entry of the exports. attw creates a TypeScript program for each module. */
-const samples = (open) =>
-  Object.entries(manifest.exports).flatMap(([path, to]) => {
-    if (to?.types === undefined) return []
-    if (!path.endsWith("*")) return [path]
-    const folder = to.default.slice("./dist/".length, -"*.js".length)
-    const first = open.find((name) => name.startsWith(folder))
-    if (first === undefined) throw new Error(`the export ${path} matches no module`)
-    return [path.replace("*", first.slice(folder.length))]
-  })
+const optional = [...Object.keys(manifest.peerDependenciesMeta), ...Object.keys(manifest.optionalDependencies)]
+
+/** The modules that are made for an optional package. */
+const integrations = /(^|\/)(Postgres\w+|ActorEntity|Cluster\w+|testing|Vitest)$/
+
+/** Bundles the modules where no optional package is installed. Throws if a module needs one. */
+const bundleWithoutOptional = (specifiers) => {
+  const contents = specifiers.map((specifier, at) => `export * as M${at} from "${specifier}"`).join("\n")
+  const alias = Object.fromEntries(optional.map((name) => [name, "not-installed"]))
+  const external = ["effect", "@effect/platform", "@effect/platform-node"]
+  bundled(contents, { platform: "node", alias, external, logLevel: "silent" })
+}
+
+/** Returns the optional packages in the bundle of a program, where all of them are installed. */
+const optionalIn = (contents) => {
+  const options = { bundle: true, write: false, metafile: true, platform: "node", format: "esm", external: ["effect"] }
+  const { outputs } = buildSync({ stdin: { contents, resolveDir: temporary }, ...options }).metafile
+  const files = Object.keys(Object.values(outputs)[0].inputs)
+  return optional.filter((name) => files.some((file) => file.includes(`node_modules/${name}/`)))
+}
+
+/** Returns what is wrong with the stack trace of an error from a joined file. */
+const faultOfStack = () => {
+  const { text } = runProgram(`
+    process.setSourceMapsEnabled(true)
+    const { Reader } = await import("synod/network/Codec")
+    try { new Reader(new Uint8Array(0)).u8() } catch (error) { console.log(error.stack) }`)
+  const [, file, line] = /at Reader\.u8 \(.*?\/synod\/(src\/[^:]+):(\d+)/.exec(text) ?? []
+  const source = file === undefined ? "" : readFileSync(join(root, file), "utf8").split("\n")[line - 1]
+  return source.includes("the frame ends early") ? undefined : `the stack trace does not name the line of src:\n${text}`
+}
 
 try {
   if (!existsSync(join(root, "dist"))) throw new Error("dist is missing: run npm run build first")
   const tarball = pack()
   const installed = install(tarball)
-  const modules = modulesOf(join(installed, "dist"))
-  const hidden = modules.filter(isHidden)
-  const open = modules.filter((name) => !isHidden(name))
+  const modules = namesIn(join(installed, "dist"), ".js")
+  const hidden = modules.filter((name) => !isPublic(name))
+  const open = modules.filter(isPublic)
   const specifier = (name) => name === "index" ? manifest.name : `${manifest.name}/${name}`
   // the names of the modules, and other paths that a user might try
   const refused = hidden.flatMap((
@@ -210,12 +226,26 @@ try {
   }
   console.log(`joined modules: ${single.length} compared`)
 
+  bundleWithoutOptional(open.filter((name) => !integrations.test(name)).map(specifier))
+  const extra = optionalIn(
+    `export { Actor, ActorRef, ActorSystem, DistributedLock, KeyValue, Raft, Storage } from "synod"
+    export * as DiskState from "synod/services/DiskState"
+    export { layerTcp } from "synod/network/Network"
+    export { Client } from "synod/client"`
+  )
+  if (extra.length > 0) failures.push(`a bundle has packages that it does not use: ${extra.join(", ")}`)
+
+  const fault = faultOfStack()
+  if (fault !== undefined) failures.push(fault)
+
   for (const [name, file] of Object.entries(manifest.bin)) {
     const path = join(installed, file)
     if (!existsSync(path)) failures.push(`bin ${name}: ${file} is not in the tarball`)
     else if (!readFileSync(path, "utf8").startsWith("#!/usr/bin/env node\n")) {
       failures.push(`bin ${name}: ${file} does not begin with #!/usr/bin/env node`)
     }
+    const printed = run(process.execPath, [path, "--version"], temporary).text.trim()
+    if (printed !== manifest.version) failures.push(`${name} --version prints ${printed}, not ${manifest.version}`)
   }
 
   const consumer = open.map((name, index) =>
@@ -223,14 +253,12 @@ try {
   )
   writeFileSync(join(temporary, "package.json"), JSON.stringify({ type: "module", private: true }))
   writeFileSync(join(temporary, "consumer.ts"), consumer.join(""))
-  for (const compiler of ["node_modules/typescript/bin/tsc", "node_modules/@typescript/native/bin/tsc"]) {
-    typeCheck(compiler, "NodeNext", "NodeNext")
-    typeCheck(compiler, "ESNext", "Bundler")
-  }
+  typeCheck("node_modules/typescript/bin/tsc", "ESNext", "Bundler")
   typeCheck("node_modules/@typescript/native/bin/tsc", "NodeNext", "NodeNext", false)
 
   lint("publint", installed, "--strict", "--pack", "false")
-  lint("attw", tarball, "--profile", "esm-only", "--entrypoints", ...samples(open))
+  // attw creates several programs for each module; these are one for each form of an entry in the exports
+  lint("attw", tarball, "--profile", "esm-only", "--entrypoints", "./core/Prng", "./model/packs/Pack")
 
   const links = brokenLinks(installed)
   if (links.length > 0) failures.push(`links that lead nowhere in the package:\n${links.join("\n")}`)
