@@ -1,11 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
-import { execFileSync } from "node:child_process"
 import { mkdtempSync, readFileSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import process from "node:process"
-import { pathToFileURL } from "node:url"
-import { buildFirst, built, call, refusal, synod } from "./support.js"
+import { buildFirst, call, refusal, synod } from "./support.js"
 
 buildFirst()
 
