@@ -3,11 +3,13 @@ import { Persisted } from "@effect/cluster/ClusterSchema"
 import * as ClusterWorkflowEngine from "@effect/cluster/ClusterWorkflowEngine"
 import * as Entity from "@effect/cluster/Entity"
 import { RunnerAddress } from "@effect/cluster/RunnerAddress"
+import type { Sharding } from "@effect/cluster/Sharding"
 import * as ShardingConfig from "@effect/cluster/ShardingConfig"
 import * as Rpc from "@effect/rpc/Rpc"
 import { describe, expect, it } from "@effect/vitest"
 import * as Activity from "@effect/workflow/Activity"
 import * as Workflow from "@effect/workflow/Workflow"
+import type { WorkflowEngine } from "@effect/workflow/WorkflowEngine"
 import * as Effect from "effect/Effect"
 import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
@@ -40,13 +42,13 @@ interface Work {
 
 const work = ({ id, millis }: Work) => Effect.as(Effect.sleep(millis), id)
 const charge = (what: Work) => Effect.flatMap(Bank.client, (bank) => bank(`bank ${what.id}`).Charge(what))
-const calls = {
+type Kind = "charge" | "list" | "buy" | "order"
+const calls: Record<Kind, (what: Work) => Effect.Effect<string, unknown, Sharding | WorkflowEngine>> = {
   charge,
   list: (what: Work) => Effect.flatMap(Bank.client, (bank) => Stream.mkString(bank(what.id).List(what))),
   buy: (what: Work) => Effect.flatMap(Shop.client, (shop) => shop(what.id).Buy(what)),
   order: (what: Work) => Order.execute(what)
 }
-type Kind = keyof typeof calls
 
 const application = Layer.mergeAll(
   Bank.toLayer({

@@ -81,7 +81,7 @@ describe("the messages of a cluster", () => {
           else if (++checked > 0 && !state.requests.has(id)) expect.fail(`seed ${seed}: request ${id} is gone`)
         }
         return state
-      }, after(machine.initial, [upgrade]))
+      }, after(machine.initial, [{ _tag: "Upgrade", reserve: 1 }]))
     }
     expect(checked).toBeGreaterThan(1_000)
   })
