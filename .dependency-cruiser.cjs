@@ -105,8 +105,8 @@ const fiberInternals = [
   "(^|/)effect/(internal|dist/[^/]+/internal)/"
 ]
 
-/** The files that may use fiber internals: one of the actors, one of the client, and the runtime of `lab/testing`. */
-const fiberOwners = "^src/(actor/internal/fiber\\.ts|client/internal/callers\\.ts|lab/testing/internal/)"
+/** The files that may use fiber internals: two of the actors, one of the client, and the runtime of `lab/testing`. */
+const fiberOwners = "^src/(actor/internal/(fiber|actorFiber)\\.ts|client/internal/callers\\.ts|lab/testing/internal/)"
 
 const direction = Object.entries(rooms).map(([room, allowed]) => ({
   name: `direction-${room.replace("/", "-")}`,
@@ -198,14 +198,14 @@ module.exports = {
     {
       name: "fiber-internals",
       comment:
-        "Only actor/internal/fiber.ts, client/internal/callers.ts and the deterministic runtime in lab/testing import fiber internals of Effect.",
+        "Only actor/internal/fiber.ts and actorFiber.ts, client/internal/callers.ts and the deterministic runtime in lab/testing import fiber internals of Effect.",
       severity: "error",
       from: { path: "^src/", pathNot: fiberOwners },
       to: { path: fiberInternals }
     },
     {
       name: "actor-fork",
-      comment: "In the actor room, only src/actor/internal/fiber.ts runs effects on a Runtime.",
+      comment: "In the actor room, only fiber.ts and actorFiber.ts run effects on a Runtime.",
       severity: "error",
       from: { path: "^src/actor/", pathNot: fiberOwners },
       to: { path: effectModules("Runtime") }
@@ -219,11 +219,10 @@ module.exports = {
     },
     {
       name: "no-circles",
-      comment:
-        "Avoid circular imports: move what both sides need to another file. Circles with an `import type` are allowed.",
+      comment: "Avoid circular imports, also of types: move what both sides need to another file.",
       severity: "error",
       from: { path: "^src/" },
-      to: { circular: true, viaOnly: { dependencyTypesNot: ["type-only"] } }
+      to: { circular: true }
     },
     {
       name: "resolvable",

@@ -88,6 +88,7 @@ for (const room of ["client", "contract"]) {
 }
 file("src/lab/simulation/worker/main.ts", "node:worker_threads")
 file("src/actor/internal/fiber.ts", "effect/Fiber")
+file("src/actor/internal/actorFiber.ts", "effect/Runtime")
 file("src/actor/internal/kernel.ts", "effect/Runtime", "actor-fork")
 file("src/lab/testing/internal/scheduler.ts", "effect/Scheduler")
 for (const name of ["Fiber", "FiberId", "Scheduler", "Supervisor"]) {
@@ -107,7 +108,7 @@ file("src/network/Leaf.ts", "effect/Effect")
 file("src/network/Socket.ts", "node:net")
 file("src/storage/First.ts", "./Second.js", "no-circles")
 file("src/storage/Second.ts", "./First.js")
-file("src/storage/internal/store.ts", "./types.js")
+file("src/storage/internal/store.ts", "./types.js", "no-circles")
 typeOnly("src/storage/internal/types.ts", "./store.js", "it")
 file("src/storage/Nowhere.ts", "./Absent.js", "resolvable")
 file("src/services/Peer.ts", "@effect/platform/FileSystem")

@@ -16,62 +16,11 @@ import type { Reason } from "./DeathWatch.js"
 import { Answered, later as makeLater } from "./internal/Envelope.js"
 import { whileAsked } from "./internal/Interruptible.js"
 import { makeClass } from "./internal/messageClass.js"
+import type { AnyClass, AnyRequest, Asked, Behavior, Definition, Failure, Success, Tagged } from "./internal/types.js"
 import type { Self } from "./Self.js"
 
-declare const Answer: unique symbol
-
-/**
- * A request: a message that the actor answers with an `A` or with the declared failure `F`.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Asked<out A, out F> {
-  readonly _tag: string
-  /** A phantom: it exists in the type only. */
-  readonly [Answer]: readonly [A, F]
-}
-
-/**
- * Any message: an object with a `_tag`.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Tagged {
-  readonly _tag: string
-}
-
-/**
- * The type of a request's answer. It is `never` for a message without an answer.
- *
- * @since 0.1.0
- * @category models
- */
-export type Success<M> = M extends Asked<infer A, infer _F> ? A
-  : M extends Schema.WithResult<infer A, infer _I, infer _F, infer _FI, infer _R> ? A
-  : never
-
-/**
- * The type of a request's declared failure. It is `never` for a message without an answer.
- *
- * @since 0.1.0
- * @category models
- */
-export type Failure<M> = M extends Asked<infer _A, infer F> ? F
-  : M extends Schema.WithResult<infer _A, infer _I, infer F, infer _FI, infer _R> ? F
-  : never
-
-/**
- * Any request, made by `Actor.Request` or by `Schema.TaggedRequest`.
- *
- * @since 0.1.0
- * @category models
- */
-export type AnyRequest =
-  | Asked<unknown, unknown>
-  // `WithResult<unknown, ...>` would not match, because a Schema is invariant in its type
-  | (Tagged & { readonly [Schema.symbolWithResult]: unknown })
+/** @since 0.1.0 */
+export type { AnyRequest, Asked, Failure, Success, Tagged } from "./internal/types.js"
 
 type Arguments<Fields extends Schema.Struct.Fields> = [keyof Fields] extends [never] ? []
   : [fields: Schema.Struct.Type<Fields>]
@@ -273,38 +222,8 @@ type NotAState<I> = [
 ] extends [never] ? unknown
   : { readonly "a state cannot be an Option, Either, Exit or another Effect: it would be run": never }
 
-/** Any message class, also one made by `Schema.TaggedClass`. */
-type AnyClass = abstract new(...args: never) => Tagged
-
-/**
- * A named behaviour. It handles messages `M`, may fail to start with `E`, and requires the services `R`.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Behavior<in M, out E, out R> {
-  readonly name: string
-  readonly messages: ReadonlyArray<AnyClass>
-  readonly definition: Definition
-  /** These fields exist in the type only. */
-  readonly _M?: (message: M) => void
-  readonly _E?: E
-  readonly _R?: R
-}
-
-/**
- * A behaviour without its type parameters, as the runtime uses it.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Definition {
-  readonly messages: ReadonlyArray<AnyClass>
-  readonly initial: (self: Self<never>) => unknown
-  readonly handlers: object | ((self: Self<never>) => object)
-  readonly stopping: ((state: never, reason: Reason) => Effect.Effect<void, never, unknown>) | undefined
-  readonly afterBatch: ((state: never) => unknown) | undefined
-}
+/** @since 0.1.0 */
+export type { Behavior, Definition } from "./internal/types.js"
 
 /**
  * Creates a behaviour with the given name. Call `.on(handlers)` on the result to complete it.

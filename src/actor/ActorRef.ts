@@ -4,7 +4,6 @@
  *
  * @since 0.1.0
  */
-import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { dual } from "effect/Function"
@@ -12,46 +11,24 @@ import * as ParseResult from "effect/ParseResult"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import * as Codec from "../network/Codec.js"
-import type { AnyRequest, Behavior, Failure, Success, Tagged } from "./Actor.js"
 import type { ActorTerminated, AskTimeout, MailboxFull } from "./ActorError.js"
-import type { ActorSystem, ActorSystemService } from "./ActorSystem.js"
-import type { Address } from "./DeathWatch.js"
+import { ActorSystem } from "./ActorSystem.js"
+import { askFromFiber } from "./internal/actorFiber.js"
 import type { Cell } from "./internal/Cell.js"
-import { askFromFiber } from "./internal/fiber.js"
 import { parse, refCodec, textOf } from "./internal/remote/addressCodec.js"
+import {
+  type ActorRef,
+  type AnyRequest,
+  type Behavior,
+  type Failure,
+  type Success,
+  type Tagged,
+  TypeId,
+  type Verdict
+} from "./internal/types.js"
 
-/**
- * @since 0.1.0
- * @category symbols
- */
-export const TypeId: unique symbol = Symbol.for("synod/ActorRef")
-
-/**
- * @since 0.1.0
- * @category symbols
- */
-export type TypeId = typeof TypeId
-
-/**
- * A reference to an actor that handles messages `M`. It is contravariant: a ref that accepts more messages can be used
- * where fewer are sent.
- *
- * @since 0.1.0
- * @category models
- */
-export interface ActorRef<in M> {
-  readonly [TypeId]: (message: M) => void
-  readonly address: Address
-}
-
-/**
- * The immediate result of sending a message: it is in the mailbox (`enqueued`), the full mailbox rejected it
- * (`dropped`), or the actor has terminated (`terminated`).
- *
- * @since 0.1.0
- * @category models
- */
-export type Verdict = "enqueued" | "dropped" | "terminated"
+/** @since 0.1.0 */
+export { type ActorRef, TypeId, type Verdict } from "./internal/types.js"
 
 // a ref to an actor of this process is the cell itself, which saves one object per actor; any other ref is a RemoteRef
 // with the same methods
@@ -190,16 +167,13 @@ const RefFromSelf = Schema.declare(
   { identifier: "ActorRef", [Codec.AnnotationId]: refCodec }
 )
 
-// a second tag with the same key, because the module of ActorSystem imports this one
-const System = Context.GenericTag<ActorSystem, ActorSystemService>("synod/ActorSystem")
-
 const RefFromString = Schema.transformOrFail(Schema.String, RefFromSelf, {
   strict: true,
   decode: (text, _, ast) => {
     const address = parse(text)
     return address === undefined
       ? ParseResult.fail(new ParseResult.Type(ast, text, "not the address of an actor"))
-      : Effect.map(System, (system) => system.refAt(address))
+      : Effect.map(ActorSystem, (system) => system.refAt(address))
   },
   encode: ({ address }) => ParseResult.succeed(textOf(address))
 })

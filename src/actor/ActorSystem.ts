@@ -6,124 +6,39 @@
  */
 import type * as Config from "effect/Config"
 import type { ConfigError } from "effect/ConfigError"
-import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import type * as Stream from "effect/Stream"
 import * as NodeId from "../core/NodeId.js"
 import { configured } from "../network/internal/config.js"
 import type { Network, NetworkJoinError } from "../network/Network.js"
-import type { Behavior } from "./Actor.js"
 import type { SpawnError } from "./ActorError.js"
-import type { ActorRef } from "./ActorRef.js"
-import type { DeadLetter } from "./DeadLetters.js"
-import type { Address, Terminated } from "./DeathWatch.js"
-import type { ChildRefs, ChildrenContext, ChildrenError } from "./internal/GroupLifecycle.js"
-import type { LifecycleEvent, Stats, TreeNode } from "./internal/inspection.js"
-import { makeLocal } from "./internal/localSystem.js"
+import type { Terminated } from "./DeathWatch.js"
+import { type LocalOptions, makeLocal } from "./internal/localSystem.js"
 import { join } from "./internal/remote/Remote.js"
 import { millisOf } from "./internal/SelfImpl.js"
-import type { Mailbox } from "./Mailbox.js"
-import type { ReceptionistService } from "./Receptionist.js"
-import type { ChildSpec, Group, Supervision } from "./Supervision.js"
+import {
+  type ActorRef,
+  ActorSystem,
+  type Behavior,
+  type ChildrenContext,
+  type ChildrenError,
+  type ChildSpec,
+  type Group,
+  type GroupRef,
+  type SpawnOptions
+} from "./internal/types.js"
 
 /** @since 0.1.0 */
-export type { LifecycleEvent, Stats, TreeNode } from "./internal/inspection.js"
-
-/**
- * The options of one actor.
- *
- * @since 0.1.0
- * @category models
- */
-export interface SpawnOptions {
-  /**
-   * The name must be unique among the children of one parent, and must not contain a slash. Defaults to the behaviour's
-   * name and a number.
-   */
-  readonly name?: string | undefined
-  /** Defaults to 1,024 messages. Then the sender waits. */
-  readonly mailbox?: Mailbox | undefined
-  /** Defaults to `Supervision.stop`: the first crash terminates the actor. */
-  readonly supervision?: Supervision | undefined
-  /**
-   * What happens to the messages that are in the mailbox when the actor is stopped. `dead-letter` reports each as a
-   * dead letter. `process` handles them first, until a handler crashes or the deadline passes. Defaults to
-   * `dead-letter`.
-   */
-  readonly drain?: "dead-letter" | "process" | undefined
-  /**
-   * How long a stop waits for the current handler before it interrupts it. The finalizers then have the same time
-   * before the stop continues without them. Defaults to 5 seconds.
-   */
-  readonly shutdown?: Duration.DurationInput | undefined
-}
-
-/**
- * @since 0.1.0
- * @category models
- */
-export interface ActorSystemService {
-  readonly node: NodeId.NodeId
-  /** Starts an actor with the context of the calling fiber. The actor accepts messages when this returns. */
-  readonly spawn: <M, E, R>(
-    behavior: Behavior<M, E, R>,
-    options?: SpawnOptions
-  ) => Effect.Effect<ActorRef<M>, E | SpawnError, R>
-  /** Starts a group and its children, in order. If one child fails to start, the others are stopped. */
-  readonly spawnGroup: <const Children extends ReadonlyArray<ChildSpec<string, never, unknown, unknown>>>(
-    group: Group<Children>,
-    options?: { readonly name?: string | undefined }
-  ) => Effect.Effect<GroupRef<Children>, SpawnError | ChildrenError<Children>, ChildrenContext<Children>>
-  /** Stops an actor and waits until it has terminated. Repeated calls have no further effect. */
-  readonly stop: (
-    ref: ActorRef<never>,
-    options?: { readonly within?: Duration.DurationInput | undefined }
-  ) => Effect.Effect<void>
-  /** Waits until an actor has terminated, and returns the notification. */
-  readonly await: (ref: ActorRef<never>) => Effect.Effect<Terminated>
-  /**
-   * The dead letters from the time of subscription. A subscriber that is more than 1,024 dead letters behind loses the
-   * oldest.
-   */
-  readonly deadLetters: Stream.Stream<DeadLetter>
-  /**
-   * The lifecycle events from the time of subscription. A subscriber that is more than 1,024 events behind loses the
-   * oldest.
-   */
-  readonly events: Stream.Stream<LifecycleEvent>
-  readonly stats: Effect.Effect<Stats>
-  /**
-   * Returns all actors of this node as a tree, in start order. Use it to find actors that are stuck. It visits every
-   * actor.
-   */
-  readonly tree: Effect.Effect<ReadonlyArray<TreeNode>>
-  /** The registered actors. See `Receptionist`. */
-  readonly receptionist: ReceptionistService
-  /**
-   * Returns a ref to an address on this or another node, also if no actor exists there. `ActorRef.schema` decodes refs
-   * with it.
-   */
-  readonly refAt: (address: Address) => ActorRef<never>
-}
-
-/**
- * A running group: the ref of the group and the refs of its children by id. They remain valid across restarts.
- *
- * @since 0.1.0
- * @category models
- */
-export interface GroupRef<Children extends ReadonlyArray<ChildSpec<string, never, unknown, unknown>>> {
-  readonly ref: ActorRef<never>
-  readonly children: ChildRefs<Children>
-}
-
-/**
- * @since 0.1.0
- * @category tags
- */
-export class ActorSystem extends Context.Tag("synod/ActorSystem")<ActorSystem, ActorSystemService>() {}
+export {
+  ActorSystem,
+  type ActorSystemService,
+  type GroupRef,
+  type LifecycleEvent,
+  type SpawnOptions,
+  type Stats,
+  type TreeNode
+} from "./internal/types.js"
 
 /**
  * Starts an actor in the system from the context. Fails with `SpawnError`, or with the failure of the behaviour's
@@ -243,30 +158,8 @@ export {
   await_ as await
 }
 
-/**
- * @since 0.1.0
- * @category models
- */
-export interface LocalOptions {
-  /** Defaults to "local". */
-  readonly node?: string | undefined
-  /**
-   * How long closing the layer waits for the handlers of all actors. No actor gets more than its own `shutdown`.
-   * Defaults to the longest `shutdown` of the top-level actors.
-   */
-  readonly shutdown?: Duration.DurationInput | undefined
-  /**
-   * Limits the time for closing the layer, finalizers included. After it, the remaining actors are interrupted and
-   * abandoned with a warning, and asks to them fail. Defaults to the sum of the actors' own deadlines.
-   */
-  readonly within?: Duration.DurationInput | undefined
-  /**
-   * Whether messages propagate trace spans. The handler of a message that was sent inside a sampled span runs in a
-   * child span, and so do the handlers of the messages that it sends. Other messages create no span. Defaults to false,
-   * which costs nothing.
-   */
-  readonly tracing?: boolean | undefined
-}
+/** @since 0.1.0 */
+export type { LocalOptions } from "./internal/localSystem.js"
 
 /**
  * Provides an actor system without a network.

@@ -13,23 +13,11 @@
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import type { Behavior } from "./Actor.js"
-import type { ActorRef } from "./ActorRef.js"
 import { ActorSystem } from "./ActorSystem.js"
+import type { ActorRef, Behavior, Key } from "./internal/types.js"
 
-/**
- * A key for actors that handle messages `M`.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Key<in out M> {
-  readonly id: string
-  /** The message classes of the actors. Messages to other nodes are encoded with them. */
-  readonly messages: Behavior<M, unknown, unknown>["messages"]
-  /** A phantom: it exists in the type only. */
-  readonly _M?: (message: M) => M
-}
+/** @since 0.1.0 */
+export type { Key } from "./internal/types.js"
 
 /**
  * Returns a key for actors with this behaviour, or with another one that handles the same messages. A key with the same
@@ -55,19 +43,8 @@ export interface Key<in out M> {
  */
 export const key = <M, E, R>(id: string, { messages }: Behavior<M, E, R>): Key<M> => ({ id, messages })
 
-/**
- * The registry of a system, available as `ActorSystemService.receptionist`.
- *
- * @since 0.1.0
- * @category models
- */
-export interface ReceptionistService {
-  readonly register: <M>(key: Key<M>, ref: ActorRef<M>) => Effect.Effect<void, never, Scope.Scope>
-  readonly find: <M>(key: Key<M>) => Effect.Effect<ReadonlyArray<ActorRef<M>>>
-  /** Returns the same synchronously, for plain handlers. */
-  readonly unsafeFind: <M>(key: Key<M>) => ReadonlyArray<ActorRef<M>>
-  readonly changes: <M>(key: Key<M>) => Stream.Stream<ReadonlyArray<ActorRef<M>>>
-}
+/** @since 0.1.0 */
+export type { ReceptionistService } from "./internal/types.js"
 
 /**
  * Registers an actor of this node until the Scope closes or the actor terminates. In `initial` the Scope closes when

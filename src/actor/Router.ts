@@ -16,24 +16,13 @@ import type { AnyRequest, Behavior } from "./Actor.js"
 import type { SpawnError } from "./ActorError.js"
 import type { ActorRef } from "./ActorRef.js"
 import * as ActorSystem from "./ActorSystem.js"
-import { openRoute } from "./internal/Route.js"
+import { openRoute, type Strategy } from "./internal/Route.js"
 import type { Mailbox } from "./Mailbox.js"
 import type { Key } from "./Receptionist.js"
 import * as Supervision from "./Supervision.js"
 
-/**
- * How a router chooses the routee of a message.
- *
- * - `round-robin`: each routee in turn.
- * - `random`: a random routee. Effect's `Random` provides the seed.
- * - `broadcast`: all routees.
- * - `hash`: the routee that belongs to the key of the message, as long as this routee exists. It uses rendezvous
- *   hashing: when one of n routees leaves or joins, 1/n of the keys move.
- *
- * @since 0.1.0
- * @category models
- */
-export type Strategy<M> = "round-robin" | "random" | "broadcast" | { readonly hash: (message: M) => string }
+/** @since 0.1.0 */
+export type { Strategy } from "./internal/Route.js"
 
 /**
  * The messages that a router accepts: all messages of its routees. A `broadcast` router accepts no requests, because an

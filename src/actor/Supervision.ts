@@ -5,45 +5,10 @@
  */
 import type * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
-import type * as Schedule from "effect/Schedule"
-import type { Behavior } from "./Actor.js"
-import type { Mailbox } from "./Mailbox.js"
+import type { AutoShutdown, Backoff, ChildSpec, Directive, Group, Strategy, Supervision } from "./internal/types.js"
 
-/**
- * The reaction to a crash.
- *
- * - `resume`: the actor keeps the last state that a handler returned, and handles the next message.
- * - `restart`: the actor's children, timers and Scope end. Then `initial` returns a new state.
- * - `stop`: the actor terminates with the reason `Failed`.
- *
- * @since 0.1.0
- * @category models
- */
-export type Directive = "restart" | "resume" | "stop"
-
-/**
- * The delays before restarts. The schedule receives the cause of the crash. When the schedule ends, the actor
- * terminates. The schedule starts again after one period without a crash.
- *
- * @since 0.1.0
- * @category models
- */
-export type Backoff = Schedule.Schedule<unknown, Cause.Cause<unknown>>
-
-/**
- * The supervision of an actor: a decision by the cause of the crash, and a limit. The actor terminates at crash number
- * `intensity + 1` within `periodMillis`, a sliding window on the Effect Clock. If `decide` throws, the actor
- * terminates, and its reason contains both causes.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Supervision {
-  readonly decide: (cause: Cause.Cause<unknown>) => Directive
-  readonly intensity: number
-  readonly periodMillis: number
-  readonly backoff: Backoff | undefined
-}
+/** @since 0.1.0 */
+export type { Backoff, Directive, Supervision } from "./internal/types.js"
 
 /**
  * @since 0.1.0
@@ -136,70 +101,8 @@ export const presets = {
   strict: restart({ intensity: 1, period: "1 hour" })
 } as const
 
-/**
- * Which children restart after a crash of one: only the crashed child, all children, or the crashed child and those
- * that were started after it.
- *
- * @since 0.1.0
- * @category models
- */
-export type Strategy = "one-for-one" | "one-for-all" | "rest-for-one"
-
-/**
- * When a child is restarted: `permanent` after every termination, `transient` after a crash, `temporary` never.
- *
- * @since 0.1.0
- * @category models
- */
-export type Restart = "permanent" | "transient" | "temporary"
-
-/**
- * A child of a group.
- *
- * @since 0.1.0
- * @category models
- */
-export interface ChildSpec<Id extends string, M, E, R> {
-  /** The name of the child in the group. */
-  readonly id: Id
-  readonly behavior: Behavior<M, E, R>
-  /** Defaults to `permanent`. */
-  readonly restart?: Restart | undefined
-  /**
-   * Whether the final termination of this child can stop the group (see `AutoShutdown`). Not allowed for `permanent`
-   * children, because they are always restarted. Defaults to false.
-   */
-  readonly significant?: boolean | undefined
-  /** How long a stop waits for the child's handler before it interrupts it. Defaults to 5 seconds. */
-  readonly shutdown?: Duration.DurationInput | undefined
-  /** Defaults to 1,024 messages. Then the sender waits. */
-  readonly mailbox?: Mailbox | undefined
-}
-
-/**
- * When terminations of significant children stop the group: after `any` of them, or after `all`. Terminations that the
- * group itself caused do not count.
- *
- * @since 0.1.0
- * @category models
- */
-export type AutoShutdown = "any" | "all"
-
-/**
- * A group of actors that are supervised together. The children start in the order of the list and stop in reverse
- * order.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Group<Children extends ReadonlyArray<ChildSpec<string, never, unknown, unknown>>> {
-  readonly strategy: Strategy
-  readonly children: Children
-  readonly autoShutdown: AutoShutdown
-  readonly intensity: number
-  readonly periodMillis: number
-  readonly backoff: Backoff | undefined
-}
+/** @since 0.1.0 */
+export type { AutoShutdown, ChildSpec, Group, Restart, Strategy } from "./internal/types.js"
 
 /**
  * Returns a group for `ActorSystem.spawnGroup`. `intensity` and `period` limit the crashes of all children together and

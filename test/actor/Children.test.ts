@@ -10,7 +10,7 @@ describe("Children", () => {
     const pick = FastCheck.nat(5)
     const command = FastCheck.tuple(FastCheck.constantFrom("number", "number", "choose", "end", "look" as const), pick)
     FastCheck.assert(FastCheck.property(FastCheck.array(command, { maxLength: 30 }), (commands) => {
-      const children = new Children()
+      const children = new Children<Cell>()
       let expected: Array<Cell> = []
       const add = (name: string) => {
         // `Children` reads only these fields, and the neighbours that it writes itself

@@ -1,406 +1,201 @@
 /**
- * The hot path of an actor: mailbox, state and scheduling (`Status.ts`). `Lifecycle.ts` handles crashes and terminations.
- *
- * While the actor is IDLE, READY or RUNNING, its fiber is parked or has not started. The Effect of a handler runs in this
- * fiber, synchronously until it first waits. If it never waits, the fiber parks again and the batch continues.
+ * The interfaces between the parts of the runtime. A cell is one actor with all that the runtime keeps for it.
+ * `CellImpl`, `SystemImpl` and `GroupImpl` implement them.
  */
-import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
+import type * as Cause from "effect/Cause"
+import type * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import type * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
-import type { Definition, Tagged } from "../Actor.js"
-import { TypeId, type Verdict } from "../ActorRef.js"
+import type { NodeId } from "../../core/NodeId.js"
+import type { SpawnError } from "../ActorError.js"
+import type { DeadLetterReason } from "../DeadLetters.js"
 import type { Address, Reason, Terminated } from "../DeathWatch.js"
-import type { CellOptions } from "./CellOptions.js"
+import type * as Mailbox from "../Mailbox.js"
 import type { Children } from "./Children.js"
-import { Declared, declared, isRequest } from "./DeclaredFailures.js"
-import type { DispatchLoop, Runnable } from "./DispatchLoop.js"
-import { Answered, Ask, askTag, Delivery, isAsked, isSpecial, Note, noteTag, type Watcher } from "./Envelope.js"
-import {
-  endLater,
-  interruptBy,
-  type LifeExit,
-  type LifeFiber,
-  type LoopBody,
-  makeScope,
-  park,
-  type References,
-  type Resume,
-  resumeHere,
-  withLife
-} from "./fiber.js"
-import type { GroupLife } from "./GroupLifecycle.js"
+import type { Deadlines } from "./Deadlines.js"
+import type { DispatchLoop } from "./DispatchLoop.js"
+import type { Ask, Note, Watcher } from "./Envelope.js"
+import type { FiberClass, LifeExit, LifeFiber, References } from "./fiber.js"
 import type { Table } from "./Handlers.js"
-import * as Life from "./Lifecycle.js"
-import * as Mail from "./MailboxSlowPath.js"
+import type { Pace } from "./Pace.js"
 import { Ring } from "./Ring.js"
-import type { SelfImpl } from "./SelfImpl.js"
-import { BUSY, CLOSED, IDLE, READY, RUNNING } from "./Status.js"
-import type { SystemImpl } from "./SystemImpl.js"
+import type {
+  ActorRef,
+  Behavior,
+  Definition,
+  LifecycleEvent,
+  SpawnOptions,
+  Supervision,
+  Tagged,
+  Verdict
+} from "./types.js"
 
-const wake = Effect.succeed(Symbol.for("synod/wake"))
-const woken = Symbol.for("synod/wake")
+export interface Cell extends ActorRef<never> {
+  readonly system: System
+  readonly parent: Cell | undefined
+  readonly siblings: Children<Cell>
+  readonly name: string
+  readonly path: string
+  readonly incarnation: number
+  readonly address: Address
+  readonly definition: Definition
+  readonly options: CellOptions
+  /** The FiberRefs of the spawner's fiber: context, logger, clock. */
+  readonly inherited: References
 
-export class Cell implements Runnable, LoopBody {
-  // Frequently used fields come first. Flags are compared with constants: a truth test took a fifth of a `tell`.
-  status = BUSY
-  accepting = true
-  /** No further message is handled. */
-  halt = false
-  stopRequested = false
+  readonly mailbox: Ring<Tagged>
   /** Maximum length of the mailbox: the capacity without stashed messages, plus notes; 0 while senders wait. */
   bound: number
-  table: Table
-  state: unknown = undefined
-  extras: Mail.Extras | undefined = undefined
-  private readonly afterEach: ((state: unknown) => unknown) | undefined
-  private readonly dispatch: DispatchLoop
-  readonly mailbox = new Ring<Tagged>()
-
+  notes: number
+  accepting: boolean
   /**
    * The entry that is being handled. Set only for asks, notes, and messages whose handler returned an Effect or
    * crashed: with a store for each message, ping-pong reached 11 M instead of 12.5 M round trips per CPU second.
    */
-  current: Tagged | undefined = undefined
-  alive = true
-  life = 1
-  fiber: LifeFiber | undefined = undefined
-  scope: Scope.CloseableScope | undefined = undefined
-  /** Whether the context of the fiber contains the Scope. */
-  scoped = false
-  children: Children | undefined = undefined
-  /** The neighbours in the parent's list of children (see `Children`). */
-  elder: Cell | undefined = undefined
-  younger: Cell | undefined = undefined
-  watchers: Set<Watcher> | undefined = undefined
-  terminated: Terminated | undefined = undefined
-  asking: Ask | undefined = undefined
-  self: SelfImpl | undefined = undefined
-  group: GroupLife | undefined = undefined
+  current: Tagged | undefined
+  extras: Extras | undefined
+  /** The extras, allocated at the first use. */
+  readonly more: Extras
+
+  /** See `Status.ts`. */
+  status: number
+  /** No further message is handled. */
+  halt: boolean
+  stopRequested: boolean
   /** The reason of a stop that the crash of another actor caused. */
-  verdict: Reason | undefined = undefined
-  notes = 0
-  hasThrown = false // whether `afterBatch` threw; after a `resume` it is not called until another message was handled
+  verdict: Reason | undefined
+  terminated: Terminated | undefined
+  watchers: Set<Watcher> | undefined
+  children: Children<Cell> | undefined
+  /** The neighbours in the parent's list of children (see `Children`). */
+  elder: Cell | undefined
+  younger: Cell | undefined
+  group: GroupLifecycle | undefined
+
+  /** The number of the present instance: 1 after `spawn`, and one more after each restart. */
+  life: number
+  state: unknown
+  table: Table
+  /** The `Self` of the present instance. */
+  self: { end(): void } | undefined
+  /** Whether `afterBatch` threw. After a `resume` it is not called until another message was handled. */
+  hasThrown: boolean
+  fiber: LifeFiber | undefined
+  /** Whether the fiber continues its loop. */
+  alive: boolean
   /** Whether the fiber runs on the dispatcher's stack. */
-  isHere = false
-  /** The number of messages that may still be handled in this batch. */
-  private left = 0
-  /** Resumes the parked fiber on interruption. Reused, because the garbage collector would copy a new function. */
-  private interruptor: Resume | undefined = undefined
-  private parked: Effect.Effect<unknown, unknown> | undefined = undefined
+  isHere: boolean
+  scope: Scope.CloseableScope | undefined
+  /** The last ask of the actor's handler. */
+  asking: Ask | undefined
 
-  constructor(
-    readonly system: SystemImpl,
-    readonly parent: Cell | undefined,
-    readonly siblings: Children,
-    readonly name: string,
-    readonly incarnation: number,
-    readonly definition: Definition,
-    readonly options: CellOptions,
-    /** The FiberRefs of the spawner's fiber: context, logger, clock. */
-    readonly inherited: References
-  ) {
-    this.bound = Mail.capacityOf(options.mailbox)
-    this.afterEach = definition.afterBatch as ((state: unknown) => unknown) | undefined // gets only its own states
-    this.dispatch = system.dispatch
-    this.table = system.noHandlers
-  }
-
-  get [TypeId](): (message: never) => void {
-    return () => {}
-  }
-
-  get path(): string {
-    return this.parent === undefined ? `/${this.name}` : `${this.parent.path}/${this.name}`
-  }
-
-  get address(): Address {
-    return { node: this.system.node, path: this.path, incarnation: this.incarnation }
-  }
-
-  get more(): Mail.Extras {
-    return this.extras ??= new Mail.Extras()
-  }
-
-  // ---- sending
-
-  tell(message: Tagged): Verdict {
-    if (this.accepting === false) return this.refuse(message)
-    if (this.mailbox.length >= this.bound) return this.overflow(message)
-    this.enqueue(message)
-    return "enqueued"
-  }
-
+  tell(message: Tagged): Verdict
   /** Sends a message. Returns an Effect if the sender has to wait for room, and undefined otherwise. */
-  offer(message: Tagged): Effect.Effect<void> | undefined {
-    const { overflow } = this.options.mailbox
-    if (overflow !== "suspend" || !this.accepting || this.mailbox.length < this.bound) {
-      this.tell(message)
-      return undefined
-    }
-    return Mail.enterLater(this, message)
-  }
-
-  ask(ask: Ask): void {
-    if (!this.accepting) {
-      Mail.deadLetter(this, ask, "terminated")
-      return Mail.endAsk(ask, this.terminated?.reason ?? { _tag: "Stopped" })
-    }
-    if (this.mailbox.length >= this.bound && !Mail.makeRoom(this)) return Mail.lose(this, ask)
-    if (ask.deadline < Number.POSITIVE_INFINITY) ask.deadlines.add(ask)
-    this.enqueue(ask)
-  }
-
+  offer(message: Tagged): Effect.Effect<void> | undefined
+  ask(ask: Ask): void
   /** Adds a message of the runtime. It is never rejected, because its source limits the number of such messages. */
-  note(note: Note): void {
-    if (this.status === CLOSED || this.halt) return
-    this.notes++
-    this.bound++
-    this.enqueue(note)
-  }
-
-  private enqueue(letter: Tagged): void {
-    this.mailbox.push(letter)
-    if (this.status === IDLE) {
-      this.status = READY
-      this.dispatch.schedule(this)
-    }
-  }
-
-  private refuse(message: Tagged): Verdict {
-    Mail.deadLetter(this, message, "terminated")
-    return "terminated"
-  }
-
-  private overflow(message: Tagged): Verdict {
-    if (Mail.makeRoom(this)) {
-      this.enqueue(message)
-      return "enqueued"
-    }
-    Mail.deadLetter(this, message, "overflow")
-    return "dropped"
-  }
-
-  // ---- running, on the dispatcher's stack
-
-  waiting(): number {
-    return this.mailbox.length
-  }
-
-  run(limit: number): number {
-    if (this.status > RUNNING) return 0 // an earlier part of this batch left the turn to the fiber
-    this.left = limit
-    const effect = this.take()
-    if (effect !== undefined) this.runHere(effect)
-    return limit - this.left
-  }
-
-  /** Handles messages until a handler returns an Effect, and returns this Effect. */
-  private take(): Effect.Effect<unknown, unknown, unknown> | undefined {
-    this.status = RUNNING
-    let { left } = this
-    let effect: Effect.Effect<unknown, unknown, unknown> | undefined
-    while (left > 0 && this.halt === false && effect === undefined) {
-      const letter = this.mailbox.shift()
-      if (letter === undefined) break
-      left--
-      effect = this.handle(letter)
-    }
-    this.left = left
-    return effect
-  }
-
-  /** Runs an Effect in the actor's fiber. The fiber itself then handles the rest of the batch. */
-  private runHere(effect: Effect.Effect<unknown, unknown, unknown>): void {
-    this.status = BUSY
-    this.isHere = true
-    resumeHere(this, effect)
-    this.isHere = false
-    if (this.status === RUNNING) return
-    this.dispatch.waits++ // or the instance has ended
-    // only a handler that waits needs a deadline, which costs several times as much as a short-lived actor
-    if (this.stopRequested && this.status === BUSY) Life.armDeadline(this, this.options.shutdownMillis)
-  }
-
-  endBatch(): boolean {
-    if (this.status !== RUNNING) return false // the fiber has the turn
-    if (this.extras !== undefined) Mail.admit(this, this.extras)
-    const effect = this.afterBatch()
-    if (effect !== undefined || this.isDone()) {
-      this.status = BUSY
-      this.alive = effect !== undefined // after a crash the supervision may restart the actor
-      resumeHere(this, effect ?? wake)
-      return false
-    }
-    const hasMail = this.mailbox.length > 0
-    this.status = hasMail ? READY : IDLE
-    return hasMail
-  }
-
-  /** Handles one mailbox entry. Returns an Effect if the fiber has to run one. */
-  private handle(letter: Tagged): Effect.Effect<unknown, unknown, unknown> | undefined {
-    try {
-      const handler = this.table.find(letter._tag)
-      const result = handler === undefined ? this.special(letter) : handler(this.state, letter)
-      if (result !== this.state) {
-        if (typeof result === "object" && result !== null && isSpecial(result)) {
-          this.current = letter
-          return this.resolve(letter, result)
-        }
-        this.state = result
-      }
-      if (handler === undefined) this.current = undefined
-    } catch (defect) {
-      this.current = letter
-      return Effect.die(defect)
-    }
-    return undefined
-  }
-
-  /** Handles entries that are not plain messages, and messages without a handler. */
-  private special(letter: Tagged): unknown {
-    this.current = letter
-    if (letter instanceof Ask && letter._tag === askTag) {
-      if (!letter.isWanted()) {
-        letter.deadlines.remove(letter)
-        return this.state
-      }
-      const { message } = letter
-      if (this.table.find(message._tag) === undefined) Mail.endAsk(letter, Mail.unknownTag(message))
-      if (!(letter instanceof Delivery)) return this.deliver(message)
-      letter.isStarted = true
-      return this.deliverAndReport(letter, message)
-    }
-    if (letter instanceof Note && letter._tag === noteTag) {
-      this.notes--
-      this.bound--
-      letter.message = letter.open()
-      return this.deliverAndReport(letter, letter.message)
-    }
-    return this.deliver(letter)
-  }
-
-  /** Reports the entry as handled if the handler returns a plain state. `settle` does so after an Effect. */
-  private deliverAndReport(letter: Note | Delivery, message: Tagged | undefined): unknown {
-    const result = message === undefined ? this.state : this.deliver(message)
-    if (typeof result !== "object" || result === null || !isSpecial(result)) letter.handled?.()
-    return result
-  }
-
-  private deliver(message: Tagged): unknown {
-    const handler = this.table.find(message._tag)
-    if (handler !== undefined) return handler(this.state, message)
-    Mail.deadLetter(this, message, "undecodable")
-    return this.state
-  }
-
-  /** Handles a result that is an answer or an Effect, not a plain state. */
-  private resolve(letter: Tagged, result: object): Effect.Effect<unknown, unknown, unknown> | undefined {
-    if (result instanceof Answered) {
-      this.answer(letter, result)
-      return undefined
-    }
-    const effect = result as Effect.Effect<unknown, unknown, unknown> // `isSpecial` found the type id of an Effect
-    const said = letter instanceof Note ? letter.message : letter
-    const declares = isAsked(said) || (said !== undefined && isRequest(said))
-    if (Exit.isExit(effect)) {
-      const exit = declares && Exit.isFailure(effect) ? declared(effect.cause) : effect // an Exit is also an Effect
-      if (!Exit.isExit(exit) || Exit.isFailure(exit)) return exit
-      this.settle(exit.value)
-      return undefined
-    }
-    return this.inLife(declares ? Effect.catchAllCause(effect, declared) : effect)
-  }
+  note(note: Note): void
 
   /** Provides the Scope of the instance. It is created for the first Effect. */
-  inLife(effect: Effect.Effect<unknown, unknown, unknown>): Effect.Effect<unknown, unknown, unknown> {
-    if (this.scoped) return effect
-    this.scoped = true
-    return withLife(this, this.lifeScope(), effect)
-  }
-
-  lifeScope(): Scope.CloseableScope {
-    return this.scope ??= makeScope()
-  }
-
-  private answer(letter: Tagged, answered: Answered<unknown, unknown>): void {
-    this.state = answered.next
-    this.current = undefined
-    if (letter instanceof Note) letter.handled?.()
-    Mail.conclude(this, letter, answered)
-  }
-
-  private afterBatch(): Effect.Effect<unknown, unknown, unknown> | undefined {
-    if (this.afterEach === undefined || this.hasThrown) return void (this.hasThrown = false)
-    try {
-      this.state = this.afterEach(this.state)
-      return undefined
-    } catch (defect) {
-      this.hasThrown = true
-      return Effect.die(defect)
-    }
-  }
-
-  private isDone(): boolean {
-    return this.halt === true || (this.stopRequested === true && this.mailbox.length === 0)
-  }
-
-  // ---- running, in the actor's fiber
-
-  next(): Effect.Effect<unknown, unknown, unknown> {
-    if (this.isHere) {
-      const effect = this.take()
-      this.status = BUSY
-      return effect ?? (this.parked ??= park(this.register.bind(this)))
-    }
-    if (this.extras !== undefined) Mail.admit(this, this.extras)
-    const crash = this.afterBatch()
-    if (crash !== undefined) return crash
-    if (this.isDone()) {
-      this.alive = false
-      return wake
-    }
-    return this.parked ??= park(this.register.bind(this))
-  }
-
-  private register(resume: Resume): void {
-    interruptBy(this.fiber!, this.interruptor ??= resume)
-    if (this.isHere) this.status = RUNNING
-    else if (this.mailbox.length > 0 || this.isDone()) { // Effect may have run other fibers since `next`
-      this.status = READY
-      this.dispatch.schedule(this)
-    } else this.status = IDLE
-  }
-
-  settle(value: unknown): void {
-    const letter = this.current
-    if (value === woken || letter === undefined) return
-    this.asking = undefined
-    if (value instanceof Answered) return this.answer(letter, value)
-    this.current = undefined
-    if (letter instanceof Note || letter instanceof Delivery) letter.handled?.()
-    if (!(value instanceof Declared)) this.state = value
-    else if (letter instanceof Ask) Mail.conclude(this, letter, value)
-  }
-
+  inLife(effect: Effect.Effect<unknown, unknown, unknown>): Effect.Effect<unknown, unknown, unknown>
+  lifeScope(): Scope.CloseableScope
+  /** Returns the next effect for the actor's fiber. It is the parking effect if there is nothing to do. */
+  next(): Effect.Effect<unknown, unknown, unknown>
+  /** Takes the result of that effect. */
+  settle(value: unknown): void
   /** Called when the instance has ended. */
-  onExit(exit: LifeExit): void {
-    this.fiber = undefined
-    this.interruptor = undefined
-    this.scoped = false
-    this.asking = undefined
-    Life.onExit(this, exit)
-  }
-
+  onExit(exit: LifeExit): void
   /** Ends this instance, but not the actor: its group starts the next one. */
-  leave(): void {
-    this.halt = true
-    if (this.status === IDLE) this.endParked()
+  leave(): void
+  /** Ends an instance that is idle or waits for its turn. */
+  endParked(): void
+}
+
+/** The actor system, as its cells use it. */
+export interface System {
+  readonly node: NodeId
+  /** Returns milliseconds of the system's clock, for durations. */
+  readonly now: () => number
+  readonly dispatch: DispatchLoop
+  readonly pace: Pace
+  readonly noHandlers: Table
+  readonly FiberClass: FiberClass
+  /** Returns the list of asks with this timeout, and the current time. */
+  deadlinesOf(millis: number): { readonly deadlines: Deadlines<Ask>; readonly now: number }
+  spawn<M, E, R>(
+    parent: Cell | undefined,
+    behavior: Behavior<M, E, R>,
+    options?: SpawnOptions
+  ): Effect.Effect<ActorRef<M>, E | SpawnError, R>
+  /** Runs `initial` for a new actor instance. Returns an Effect if the actor's fiber has to run it. */
+  begin(cell: Cell): Effect.Effect<unknown, unknown, unknown> | undefined
+  deadLetter(to: { readonly address: Address }, message: unknown, reason: DeadLetterReason): void
+  event(event: LifecycleEvent): void
+  /**
+   * Called before the watchers are notified. A failed start is reported to the spawner only: it does not count as a
+   * crash and is not logged.
+   */
+  ended(cell: Cell, terminated: Terminated, report: boolean): void
+}
+
+/** A group, as its children use it. */
+export interface GroupLifecycle {
+  /** Returns whether a child that ended for this reason is started again. */
+  restartsAfter(child: Cell, reason: Reason): boolean
+  /** Called when an instance of a child has ended, by itself or because the group ended it. */
+  onExit(child: Cell, reason: Reason): void
+  /** Called when a child has terminated and will not be started again. */
+  gone(child: Cell): void
+}
+
+export type BackoffDriver = Schedule.ScheduleDriver<unknown, Cause.Cause<unknown>>
+
+export interface Sender {
+  readonly message: Tagged
+  readonly resume: () => void
+  waiting: boolean
+}
+
+/** Passes the result of the first `initial` to the spawner, in whichever order the two arrive. */
+export class Starter {
+  private exit: Exit.Exit<Cell, unknown> | undefined = undefined
+  private resume: ((exit: Exit.Exit<Cell, unknown>) => void) | undefined = undefined
+
+  end(exit: Exit.Exit<Cell, unknown>): void {
+    this.exit = exit
+    this.resume?.(exit)
   }
 
-  /** Ends an instance that is idle or waits for its turn. */
-  endParked(): void {
-    this.status = BUSY
-    this.alive = false
-    endLater(this, wake)
+  wait(resume: (exit: Exit.Exit<Cell, unknown>) => void): void {
+    this.resume = resume
+    if (this.exit !== undefined) resume(this.exit)
   }
+}
+
+/** State that is allocated only for the actors that need it. */
+export class Extras {
+  stash: Array<Tagged> = []
+  /** Waiting senders, in the order of their arrival. */
+  readonly senders = new Ring<Sender>()
+  /** Requests whose handler returned `Actor.later`. */
+  readonly owed = new Map<Tagged, Array<Ask>>()
+  /** Requests whose asker no longer waits. Their answers are dropped. */
+  readonly lapsed = new WeakSet<Tagged>()
+  crashes: Array<number> = []
+  backoff: BackoffDriver | undefined = undefined
+  /** Interrupts a handler that takes too long after a stop. */
+  deadline: LifeFiber | undefined = undefined
+  /** The fiber that handles a crash. */
+  supervisor: LifeFiber | undefined = undefined
+  /** Receives the result of the first `initial`. */
+  starter: Starter | undefined = undefined
+}
+
+/** The options of an actor, with the defaults filled in. */
+export interface CellOptions {
+  readonly mailbox: Mailbox.Mailbox
+  readonly supervision: Supervision
+  readonly drain: "dead-letter" | "process"
+  readonly shutdownMillis: number
 }

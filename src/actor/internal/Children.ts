@@ -5,20 +5,25 @@
  * former table behind, which keeps the actors in it from being collected early. With all children in one map,
  * short-lived actors took twice the time (`synod bench actor --case creation`).
  */
-import type { TreeNode } from "../ActorSystem.js"
-import type { Cell } from "./Cell.js"
-import { BUSY, CLOSED, GATED, IDLE } from "./Status.js"
 
 const numbered = /-(\d+)$/
 
-export class Children {
+/** What the list needs of an actor. */
+interface Child<C> {
+  readonly name: string
+  readonly options: { readonly shutdownMillis: number }
+  elder: C | undefined
+  younger: C | undefined
+}
+
+export class Children<C extends Child<C>> {
   size = 0
-  private first: Cell | undefined = undefined
+  private first: C | undefined = undefined
   /** The child that was started last. It is stopped first. */
-  youngest: Cell | undefined = undefined
+  youngest: C | undefined = undefined
   /** The longest `shutdown` of all children so far, in milliseconds. */
   shutdownMillis = 0
-  private readonly byName = new Map<string, Cell>()
+  private readonly byName = new Map<string, C>()
   /**
    * Whether the map also contains the children with generated names. This is the case after the first lookup of such a
    * name.
@@ -28,7 +33,7 @@ export class Children {
   /** The last result of `freshName`. */
   private fresh = ""
 
-  get(name: string): Cell | undefined {
+  get(name: string): C | undefined {
     const cell = this.byName.get(name)
     if (cell !== undefined || this.isComplete || this.counter === 0) return cell
     if (!(Number(numbered.exec(name)?.[1]) <= this.counter)) return undefined
@@ -44,7 +49,7 @@ export class Children {
     return this.fresh
   }
 
-  add(cell: Cell): void {
+  add(cell: C): void {
     this.size++
     this.shutdownMillis = Math.max(this.shutdownMillis, cell.options.shutdownMillis)
     cell.elder = this.youngest
@@ -54,7 +59,7 @@ export class Children {
     if (this.isComplete || cell.name !== this.fresh) this.byName.set(cell.name, cell)
   }
 
-  remove(cell: Cell): void {
+  remove(cell: C): void {
     const { elder, younger } = cell
     this.size--
     if (elder === undefined) this.first = younger
@@ -66,31 +71,13 @@ export class Children {
     if (this.byName.size > 0) this.byName.delete(cell.name)
   }
 
-  inStartOrder(): Array<Cell> {
-    const cells: Array<Cell> = []
+  inStartOrder(): Array<C> {
+    const cells: Array<C> = []
     for (let cell = this.first; cell !== undefined; cell = cell.younger) cells.push(cell)
     return cells
   }
 
-  inStopOrder(): Array<Cell> {
+  inStopOrder(): Array<C> {
     return this.inStartOrder().toReversed()
   }
-
-  /** Returns a snapshot of these actors and their descendants. */
-  describe(): Array<TreeNode> {
-    return this.inStartOrder().map((cell) => ({
-      address: cell.address,
-      life: cell.life,
-      does: activityOf(cell),
-      waiting: cell.mailbox.length,
-      children: cell.children?.describe() ?? []
-    }))
-  }
-}
-
-const activityOf = ({ status, stopRequested }: Cell): TreeNode["does"] => {
-  if (stopRequested || status === CLOSED) return "stopping"
-  if (status === IDLE) return "waiting"
-  if (status === BUSY) return "working"
-  return status === GATED ? "restarting" : "ready"
 }

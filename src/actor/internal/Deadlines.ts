@@ -5,12 +5,18 @@
  */
 import * as Effect from "effect/Effect"
 import * as Durations from "../../time/Durations.js"
-import type { Ask } from "./Envelope.js"
 import { interrupt, type LifeFiber } from "./fiber.js"
 
-export class Deadlines {
-  private first: Ask | undefined = undefined
-  private last: Ask | undefined = undefined
+/** What the list needs of an ask. */
+interface Expiring<A> {
+  readonly deadline: number
+  before: A | undefined
+  after: A | undefined
+}
+
+export class Deadlines<A extends Expiring<A>> {
+  private first: A | undefined = undefined
+  private last: A | undefined = undefined
   private asleep = false
   private sleeper: LifeFiber | undefined = undefined
 
@@ -18,7 +24,7 @@ export class Deadlines {
     readonly millis: number,
     private readonly now: () => number,
     private readonly fork: (effect: Effect.Effect<void>) => LifeFiber,
-    private readonly expire: (ask: Ask) => void
+    private readonly expire: (ask: A) => void
   ) {}
 
   get isEmpty(): boolean {
@@ -30,7 +36,7 @@ export class Deadlines {
     if (this.sleeper !== undefined) interrupt(this.sleeper)
   }
 
-  add(ask: Ask): void {
+  add(ask: A): void {
     ask.before = this.last
     if (this.last === undefined) this.first = ask
     else this.last.after = ask
@@ -40,7 +46,7 @@ export class Deadlines {
     this.sleeper = this.fork(this.watch)
   }
 
-  remove(ask: Ask): void {
+  remove(ask: A): void {
     const { after, before } = ask
     if (before !== undefined) before.after = after
     else if (this.first === ask) this.first = after

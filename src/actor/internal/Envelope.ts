@@ -4,11 +4,10 @@
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type { Tagged } from "../Actor.js"
-import type { Terminated } from "../DeathWatch.js"
-import type { Cell } from "./Cell.js"
+import type { Address, Terminated } from "../DeathWatch.js"
 import type { Deadlines } from "./Deadlines.js"
 import { isRequest } from "./DeclaredFailures.js"
+import type { Tagged } from "./types.js"
 
 export class Answered<A, S> {
   constructor(readonly value: A, readonly next: S) {}
@@ -31,6 +30,14 @@ Object.defineProperty(Answered.prototype, Effect.EffectTypeId, { value: undefine
 export const askTag = "synod/Ask"
 export const noteTag = "synod/Note"
 
+/** An asked actor, on this node or on another. */
+export interface Target {
+  readonly address: Address
+  readonly status: number
+  readonly asking: Ask | undefined
+  readonly extras: { readonly owed: Map<Tagged, Array<Ask>>; readonly lapsed: WeakSet<Tagged> } | undefined
+}
+
 /** A request that waits for its answer. Meanwhile it is in the deadline list of its timeout. */
 export class Ask implements Tagged {
   readonly _tag = askTag
@@ -42,12 +49,12 @@ export class Ask implements Tagged {
   after: Ask | undefined = undefined
   constructor(
     /** The asked actor. A router replaces itself with the routee that it chose. */
-    public target: Cell,
+    public target: Target,
     readonly message: Tagged,
     public resume: (exit: Exit.Exit<unknown, unknown>) => void,
     /** The waiting fiber, if it can be interrupted. */
     readonly asker: { readonly isInterrupted: () => boolean } | undefined,
-    readonly deadlines: Deadlines,
+    readonly deadlines: Deadlines<Ask>,
     readonly deadline: number
   ) {}
 

@@ -11,30 +11,17 @@ import * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
 import * as Durations from "../../time/Durations.js"
 import type { SpawnError } from "../ActorError.js"
-import type { ActorRef } from "../ActorRef.js"
-import type { GroupRef } from "../ActorSystem.js"
 import type { Reason } from "../DeathWatch.js"
 import * as Mailbox from "../Mailbox.js"
 import * as Supervision from "../Supervision.js"
-import type { Cell } from "./Cell.js"
-import { interrupt, supervise } from "./fiber.js"
-import { type BackoffDriver, beginLife, endIfStopped, endLife, finish, stop } from "./Lifecycle.js"
+import { supervise } from "./actorFiber.js"
+import type { BackoffDriver, Cell, GroupLifecycle } from "./Cell.js"
+import { interrupt } from "./fiber.js"
+import { beginLife, endIfStopped, endLife, finish, stop } from "./Lifecycle.js"
 import { millisOf } from "./SelfImpl.js"
 import { CLOSED, GATED } from "./Status.js"
 import type { SystemImpl } from "./SystemImpl.js"
-
-type AnySpec = Supervision.ChildSpec<string, never, unknown, unknown>
-
-export type ChildRefs<Children extends ReadonlyArray<AnySpec>> = {
-  readonly [Spec in Children[number] as Spec["id"]]: Spec extends
-    Supervision.ChildSpec<string, infer M, infer _E, infer _R> ? ActorRef<M> : never
-}
-export type ChildrenError<Children extends ReadonlyArray<AnySpec>> = Children extends readonly [] ? never
-  : Children[number] extends Supervision.ChildSpec<string, infer _M, infer E, infer _R> ? E
-  : never
-export type ChildrenContext<Children extends ReadonlyArray<AnySpec>> = Children extends readonly [] ? never
-  : Children[number] extends Supervision.ChildSpec<string, infer _M, infer _E, infer R> ? R
-  : never
+import type { ActorRef, AnySpec, ChildrenContext, ChildrenError, GroupRef } from "./types.js"
 
 const stopped: Reason = { _tag: "Stopped" }
 
@@ -43,7 +30,7 @@ const stopped: Reason = { _tag: "Stopped" }
  */
 type Begun = "failed" | "settled"
 
-export class GroupLife {
+class GroupImpl implements GroupLifecycle {
   private readonly restarts = new Map<Cell, Supervision.Restart>()
   /** The significant children. Their final termination can stop the group. */
   private readonly significant = new Set<Cell>()
@@ -62,13 +49,11 @@ export class GroupLife {
     if (spec.significant === true) this.significant.add(child)
   }
 
-  /** Returns whether a child that ended for this reason is started again. */
   restartsAfter(child: Cell, reason: Reason): boolean {
     const restart = this.restarts.get(child)
     return restart === "permanent" || (restart === "transient" && reason._tag === "Failed")
   }
 
-  /** Called when an instance of a child has ended, by itself or because the group ended it. */
   onExit(child: Cell, reason: Reason): void {
     child.status = GATED
     const leaves = this.leaving.delete(child)
@@ -85,7 +70,6 @@ export class GroupLife {
     supervise(this.cell, this.work, () => {})
   }
 
-  /** Called when a child has terminated and will not be started again. */
   gone(child: Cell): void {
     this.restarts.delete(child)
     this.ended.delete(child)
@@ -215,7 +199,7 @@ export const spawnGroup = <const Children extends ReadonlyArray<AnySpec>>(
   const program = Effect.gen(function*() {
     const ref = yield* system.spawn(undefined, groupBehavior, { name })
     const cell = ref as unknown as Cell // the cell is the ref (see ActorRef.ts)
-    const life = new GroupLife(cell, group)
+    const lifecycle = new GroupImpl(cell, group)
     const children: Record<string, ActorRef<never>> = {}
     const start = Effect.forEach(group.children, (spec) =>
       Effect.map(
@@ -224,7 +208,7 @@ export const spawnGroup = <const Children extends ReadonlyArray<AnySpec>>(
           mailbox: spec.mailbox ?? Mailbox.standard,
           supervision: Supervision.stop,
           shutdown: millisOf(spec.shutdown, 5_000)
-        }, (child) => life.adopt(child, spec)),
+        }, (child) => lifecycle.adopt(child, spec)),
         (child) => {
           children[spec.id] = child
         }

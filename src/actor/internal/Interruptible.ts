@@ -5,8 +5,9 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import { askOf, onLeave } from "./actorFiber.js"
 import { askerGone } from "./DeclaredFailures.js"
-import { askOf, ended, interrupt, type LifeFiber, onLeave } from "./fiber.js"
+import { ended, interrupt, type LifeFiber } from "./fiber.js"
 
 /**
  * Runs `effect` and returns its result. If the asker stops waiting, interrupts `effect`, waits for its finalizers, and

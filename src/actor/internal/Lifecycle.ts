@@ -17,24 +17,13 @@ import * as Scope from "effect/Scope"
 import * as Durations from "../../time/Durations.js"
 import { SpawnError } from "../ActorError.js"
 import type { Reason } from "../DeathWatch.js"
-import type { Directive } from "../Supervision.js"
+import { startLife, supervise } from "./actorFiber.js"
 import type { Cell } from "./Cell.js"
 import type { Children } from "./Children.js"
-import {
-  closeEmpty,
-  ended,
-  fork,
-  interrupt,
-  type LifeExit,
-  type LifeFiber,
-  type References,
-  startLife,
-  supervise
-} from "./fiber.js"
+import { closeEmpty, ended, fork, interrupt, type LifeExit, type LifeFiber, type References } from "./fiber.js"
 import { disposeAll, forgetOwed, poison } from "./MailboxSlowPath.js"
 import { BUSY, CLOSED, GATED, IDLE, READY } from "./Status.js"
-
-export type BackoffDriver = Schedule.ScheduleDriver<unknown, Cause.Cause<unknown>>
+import type { Directive } from "./types.js"
 
 const stopped: Reason = { _tag: "Stopped" }
 
@@ -174,7 +163,7 @@ const stopChildren = (cell: Cell): Effect.Effect<void> =>
  * Stops actors one after the other, the youngest first. Their handlers together have at most `millis`. The caller
  * prevents new starts meanwhile.
  */
-export const stopInTurn = (cells: Children, millis: number): Effect.Effect<void> =>
+export const stopInTurn = (cells: Children<Cell>, millis: number): Effect.Effect<void> =>
   Effect.flatMap(Durations.makeStopwatch, (elapsed) => {
     const stopYoungest = Effect.suspend(() => {
       const cell = cells.youngest
@@ -189,7 +178,7 @@ export const stopInTurn = (cells: Children, millis: number): Effect.Effect<void>
  * Stops all remaining actors without waiting for them. Actors that do not react are abandoned, but no ask to them
  * remains open.
  */
-export const abandon = (cells: Children | undefined): Effect.Effect<void> =>
+export const abandon = (cells: Children<Cell> | undefined): Effect.Effect<void> =>
   Effect.forEach(cells?.inStopOrder() ?? [], (cell) =>
     abandon(cell.children).pipe(
       Effect.zipRight(cell.system.pace.step),

@@ -7,11 +7,10 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
-import type { ActorRef } from "../ActorRef.js"
-import type { Key, ReceptionistService } from "../Receptionist.js"
 import type { Cell } from "./Cell.js"
 import { textOf } from "./remote/addressCodec.js"
 import { RemoteRef } from "./remote/RemoteRef.js"
+import type { ActorRef, Key, ReceptionistService } from "./types.js"
 
 type Ref = ActorRef<never>
 type Refs = ReadonlyArray<Ref>

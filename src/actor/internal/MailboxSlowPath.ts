@@ -5,58 +5,14 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type { Tagged } from "../Actor.js"
 import { ActorTerminated, MailboxFull } from "../ActorError.js"
 import type { DeadLetterReason } from "../DeadLetters.js"
 import type { Reason } from "../DeathWatch.js"
 import type { Mailbox } from "../Mailbox.js"
-import type { Cell } from "./Cell.js"
+import type { Cell, Extras, Sender } from "./Cell.js"
 import { Declared } from "./DeclaredFailures.js"
 import { Answered, Ask, Delivery, isLater, Note } from "./Envelope.js"
-import type { LifeFiber } from "./fiber.js"
-import type { BackoffDriver } from "./Lifecycle.js"
-import { Ring } from "./Ring.js"
-
-interface Sender {
-  readonly message: Tagged
-  readonly resume: () => void
-  waiting: boolean
-}
-
-/** Passes the result of the first `initial` to the spawner, in whichever order the two arrive. */
-export class Starter {
-  private exit: Exit.Exit<Cell, unknown> | undefined = undefined
-  private resume: ((exit: Exit.Exit<Cell, unknown>) => void) | undefined = undefined
-
-  end(exit: Exit.Exit<Cell, unknown>): void {
-    this.exit = exit
-    this.resume?.(exit)
-  }
-
-  wait(resume: (exit: Exit.Exit<Cell, unknown>) => void): void {
-    this.resume = resume
-    if (this.exit !== undefined) resume(this.exit)
-  }
-}
-
-/** State that is allocated only for the actors that need it. */
-export class Extras {
-  stash: Array<Tagged> = []
-  /** Waiting senders, in the order of their arrival. */
-  readonly senders = new Ring<Sender>()
-  /** Requests whose handler returned `Actor.later`. */
-  readonly owed = new Map<Tagged, Array<Ask>>()
-  /** Requests whose asker no longer waits. Their answers are dropped. */
-  readonly lapsed = new WeakSet<Tagged>()
-  crashes: Array<number> = []
-  backoff: BackoffDriver | undefined = undefined
-  /** Interrupts a handler that takes too long after a stop. */
-  deadline: LifeFiber | undefined = undefined
-  /** The fiber that handles a crash. */
-  supervisor: LifeFiber | undefined = undefined
-  /** Receives the result of the first `initial`. */
-  starter: Starter | undefined = undefined
-}
+import type { Tagged } from "./types.js"
 
 /**
  * The capacity of an unbounded mailbox: more messages than memory can hold, but still a small integer, unlike

@@ -5,12 +5,24 @@
 import * as Effect from "effect/Effect"
 import { escape } from "../../core/Names.js"
 import { hashLabel, make, mix } from "../../core/Prng.js"
-import type { Tagged } from "../Actor.js"
-import type { ActorRef, Verdict } from "../ActorRef.js"
-import type { Strategy } from "../Router.js"
 import type { Cell } from "./Cell.js"
 import { Ask } from "./Envelope.js"
 import { deadLetter, endAsk } from "./MailboxSlowPath.js"
+import type { ActorRef, Tagged, Verdict } from "./types.js"
+
+/**
+ * How a router chooses the routee of a message.
+ *
+ * - `round-robin`: each routee in turn.
+ * - `random`: a random routee. Effect's `Random` provides the seed.
+ * - `broadcast`: all routees.
+ * - `hash`: the routee that belongs to the key of the message, as long as this routee exists. It uses rendezvous
+ *   hashing: when one of n routees leaves or joins, 1/n of the keys move.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type Strategy<M> = "round-robin" | "random" | "broadcast" | { readonly hash: (message: M) => string }
 
 type Entrance = Pick<Cell, "ask" | "offer" | "tell">
 type Routees = () => ReadonlyArray<Cell>

@@ -5,17 +5,14 @@ import * as Equal from "effect/Equal"
 import type * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
 import * as Durations from "../../time/Durations.js"
-import type { Behavior, Tagged } from "../Actor.js"
 import { type SpawnError, StashFull } from "../ActorError.js"
-import type { ActorRef } from "../ActorRef.js"
-import type { SpawnOptions } from "../ActorSystem.js"
 import type { Terminated } from "../DeathWatch.js"
-import type { Self, Timers } from "../Self.js"
 import type { Cell } from "./Cell.js"
 import { Note, type Watcher } from "./Envelope.js"
 import { fork, interrupt, type LifeFiber } from "./fiber.js"
 import { stop } from "./Lifecycle.js"
 import * as Mail from "./MailboxSlowPath.js"
+import type { ActorRef, Behavior, Self, SpawnOptions, Tagged, Timers } from "./types.js"
 
 interface Timer {
   active: boolean

@@ -3,43 +3,36 @@
  * that all cells share.
  */
 import type * as Clock from "effect/Clock"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
 import { stopwatch } from "../../time/Durations.js"
-import type { Behavior, Definition } from "../Actor.js"
 import { AskTimeout, SpawnError } from "../ActorError.js"
-import type { ActorRef } from "../ActorRef.js"
-import type { LifecycleEvent, SpawnOptions } from "../ActorSystem.js"
 import type { DeadLetter, DeadLetterReason } from "../DeadLetters.js"
 import type { Address, Terminated } from "../DeathWatch.js"
 import type { Turns } from "../Dispatcher.js"
-import { Cell } from "./Cell.js"
-import { type CellOptions, cellOptions } from "./CellOptions.js"
+import * as Mailbox from "../Mailbox.js"
+import * as Supervision from "../Supervision.js"
+import { startLife } from "./actorFiber.js"
+import { type Cell, type CellOptions, Starter } from "./Cell.js"
+import { CellImpl } from "./CellImpl.js"
 import { Children } from "./Children.js"
 import { Deadlines } from "./Deadlines.js"
 import { DispatchLoop } from "./DispatchLoop.js"
-import {
-  canWait,
-  type FiberClass,
-  fork,
-  Inheritance,
-  interruptAll,
-  type LifeFiber,
-  type References,
-  startLife
-} from "./fiber.js"
+import type { Ask } from "./Envelope.js"
+import { canWait, type FiberClass, fork, Inheritance, interruptAll, type LifeFiber, type References } from "./fiber.js"
 import { shared, Table } from "./Handlers.js"
 import { abandon, inTime, stopAndWait, stopInTurn } from "./Lifecycle.js"
 import { Listings } from "./Listings.js"
-import { lapse, Starter, unstashAll } from "./MailboxSlowPath.js"
+import { lapse, unstashAll } from "./MailboxSlowPath.js"
 import { Pace } from "./Pace.js"
-import type { Remote } from "./remote/Remote.js"
-import { RemoteRef } from "./remote/RemoteRef.js"
+import { type RemoteNodes, RemoteRef, type RemoteSystem } from "./remote/RemoteRef.js"
 import { SelfImpl } from "./SelfImpl.js"
 import { GATED, IDLE } from "./Status.js"
 import { TracedCell, tracedTable } from "./Tracing.js"
+import type { ActorRef, Behavior, Definition, LifecycleEvent, SpawnOptions } from "./types.js"
 
 /**
  * A stream of events for any number of subscribers. A slow subscriber loses the oldest events. Without subscribers
@@ -69,9 +62,23 @@ class Topic<A> {
   }
 }
 
-export class SystemImpl {
-  readonly roots = new Children()
-  /** Returns milliseconds of the system's clock, for durations. */
+const standard: CellOptions = {
+  mailbox: Mailbox.standard,
+  supervision: Supervision.stop,
+  drain: "dead-letter",
+  shutdownMillis: 5_000
+}
+
+const cellOptions = (options: SpawnOptions | undefined): CellOptions =>
+  options === undefined ? standard : {
+    mailbox: options.mailbox ?? standard.mailbox,
+    supervision: options.supervision ?? standard.supervision,
+    drain: options.drain ?? standard.drain,
+    shutdownMillis: options.shutdown === undefined ? standard.shutdownMillis : Duration.toMillis(options.shutdown)
+  }
+
+export class SystemImpl implements RemoteSystem {
+  readonly roots = new Children<Cell>()
   readonly now: () => number
   readonly dispatch: DispatchLoop
   readonly pace: Pace
@@ -80,9 +87,8 @@ export class SystemImpl {
   readonly lives = new Topic<LifecycleEvent>()
   readonly receptionist = new Listings()
   readonly counters = { spawned: 0, ended: 0, crashes: 0, deadLetters: 0, undecodable: 0 }
-  /** The connection to the actors of other nodes, if there is a network. */
-  remote: Remote | undefined = undefined
-  private readonly lists = new Map<number, Deadlines>()
+  remote: RemoteNodes | undefined = undefined
+  private readonly lists = new Map<number, Deadlines<Ask>>()
   private listsAtMost = 64
   private readonly fibers = new Set<ReturnType<typeof fork>>()
   private readonly inheritance: Inheritance
@@ -107,12 +113,11 @@ export class SystemImpl {
     this.inheritance = new Inheritance(!isTraced)
   }
 
-  /** Returns the list of asks with this timeout, and the current time. */
-  deadlinesOf(millis: number): { readonly deadlines: Deadlines; readonly now: number } {
+  deadlinesOf(millis: number): { readonly deadlines: Deadlines<Ask>; readonly now: number } {
     let deadlines = this.lists.get(millis)
     if (deadlines === undefined) {
       if (this.lists.size >= this.listsAtMost) this.dropEmptyLists()
-      deadlines = new Deadlines(
+      deadlines = new Deadlines<Ask>(
         millis,
         this.now,
         (effect) => this.background(effect),
@@ -139,7 +144,6 @@ export class SystemImpl {
     this.listsAtMost = Math.max(64, 2 * this.lists.size)
   }
 
-  /** Runs `initial` for a new actor instance. Returns an Effect if the actor's fiber has to run it. */
   begin(cell: Cell): Effect.Effect<unknown, unknown, unknown> | undefined {
     try {
       unstashAll(cell) // the previous instance stashed these messages for a state that no longer exists
@@ -185,7 +189,7 @@ export class SystemImpl {
       if (this.counters.spawned % 16 === 0 && this.pace.isOver() && canWait(fiber as LifeFiber)) {
         return Effect.zipRight(this.pace.nextTurn, this.spawn(parent, behavior, options, prepare))
       }
-      const siblings = parent === undefined ? this.roots : parent.children ??= new Children()
+      const siblings = parent === undefined ? this.roots : parent.children ??= new Children<Cell>()
       const chosen = options?.name
       const refusal = this.refusal(parent, chosen ?? behavior.name) ??
         (chosen !== undefined && siblings.get(chosen) !== undefined ? "NameTaken" : undefined)
@@ -221,13 +225,13 @@ export class SystemImpl {
 
   makeCell(
     parent: Cell | undefined,
-    siblings: Children,
+    siblings: Children<Cell>,
     name: string,
     definition: Definition,
     options: CellOptions,
     refs: References
   ): Cell {
-    const CellClass = this.isTraced ? TracedCell : Cell
+    const CellClass = this.isTraced ? TracedCell : CellImpl
     const cell = new CellClass(this, parent, siblings, name, ++this.incarnations, definition, options, refs)
     siblings.add(cell)
     this.counters.spawned++
@@ -281,7 +285,7 @@ export class SystemImpl {
 
   /** Returns the actor of this node with this path and incarnation, or undefined if it has terminated. */
   find({ incarnation, path }: Pick<Address, "path" | "incarnation">): Cell | undefined {
-    let children: Children | undefined = this.roots
+    let children: Children<Cell> | undefined = this.roots
     let cell: Cell | undefined
     for (const name of path.split("/").slice(1)) {
       cell = children?.get(name)
@@ -310,10 +314,6 @@ export class SystemImpl {
     if (this.lives.isHeard) this.lives.publish(event)
   }
 
-  /**
-   * Called before the watchers are notified. A failed start is reported to the spawner only: it does not count as a
-   * crash and is not logged.
-   */
   ended(cell: Cell, { address, reason }: Terminated, report: boolean): void {
     this.counters.ended++
     this.receptionist.forget(cell)

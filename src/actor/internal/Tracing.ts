@@ -7,12 +7,12 @@
  */
 import * as Effect from "effect/Effect"
 import type * as Tracer from "effect/Tracer"
-import type { Tagged } from "../Actor.js"
-import type { Verdict } from "../ActorRef.js"
-import { Cell } from "./Cell.js"
+import type { Cell } from "./Cell.js"
+import { CellImpl } from "./CellImpl.js"
 import { Answered, type Ask, Delivery } from "./Envelope.js"
 import { spanHere } from "./fiber.js"
 import { type Handler, Table } from "./Handlers.js"
+import type { Tagged, Verdict } from "./types.js"
 
 const origins = new WeakMap<object, Tracer.AnySpan>()
 
@@ -22,7 +22,7 @@ const mark = (message: object): void => {
   else origins.delete(message)
 }
 
-export class TracedCell extends Cell {
+export class TracedCell extends CellImpl {
   override tell(message: Tagged): Verdict {
     mark(message instanceof Delivery ? message.message : message)
     return super.tell(message)

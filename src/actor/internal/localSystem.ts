@@ -4,15 +4,44 @@
  * @internal
  */
 import * as Clock from "effect/Clock"
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../core/NodeId.js"
-import type { ActorSystemService, LocalOptions } from "../ActorSystem.js"
 import { Dispatcher } from "../Dispatcher.js"
+import type { Cell } from "./Cell.js"
+import type { Children } from "./Children.js"
 import { type FiberClass, fiberClass, type LifeFiber } from "./fiber.js"
 import { spawnGroup } from "./GroupLifecycle.js"
 import { millisOf } from "./SelfImpl.js"
+import { BUSY, CLOSED, GATED, IDLE } from "./Status.js"
 import { SystemImpl } from "./SystemImpl.js"
+import type { ActorSystemService, TreeNode } from "./types.js"
+
+/**
+ * @since 0.1.0
+ * @category models
+ */
+export interface LocalOptions {
+  /** Defaults to "local". */
+  readonly node?: string | undefined
+  /**
+   * How long closing the layer waits for the handlers of all actors. No actor gets more than its own `shutdown`.
+   * Defaults to the longest `shutdown` of the top-level actors.
+   */
+  readonly shutdown?: Duration.DurationInput | undefined
+  /**
+   * Limits the time for closing the layer, finalizers included. After it, the remaining actors are interrupted and
+   * abandoned with a warning, and asks to them fail. Defaults to the sum of the actors' own deadlines.
+   */
+  readonly within?: Duration.DurationInput | undefined
+  /**
+   * Whether messages propagate trace spans. The handler of a message that was sent inside a sampled span runs in a
+   * child span, and so do the handlers of the messages that it sends. Other messages create no span. Defaults to false,
+   * which costs nothing.
+   */
+  readonly tracing?: boolean | undefined
+}
 
 /** Starts the system. Closing the Scope stops all actors. Throws a `RangeError` immediately for an invalid node id. */
 export const makeLocal = (options: LocalOptions): Effect.Effect<ActorSystemService, never, Scope.Scope> => {
@@ -36,9 +65,26 @@ export const makeLocal = (options: LocalOptions): Effect.Effect<ActorSystemServi
       deadLetters: system.letters.stream,
       events: system.lives.stream,
       stats: Effect.sync(() => ({ ...system.counters, ready: system.dispatch.length })),
-      tree: Effect.sync(() => system.roots.describe()),
+      tree: Effect.sync(() => describe(system.roots)),
       receptionist: system.receptionist,
       refAt: system.refAt
     }
   })
+}
+
+/** Returns a snapshot of these actors and their descendants. */
+const describe = (cells: Children<Cell> | undefined): Array<TreeNode> =>
+  (cells?.inStartOrder() ?? []).map((cell) => ({
+    address: cell.address,
+    life: cell.life,
+    does: activityOf(cell),
+    waiting: cell.mailbox.length,
+    children: describe(cell.children)
+  }))
+
+const activityOf = ({ status, stopRequested }: Cell): TreeNode["does"] => {
+  if (stopRequested || status === CLOSED) return "stopping"
+  if (status === IDLE) return "waiting"
+  if (status === BUSY) return "working"
+  return status === GATED ? "restarting" : "ready"
 }

@@ -6,10 +6,10 @@
  * The two directions of a connection open at different times. Announcements that arrive before this node can answer are
  * held back, so that every actor that is found can be reached.
  */
-import type { ActorRef } from "../../ActorRef.js"
-import type { Of } from "./frames.js"
-import type { Peer } from "./Peer.js"
-import type { Remote } from "./Remote.js"
+import type { NodeId } from "../../../core/NodeId.js"
+import type { SystemImpl } from "../SystemImpl.js"
+import type { ActorRef } from "../types.js"
+import type { Frame, Of } from "./frames.js"
 
 type Listing = Of<"Listing">
 type Refs = ReadonlyArray<ActorRef<never>>
@@ -27,6 +27,21 @@ const entryOf = (key: string, refs: Refs): Listing["entries"][number] => ({
   places: refs.map(({ address: { incarnation, path } }) => ({ path, incarnation }))
 })
 
+/** The registered actors of this node. */
+export interface Registry {
+  readonly system: SystemImpl
+  /** Counts their changes. */
+  readonly version: number
+}
+
+/** The connection to the other node (see `Peer`). */
+interface Connection {
+  readonly node: NodeId
+  readonly isReachable: boolean
+  send(frame: Frame): void
+  awaitLink(): void
+}
+
 export class Directory {
   /** The version of this node's list that the other node has confirmed. */
   private confirmed = nothing
@@ -36,7 +51,7 @@ export class Directory {
   /** Announcements that arrived while the other node was unreachable. */
   private held: ReadonlyArray<Listing> = []
 
-  constructor(private readonly remote: Remote, private readonly peer: Peer) {}
+  constructor(private readonly remote: Registry, private readonly peer: Connection) {}
 
   announce(key: string, refs: Refs): void {
     if (this.peer.isReachable) this.say([entryOf(key, refs)], false)

@@ -23,20 +23,23 @@ import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import { TransientMap } from "../../../core/internal/TransientMap.js"
 import type { NodeId } from "../../../core/NodeId.js"
-import type { Tagged } from "../../Actor.js"
+import type { Endpoint } from "../../../network/Network.js"
 import type { Address, Reason } from "../../DeathWatch.js"
+import { onLeave } from "../actorFiber.js"
 import type { Cell } from "../Cell.js"
 import { Ask, type Watcher } from "../Envelope.js"
-import { onLeave, RemoteAsker } from "../fiber.js"
+import { RemoteAsker } from "../fiber.js"
 import { stop } from "../Lifecycle.js"
 import { endAsk } from "../MailboxSlowPath.js"
+import type { Tagged } from "../types.js"
 import { reading } from "./addressCodec.js"
-import { Directory } from "./Directory.js"
+import type { Detector } from "./Detector.js"
+import { Directory, type Registry } from "./Directory.js"
 import type { Envelope, Frame, Of, Said, Stop } from "./frames.js"
 import { meaningTo, type Meant, type Written } from "./messageCodec.js"
 import { Vocabulary } from "./MessageSchemas.js"
 import { readOutcome, readReason, writeOutcome, writeReason } from "./outcomes.js"
-import type { Remote } from "./Remote.js"
+import type { RemoteNode } from "./RemoteRef.js"
 
 /** The first version of the network protocol in which nodes send descriptions of their encodings. */
 const declaring = 4
@@ -56,7 +59,25 @@ interface Watched {
   ended: Reason | undefined
 }
 
-export class Peer {
+export interface Sent {
+  readonly path: string
+  readonly incarnation: number
+  readonly message: Written
+}
+
+/** What all peers of a node share. `Remote` implements it. */
+export interface Host extends Registry {
+  readonly endpoint: Endpoint<Envelope>
+  readonly detector: Detector
+  /** The interval in milliseconds at which missing connections are checked. */
+  readonly lookMillis: number
+  /** Returns the receiving actor and the decoded message, or the reason why the message became a dead letter. */
+  open(from: NodeId, sent: Sent, meant: Meant | undefined): { readonly cell: Cell; readonly message: Tagged } | Reason
+  /** Reports a message to a terminated actor, or from a session that has ended, as a dead letter. */
+  refuse(sent: Sent): void
+}
+
+export class Peer implements RemoteNode {
   private session: number
   /** The session number of the other side, or 0 before its first frame. */
   private theirs = 0
@@ -75,13 +96,12 @@ export class Peer {
   readonly directory: Directory
   private readonly vocabulary: Vocabulary
 
-  constructor(private readonly remote: Remote, readonly node: NodeId) {
+  constructor(private readonly remote: Host, readonly node: NodeId) {
     this.session = remote.system.nextNumber()
     this.directory = new Directory(remote, this)
     this.vocabulary = new Vocabulary((frame) => this.send(frame))
   }
 
-  /** Returns whether a frame could be sent at this moment. */
   get isReachable(): boolean {
     return this.remote.endpoint.reachable(this.node)
   }

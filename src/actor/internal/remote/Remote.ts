@@ -8,26 +8,23 @@ import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
 import { type Endpoint, Network, type NetworkJoinError } from "../../../network/Network.js"
-import type { Tagged } from "../../Actor.js"
-import type { ActorSystemService } from "../../ActorSystem.js"
 import type { Reason } from "../../DeathWatch.js"
 import type { Cell } from "../Cell.js"
 import type { SystemImpl } from "../SystemImpl.js"
+import type { ActorSystemService, Tagged } from "../types.js"
 import { reading } from "./addressCodec.js"
 import { Detector } from "./Detector.js"
 import { codec, type Envelope } from "./frames.js"
-import { type Meant, read, type Written } from "./messageCodec.js"
-import { Peer } from "./Peer.js"
-import type { RemoteRef } from "./RemoteRef.js"
+import { type Meant, read } from "./messageCodec.js"
+import { type Host, Peer, type Sent } from "./Peer.js"
+import type { RemoteNodes } from "./RemoteRef.js"
 
 /** The maximum number of differences between message classes that are logged. */
 const maxDifferences = 256
 
-export class Remote {
+export class Remote implements Host, RemoteNodes {
   readonly detector: Detector
-  /** Counts the changes of this node's registered actors. */
   version = 0
-  /** The interval in milliseconds at which missing connections are checked. */
   readonly lookMillis: number
   private readonly peers = new Map<NodeId, Peer>()
   private readonly differences = new Set<string>()
@@ -66,7 +63,6 @@ export class Remote {
     for (const peer of this.peers.values()) peer.repeat()
   }
 
-  /** Returns the receiving actor and the decoded message, or the reason why the message became a dead letter. */
   open(from: NodeId, sent: Sent, meant: Meant | undefined): { readonly cell: Cell; readonly message: Tagged } | Reason {
     const { system } = this
     const cell = system.find(sent)
@@ -91,18 +87,11 @@ export class Remote {
     this.system.background(Effect.logWarning(line))
   }
 
-  /** Reports a message to a terminated actor, or from a session that has ended, as a dead letter. */
   refuse({ incarnation, message, path }: Sent): void {
     const { system } = this
     const address = { node: system.node, path, incarnation }
     system.deadLetter({ address }, message, system.find(address) === undefined ? "terminated" : "unreachable")
   }
-}
-
-interface Sent {
-  readonly path: string
-  readonly incarnation: number
-  readonly message: Written
 }
 
 /**
@@ -135,7 +124,7 @@ export const join = (
     return (service, options) =>
       Effect.map(Random.nextIntBetween(0, 2 ** 52), (first) => {
         // a ref is a cell or a RemoteRef (see ActorRef.ts), and each has a reference to its system
-        const { system } = service.refAt({ node, path: "/", incarnation: 0 }) as unknown as RemoteRef
+        const { system } = service.refAt({ node, path: "/", incarnation: 0 }) as unknown as { system: SystemImpl }
         system.incarnations = first
         remote = new Remote(system, endpoint, options)
         system.remote = remote

@@ -6,19 +6,36 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Hash from "effect/Hash"
-import type { Tagged } from "../../Actor.js"
-import { TypeId, type Verdict } from "../../ActorRef.js"
+import type { NodeId } from "../../../core/NodeId.js"
 import type { DeadLetterReason } from "../../DeadLetters.js"
 import type { Address, Reason } from "../../DeathWatch.js"
-import type { Cell } from "../Cell.js"
+import type { Cell, System } from "../Cell.js"
 import type { Ask, Watcher } from "../Envelope.js"
 import { endAsk } from "../MailboxSlowPath.js"
 import { GATED } from "../Status.js"
-import type { SystemImpl } from "../SystemImpl.js"
+import { type Tagged, TypeId, type Verdict } from "../types.js"
 import { textOf } from "./addressCodec.js"
-import type { Stop } from "./frames.js"
+import type { Said, Stop } from "./frames.js"
 import { write, type Written } from "./messageCodec.js"
-import type { Peer } from "./Peer.js"
+
+/** The connection to the actor system of another node, as a ref uses it. `Peer` implements it. */
+export interface RemoteNode {
+  /** Whether a frame could be sent at this moment. */
+  readonly isReachable: boolean
+  say(message: Tagged, frame: Said): void
+  ask(address: Address, ask: Ask, message: Written): void
+  watch(address: Address, watcher: Watcher, stop: Stop): void
+  unwatch(watcher: Watcher): boolean
+}
+
+export interface RemoteNodes {
+  peer(node: NodeId): RemoteNode
+}
+
+export interface RemoteSystem extends System {
+  /** The connection to the actors of other nodes, if there is a network. */
+  readonly remote: RemoteNodes | undefined
+}
 
 type LikeCell = Pick<
   Cell,
@@ -45,7 +62,7 @@ export class RemoteRef implements LikeCell, Equal.Equal {
     delete: (watcher: Watcher): boolean => this.peer?.unwatch(watcher) ?? false
   }
 
-  constructor(readonly system: SystemImpl, readonly address: Address) {}
+  constructor(readonly system: RemoteSystem, readonly address: Address) {}
 
   get [TypeId](): (message: never) => void {
     return () => {}
@@ -94,7 +111,7 @@ export class RemoteRef implements LikeCell, Equal.Equal {
   }
 
   /** Undefined for this node itself, and if there is no network. */
-  private get peer(): Peer | undefined {
+  private get peer(): RemoteNode | undefined {
     return this.isOwn ? undefined : this.system.remote?.peer(this.address.node)
   }
 

@@ -1,9 +1,9 @@
 /** The text and byte encodings of addresses, and their decoding into refs. */
 import { escape, unescape } from "../../../core/Names.js"
 import { isNodeId } from "../../../core/NodeId.js"
-import * as Codec from "../../../network/Codec.js"
-import type { ActorRef } from "../../ActorRef.js"
+import type * as Codec from "../../../network/Codec.js"
 import type { Address } from "../../DeathWatch.js"
+import type { ActorRef } from "../types.js"
 
 /** An actor system, as far as decoding needs it: it returns the ref for an address. */
 export interface Binder {

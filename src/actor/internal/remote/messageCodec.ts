@@ -8,7 +8,7 @@ import * as Schema from "effect/Schema"
 import { fingerprint } from "../../../core/Canonical.js"
 import * as Codec from "../../../network/Codec.js"
 import { around, declarationOf, shortened, translatorOf } from "../../../network/internal/channels/declarations.js"
-import type { Definition, Tagged } from "../../Actor.js"
+import type { Definition, Tagged } from "../types.js"
 
 /** The codecs of one message class and its answers. */
 interface Word {

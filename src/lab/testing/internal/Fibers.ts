@@ -4,7 +4,7 @@
  */
 import type * as Fiber from "effect/Fiber"
 import * as FiberId from "effect/FiberId"
-import { lifeOf } from "../../../actor/internal/fiber.js"
+import { lifeOf } from "../../../actor/internal/actorFiber.js"
 import { BUSY } from "../../../actor/internal/Status.js"
 
 type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
@@ -45,7 +45,9 @@ export class Fibers {
       if (fiber.unsafePoll() !== null || (actor !== undefined && actor.status !== BUSY)) continue
       const asked = actor?.asking?.target
       lines.push(
-        `${this.nameOf(fiber)} waits for ${asked === undefined ? this.reasonOf(fiber) : `the answer of ${asked.path}`}`
+        `${this.nameOf(fiber)} waits for ${
+          asked === undefined ? this.reasonOf(fiber) : `the answer of ${asked.address.path}`
+        }`
       )
     }
     return lines

@@ -1,0 +1,375 @@
+/**
+ * The hot path of an actor: mailbox, state and scheduling (`Status.ts`). `Lifecycle.ts` handles crashes and terminations.
+ *
+ * While the actor is IDLE, READY or RUNNING, its fiber is parked or has not started. The Effect of a handler runs in this
+ * fiber, synchronously until it first waits. If it never waits, the fiber parks again and the batch continues.
+ */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type * as Scope from "effect/Scope"
+import type { Address, Reason, Terminated } from "../DeathWatch.js"
+import { endLater, resumeHere, withLife } from "./actorFiber.js"
+import { type Cell, type CellOptions, Extras, type GroupLifecycle, type System } from "./Cell.js"
+import type { Children } from "./Children.js"
+import { Declared, declared, isRequest } from "./DeclaredFailures.js"
+import type { DispatchLoop, Runnable } from "./DispatchLoop.js"
+import { Answered, Ask, askTag, Delivery, isAsked, isSpecial, Note, noteTag, type Watcher } from "./Envelope.js"
+import { interruptBy, type LifeExit, type LifeFiber, makeScope, park, type References, type Resume } from "./fiber.js"
+import type { Table } from "./Handlers.js"
+import * as Life from "./Lifecycle.js"
+import * as Mail from "./MailboxSlowPath.js"
+import { Ring } from "./Ring.js"
+import { BUSY, CLOSED, IDLE, READY, RUNNING } from "./Status.js"
+import { type Definition, type Tagged, TypeId, type Verdict } from "./types.js"
+
+const wake = Effect.succeed(Symbol.for("synod/wake"))
+const woken = Symbol.for("synod/wake")
+
+export class CellImpl implements Cell, Runnable {
+  // Frequently used fields come first. Flags are compared with constants: a truth test took a fifth of a `tell`.
+  status = BUSY
+  accepting = true
+  halt = false
+  stopRequested = false
+  bound: number
+  table: Table
+  state: unknown = undefined
+  extras: Extras | undefined = undefined
+  private readonly afterEach: ((state: unknown) => unknown) | undefined
+  private readonly dispatch: DispatchLoop
+  readonly mailbox = new Ring<Tagged>()
+
+  current: Tagged | undefined = undefined
+  alive = true
+  life = 1
+  fiber: LifeFiber | undefined = undefined
+  scope: Scope.CloseableScope | undefined = undefined
+  /** Whether the context of the fiber contains the Scope. */
+  private scoped = false
+  children: Children<Cell> | undefined = undefined
+  elder: Cell | undefined = undefined
+  younger: Cell | undefined = undefined
+  watchers: Set<Watcher> | undefined = undefined
+  terminated: Terminated | undefined = undefined
+  asking: Ask | undefined = undefined
+  self: { end(): void } | undefined = undefined
+  group: GroupLifecycle | undefined = undefined
+  verdict: Reason | undefined = undefined
+  notes = 0
+  hasThrown = false
+  isHere = false
+  /** The number of messages that may still be handled in this batch. */
+  private left = 0
+  /** Resumes the parked fiber on interruption. Reused, because the garbage collector would copy a new function. */
+  private interruptor: Resume | undefined = undefined
+  private parked: Effect.Effect<unknown, unknown> | undefined = undefined
+
+  constructor(
+    readonly system: System,
+    readonly parent: Cell | undefined,
+    readonly siblings: Children<Cell>,
+    readonly name: string,
+    readonly incarnation: number,
+    readonly definition: Definition,
+    readonly options: CellOptions,
+    readonly inherited: References
+  ) {
+    this.bound = Mail.capacityOf(options.mailbox)
+    this.afterEach = definition.afterBatch as ((state: unknown) => unknown) | undefined // gets only its own states
+    this.dispatch = system.dispatch
+    this.table = system.noHandlers
+  }
+
+  get [TypeId](): (message: never) => void {
+    return () => {}
+  }
+
+  get path(): string {
+    return this.parent === undefined ? `/${this.name}` : `${this.parent.path}/${this.name}`
+  }
+
+  get address(): Address {
+    return { node: this.system.node, path: this.path, incarnation: this.incarnation }
+  }
+
+  get more(): Extras {
+    return this.extras ??= new Extras()
+  }
+
+  // ---- sending
+
+  tell(message: Tagged): Verdict {
+    if (this.accepting === false) return this.refuse(message)
+    if (this.mailbox.length >= this.bound) return this.overflow(message)
+    this.enqueue(message)
+    return "enqueued"
+  }
+
+  offer(message: Tagged): Effect.Effect<void> | undefined {
+    const { overflow } = this.options.mailbox
+    if (overflow !== "suspend" || !this.accepting || this.mailbox.length < this.bound) {
+      this.tell(message)
+      return undefined
+    }
+    return Mail.enterLater(this, message)
+  }
+
+  ask(ask: Ask): void {
+    if (!this.accepting) {
+      Mail.deadLetter(this, ask, "terminated")
+      return Mail.endAsk(ask, this.terminated?.reason ?? { _tag: "Stopped" })
+    }
+    if (this.mailbox.length >= this.bound && !Mail.makeRoom(this)) return Mail.lose(this, ask)
+    if (ask.deadline < Number.POSITIVE_INFINITY) ask.deadlines.add(ask)
+    this.enqueue(ask)
+  }
+
+  note(note: Note): void {
+    if (this.status === CLOSED || this.halt) return
+    this.notes++
+    this.bound++
+    this.enqueue(note)
+  }
+
+  private enqueue(letter: Tagged): void {
+    this.mailbox.push(letter)
+    if (this.status === IDLE) {
+      this.status = READY
+      this.dispatch.schedule(this)
+    }
+  }
+
+  private refuse(message: Tagged): Verdict {
+    Mail.deadLetter(this, message, "terminated")
+    return "terminated"
+  }
+
+  private overflow(message: Tagged): Verdict {
+    if (Mail.makeRoom(this)) {
+      this.enqueue(message)
+      return "enqueued"
+    }
+    Mail.deadLetter(this, message, "overflow")
+    return "dropped"
+  }
+
+  // ---- running, on the dispatcher's stack
+
+  waiting(): number {
+    return this.mailbox.length
+  }
+
+  run(limit: number): number {
+    if (this.status > RUNNING) return 0 // an earlier part of this batch left the turn to the fiber
+    this.left = limit
+    const effect = this.take()
+    if (effect !== undefined) this.runHere(effect)
+    return limit - this.left
+  }
+
+  /** Handles messages until a handler returns an Effect, and returns this Effect. */
+  private take(): Effect.Effect<unknown, unknown, unknown> | undefined {
+    this.status = RUNNING
+    let { left } = this
+    let effect: Effect.Effect<unknown, unknown, unknown> | undefined
+    while (left > 0 && this.halt === false && effect === undefined) {
+      const letter = this.mailbox.shift()
+      if (letter === undefined) break
+      left--
+      effect = this.handle(letter)
+    }
+    this.left = left
+    return effect
+  }
+
+  /** Runs an Effect in the actor's fiber. The fiber itself then handles the rest of the batch. */
+  private runHere(effect: Effect.Effect<unknown, unknown, unknown>): void {
+    this.status = BUSY
+    this.isHere = true
+    resumeHere(this, effect)
+    this.isHere = false
+    if (this.status === RUNNING) return
+    this.dispatch.waits++ // or the instance has ended
+    // only a handler that waits needs a deadline, which costs several times as much as a short-lived actor
+    if (this.stopRequested && this.status === BUSY) Life.armDeadline(this, this.options.shutdownMillis)
+  }
+
+  endBatch(): boolean {
+    if (this.status !== RUNNING) return false // the fiber has the turn
+    if (this.extras !== undefined) Mail.admit(this, this.extras)
+    const effect = this.afterBatch()
+    if (effect !== undefined || this.isDone()) {
+      this.status = BUSY
+      this.alive = effect !== undefined // after a crash the supervision may restart the actor
+      resumeHere(this, effect ?? wake)
+      return false
+    }
+    const hasMail = this.mailbox.length > 0
+    this.status = hasMail ? READY : IDLE
+    return hasMail
+  }
+
+  /** Handles one mailbox entry. Returns an Effect if the fiber has to run one. */
+  private handle(letter: Tagged): Effect.Effect<unknown, unknown, unknown> | undefined {
+    try {
+      const handler = this.table.find(letter._tag)
+      const result = handler === undefined ? this.special(letter) : handler(this.state, letter)
+      if (result !== this.state) {
+        if (typeof result === "object" && result !== null && isSpecial(result)) {
+          this.current = letter
+          return this.resolve(letter, result)
+        }
+        this.state = result
+      }
+      if (handler === undefined) this.current = undefined
+    } catch (defect) {
+      this.current = letter
+      return Effect.die(defect)
+    }
+    return undefined
+  }
+
+  /** Handles entries that are not plain messages, and messages without a handler. */
+  private special(letter: Tagged): unknown {
+    this.current = letter
+    if (letter instanceof Ask && letter._tag === askTag) {
+      if (!letter.isWanted()) {
+        letter.deadlines.remove(letter)
+        return this.state
+      }
+      const { message } = letter
+      if (this.table.find(message._tag) === undefined) Mail.endAsk(letter, Mail.unknownTag(message))
+      if (!(letter instanceof Delivery)) return this.deliver(message)
+      letter.isStarted = true
+      return this.deliverAndReport(letter, message)
+    }
+    if (letter instanceof Note && letter._tag === noteTag) {
+      this.notes--
+      this.bound--
+      letter.message = letter.open()
+      return this.deliverAndReport(letter, letter.message)
+    }
+    return this.deliver(letter)
+  }
+
+  /** Reports the entry as handled if the handler returns a plain state. `settle` does so after an Effect. */
+  private deliverAndReport(letter: Note | Delivery, message: Tagged | undefined): unknown {
+    const result = message === undefined ? this.state : this.deliver(message)
+    if (typeof result !== "object" || result === null || !isSpecial(result)) letter.handled?.()
+    return result
+  }
+
+  private deliver(message: Tagged): unknown {
+    const handler = this.table.find(message._tag)
+    if (handler !== undefined) return handler(this.state, message)
+    Mail.deadLetter(this, message, "undecodable")
+    return this.state
+  }
+
+  /** Handles a result that is an answer or an Effect, not a plain state. */
+  private resolve(letter: Tagged, result: object): Effect.Effect<unknown, unknown, unknown> | undefined {
+    if (result instanceof Answered) {
+      this.answer(letter, result)
+      return undefined
+    }
+    const effect = result as Effect.Effect<unknown, unknown, unknown> // `isSpecial` found the type id of an Effect
+    const said = letter instanceof Note ? letter.message : letter
+    const declares = isAsked(said) || (said !== undefined && isRequest(said))
+    if (Exit.isExit(effect)) {
+      const exit = declares && Exit.isFailure(effect) ? declared(effect.cause) : effect // an Exit is also an Effect
+      if (!Exit.isExit(exit) || Exit.isFailure(exit)) return exit
+      this.settle(exit.value)
+      return undefined
+    }
+    return this.inLife(declares ? Effect.catchAllCause(effect, declared) : effect)
+  }
+
+  inLife(effect: Effect.Effect<unknown, unknown, unknown>): Effect.Effect<unknown, unknown, unknown> {
+    if (this.scoped) return effect
+    this.scoped = true
+    return withLife(this, this.lifeScope(), effect)
+  }
+
+  lifeScope(): Scope.CloseableScope {
+    return this.scope ??= makeScope()
+  }
+
+  private answer(letter: Tagged, answered: Answered<unknown, unknown>): void {
+    this.state = answered.next
+    this.current = undefined
+    if (letter instanceof Note) letter.handled?.()
+    Mail.conclude(this, letter, answered)
+  }
+
+  private afterBatch(): Effect.Effect<unknown, unknown, unknown> | undefined {
+    if (this.afterEach === undefined || this.hasThrown) return void (this.hasThrown = false)
+    try {
+      this.state = this.afterEach(this.state)
+      return undefined
+    } catch (defect) {
+      this.hasThrown = true
+      return Effect.die(defect)
+    }
+  }
+
+  private isDone(): boolean {
+    return this.halt === true || (this.stopRequested === true && this.mailbox.length === 0)
+  }
+
+  // ---- running, in the actor's fiber
+
+  next(): Effect.Effect<unknown, unknown, unknown> {
+    if (this.isHere) {
+      const effect = this.take()
+      this.status = BUSY
+      return effect ?? (this.parked ??= park(this.register.bind(this)))
+    }
+    if (this.extras !== undefined) Mail.admit(this, this.extras)
+    const crash = this.afterBatch()
+    if (crash !== undefined) return crash
+    if (this.isDone()) {
+      this.alive = false
+      return wake
+    }
+    return this.parked ??= park(this.register.bind(this))
+  }
+
+  private register(resume: Resume): void {
+    interruptBy(this.fiber!, this.interruptor ??= resume)
+    if (this.isHere) this.status = RUNNING
+    else if (this.mailbox.length > 0 || this.isDone()) { // Effect may have run other fibers since `next`
+      this.status = READY
+      this.dispatch.schedule(this)
+    } else this.status = IDLE
+  }
+
+  settle(value: unknown): void {
+    const letter = this.current
+    if (value === woken || letter === undefined) return
+    this.asking = undefined
+    if (value instanceof Answered) return this.answer(letter, value)
+    this.current = undefined
+    if (letter instanceof Note || letter instanceof Delivery) letter.handled?.()
+    if (!(value instanceof Declared)) this.state = value
+    else if (letter instanceof Ask) Mail.conclude(this, letter, value)
+  }
+
+  onExit(exit: LifeExit): void {
+    this.fiber = undefined
+    this.interruptor = undefined
+    this.scoped = false
+    this.asking = undefined
+    Life.onExit(this, exit)
+  }
+
+  leave(): void {
+    this.halt = true
+    if (this.status === IDLE) this.endParked()
+  }
+
+  endParked(): void {
+    this.status = BUSY
+    this.alive = false
+    endLater(this, wake)
+  }
+}

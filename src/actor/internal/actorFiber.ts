@@ -1,0 +1,167 @@
+/**
+ * The fiber of an actor: its start and resumption, the actor and the Scope in its context, and asks. It uses internals
+ * of Effect's fibers, like `fiber.ts`.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type * as Fiber from "effect/Fiber"
+import * as FiberId from "effect/FiberId"
+import * as FiberRef from "effect/FiberRef"
+import * as Option from "effect/Option"
+import * as Runtime from "effect/Runtime"
+import * as RuntimeFlags from "effect/RuntimeFlags"
+import * as Scope from "effect/Scope"
+import * as Supervisor from "effect/Supervisor"
+import { AskCycle } from "../ActorError.js"
+import type { Cell } from "./Cell.js"
+import { Ask, isAsked, type Target } from "./Envelope.js"
+import { fork, type InternalFiber, internals, type LifeFiber, park, sharedQueue } from "./fiber.js"
+import { BUSY } from "./Status.js"
+import type { Tagged } from "./types.js"
+
+/** The actor of a fiber. Child fibers inherit it; `lifeOf` tells them apart by comparing the fibers. */
+class Life extends Context.Tag("synod/actor/Life")<Life, Cell>() {}
+
+const loop = (cell: Cell): Effect.Effect<void, unknown, unknown> =>
+  Effect.whileLoop({ while: () => cell.alive, body: () => cell.next(), step: (value) => cell.settle(value) })
+
+/**
+ * Starts the fiber of an actor instance synchronously, until it first waits. A forked fiber would pass through the
+ * scheduler, which keeps a runner of 0.4 KB for each such fiber. The fiber is interruptible even if its spawner is not.
+ */
+export const startLife = (cell: Cell, begin: Effect.Effect<unknown, unknown, unknown> | undefined): void => {
+  const life = begin === undefined ? loop(cell) : Effect.zipRight(begin, loop(cell))
+  const fiber = new cell.system.FiberClass(FiberId.unsafeMake(), cell.inherited, Runtime.defaultRuntimeFlags)
+  cell.fiber = fiber
+  // arrays with room for one element, which is all that a parked actor needs: the first `push` would reserve 17, an
+  // eighth of the memory of an idle actor
+  fiber._observers = [(exit) => cell.onExit(exit)]
+  fiber._stack = [undefined]
+  fiber._stack.pop()
+  const { currentSupervisor } = fiber
+  if (currentSupervisor !== Supervisor.none) {
+    currentSupervisor.onStart(fiber.currentContext, life as Effect.Effect<unknown, unknown>, Option.none(), fiber)
+    fiber.addObserver((exit) => currentSupervisor.onEnd(exit, fiber))
+  }
+  fiber.start(life)
+}
+
+/**
+ * Resumes an actor with an effect, synchronously until it first waits. Through the scheduler a message took twice
+ * the time. A pending interruption ends the fiber at this effect, so the interruptor of the parked fiber is removed.
+ */
+export const resumeHere = (cell: Cell, effect: Effect.Effect<unknown, unknown, unknown>): void => {
+  if (cell.fiber === undefined) return resumeWithoutFiber(cell, effect)
+  const parked = internals(cell.fiber)
+  parked._asyncInterruptor = null
+  parked.start(effect)
+}
+
+/** The first Effect of an instance starts its fiber. An instance that ends before that needs none. */
+const resumeWithoutFiber = (cell: Cell, effect: Effect.Effect<unknown, unknown, unknown>): void =>
+  cell.alive ? startLife(cell, Effect.map(effect, (value) => cell.settle(value))) : cell.onExit(Exit.void)
+
+/** Ends an instance that runs no handler, through the scheduler. Its fiber, if it has one, is resumed with `effect`. */
+export const endLater = (cell: Cell, effect: Effect.Effect<unknown>): void => {
+  if (cell.fiber === undefined) return sharedQueue.scheduleTask(() => cell.onExit(Exit.void), 0)
+  const parked = internals(cell.fiber)
+  parked._asyncInterruptor = null
+  parked.resume(effect)
+}
+
+/**
+ * Starts the fiber that handles a crash, and stores it in the cell while it runs. It does not start synchronously: the
+ * restarted actor could crash before `fork` returns, and this fiber would then overwrite the next one.
+ */
+export const supervise = (cell: Cell, effect: Effect.Effect<void>, onEnd: () => void): void => {
+  const fiber = fork(cell.inherited, effect, { immediate: false })
+  cell.more.supervisor = fiber
+  // an observer is used because a fiber that is interrupted before it starts runs no finalizers
+  fiber.addObserver(() => {
+    if (cell.more.supervisor === fiber) cell.more.supervisor = undefined
+    onEnd()
+  })
+}
+
+/**
+ * Adds the Scope and the actor to the context of the fiber, and runs `effect`. Needed once for each fiber, before its
+ * first effect.
+ */
+export const withLife = (
+  cell: Cell,
+  scope: Scope.CloseableScope,
+  effect: Effect.Effect<unknown, unknown, unknown>
+): Effect.Effect<unknown, unknown, unknown> =>
+  Effect.withFiberRuntime((fiber: Fiber.RuntimeFiber<unknown, unknown>) => {
+    const { currentContext, setFiberRef } = internals(fiber)
+    const context = new Map(currentContext.unsafeMap).set(Scope.Scope.key, scope).set(Life.key, cell)
+    setFiberRef.call(fiber, FiberRef.currentContext as FiberRef.FiberRef<unknown>, Context.unsafeMake(context))
+    return effect
+  })
+
+/**
+ * Sends a request from a fiber and waits for the answer. It registers no canceler, which would cost 3 to 5 times as
+ * much as the ask. Instead, the actor checks whether the asker was interrupted before it handles the request.
+ */
+export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effect.Effect<unknown, unknown> =>
+  Effect.withFiberRuntime((fiber: Fiber.RuntimeFiber<unknown, unknown>, status) => {
+    const asker = lifeOf(fiber)
+    if (asker !== undefined) {
+      const chain = cycle(asker, cell)
+      if (chain !== undefined) return Effect.die(new AskCycle({ chain }))
+    }
+    const gone = RuntimeFlags.interruptible(status.runtimeFlags) ? internals(fiber) : undefined
+    return park((resume) => {
+      const { deadlines, now } = cell.system.deadlinesOf(millis)
+      const ask = new Ask(cell, message, resume, gone, deadlines, now + millis)
+      if (asker !== undefined) asker.asking = ask
+      cell.ask(ask)
+    })
+  })
+
+/** Returns the ask whose handler runs in this fiber. */
+export const askOf = (fiber: LifeFiber): Ask | undefined => {
+  const letter = lifeOf(fiber)?.current
+  return isAsked(letter) ? letter : undefined
+}
+
+/**
+ * Calls `leave` when the asker no longer waits: after the answer, the timeout, or an interruption. An early answer by
+ * `self.reply` does not count.
+ */
+export const onLeave = (ask: Ask, leave: () => void): void => {
+  const { resume } = ask
+  ask.resume = (exit) => {
+    resume(exit)
+    if (!ask.answered) leave()
+  }
+  const asker = ask.asker as InternalFiber | undefined // `askFromFiber` created it
+  const interruptor = asker?._asyncInterruptor
+  if (asker === undefined || interruptor === null || interruptor === undefined) return
+  asker._asyncInterruptor = (effect) => {
+    interruptor(effect)
+    leave()
+  }
+}
+
+/** Returns the actor whose handler runs in this fiber, or undefined. */
+export const lifeOf = (fiber: Fiber.RuntimeFiber<unknown, unknown>): Cell | undefined => {
+  const cell = internals(fiber).currentContext.unsafeMap.get(Life.key) as Cell | undefined
+  return cell !== undefined && cell.fiber === fiber ? cell : undefined
+}
+
+/**
+ * Follows the chain of waiting actors from the asked one. Returns the chain if it leads back to the asker, which means
+ * a deadlock.
+ */
+const cycle = (asker: Cell, target: Cell) => {
+  const chain = [asker.address]
+  let at: Target | undefined = target
+  while (at !== undefined && at.status === BUSY) {
+    chain.push(at.address)
+    if (at === asker) return chain
+    at = at.asking?.pending === true ? at.asking.target : undefined
+  }
+  return undefined
+}

@@ -1,0 +1,501 @@
+/**
+ * The interfaces of behaviours, refs and the actor system, and the tag of the system. They refer to each other, so
+ * they share this file, which imports no part of the runtime. The public modules of `actor` export them.
+ */
+import type * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import type * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import type * as Schedule from "effect/Schedule"
+import type * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
+import type * as Stream from "effect/Stream"
+import type * as NodeId from "../../core/NodeId.js"
+import type { SpawnError, StashFull } from "../ActorError.js"
+import type { DeadLetter } from "../DeadLetters.js"
+import type { Address, Reason, Terminated } from "../DeathWatch.js"
+import type { Mailbox } from "../Mailbox.js"
+
+declare const Answer: unique symbol
+
+/**
+ * A request: a message that the actor answers with an `A` or with the declared failure `F`.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Asked<out A, out F> {
+  readonly _tag: string
+  /** A phantom: it exists in the type only. */
+  readonly [Answer]: readonly [A, F]
+}
+
+/**
+ * Any message: an object with a `_tag`.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Tagged {
+  readonly _tag: string
+}
+
+/**
+ * The type of a request's answer. It is `never` for a message without an answer.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type Success<M> = M extends Asked<infer A, infer _F> ? A
+  : M extends Schema.WithResult<infer A, infer _I, infer _F, infer _FI, infer _R> ? A
+  : never
+
+/**
+ * The type of a request's declared failure. It is `never` for a message without an answer.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type Failure<M> = M extends Asked<infer _A, infer F> ? F
+  : M extends Schema.WithResult<infer _A, infer _I, infer F, infer _FI, infer _R> ? F
+  : never
+
+/**
+ * Any request, made by `Actor.Request` or by `Schema.TaggedRequest`.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type AnyRequest =
+  | Asked<unknown, unknown>
+  // `WithResult<unknown, ...>` would not match, because a Schema is invariant in its type
+  | (Tagged & { readonly [Schema.symbolWithResult]: unknown })
+
+/** Any message class, also one made by `Schema.TaggedClass`. */
+export type AnyClass = abstract new(...args: never) => Tagged
+
+/**
+ * A named behaviour. It handles messages `M`, may fail to start with `E`, and requires the services `R`.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Behavior<in M, out E, out R> {
+  readonly name: string
+  readonly messages: ReadonlyArray<AnyClass>
+  readonly definition: Definition
+  /** These fields exist in the type only. */
+  readonly _M?: (message: M) => void
+  readonly _E?: E
+  readonly _R?: R
+}
+
+/**
+ * A behaviour without its type parameters, as the runtime uses it.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Definition {
+  readonly messages: ReadonlyArray<AnyClass>
+  readonly initial: (self: Self<never>) => unknown
+  readonly handlers: object | ((self: Self<never>) => object)
+  readonly stopping: ((state: never, reason: Reason) => Effect.Effect<void, never, unknown>) | undefined
+  readonly afterBatch: ((state: never) => unknown) | undefined
+}
+
+/**
+ * @since 0.1.0
+ * @category symbols
+ */
+export const TypeId: unique symbol = Symbol.for("synod/ActorRef")
+
+/**
+ * @since 0.1.0
+ * @category symbols
+ */
+export type TypeId = typeof TypeId
+
+/**
+ * A reference to an actor that handles messages `M`. It is contravariant: a ref that accepts more messages can be used
+ * where fewer are sent.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface ActorRef<in M> {
+  readonly [TypeId]: (message: M) => void
+  readonly address: Address
+}
+
+/**
+ * The immediate result of sending a message: it is in the mailbox (`enqueued`), the full mailbox rejected it
+ * (`dropped`), or the actor has terminated (`terminated`).
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type Verdict = "enqueued" | "dropped" | "terminated"
+
+/**
+ * The timers of an actor, by key. They end when the actor stops or restarts. The message of a cancelled or replaced
+ * timer is never handled, even if it is already in the mailbox.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Timers<in M> {
+  /** Sends `message` to the actor once, after `delay`. Replaces the timer with the same key. */
+  readonly once: (key: string, delay: Duration.DurationInput, message: M) => void
+  /**
+   * Sends `message` to the actor repeatedly. A duration is a fixed delay. Each delay begins after the previous message
+   * was handled, so these messages do not accumulate. Replaces the timer with the same key.
+   */
+  readonly every: (
+    key: string,
+    schedule: Duration.DurationInput | Schedule.Schedule<unknown>,
+    message: M
+  ) => void
+  readonly cancel: (key: string) => void
+}
+
+/**
+ * The interface of an actor to itself. Functions that return an Effect only work if the handler returns that Effect.
+ * All others are synchronous, so plain handlers can use them.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Self<M> {
+  readonly ref: ActorRef<M>
+  /** Stops the actor after the current message. A group restarts a permanent child that stops itself. */
+  readonly stop: () => void
+  /**
+   * Stores the current message until `unstashAll`. Fails with `StashFull` if the mailbox and the stash are full. After
+   * stashing a request, return `Actor.later(state)`; it is answered when it is handled again.
+   */
+  readonly stash: (message: M) => Effect.Effect<void, StashFull>
+  /**
+   * Stores the current message until `unstashAll`, for plain handlers. Returns false, and stores nothing, if the
+   * mailbox and the stash are full.
+   */
+  readonly unsafeStash: (message: M) => boolean
+  /** Moves the stashed messages to the front of the mailbox, in the order of their arrival. */
+  readonly unstashAll: () => void
+  /**
+   * Answers a request whose handler returned `Actor.later`. Only the first answer counts; a second one is reported as a
+   * dead letter.
+   */
+  readonly reply: <Q extends M & AnyRequest>(request: Q, exit: Exit.Exit<Success<Q>, Failure<Q>>) => void
+  /**
+   * Starts a child actor. It is stopped before this actor restarts or terminates. Fails with `SpawnError` while this
+   * actor restarts or stops.
+   */
+  readonly spawn: <N, E, R>(
+    behavior: Behavior<N, E, R>,
+    options?: SpawnOptions
+  ) => Effect.Effect<ActorRef<N>, E | SpawnError, R>
+  /**
+   * Runs an effect in the background and sends its exit to this actor as a message. The effect is interrupted when the
+   * actor stops or restarts.
+   */
+  readonly pipe: <A, E, R>(
+    effect: Effect.Effect<A, E, R>,
+    message: (exit: Exit.Exit<A, E>) => M
+  ) => Effect.Effect<void, never, R>
+  /**
+   * Sends this actor one message when the other actor has terminated, or immediately if it already has. The watch ends
+   * when this actor stops or restarts.
+   */
+  readonly watch: (ref: ActorRef<never>, message: (terminated: Terminated) => M) => void
+  /** Ends the watch of `ref`. Its notification is not handled any more, even if it is already in the mailbox. */
+  readonly unwatch: (ref: ActorRef<never>) => void
+  readonly timers: Timers<M>
+}
+
+/**
+ * The reaction to a crash.
+ *
+ * - `resume`: the actor keeps the last state that a handler returned, and handles the next message.
+ * - `restart`: the actor's children, timers and Scope end. Then `initial` returns a new state.
+ * - `stop`: the actor terminates with the reason `Failed`.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type Directive = "restart" | "resume" | "stop"
+
+/**
+ * The delays before restarts. The schedule receives the cause of the crash. When the schedule ends, the actor
+ * terminates. The schedule starts again after one period without a crash.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type Backoff = Schedule.Schedule<unknown, Cause.Cause<unknown>>
+
+/**
+ * The supervision of an actor: a decision by the cause of the crash, and a limit. The actor terminates at crash number
+ * `intensity + 1` within `periodMillis`, a sliding window on the Effect Clock. If `decide` throws, the actor
+ * terminates, and its reason contains both causes.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Supervision {
+  readonly decide: (cause: Cause.Cause<unknown>) => Directive
+  readonly intensity: number
+  readonly periodMillis: number
+  readonly backoff: Backoff | undefined
+}
+
+/**
+ * Which children restart after a crash of one: only the crashed child, all children, or the crashed child and those
+ * that were started after it.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type Strategy = "one-for-one" | "one-for-all" | "rest-for-one"
+
+/**
+ * When a child is restarted: `permanent` after every termination, `transient` after a crash, `temporary` never.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type Restart = "permanent" | "transient" | "temporary"
+
+/**
+ * A child of a group.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface ChildSpec<Id extends string, M, E, R> {
+  /** The name of the child in the group. */
+  readonly id: Id
+  readonly behavior: Behavior<M, E, R>
+  /** Defaults to `permanent`. */
+  readonly restart?: Restart | undefined
+  /**
+   * Whether the final termination of this child can stop the group (see `AutoShutdown`). Not allowed for `permanent`
+   * children, because they are always restarted. Defaults to false.
+   */
+  readonly significant?: boolean | undefined
+  /** How long a stop waits for the child's handler before it interrupts it. Defaults to 5 seconds. */
+  readonly shutdown?: Duration.DurationInput | undefined
+  /** Defaults to 1,024 messages. Then the sender waits. */
+  readonly mailbox?: Mailbox | undefined
+}
+
+/**
+ * When terminations of significant children stop the group: after `any` of them, or after `all`. Terminations that the
+ * group itself caused do not count.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export type AutoShutdown = "any" | "all"
+
+/**
+ * A group of actors that are supervised together. The children start in the order of the list and stop in reverse
+ * order.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Group<Children extends ReadonlyArray<ChildSpec<string, never, unknown, unknown>>> {
+  readonly strategy: Strategy
+  readonly children: Children
+  readonly autoShutdown: AutoShutdown
+  readonly intensity: number
+  readonly periodMillis: number
+  readonly backoff: Backoff | undefined
+}
+
+/**
+ * A key for actors that handle messages `M`.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface Key<in out M> {
+  readonly id: string
+  /** The message classes of the actors. Messages to other nodes are encoded with them. */
+  readonly messages: Behavior<M, unknown, unknown>["messages"]
+  /** A phantom: it exists in the type only. */
+  readonly _M?: (message: M) => M
+}
+
+/**
+ * The registry of a system, available as `ActorSystemService.receptionist`.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface ReceptionistService {
+  readonly register: <M>(key: Key<M>, ref: ActorRef<M>) => Effect.Effect<void, never, Scope.Scope>
+  readonly find: <M>(key: Key<M>) => Effect.Effect<ReadonlyArray<ActorRef<M>>>
+  /** Returns the same synchronously, for plain handlers. */
+  readonly unsafeFind: <M>(key: Key<M>) => ReadonlyArray<ActorRef<M>>
+  readonly changes: <M>(key: Key<M>) => Stream.Stream<ReadonlyArray<ActorRef<M>>>
+}
+
+export type AnySpec = ChildSpec<string, never, unknown, unknown>
+
+export type ChildRefs<Children extends ReadonlyArray<AnySpec>> = {
+  readonly [Spec in Children[number] as Spec["id"]]: Spec extends ChildSpec<string, infer M, infer _E, infer _R> ?
+    ActorRef<M> :
+    never
+}
+export type ChildrenError<Children extends ReadonlyArray<AnySpec>> = Children extends readonly [] ? never
+  : Children[number] extends ChildSpec<string, infer _M, infer E, infer _R> ? E
+  : never
+export type ChildrenContext<Children extends ReadonlyArray<AnySpec>> = Children extends readonly [] ? never
+  : Children[number] extends ChildSpec<string, infer _M, infer _E, infer R> ? R
+  : never
+
+/**
+ * The options of one actor.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface SpawnOptions {
+  /**
+   * The name must be unique among the children of one parent, and must not contain a slash. Defaults to the behaviour's
+   * name and a number.
+   */
+  readonly name?: string | undefined
+  /** Defaults to 1,024 messages. Then the sender waits. */
+  readonly mailbox?: Mailbox | undefined
+  /** Defaults to `Supervision.stop`: the first crash terminates the actor. */
+  readonly supervision?: Supervision | undefined
+  /**
+   * What happens to the messages that are in the mailbox when the actor is stopped. `dead-letter` reports each as a
+   * dead letter. `process` handles them first, until a handler crashes or the deadline passes. Defaults to
+   * `dead-letter`.
+   */
+  readonly drain?: "dead-letter" | "process" | undefined
+  /**
+   * How long a stop waits for the current handler before it interrupts it. The finalizers then have the same time
+   * before the stop continues without them. Defaults to 5 seconds.
+   */
+  readonly shutdown?: Duration.DurationInput | undefined
+}
+
+/**
+ * @since 0.1.0
+ * @category models
+ */
+export interface ActorSystemService {
+  readonly node: NodeId.NodeId
+  /** Starts an actor with the context of the calling fiber. The actor accepts messages when this returns. */
+  readonly spawn: <M, E, R>(
+    behavior: Behavior<M, E, R>,
+    options?: SpawnOptions
+  ) => Effect.Effect<ActorRef<M>, E | SpawnError, R>
+  /** Starts a group and its children, in order. If one child fails to start, the others are stopped. */
+  readonly spawnGroup: <const Children extends ReadonlyArray<ChildSpec<string, never, unknown, unknown>>>(
+    group: Group<Children>,
+    options?: { readonly name?: string | undefined }
+  ) => Effect.Effect<GroupRef<Children>, SpawnError | ChildrenError<Children>, ChildrenContext<Children>>
+  /** Stops an actor and waits until it has terminated. Repeated calls have no further effect. */
+  readonly stop: (
+    ref: ActorRef<never>,
+    options?: { readonly within?: Duration.DurationInput | undefined }
+  ) => Effect.Effect<void>
+  /** Waits until an actor has terminated, and returns the notification. */
+  readonly await: (ref: ActorRef<never>) => Effect.Effect<Terminated>
+  /**
+   * The dead letters from the time of subscription. A subscriber that is more than 1,024 dead letters behind loses the
+   * oldest.
+   */
+  readonly deadLetters: Stream.Stream<DeadLetter>
+  /**
+   * The lifecycle events from the time of subscription. A subscriber that is more than 1,024 events behind loses the
+   * oldest.
+   */
+  readonly events: Stream.Stream<LifecycleEvent>
+  readonly stats: Effect.Effect<Stats>
+  /**
+   * Returns all actors of this node as a tree, in start order. Use it to find actors that are stuck. It visits every
+   * actor.
+   */
+  readonly tree: Effect.Effect<ReadonlyArray<TreeNode>>
+  /** The registered actors. See `Receptionist`. */
+  readonly receptionist: ReceptionistService
+  /**
+   * Returns a ref to an address on this or another node, also if no actor exists there. `ActorRef.schema` decodes refs
+   * with it.
+   */
+  readonly refAt: (address: Address) => ActorRef<never>
+}
+
+/**
+ * A running group: the ref of the group and the refs of its children by id. They remain valid across restarts.
+ *
+ * @since 0.1.0
+ * @category models
+ */
+export interface GroupRef<Children extends ReadonlyArray<ChildSpec<string, never, unknown, unknown>>> {
+  readonly ref: ActorRef<never>
+  readonly children: ChildRefs<Children>
+}
+
+/**
+ * @since 0.1.0
+ * @category tags
+ */
+export class ActorSystem extends Context.Tag("synod/ActorSystem")<ActorSystem, ActorSystemService>() {}
+
+/**
+ * A start, restart, resumption or termination of an actor. Each crash gives exactly one event with a cause, and one log
+ * line.
+ *
+ * @category models
+ */
+export interface LifecycleEvent {
+  readonly _tag: "Started" | "Restarted" | "Resumed" | "Stopped" | "Failed"
+  readonly address: Address
+  /** Counts the starts of the actor: 1 after `spawn`, and one more after each restart. */
+  readonly life: number
+  readonly cause?: Cause.Cause<unknown> | undefined
+}
+
+/**
+ * Counters from the start of the system, and the current number of ready actors.
+ *
+ * @category models
+ */
+export interface Stats {
+  readonly spawned: number
+  readonly ended: number
+  /** A group that exceeds its restart limit counts as a crash, in addition to the crashes of its children. */
+  readonly crashes: number
+  readonly deadLetters: number
+  /** Dead letters that could not be encoded or decoded, or for which the actor has no handler. */
+  readonly undecodable: number
+  /** Actors that have messages and wait for their turn. */
+  readonly ready: number
+}
+
+/**
+ * A snapshot of one actor and its children.
+ *
+ * @category models
+ */
+export interface TreeNode {
+  readonly address: Address
+  readonly life: number
+  /**
+   * `waiting` for messages; `ready`, with messages, for its turn; `working` on an Effect; `restarting`; or `stopping`.
+   */
+  readonly does: "waiting" | "ready" | "working" | "restarting" | "stopping"
+  /** Number of messages in its mailbox. */
+  readonly waiting: number
+  /** In start order. */
+  readonly children: ReadonlyArray<TreeNode>
+}
