@@ -49,6 +49,7 @@ const importLine = ({ from, name, path }) =>
 /** Returns the docstring at the top of a file as Markdown. TypeDoc itself reads it only if it has the tag `@module`. */
 const headerOf = (text) =>
   (/^\/\*\*([^]*?)\*\//.exec(text)?.[1] ?? "").replaceAll(/^ \* ?/gm, "").replaceAll(/^@(example|since).*\n/gm, "")
+    .replaceAll(/(?<=\.\n)(?=[A-Z][a-z -]{3,15}: )/g, "\n") // "Guarantee:", "Model:" and the like begin a paragraph
 
 /** Describes a module by its header. A supported module gets its group, and the name and the line that import it. */
 const describeModule = (context, reflection) => {
@@ -120,6 +121,7 @@ const app = await Application.bootstrap({
   customCss: join(root, "scripts", "site.css"),
   searchInComments: true,
   searchInDocuments: true,
+  searchGroupBoosts: { Documents: 4, Modules: 2 },
   highlightLanguages: ["typescript", "bash", "console", "diff", "json", "sql", "yaml"],
   ignoredHighlightLanguages: ["mermaid"],
   validation: { notExported: false },

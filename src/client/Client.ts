@@ -337,24 +337,22 @@ export const transact = Effect.serviceFunctionEffect(Client, (client) => client.
  */
 export const list = Effect.serviceFunctionEffect(Client, (client) => client.list)
 
+/**
+ * Deletes a key. Returns whether the store had it.
+ *
+ * @example
+ * ```ts
+ * import { Client } from "synod/client"
+ *
+ * const program = Client.delete("stock/apples")
+ * ```
+ *
+ * @since 0.2.0
+ * @category operations
+ */
 const remove = Effect.serviceFunctionEffect(Client, (client) => client.delete)
 
-export {
-  /**
-   * Deletes a key. Returns whether the store had it.
-   *
-   * @example
-   * ```ts
-   * import { Client } from "synod/client"
-   *
-   * const program = Client.delete("stock/apples")
-   * ```
-   *
-   * @since 0.2.0
-   * @category operations
-   */
-  remove as delete
-}
+export { remove as delete }
 
 /**
  * Emits the changes of a key, or of all keys with a prefix. If the connection to a member is lost, the stream continues

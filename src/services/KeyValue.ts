@@ -310,51 +310,47 @@ export const watch = (options?: WatchOptions): Stream.Stream<Change, Compacted, 
  */
 export const entry = Effect.serviceFunctionEffect(KeyValue, (store) => store.entry)
 
+/**
+ * Compares several keys, and then reads and writes several keys, as one command.
+ *
+ * @example
+ * ```ts
+ * import { Effect } from "effect"
+ * import { KeyValue } from "synod"
+ *
+ * // moves a value to another key, unless the other key is there already
+ * const program = Effect.gen(function*() {
+ *   const { succeeded } = yield* KeyValue.transact({
+ *     compare: [{ key: "a", target: "value", value: "1" }, { key: "b", target: "version", value: 0 }],
+ *     success: [{ _tag: "Delete", key: "a" }, { _tag: "Put", key: "b", value: "1" }]
+ *   })
+ *   return succeeded
+ * })
+ * ```
+ *
+ * @since 0.2.0
+ * @category operations
+ */
 const transactHere = Effect.serviceFunctionEffect(KeyValue, (store) => store.transact)
 
-export {
-  /**
-   * Compares several keys, and then reads and writes several keys, as one command.
-   *
-   * @example
-   * ```ts
-   * import { Effect } from "effect"
-   * import { KeyValue } from "synod"
-   *
-   * // moves a value to another key, unless the other key is there already
-   * const program = Effect.gen(function*() {
-   *   const { succeeded } = yield* KeyValue.transact({
-   *     compare: [{ key: "a", target: "value", value: "1" }, { key: "b", target: "version", value: 0 }],
-   *     success: [{ _tag: "Delete", key: "a" }, { _tag: "Put", key: "b", value: "1" }]
-   *   })
-   *   return succeeded
-   * })
-   * ```
-   *
-   * @since 0.2.0
-   * @category operations
-   */
-  transactHere as transact
-}
+export { transactHere as transact }
 
+/**
+ * Deletes a key. Returns whether the store had it.
+ *
+ * @example
+ * ```ts
+ * import { KeyValue } from "synod"
+ *
+ * const program = KeyValue.delete("colour")
+ * ```
+ *
+ * @since 0.2.0
+ * @category operations
+ */
 const remove = Effect.serviceFunctionEffect(KeyValue, (store) => store.delete)
 
-export {
-  /**
-   * Deletes a key. Returns whether the store had it.
-   *
-   * @example
-   * ```ts
-   * import { KeyValue } from "synod"
-   *
-   * const program = KeyValue.delete("colour")
-   * ```
-   *
-   * @since 0.2.0
-   * @category operations
-   */
-  remove as delete
-}
+export { remove as delete }
 
 /**
  * Creates the store on a replica of its machine. Unlike `layer`, it does not end expired leases.
