@@ -48,8 +48,8 @@ const hearing = (version: number, port: number) =>
     return frames
   })
 
-describe("layerTcp and the first release", () => {
-  it.scopedLive("a node of the first release receives only bytes that it can read", () =>
+describe("layerTcp and Synod 0.1.0", () => {
+  it.scopedLive("a node of Synod 0.1.0 receives only bytes that it can read", () =>
     Effect.gen(function*() {
       const ports = { a: yield* freePort, b: yield* freePort }
       const frames = yield* hearing(firstVersion, ports.b)
@@ -69,7 +69,7 @@ describe("layerTcp and the first release", () => {
       assert.deepStrictEqual(told, [messages(second, message).subarray(headerBytes)].map((bytes) => Buffer.from(bytes)))
     }))
 
-  it.scopedLive("messages of a node of the first release are read, and its version is known", () =>
+  it.scopedLive("messages of a node of Synod 0.1.0 are read, and its version is known", () =>
     Effect.gen(function*() {
       const { network, port } = yield* listener()
       const got: Array<string> = []

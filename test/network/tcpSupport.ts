@@ -48,7 +48,7 @@ export const impostorOf =
       socket.on("close", () => resume(Effect.void))
     })
 
-/** A peer of the first release. */
+/** A peer of Synod 0.1.0. */
 export const impostor = impostorOf(firstVersion)
 
 /** Listens as node b, completes each handshake like a member, and passes the socket to the test. */

@@ -75,7 +75,7 @@ export interface JoinOptions<M> {
  */
 export interface PeerSpeech {
   /**
-   * The version of its network protocol. 3 is the first release. From 4 on, nodes declare what the bytes of their
+   * The version of its network protocol. 3 is Synod 0.1.0. From 4 on, nodes declare what the bytes of their
    * channels mean.
    */
   readonly protocol: number

@@ -2,7 +2,7 @@
  * The digests of checkpoints. There are two kinds: the hash of the encoded image, and a hash over the tree of the
  * state, which costs only what has changed.
  *
- * A quorum must sign the same kind, and the first release knows only one. So a replica that has signed one kind also
+ * A quorum must sign the same kind, and Synod 0.1.0 knows only one. So a replica that has signed one kind also
  * signs the other one if f + 1 replicas did. The view of the statement is the kind, so the two signatures of a replica
  * do not contradict each other.
  *

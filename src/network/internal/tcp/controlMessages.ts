@@ -2,7 +2,7 @@
  * The messages about the network itself that a node sends to the peers that it has dialled: its heartbeat interval, its
  * own address, and the addresses of the nodes that it is connected to.
  *
- * Such a message uses a channel that no endpoint can join. A node of an earlier release drops it, like any message for
+ * Such a message uses a channel that no endpoint can join. A node of Synod 0.1.0 drops it, like any message for
  * a channel without an endpoint. The text is JSON, so later releases can add fields.
  *
  * A node passes on only the addresses of connected nodes. So an outdated address is no longer sent, and no clock or

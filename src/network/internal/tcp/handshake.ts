@@ -10,9 +10,9 @@
  * replayed to the other side or in another handshake. The mac of HELLO only lets the listener detect a wrong secret
  * immediately. Non-goal: secrecy. Frames after the handshake are not authenticated individually.
  *
- * The first release uses version 3 and refuses a HELLO with any other version. So every HELLO contains 3, and a later
+ * Synod 0.1.0 uses version 3 and refuses a HELLO with any other version. So every HELLO contains 3, and a later
  * release marks the end of its nonce with its own version, as a TLS 1.3 server does (RFC 8446, 4.1.3). The macs cover
- * the nonces. For the first release a marked nonce is a nonce like any other.
+ * the nonces. For Synod 0.1.0 a marked nonce is a nonce like any other.
  */
 import { Buffer } from "node:buffer"
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto"

@@ -95,7 +95,7 @@ describe.each(names)("a machine over %s with a new version", (name) => {
       50
     )))
 
-  it.scoped("writes no control entry as long as a member is of the first release", () =>
+  it.scoped("writes no control entry as long as a member is of Synod 0.1.0", () =>
     quiet(going(
       Effect.gen(function*() {
         const { replica } = yield* cluster(name, [second, second, { ...first, isOld: true }])
