@@ -37,7 +37,7 @@
  * export const CounterLive = ActorEntity.layer(Counter, counter) // needs Sharding and ActorSystem
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import { Persisted } from "@effect/cluster/ClusterSchema"
 import type * as Entity from "@effect/cluster/Entity"
@@ -116,7 +116,7 @@ const handlersOf = (
   }))
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Options {
@@ -153,7 +153,7 @@ type Local = Scope.Scope | Entity.CurrentAddress | Entity.CurrentRunnerAddress
  * ActorEntity.layer(Cart, cart, { maxIdleTime: "10 minutes", supervision: Supervision.resume })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged, E, R>(

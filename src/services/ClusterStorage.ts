@@ -27,7 +27,7 @@
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import { MessageStorage } from "@effect/cluster/MessageStorage"
 import { RunnerStorage } from "@effect/cluster/RunnerStorage"
@@ -42,7 +42,7 @@ import * as Runners from "./internal/cluster/runnerStorage.js"
 import type { Consensus, StartError } from "./ReplicatedStateMachine.js"
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Options {
@@ -73,7 +73,7 @@ export interface Options {
  * const storage = Layer.merge(ClusterStorage.layerRunners(), MessageStorage.layerNoop)
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerRunners = (
@@ -94,7 +94,7 @@ export const layerRunners = (
  * const storage = Layer.merge(runners, MessageStorage.layerNoop)
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerRunnersConfig = (
@@ -114,7 +114,7 @@ export const layerRunnersConfig = (
  * const storage = Layer.merge(ClusterStorage.layerMessages({ maxBytes: 268_435_456 }), RunnerStorage.layerMemory)
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerMessages = (
@@ -139,7 +139,7 @@ export const layerMessages = (
  * const storage = Layer.merge(messages, RunnerStorage.layerMemory)
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerMessagesConfig = (
@@ -160,7 +160,7 @@ export const layerMessagesConfig = (
  * const stock = ClusterStorage.layer({ prefix: "stock" }).pipe(Layer.provide(ShardingConfig.layerDefaults))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layer = (
@@ -183,7 +183,7 @@ export const layer = (
  * }).pipe(Layer.provide(ShardingConfig.layerFromEnv()))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (

@@ -31,7 +31,7 @@
  * KeyValue.put("a", "1").pipe(Effect.provide(Layer.provide(KeyValue.layer, consensus)))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as HttpClient from "@effect/platform/HttpClient"
 import type * as Config from "effect/Config"
@@ -122,7 +122,7 @@ const make = <E, R>(
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layer = (
@@ -165,7 +165,7 @@ const checkTls = ({ ca, cert, key }: Tls = {}): Effect.Effect<void, LogRefused> 
  * EtcdLog.layerConfig({ endpoints: Config.array(Config.string(), "ETCD_ENDPOINTS") })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (
@@ -187,7 +187,7 @@ export const layerConfig = (
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerWithoutClient = (options: Options): Layer.Layer<SharedLog, LogError, HttpClient.HttpClient> =>
@@ -208,7 +208,7 @@ export const layerWithoutClient = (options: Options): Layer.Layer<SharedLog, Log
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerWithoutClientConfig = (

@@ -20,7 +20,7 @@
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import type * as Config from "effect/Config"
 import type { ConfigError } from "effect/ConfigError"
@@ -58,7 +58,7 @@ import { LogRefused, LogUnavailable } from "./SharedLogError.js"
 /**
  * The options of a node. All options except `node` and `seed` should be the same at all nodes.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Options extends Omit<ReplicaOptions, "checkpointBytes" | "cluster" | "maxInflight" | "nodes"> {
@@ -97,7 +97,7 @@ export interface Options extends Omit<ReplicaOptions, "checkpointBytes" | "clust
  * )
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layer = (options: Options): Layer.Layer<Consensus, LogError, SharedLog> => {
@@ -135,7 +135,7 @@ export const layer = (options: Options): Layer.Layer<Consensus, LogError, Shared
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerConfig = (
@@ -247,7 +247,7 @@ const ofOthers = (cluster: string, machine: string): Pick<LogRefused, "detail" |
  * })
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category effects
  */
 export const importState = <S, C, R>({ cluster, machine, state }: {

@@ -2,7 +2,7 @@
  * An engine for shared logs in memory, for tests. It simulates faults: lost connections, delays, pauses, clients that
  * cannot reach it, and lost entries.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Clock from "effect/Clock"
 import * as Deferred from "effect/Deferred"
@@ -20,7 +20,7 @@ import { LogOutcomeUnknown, LogUnavailable } from "./SharedLogError.js"
 /**
  * The faults of requests.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Faults {
@@ -34,7 +34,7 @@ export interface Faults {
 }
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Options {
@@ -53,7 +53,7 @@ export interface Options {
 /**
  * The engine, with functions to simulate faults.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface MemoryLog {
@@ -95,7 +95,7 @@ export interface MemoryLog {
  * }).pipe(Effect.provide(store("a")))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const make = (options: Options = {}): MemoryLog => {

@@ -24,7 +24,7 @@
  * Non-goals: engines that lose confirmed entries. A client that has seen one detects this (`LogWentBack`). After a
  * compaction, it does so if the entry is of one of the 1,024 latest writers.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Context from "effect/Context"
 import * as Layer from "effect/Layer"
@@ -43,7 +43,7 @@ export type {
 } from "./internal/shared-log/types.js"
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category tags
  */
 export class SharedLog extends Context.Tag("synod/SharedLog")<SharedLog, SharedLogService>() {}
@@ -60,7 +60,7 @@ export class SharedLog extends Context.Tag("synod/SharedLog")<SharedLog, SharedL
  * const [a, b] = [SharedLog.layerMemory(engine, "a"), SharedLog.layerMemory(engine, "b")]
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layerMemory = (engine: MemoryLog.MemoryLog = MemoryLog.make(), client = ""): Layer.Layer<SharedLog> =>
