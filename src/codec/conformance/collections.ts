@@ -16,7 +16,7 @@ import type { Node } from "../../core/internal/trie.js"
 import { Branch, childrenOf, Collision, differing, Leaf, leafOf, loaded, UnreadLeaf } from "../../core/internal/trie.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
 import type { Conform } from "./Walk.js"
-import { nothing } from "./Walk.js"
+import { nothing, Walk } from "./Walk.js"
 
 export const array = (item: Conform): Conform => (value, before, walk) => {
   if (!Array.isArray(value)) return walk.expect("an array", value)
@@ -217,6 +217,20 @@ export const hashSet = (item: Conform): Conform => {
     }
     return HashSet.size(all) < HashSet.size(value) ? walk.fail(merged) : all
   }
+}
+
+/** Returns a collection of Effect with only the elements that have changed, and any other value as it is. */
+export const changedPart = (value: unknown, before: unknown): unknown => {
+  if (HashMap.isHashMap(value) && HashMap.isHashMap(before)) return HashMap.fromIterable(changesOf(value, before))
+  const found: Array<unknown> = []
+  const note: Conform = (one) => (found.push(one), one)
+  const by = (conform: Conform, make: (all: Array<unknown>) => unknown): unknown => {
+    conform(value, before, new Walk("state"))
+    return found.length === 0 ? value : make(found) // a Schema may refuse an empty one
+  }
+  if (HashSet.isHashSet(value)) return by(hashSet(note), HashSet.fromIterable)
+  if (Chunk.isChunk(value)) return by(chunk(note), Chunk.fromIterable)
+  return List.isList(value) ? by(list(note), List.fromIterable) : value
 }
 
 // Effect has no public way to compare two versions of a `HashMap` by what they share. The functions below read its

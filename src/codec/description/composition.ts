@@ -3,6 +3,7 @@
  * that were written by hand.
  */
 import type * as AST from "effect/SchemaAST"
+import { combinations } from "../combinations.js"
 import { compositions, derivations, originalOf } from "../derivations.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { type Defaults, defaultsOf, noDefaults, partsOf } from "../schema/defaults.js"
@@ -71,7 +72,8 @@ const fromParts = (codec: object, own: Omit<Described, "shape">): Side => {
   const composition = compositions.get(codec)! // the codec has parts
   const { kind } = composition
   const parts = composition.parts.map(sideOf)
-  const composed = (of: ReadonlyArray<Described>): Described => ({ ...own, shape: { kind, of } })
+  const split = combinations.get((codec as Codec<unknown>).encode)?.split // only codecs have compositions
+  const composed = (of: ReadonlyArray<Described>): Described => ({ ...own, shape: { kind, of, split } })
   // without pages of its own, the part and its cache have the same bytes everywhere
   return kind === "cached" && composition.parts[0]!.paged === undefined ? parts[0]! : {
     plain: composed(parts.map(({ plain }) => plain)),

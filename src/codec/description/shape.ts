@@ -78,6 +78,8 @@ export interface Encoded<N> {
 export interface Composed<N> {
   readonly kind: Combinator
   readonly of: ReadonlyArray<N>
+  /** The parts of a value of `Codec.combine`. Never stored. */
+  readonly split?: ((value: never) => ReadonlyArray<unknown>) | undefined
 }
 
 /** Bytes of a codec that was written by hand, or with which a declaration is annotated. */

@@ -5,6 +5,7 @@
  *
  * @internal
  */
+import type { Conform } from "../../../codec/conformance/Walk.js"
 import type { Codec, Writer } from "../../../network/Codec.js"
 import { CodecError, Reader } from "../../../network/Codec.js"
 import { NodeHalted } from "../../../node/NodeError.js"
@@ -12,6 +13,9 @@ import type { Limits } from "./limits.js"
 
 /** Reads the commands of a batch. Throws `CodecError` if the bytes are not exactly those commands. */
 export type Decode<C> = (bytes: Uint8Array, size: number) => ReadonlyArray<C>
+
+/** How the Schema against which the states of a batch are checked differs from that of this node. */
+export type OtherState = { readonly _tag: "Narrower"; readonly check: Conform } | { readonly _tag: "Wider" }
 
 /** Values that another Schema wrote. */
 export interface Foreign<C> {
@@ -22,6 +26,8 @@ export interface Foreign<C> {
   /** Whether this node gives defaults to its commands. */
   readonly isConverted?: boolean
   readonly decode: Decode<C>
+  /** The Schema of the state in a version (`upgrade/stateTypes.ts`), if it differs. */
+  readonly stateAt?: (version: number) => OtherState | undefined
 }
 
 /**

@@ -21,7 +21,7 @@ import { type SchemaHistory, schemaHistoryCodec } from "./upgrade/schemaHistory.
 import { imagesOfStages } from "./upgrade/stagedCodecs.js"
 import { machineAt } from "./upgrade/stages.js"
 import type { Versioned } from "./upgrade/versioned.js"
-import { checking, isCheckedAt } from "./values/check.js"
+import { checking, isCheckedAt, Undecided } from "./values/check.js"
 
 /**
  * The answer to a mark. The first reader can take the state at its position. Afterwards it keeps no state in memory.
@@ -84,6 +84,7 @@ const oneByOne = <S, C, R>(
     } catch (error) {
       if (error instanceof PageLost) throw incomplete(name, error)
       if (error instanceof StorageFailed || error instanceof StorageCorrupt) throw error // a state on disk
+      if (error instanceof Undecided) throw error
       return new Thrown(textOf(error))
     }
   })
@@ -252,7 +253,8 @@ export const batched = <S, C, R>(
         return { state: { ...before, revision: before.revision + result.executed }, result }
       }
       size?.applied(machine, before.state, commands, batch.bytes.length)
-      const rules = isCheckedAt(sequence) ? checked : machine
+      const other = batch.foreign?.stateAt?.(before.version)
+      const rules = !isCheckedAt(sequence) ? machine : other === undefined ? checked : checking(machine, other)
       const { executed, results, state } = together(rules, before, commands, given === marked ? series : given) ??
         oneByOne(rules, before, commands)
       applied(batch)

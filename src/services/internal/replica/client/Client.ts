@@ -160,7 +160,7 @@ export class Client<S, C, R> {
     const { writer } = this
     writer.reset()
     for (const { bytes } of chosen) writer.raw(bytes)
-    return new Batch(chosen.map(({ command }) => command), writer.finish(), this.decode)
+    return new Batch(chosen.map(({ command }) => command), writer.finish(), this.decode, this.port.foreign?.())
   }
 
   /** The state may have room although it seems full. The node checks once more when it has caught up. */

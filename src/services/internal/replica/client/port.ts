@@ -7,7 +7,7 @@ import type { Reader } from "../../../../network/Codec.js"
 import type { Sessions } from "../../../../protocols/replication/Sessions.js"
 import type { Reply, Request } from "../../../../protocols/replication/Types.js"
 import type { Unavailable } from "../../../ReplicatedStateMachine.js"
-import type { Batch, Results } from "../batch.js"
+import type { Batch, Foreign, Results } from "../batch.js"
 import type { Limit } from "../limits.js"
 import type { Versioned } from "../upgrade/versioned.js"
 
@@ -35,6 +35,8 @@ export interface Port<S, C, R> {
   readonly reservationOf?: ((command: C, bytes: number) => number) | undefined
   /** Whether the replicas must check the next batch (`../values/check.ts`). */
   readonly isChecked?: () => boolean
+  /** The mark of the next batch, if a member has a narrower Schema of the state. */
+  readonly foreign?: () => Foreign<C> | undefined
   /** Returns a copy of a result for its caller. */
   readonly copyOf?: (result: R) => R
 }

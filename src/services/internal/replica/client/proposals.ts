@@ -8,10 +8,10 @@ import type { Machine } from "../../../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "../algorithm.js"
 import { isAdministered } from "../algorithms/membershipCodec.js"
 import { maxBatchCommands } from "../batch.js"
-import type { Results } from "../batch.js"
+import type { Foreign, Results } from "../batch.js"
 import type { Host } from "../host.js"
 import { growthOf, mayExpand } from "../snapshot/StateSize.js"
-import { laterRefusalsOf, refusalsOf, remembered } from "../upgrade/refusals.js"
+import { declarationsOf, laterRefusalsOf, refusalsOf, remembered } from "../upgrade/refusals.js"
 import { stageAt, stagesOf } from "../upgrade/stages.js"
 import { firstChecking, needsCheck } from "../values/check.js"
 import { copier } from "../values/copies.js"
@@ -63,6 +63,12 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
       isChecked: () => {
         const members = isCheckNeeded ? recentMembers() : []
         return members.length > 0 && members.every(({ node }) => checks(node))
+      },
+      foreign: () => {
+        if (!isCheckNeeded) return undefined
+        const declared = declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
+        const version = host.state()?.machine.version ?? 1
+        return layout.narrowest(declared, version) as Foreign<C> | undefined // the layout of this machine
       },
       copyOf: copier(machine.result),
       reservationOf: !mayExpand(machine) ? undefined : (command, bytes) => {

@@ -20,24 +20,39 @@ import { firstDeclaring } from "./undeclaredMembers.js"
 /** How long a node waits for voters that have not connected. */
 const meetingMillis = 10_000
 
+/** The members that count and have other Schemas than this node, with their declarations. */
+export const declarationsOf = (
+  layout: Pick<Layout, "previous" | "text">,
+  self: NodeId,
+  members: ReadonlyArray<MemberStatus>,
+  links: Pick<Endpoint<never>, "peer" | "reachable"> | undefined,
+  uptime: number
+): ReadonlyArray<readonly [NodeId, string]> => {
+  const unmet = links?.peer !== undefined && uptime < meetingMillis ? layout.previous : undefined
+  const found: Array<readonly [NodeId, string]> = []
+  for (const { node, role } of members) {
+    if (node === self || (role === "learner" && links?.reachable(node) !== true)) continue
+    const met = links?.peer?.(node)
+    const declaration = met === undefined ? unmet : met.declaration
+    if (declaration !== undefined && declaration !== layout.text) found.push([node, declaration])
+  }
+  return found
+}
+
 /**
  * Returns the check that refuses a command by its bytes, at a node that has run for `uptime` milliseconds. `undefined`
  * if every member can read all commands of this node.
  */
 export const refusalsOf = (
-  layout: Pick<Layout, "lossAt" | "previous">,
+  layout: Pick<Layout, "lossAt" | "previous" | "text">,
   self: NodeId,
   members: ReadonlyArray<MemberStatus>,
   links: Pick<Endpoint<never>, "peer" | "reachable"> | undefined,
   uptime: number
 ): ((command: Reader) => Unavailable | undefined) | undefined => {
-  const unmet = links?.peer !== undefined && uptime < meetingMillis ? layout.previous : undefined
   let strict: Array<readonly [NodeId, Loss]> | undefined
-  for (const { node, role } of members) {
-    if (node === self || (role === "learner" && links?.reachable(node) !== true)) continue
-    const met = links?.peer?.(node)
-    const declaration = met === undefined ? unmet : met.declaration
-    const loss = declaration === undefined ? undefined : layout.lossAt(declaration)
+  for (const [node, declaration] of declarationsOf(layout, self, members, links, uptime)) {
+    const loss = layout.lossAt(declaration)
     if (loss !== undefined) (strict ??= []).push([node, loss])
   }
   return strict && ((command) => refusalOf(strict, command))

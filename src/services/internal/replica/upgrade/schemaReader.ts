@@ -43,6 +43,7 @@ import type { SchemaHistory } from "./schemaHistory.js"
 import { merged } from "./schemaHistory.js"
 import { applyOfStages, commandReaderOf, versionCodec } from "./stagedCodecs.js"
 import { machineAt, stagesOf } from "./stages.js"
+import { compareStates, markWith, splitMark, type StateTypes } from "./stateTypes.js"
 import type { Versioned } from "./versioned.js"
 
 /** What the journal of a node needs to know about the Schemas of its values. */
@@ -61,6 +62,11 @@ export interface Layout extends SchemaHistory {
    * lost.
    */
   readonly lossAt: (declaration: string) => Loss | undefined
+  /** The mark for the batches of this node while members with these declarations have a narrower Schema of the state. */
+  readonly narrowest: (
+    declared: ReadonlyArray<readonly [node: unknown, declaration: string]>,
+    version: number
+  ) => Foreign<unknown> | undefined
   /** Reads an image from its pages. */
   readonly imageOf: (images: PagedImages, reference: Reference) => unknown
   /** Returns the image of another node, which declared this text, in the layout of this node. */
@@ -110,6 +116,7 @@ interface Reading<C, R> {
   /** `undefined` if the machine's own codec reads them. */
   readonly command: Foreign<C> | undefined
   readonly result: Codec<R>
+  readonly state: StateTypes | undefined
 }
 
 /** The prefix for the mark of a Schema that is older than that of the node that wrote the mark. */
@@ -117,6 +124,14 @@ const older = "-"
 
 /** Maximum number of remembered Schemas. Each was in use at some time of a rolling upgrade. */
 const maxKnown = 64
+
+const cached = <A>(known: Map<string, A>, key: string, make: () => A): A => {
+  if (known.has(key)) return known.get(key) as A // it has the key
+  if (known.size >= maxKnown) known.clear()
+  const made = make()
+  known.set(key, made)
+  return made
+}
 
 export class Written<S, C, R> implements Layout {
   readonly text: string
@@ -135,6 +150,8 @@ export class Written<S, C, R> implements Layout {
   private readonly readings = new Map<string, Reading<C, R>>()
   private readonly commands = new Map<string, Foreign<C> | undefined>()
   private readonly losses = new Map<string, Loss | undefined>()
+  private readonly states = new Map<string, StateTypes | undefined>()
+  private readonly narrowings = new Map<string, boolean>()
 
   /** `isSigned` means that signatures and digests cover the bytes, so they must not change. */
   constructor(private readonly machine: Machine<S, C, R>, private readonly isSigned = false) {
@@ -238,11 +255,7 @@ export class Written<S, C, R> implements Layout {
 
   lossAt(declaration: string): Loss | undefined {
     if (declaration === this.text) return undefined
-    if (!this.losses.has(declaration)) {
-      if (this.losses.size >= maxKnown) this.losses.clear()
-      this.losses.set(declaration, this.compare(declaration))
-    }
-    return this.losses.get(declaration)
+    return cached(this.losses, declaration, () => this.compare(declaration))
   }
 
   private compare(declaration: string): Loss | undefined {
@@ -254,9 +267,60 @@ export class Written<S, C, R> implements Layout {
     }
   }
 
+  narrowest(declared: ReadonlyArray<readonly [unknown, string]>, version: number): Foreign<C> | undefined {
+    let found: StateTypes | undefined
+    for (const [, declaration] of this.isSigned ? [] : declared) {
+      const types = this.statesUnder(declaration)
+      if (types?.at(version)?._tag !== "Narrower") continue
+      if (found === undefined || this.isNarrower(types.text, found.text, version)) found = types
+    }
+    return this.checkedBy(undefined, found)
+  }
+
+  private isNarrower(one: string, other: string, version: number): boolean {
+    const stateOf = (text: string) => partOf(parse(text), version)
+    return one !== other && cached(
+      this.narrowings,
+      `${version} ${one} ${other}`,
+      () => compareStates(stateOf(one), stateOf(other))?._tag === "Narrower"
+    )
+  }
+
+  /** The Schemas of the state in a text. `undefined` if they accept the same values as those of this node. */
+  private statesUnder(text: string): StateTypes | undefined {
+    return cached(this.states, text, () => {
+      // a declaration may have been too long to be sent; `lossAt` then refuses the commands
+      const theirs = Either.getOrUndefined(Either.try(() => parse(text)))
+      if (theirs === undefined) return undefined
+      const versions = [1, ...[...theirs.migrations, ...this.own.migrations].map(([version]) => version)]
+      const stages = versions.toSorted((a, b) => a - b).map((version) => {
+        const description = partOf(theirs, version)
+        const isOwn = description === partOf(this.own, version)
+        return {
+          version,
+          other: isOwn ? undefined : compareStates(description, machineAt(this.machine, version).state)
+        }
+      })
+      return stages.every(({ other }) => other === undefined) ? undefined : {
+        text: textOf({ ...theirs, command: null, result: null }),
+        at: (inForce) => stages.findLast(({ version }) => version <= inForce)?.other
+      }
+    })
+  }
+
+  /** Adds the Schemas of the state to those of commands. */
+  private checkedBy(commands: Foreign<C> | undefined, types: StateTypes | undefined): Foreign<C> | undefined {
+    return types === undefined ? commands : {
+      decode: commandsOf(this.machine.command),
+      ...commands,
+      mark: markWith(commands?.mark ?? this.own.command, types.text),
+      stateAt: types.at
+    }
+  }
+
   get isMixed(): boolean {
     return this.history.some((one) => !isSameSchemas(textOf(one), this.text)) ||
-      [...this.commands.values()].some((foreign) => foreign !== undefined)
+      [...this.commands.values(), ...this.states.values()].some((foreign) => foreign !== undefined)
   }
 
   get isFirst(): boolean {
@@ -304,7 +368,8 @@ export class Written<S, C, R> implements Layout {
     const written = parse(text)
     const reading = {
       command: written.command === null ? undefined : this.foreign(written.command, false),
-      result: resultReaderOf(written.result, this.machine.result)
+      result: resultReaderOf(written.result, this.machine.result),
+      state: this.statesUnder(text)
     }
     if (this.readings.size >= maxKnown) this.readings.clear()
     this.readings.set(text, reading)
@@ -340,14 +405,18 @@ export class Written<S, C, R> implements Layout {
   private batchesUnder(usual: () => Reading<C, R> | undefined, isJournal = false): Codec<Batch<C>> {
     return batchCodec(this.machine.command, {
       isJournal,
-      usual: () => usual()?.command,
-      marked: (mark) => {
-        const isOlder = mark.startsWith(older)
-        const foreign = this.foreign(
+      usual: () => this.checkedBy(usual()?.command, usual()?.state),
+      marked: (whole) => {
+        const [mark, states] = splitMark(whole)
+        const isOlder = mark?.startsWith(older) === true
+        const foreign = mark === null ? undefined : this.foreign(
           isOlder ? mark.slice(older.length) : mark,
           isOlder && usual()?.command === undefined
         )
-        return isJournal && foreign !== undefined ? this.asLogged(foreign) : foreign
+        return this.checkedBy(
+          isJournal && foreign !== undefined ? this.asLogged(foreign) : foreign,
+          states === undefined ? usual()?.state : this.statesUnder(states)
+        )
       }
     })
   }

@@ -121,7 +121,7 @@ const applyOfStage = <S, C, R>(
       commandsOf(readerOf("command", description ?? describe(latest.command), stage.machine.command, false))
     decoders.set(description, decode)
     // each batch is a series of its own, because `keep` reaches only the executor of the latest machine
-    const { result, state } = apply(before, new Batch(size, bytes, decode), index, {}, sequence)
+    const { result, state } = apply(before, new Batch(size, bytes, decode, foreign), index, {}, sequence)
     return { state, result: new Results(result.revision, result.executed, result.results.map(resultOf)) }
   }
 }

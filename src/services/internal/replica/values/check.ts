@@ -9,7 +9,9 @@
  * @internal
  */
 import { conform, isChecked, misfitIn } from "../../../../codec/conformance/conformance.js"
-import { Misfit, nothing, Walk } from "../../../../codec/conformance/Walk.js"
+import { type Conform, Misfit, nothing, Walk } from "../../../../codec/conformance/Walk.js"
+import { NodeHalted } from "../../../../node/NodeError.js"
+import type { OtherState } from "../batch.js"
 import type { Machine } from "../machine.js"
 import { warningOf } from "./Warnings.js"
 
@@ -35,19 +37,27 @@ type Applying<S, C, R> = Pick<Machine<S, C, R>, "apply" | "applyAll" | "name">
 
 /**
  * Returns functions that give the states and results as they are after encoding and decoding. They throw for those that
- * have no encoding.
+ * have no encoding. `other` is set if the batch has another Schema of the state.
  */
-export const checking = <S, C, R>(machine: Machine<S, C, R>): Applying<S, C, R> => {
+export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState): Applying<S, C, R> => {
   const { apply, applyAll, name, result, state } = machine
   const warn = warningOf(machine)
   const stateOf = (after: S, before: S, revision: number | undefined): S => {
+    const conformed = ownStateOf(after, before, revision)
+    if (other?._tag !== "Narrower") return conformed
+    const misfit = misfitBy(other.check, conformed, before)
+    // a state that had such a value before belongs to the wider Schema already
+    if (misfit !== undefined && misfitBy(other.check, before, conformed) === undefined) throw explained(misfit)
+    return conformed
+  }
+  const ownStateOf = (after: S, before: S, revision: number | undefined): S => {
     try {
       // `initial` has not been checked
       return conform(state, after, revision === 1 ? nothing : before, new Walk("state", warn))
     } catch (error) {
       // the repair of a state that an unchecked command has left may take several commands
       if (error instanceof Misfit && isRepair(after, before, revision)) return after
-      throw explained(error)
+      throw error instanceof Misfit && other?._tag === "Wider" ? undecided(name, error) : explained(error)
     }
   }
   const isRepair = (after: S, before: S, revision: number | undefined): boolean =>
@@ -72,6 +82,26 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>): Applying<S, C, R> 
     })
   }
 }
+
+const misfitBy = (check: Conform, value: unknown, before: unknown): Misfit | undefined => {
+  try {
+    check(value, before, new Walk("state"))
+    return undefined
+  } catch (error) {
+    if (error instanceof Misfit) return error
+    throw error
+  }
+}
+
+/** This node cannot know whether the other replicas have executed a command. */
+export class Undecided extends NodeHalted {}
+
+const undecided = (machine: string, { message }: Misfit): Undecided =>
+  new Undecided({
+    detail:
+      `machine ${machine}: a command that was proposed under a wider Schema of the state gives a value that the ` +
+      `Schema of this node lacks (${message}); start this node with the Schemas of the others`
+  })
 
 const explained = (error: unknown): unknown =>
   error instanceof Misfit
