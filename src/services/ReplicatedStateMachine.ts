@@ -140,7 +140,7 @@ export class ApplyFailed extends Data.TaggedError("ApplyFailed")<{ readonly deta
 }
 
 /**
- * A defect: the command was executed at a node with another Schema, and this node cannot read its result.
+ * A defect: the command was executed, and the Schema of this node cannot represent its result.
  *
  * @since 0.2.0
  * @category errors

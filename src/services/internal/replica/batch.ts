@@ -111,8 +111,13 @@ export class Thrown {
   constructor(readonly detail: string) {}
 }
 
-/** Replaces a result that was written under another Schema and that this node cannot read. The command was executed. */
-export class Unreadable extends Thrown {}
+/** Replaces a result that the Schema of this node cannot represent. The command was executed. */
+export class Unreadable extends Thrown {
+  /** `value` is what `apply` has returned at this node. Watchers get it. */
+  constructor(detail: string, readonly value?: unknown) {
+    super(detail)
+  }
+}
 
 /** The results of a batch. Those that did not throw are numbered from `revision` on. */
 export class Results<out R> {
@@ -196,8 +201,10 @@ export const encodeResult = <R>(codec: Codec<R>, result: R, writer: Writer): voi
   }
 }
 
-/** The start of the text that replaces a result without an encoding. Only an unchecked batch has such results. */
+/** The start of the text that replaces a result without an encoding. */
 const unwritten = "the result has no encoding: "
+
+export const withoutEncoding = (reason: string, value: unknown): Unreadable => new Unreadable(unwritten + reason, value)
 
 const writeResult = <R>(codec: Codec<R>, one: R | Thrown, writer: Writer): void => {
   const start = writer.length
@@ -207,7 +214,7 @@ const writeResult = <R>(codec: Codec<R>, one: R | Thrown, writer: Writer): void 
     codec.encode(one, writer)
   } catch (error) {
     writer.truncate(start)
-    writeResult(codec, new Thrown(unwritten + (error instanceof CodecError ? error.reason : String(error))), writer)
+    writeResult(codec, withoutEncoding(error instanceof CodecError ? error.reason : String(error), one), writer)
   }
 }
 

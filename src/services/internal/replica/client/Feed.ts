@@ -14,7 +14,7 @@ import type { Codec } from "../../../../network/Codec.js"
 import type { Applied } from "../../../ReplicatedStateMachine.js"
 import { Compacted } from "../../../ReplicatedStateMachine.js"
 import type { Batch, Results } from "../batch.js"
-import { Thrown } from "../batch.js"
+import { Thrown, Unreadable } from "../batch.js"
 import { copier } from "../values/copies.js"
 
 interface Executed<C, R> {
@@ -165,7 +165,8 @@ export class Feed<C, R> {
     const found: Array<Applied<C, R>> = []
     let next = first
     for (let i = 0; i < commands.length; i++) {
-      const one = result.results[i]
+      const given = result.results[i]
+      const one = given instanceof Unreadable ? given.value : given
       if (one instanceof Thrown) continue // it has no revision
       if (next >= revision) {
         const command = this.copyOfCommand(commands[i]!)

@@ -7,7 +7,7 @@ import type { Codec } from "../../../../network/Codec.js"
 import { CodecError, Reader } from "../../../../network/Codec.js"
 import { pagedBy } from "../../../../network/Paging.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
-import { Batch, commandsOf, type Decode, Results, Thrown, Unreadable } from "../batch.js"
+import { Batch, commandsOf, type Decode, Results, Thrown, withoutEncoding } from "../batch.js"
 import type { Machine } from "../machine.js"
 import { describe, isSameMeaning, readerOf, unsafety } from "./otherSchema.js"
 import type { Stage } from "./stages.js"
@@ -112,7 +112,7 @@ const applyOfStage = <S, C, R>(
     try {
       return one instanceof Thrown ? one : stored("result", latest.result, stage.result(one))
     } catch (error) {
-      return new Unreadable(String(error))
+      return withoutEncoding(String(error), one)
     }
   }
   return (before, { bytes, foreign, size }, index, _, sequence) => {

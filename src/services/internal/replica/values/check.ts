@@ -11,7 +11,7 @@
 import { conform, isChecked, misfitIn } from "../../../../codec/conformance/conformance.js"
 import { type Conform, Misfit, nothing, Walk } from "../../../../codec/conformance/Walk.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
-import type { OtherState } from "../batch.js"
+import { type OtherState, withoutEncoding } from "../batch.js"
 import type { Machine } from "../machine.js"
 import { warningOf } from "./Warnings.js"
 
@@ -36,8 +36,8 @@ export const needsCheck = <S, C, R>({ disk, result, state }: Machine<S, C, R>): 
 type Applying<S, C, R> = Pick<Machine<S, C, R>, "apply" | "applyAll" | "name">
 
 /**
- * Returns functions that give the states and results as they are after encoding and decoding. They throw for those that
- * have no encoding. `other` is set if the batch has another Schema of the state.
+ * Returns functions that give the states and results as they are after encoding and decoding. They throw for a state that
+ * has no encoding. `other` is set if the batch has another Schema of the state.
  */
 export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState): Applying<S, C, R> => {
   const { apply, applyAll, name, result, state } = machine
@@ -66,7 +66,9 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
     try {
       return conform(result, one, nothing, new Walk("result"))
     } catch (error) {
-      throw explained(error)
+      if (!(error instanceof Misfit)) throw error
+      // A release may widen the results and return new ones, so the state must not depend on their Schema.
+      return withoutEncoding(error.message, one) as R // `Results` has a `Thrown` in the place of any result
     }
   }
   return {
