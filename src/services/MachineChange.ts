@@ -46,6 +46,8 @@ export interface Description extends Readonly<Record<Part, SchemaChange.Descript
   readonly synod: "machine/1"
   readonly name: string
   readonly version: number
+  /** Absent if it is 1. */
+  readonly minVersion?: number
   /** The machine from which it migrates. */
   readonly from?: Description
 }
@@ -116,13 +118,14 @@ export type Verdict =
  * @category constructors
  */
 export const describe = <S, C, R>(definition: Definition<S, C, R>): Description => {
-  const { command, migration, name, result, state, version = 1 } = "machine" in definition
+  const { command, migration, minVersion = 1, name, result, state, version = 1 } = "machine" in definition
     ? definition.machine
     : definition
   return {
     synod: "machine/1",
     name,
     version,
+    ...(minVersion > 1 && { minVersion }),
     command: describePart(name, "command", command),
     result: describePart(name, "result", result),
     state: describePart(name, "state", state),
@@ -248,8 +251,26 @@ const aboutMachine = (old: Description, next: Description): Array<Difference> =>
     const [before, after] = [String(old.version), String(next.version)]
     note("version", before, after, `The version was ${before}: a node that knows only ${after} does not start.`)
   }
+  const least = Math.max(...stagesOf(next).map(({ minVersion = 1 }) => minVersion))
+  if (least > old.version) {
+    const message = `The data have version ${old.version}: first deploy a release that takes them to version ${least}.`
+    note("minVersion", String(old.version), String(least), message)
+  }
+  const kept = migrationsOf(next)
+  const removed = migrationsOf(old).find((one) => least < one && one <= next.version && !kept.includes(one))
+  if (removed !== undefined) {
+    const message = `The migration to version ${removed} was removed: give the machine \`minVersion: ${removed}\`.`
+    note("minVersion", String(removed), String(least), message)
+  }
   return found
 }
+
+/** A machine and those from which it migrates, the latest first. */
+const stagesOf = (one: Description): ReadonlyArray<Description> => [one, ...one.from ? stagesOf(one.from) : []]
+
+/** The versions that begin with a migration. */
+const migrationsOf = (one: Description): ReadonlyArray<number> =>
+  stagesOf(one).slice(1).map(({ version }) => version + 1)
 
 const descriptionOf = <S, C, R>(side: Definition<S, C, R> | Description | string): Description => {
   if (typeof side !== "string" && !("synod" in side)) return describe(side)

@@ -95,9 +95,14 @@ export interface Definition<S, C, R, SI, CI, RI, S0 = never, C0 = never, R0 = ne
   readonly isInitialFixed?: boolean | undefined
   /** The latest version of `apply` that this code supports: a positive integer. Defaults to 1. */
   readonly version?: number | undefined
+  /**
+   * The earliest version that this code supports. Set it when you remove a migration, or the behaviour of earlier
+   * versions. A node does not start from data that have not reached it. Defaults to 1.
+   */
+  readonly minVersion?: number | undefined
   readonly migration?: Migration<NoInfer<S>, NoInfer<C>, NoInfer<R>, S0, C0, R0> | undefined
   /**
-   * Returns the next state and the result of the command. `version` is the version in force: 1 in a new cluster, until
+   * Returns the next state and the result of the command. `version` is the version in force: `minVersion` in a new cluster, until
    * every voter knows a higher one. `revision` is the number of this command, as in `Replica.watch`.
    */
   readonly apply: (
@@ -167,18 +172,22 @@ export const machine = <const S, C, const R, SI, CI, RI, S0 = never, C0 = never,
   if (!Number.isSafeInteger(known) || known < 1) {
     throw new RangeError(`machine ${JSON.stringify(name)}: version must be a positive integer, got ${known}`)
   }
-  const { migration } = definition
+  const { migration, minVersion = 1 } = definition
+  if (!Number.isSafeInteger(minVersion) || minVersion < 1 || minVersion > known) {
+    throw new RangeError(`machine ${JSON.stringify(name)}: minVersion must be from 1 to ${known}, got ${minVersion}`)
+  }
   const from = migration && ("machine" in migration.from ? migration.from.machine : migration.from)
   const made: Machine<S, C, R> = {
     name,
     initial,
     isInitialFixed: definition.isInitialFixed,
     version: known,
+    minVersion,
     migration: migration && { ...migration, from } as Step, // its functions receive only values of `from`
-    apply: (before, one, version = known, revision = 1) => apply(before, one, version, revision),
+    apply: (before, one, version = known, revision = 1) => apply(before, one, Math.max(version, minVersion), revision),
     applyAll: applyAll &&
       ((before, commands, version = known, revision = 1, series) =>
-        applyAll(before, commands, version, revision, series)),
+        applyAll(before, commands, Math.max(version, minVersion), revision, series)),
     growth,
     isGrowthVague,
     later: migration === undefined ? later : undefined, // the first release knows no versions

@@ -113,6 +113,8 @@ export interface Machine<S, C, R> {
   readonly isInitialFixed?: boolean | undefined
   /** Defaults to 1. */
   readonly version?: number | undefined
+  /** Defaults to 1. */
+  readonly minVersion?: number | undefined
   /** @internal */
   readonly migration?: Step | undefined
   /** `version` defaults to the latest one. */

@@ -71,6 +71,8 @@ export interface Definition<T, C, R, CI, RI, C0 = never, R0 = never, CI0 = never
   readonly result: Shape<R, RI>
   /** As in `ReplicatedStateMachine.Definition`. Defaults to 1. */
   readonly version?: number | undefined
+  /** As in `ReplicatedStateMachine.Definition`. Defaults to 1. */
+  readonly minVersion?: number | undefined
   /**
    * Converts the data of an earlier machine, as in `ReplicatedStateMachine.Migration`. `state` changes them in place, in
    * one transaction. Until it has run, this node serves no reads.

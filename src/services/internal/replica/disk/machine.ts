@@ -36,7 +36,7 @@ const rehearse = <T>(held: Held<T>, change: () => void): void => {
 const machineOn = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
   disk: DiskHost<T>,
   name: string,
-  { apply, command, migration, result, version }: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
+  { apply, command, migration, minVersion, result, version }: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
 ): Machine<Held<T>, C, R> => {
   const scratch = new Writer()
   const step = migration && {
@@ -53,6 +53,7 @@ const machineOn = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
     command,
     result,
     version,
+    minVersion,
     state: disk.codec,
     initial: disk.initial,
     isInitialFixed: true,

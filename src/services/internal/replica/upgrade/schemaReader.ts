@@ -42,7 +42,7 @@ import type { Unsaved } from "./PromptSnapshot.js"
 import type { SchemaHistory } from "./schemaHistory.js"
 import { merged } from "./schemaHistory.js"
 import { applyOfStages, commandReaderOf, versionCodec } from "./stagedCodecs.js"
-import { machineAt, stagesOf } from "./stages.js"
+import { machineAt, minVersionOf, stagesOf } from "./stages.js"
 import { compareStates, markWith, splitMark, type StateTypes } from "./stateTypes.js"
 import type { Versioned } from "./versioned.js"
 
@@ -98,6 +98,7 @@ interface Descriptions {
   readonly state: string | null
   /** The state after each migration, with the version that it begins. */
   readonly migrations: ReadonlyArray<readonly [version: number, state: string | null]>
+  readonly minVersion: number
 }
 
 type Name = "command" | "result" | "state"
@@ -160,7 +161,8 @@ export class Written<S, C, R> implements Layout {
       command: describe(machine.command),
       result: describe(machine.result),
       state: describe(state),
-      migrations: stagesOf(machine).map(({ next, until }) => [until, describe(next.state)])
+      migrations: stagesOf(machine).map(({ next, until }) => [until, describe(next.state)]),
+      minVersion: minVersionOf(machine)
     }
     this.text = textOf(this.own)
     const first = { state: { state: initial, revision: 0, version: 1 }, sessions: [] }
@@ -197,9 +199,17 @@ export class Written<S, C, R> implements Layout {
     const readUnder: ReadUnder<ImageOf<S, R>> = isSigned ? (_, decode) => decode(imageCodec(machine)) : this.readUnder
     const paging = images && { images, readUnder }
     const own = batched(machine, size, isSigned || images === undefined ? undefined : this, paging)
+    const apply = machine.migration ? applyOfStages(machine, own, (stage) => batched(stage, size)) : own.apply
+    const { minVersion } = this.own
     return {
       ...own,
-      ...(machine.migration && { apply: applyOfStages(machine, own, (stage) => batched(stage, size)) }),
+      apply: minVersion === 1 ? apply : (before, ...others) => {
+        // a shared log may have no snapshot
+        if (before.version < minVersion) {
+          executable(machine.name, "the log", () => this.assertMigrations(before.version))
+        }
+        return apply(before, ...others)
+      },
       decode: (bytes) => {
         const image = own.decode(bytes)
         this.assertMigrations(image.state.version)
@@ -213,17 +223,38 @@ export class Written<S, C, R> implements Layout {
     }
   }
 
-  /** Throws if a state of this version still needs a migration that an earlier release had, and this one lacks. */
-  private assertMigrations(inForce: number): void {
+  /**
+   * Throws if a state of this version needs code that this release lacks. `writers` are the releases that have had the
+   * state. A new cluster begins with version 1 too, but has only had releases with the same `minVersion`.
+   */
+  private assertMigrations(inForce: number, writers = this.history): void {
     const { version: highest = 1 } = this.machine
+    const { minVersion } = this.own
+    const refuse = (reason: string): never => {
+      throw new CodecError({ reason, offset: -1 })
+    }
     const versionsOf = ({ migrations }: Descriptions) => migrations.map(([version]) => version)
-    const lacked = this.history.flatMap(versionsOf).find((version) =>
-      inForce < version && version <= highest && !versionsOf(this.own).includes(version)
-    )
-    if (lacked === undefined) return
-    const reason = `the migration to version ${lacked} has not run on these data, and this release no longer has it; ` +
-      "start this node with a release that has it"
-    throw new CodecError({ reason, offset: -1 })
+    const removed = writers.flatMap(versionsOf).filter((one) => one <= highest && !versionsOf(this.own).includes(one))
+    const lacked = removed.find((version) => inForce < version)
+    if (lacked !== undefined) {
+      refuse(
+        `the migration to version ${lacked} has not run on these data, and this release no longer has it; ` +
+          "start this node with a release that has it"
+      )
+    }
+    if (inForce < minVersion && writers.some((one) => one.minVersion < minVersion)) {
+      refuse(
+        `these data have version ${inForce}, and this release has \`minVersion: ${minVersion}\`; first run a release ` +
+          `that takes them to version ${minVersion}, and stop it cleanly`
+      )
+    }
+    const latest = Math.max(...removed)
+    if (latest > minVersion) {
+      refuse(
+        `this release no longer has the migration to version ${latest}; give the machine \`minVersion: ${latest}\`, so ` +
+          "that it refuses data which still need the migration"
+      )
+    }
   }
 
   follows(text: string | undefined, known: ReadonlyArray<string> = text === undefined ? [] : [text]): void {
@@ -458,6 +489,9 @@ export class Written<S, C, R> implements Layout {
   readonly recovered = <D extends Logged>(durable: D): D => {
     const { initial } = this
     const { log, snapshot } = durable
+    // the first release recorded no Schemas, and has only version 1
+    if (log.last > 0 && this.history.length === 0) this.assertMigrations(1, [{ ...this.own, minVersion: 1 }])
+    if (log.last > 0 && snapshot === undefined) this.assertMigrations(1)
     if (log.last === 0 || snapshot !== undefined) initial.reset()
     if (snapshot === undefined && !initial.isFixed) this.unsaved = { reason: "Entries", index: 1 }
     const foreign = lastForeign(durable)
@@ -465,8 +499,9 @@ export class Written<S, C, R> implements Layout {
     if (snapshot === undefined) return withReadableLog(durable)
     const text = this.images.get(snapshot.data)
     const data = text === undefined ? snapshot.data : advising(() => this.image(snapshot.data, text))
-    // a blank member gets the snapshot, and not the whole log, which it would apply to its own initial state
-    const rest = initial.isFixed || log.floor > 0 ? log : log.compactTo(1)
+    // a blank member gets the snapshot, and not the whole log, which it would apply to its own initial state, or
+    // without a migration that was removed
+    const rest = (initial.isFixed && this.own.minVersion === 1) || log.floor > 0 ? log : log.compactTo(1)
     return withReadableLog({ ...durable, log: rest, snapshot: { ...snapshot, data } })
   }
 
@@ -482,7 +517,7 @@ export class Written<S, C, R> implements Layout {
    */
   private read(text: string, decode: Decode<ImageOf<S, R>>): ImageOf<S, R> | undefined {
     const version = versionIn(decode, this.machine)
-    this.assertMigrations(version)
+    this.assertMigrations(version, [...this.history, parse(text)])
     const machine = machineAt(this.machine, version)
     const written = this.completed(text, version)
     const { result } = this.reading(text)
@@ -619,18 +654,29 @@ export const isSameSchemas = (a: string, b: string): boolean =>
   )
 
 /** Returns JSON. A release without migrations sees the state that it has itself, and ignores the others. */
-const textOf = ({ command, migrations, result, state }: Descriptions): string => {
+const textOf = ({ command, migrations, minVersion, result, state }: Descriptions): string => {
   const later = migrations.map(([version, description]) => `[${version},${description}]`).join()
-  return `{"command":${command},"result":${result},"state":${state}${later && `,"migrations":[${later}]`}}`
+  const rest = `${later && `,"migrations":[${later}]`}${minVersion > 1 ? `,"minVersion":${minVersion}` : ""}`
+  return `{"command":${command},"result":${result},"state":${state}${rest}}`
 }
 
 const parse = (text: string): Descriptions => {
   try {
     // written by `textOf`; the parts are checked when they are used
-    const found = JSON.parse(text) as Record<Name, unknown> & { readonly migrations?: Array<[number, unknown]> }
+    const found = JSON.parse(text) as Record<Name, unknown> & {
+      readonly migrations?: Array<[number, unknown]>
+      readonly minVersion?: number
+    }
     const part = (value: unknown) => value === null ? null : JSON.stringify(value)
     const migrations = (found.migrations ?? []).map(([version, state]) => [version, part(state)] as const)
-    return { command: part(found.command), result: part(found.result), state: part(found.state), migrations }
+    const { minVersion = 1 } = found
+    return {
+      command: part(found.command),
+      result: part(found.result),
+      state: part(found.state),
+      migrations,
+      minVersion
+    }
   } catch (error) {
     throw new CodecError({ reason: `the description of their Schemas cannot be read: ${String(error)}`, offset: -1 })
   }

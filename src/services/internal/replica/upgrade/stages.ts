@@ -50,6 +50,10 @@ export const stageAt = <S, C, R>(latest: Machine<S, C, R>, version: number): Sta
 export const machineAt = <S, C, R>(latest: Machine<S, C, R>, version: number): Machine<S, C, R> =>
   stageAt(latest, version)?.machine ?? latest
 
+/** The earliest version whose data a machine or its migrations can read. */
+export const minVersionOf = <S, C, R>({ migration, minVersion = 1 }: Machine<S, C, R>): number =>
+  Math.max(minVersion, migration === undefined ? 1 : minVersionOf(migration.from))
+
 const derive = <S, C, R>(latest: Machine<S, C, R>): ReadonlyArray<Stage<S, C, R>> => {
   const stages: Array<Stage<unknown, unknown, unknown>> = []
   let [toCommand, toResult] = [same, same]
