@@ -64,6 +64,10 @@ export interface Host {
   readonly crash: (defect: unknown) => void
   /** Called when the protocol has answered the image up to an index. */
   readonly answered: (index: number, isKept: boolean) => void
+  /** Called when the state has no encoding. */
+  readonly stalled: () => void
+  /** Whether calls wait for the image. */
+  readonly isAwaited: () => boolean
   /** Whether every member supports snapshots in pages. */
   readonly mayPage: () => boolean
   readonly now: () => number
@@ -80,7 +84,7 @@ export const make = <S, C, R>(
   layout: Layout,
   images: PagedImages,
   size: StateSize,
-  { answered, crash, mayPage, now, request }: Host,
+  { answered, crash, isAwaited, mayPage, now, request, stalled }: Host,
   digests?: CheckpointDigests<Versioned<S>, Results<R>>
 ): Effect.Effect<ImageWriter.ImageWriter<Versioned<S>, Results<R>, Digested>, never, Scope.Scope> =>
   Effect.gen(function*() {
@@ -154,7 +158,7 @@ export const make = <S, C, R>(
         return verdict
       },
       // the members that prove their states wait for the image
-      isLate: () => digests !== undefined || isPast(lateBytes()),
+      isLate: () => digests !== undefined || isAwaited() || isPast(lateBytes()),
       isBehind: () => isPast(Math.max(lateBytes(), leastBehindBytes)),
       drop: (made) => made.release(),
       fail: (error) => {
@@ -162,6 +166,7 @@ export const make = <S, C, R>(
         if (error instanceof Unstorable && digests === undefined) {
           warningOf(machine)(error.message, () => "no snapshot is taken")
           stall = { bytes: bytesAtDue, until: now() + retryRarity * (now() - dueAt) }
+          stalled()
           return void retry(retrying)
         }
         // the storage is closed, so this image is no longer needed

@@ -102,7 +102,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       layout,
       images,
       size,
-      { request, crash, answered, mayPage, now },
+      { request, crash, answered, stalled: () => prompt.failed(), isAwaited: () => prompt.isSaving, mayPage, now },
       digests
     )
     const receiver = yield* Arriving.make(

@@ -7,8 +7,6 @@
  */
 import type { Answered, TakeSnapshot } from "../../../../protocols/replication/Types.js"
 
-/** Calls wait for the snapshot of converted values for at most this time after the node has found a leader. */
-const holdMillis = 2_000
 /** The time before a snapshot that was not kept is requested again. */
 const retryMillis = 1_000
 
@@ -42,9 +40,10 @@ export interface Port {
 interface Due {
   readonly reason: Unsaved["reason"]
   index: number
-  /** When this node first knew a leader. From then on, `index` includes what the cluster had decided. */
-  since: number | undefined
+  /** Whether this node has known a leader. From then on, `index` includes what the cluster had decided. */
+  hasBegun: boolean
   isRequested: boolean
+  hasFailed: boolean
 }
 
 export class PromptSnapshot {
@@ -57,14 +56,19 @@ export class PromptSnapshot {
 
   /** Whether calls wait, because the state has converted values that no snapshot contains yet. */
   get isSaving(): boolean {
-    const { due } = this
-    return due?.reason === "Converted" && (due.since === undefined || this.port.now() - due.since < holdMillis)
+    return this.due?.reason === "Converted" && !this.due.hasFailed
   }
 
   need({ index, reason }: Unsaved): void {
     const { due } = this
     if (reason === "Entries" && due !== undefined) return
-    this.due = { reason, index: Math.max(index, due?.index ?? 1), since: undefined, isRequested: false }
+    this.due = {
+      reason,
+      index: Math.max(index, due?.index ?? 1),
+      hasBegun: false,
+      isRequested: false,
+      hasFailed: false
+    }
   }
 
   /** A command of an earlier Schema got defaults. More may follow, for as long as a member has that Schema. */
@@ -82,8 +86,8 @@ export class PromptSnapshot {
     if (due === undefined || due.isRequested || port.now() < this.retryAt) return
     const commitIndex = port.commitIndex()
     if (commitIndex === undefined) return
-    if (due.since === undefined && due.reason === "Converted") due.index = Math.max(due.index, commitIndex)
-    due.since ??= port.now()
+    if (!due.hasBegun && due.reason === "Converted") due.index = Math.max(due.index, commitIndex)
+    due.hasBegun = true
     if (applied < due.index) {
       if (applied >= commitIndex && due.reason === "Converted") port.extendLog()
       return
@@ -104,7 +108,7 @@ export class PromptSnapshot {
   /** A snapshot that this node has made up to `index` is durable. */
   kept(index: number): void {
     if (this.filled !== undefined && index >= this.filled.index) this.filled = undefined
-    if (this.due?.since !== undefined && index >= this.due.index) this.due = undefined
+    if (this.due?.hasBegun === true && index >= this.due.index) this.due = undefined
   }
 
   /** The requested snapshot will not be made: that of another node has replaced the state, or the storage refused. */
@@ -112,6 +116,11 @@ export class PromptSnapshot {
     if (this.due?.isRequested !== true) return
     this.due.isRequested = false
     this.retryAt = this.port.now() + retryMillis
+  }
+
+  /** The state has no encoding. Calls no longer wait, because only a command can repair it. */
+  failed(): void {
+    if (this.due !== undefined) this.due.hasFailed = true
   }
 
   /** Called when a lifetime of the node has ended. The next one reads the data again. */

@@ -53,9 +53,12 @@ export const guarded = <S, C, R>(
     if (machine.isInitialFixed === true && migration === undefined) return replica // Synod or a disk has its state
     const held = new HeldCalls(yield* Effect.runtime<never>(), port.now, settings.maxPending)
     yield* Effect.addFinalizer(() => Effect.sync(() => held.stop()))
-    const noLeader = new Unavailable({ reason: "NoLeader" })
+    const unsaved = new Unavailable({
+      reason: "NoLeader",
+      detail: "no leader was reached, or the snapshot of the values that this node has converted is not complete"
+    })
     const migrating = migration && obstaclesOfMigration(machine, port)
-    const saving = () => port.isSaving() ? noLeader : undefined
+    const saving = () => port.isSaving() ? unsaved : undefined
     return holding(migration === undefined ? replica : converting(replica, machine, port), held, settings.timeout, {
       copyOf: copier(machine.command),
       ofCommand: (command) => saving() ?? migrating?.ofCommand(command),
