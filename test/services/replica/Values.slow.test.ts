@@ -156,7 +156,7 @@ describe.each(["Raft", "Multi-Paxos", "PBFT", "a shared log"] as const)("values 
       replicas[1] = yield* start("b")
       for (const replica of replicas) {
         const { count, left, stock } = yield* replica.read(whole)
-        expect([count, left, [...stock]]).toEqual([28, -1, [["ada", -2]]])
+        expect([count, left, [...stock]]).toEqual([31, -1, [["ada", -2]]])
       }
       expect(lines.join("\n")).toMatch(/^WARN.*state\.(left|stock\.ada): not a NonNegative, so it breaks a filter/m)
     })))

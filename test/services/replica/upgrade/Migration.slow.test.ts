@@ -83,7 +83,7 @@ const releasesOf = ([before, after, make, convert]: typeof edits[string]) => {
   return {
     from,
     migrating: machine("map", { ...later, migration: { from, state } }),
-    plain: machine("map", later),
+    plain: machine("map", { ...later, minVersion: 2 }),
     valueOf: (n: number) => convert(make(n))
   }
 }
@@ -345,7 +345,7 @@ describe("migrations", () => {
     const stored = (release: typeof from) => JSON.stringify(MachineChange.describe(release))
     expect(MachineChange.check(from, plain)).toMatchObject({
       _tag: "Unsafe",
-      differences: [{ message: expect.stringContaining("`migration`") }]
+      differences: [{ path: "minVersion" }, { message: expect.stringContaining("`migration`") }]
     })
     assert.strictEqual(MachineChange.check(stored(from), stored(migrating))._tag, "Rolling")
     assert.strictEqual(MachineChange.check(stored(migrating), plain)._tag, "Rolling")
