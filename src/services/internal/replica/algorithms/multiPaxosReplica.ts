@@ -89,7 +89,7 @@ export const multiPaxos = <S, C, R>(
     guard,
     leadership,
     progress: (state) => ({
-      commitIndex: state.decided,
+      commitIndex: Math.max(state.decided, state.arrived?.snapshot.index ?? 0),
       members: membersOf(state.epoch.configuration),
       peers: peersOf(state)
     }),

@@ -93,7 +93,7 @@ export const raft = <S, C, R>(
     guard,
     leadership,
     progress: (state) => ({
-      commitIndex: state.commit,
+      commitIndex: Math.max(state.commit, state.arrived?.snapshot.index ?? 0),
       members: membersOf(newest(state.membership).configuration),
       peers: peersOf(state)
     }),
