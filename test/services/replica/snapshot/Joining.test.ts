@@ -127,6 +127,8 @@ describe.each(["Raft", "Multi-Paxos"] as const)("a new member of %s", (algorithm
         yield* Effect.sleep("5 seconds")
         for (let second = 0; second < 10; second++) {
           assert.include((yield* Effect.delay(d.status, 1_000)).catchUp?.problem, "get no answer from a")
+          const { applied, commitIndex } = yield* d.status
+          assert.isAbove(commitIndex, applied)
         }
         assert.isTrue(lines.some((line) => /^WARN.*d: cannot receive the state of a.*get no answer/.test(line)))
         links.isLosing = false
