@@ -20,8 +20,6 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type * as Fiber from "effect/Fiber"
-import * as FiberId from "effect/FiberId"
 import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
 import type { ConsensusService } from "../../ReplicatedStateMachine.js"
@@ -99,8 +97,8 @@ export const withRemoteCalls = (storage: Storage, calls: RemoteCalls): Storage =
 }
 
 /** Whether a server that closes has caused an interruption. It may be the server of a runner or of an entity. */
-export const isByServer = (interruptors: HashSet.HashSet<FiberId.FiberId>): boolean =>
-  HashSet.some(interruptors, (id) => HashSet.has(FiberId.ids(id), fiberIdTransientInterrupt.id))
+export const isByServer = (cause: Cause.Cause<unknown>): boolean =>
+  HashSet.has(Cause.interruptors(cause), fiberIdTransientInterrupt)
 
 /** The package sends the `Interrupt` of a call within this time, or not at all. */
 const interruptMillis = 10_000
@@ -115,26 +113,25 @@ export const withoutFalseInterrupts = (
   now: () => number
 ): Storage => {
   /** The package sends a request in a fiber of its own, unless the reply is discarded. */
-  const lastSent = new WeakMap<Fiber.RuntimeFiber<unknown, unknown>, Snowflake>()
+  const lastSent = new WeakMap<object, Snowflake>()
   /** When a server interrupted the fiber of each request, oldest first. */
   const interrupted = new Map<Snowflake, number>()
 
-  const observe = (fiber: Fiber.RuntimeFiber<unknown, unknown>) =>
-    fiber.addObserver((exit) => {
-      if (Exit.isSuccess(exit) || !isByServer(Cause.interruptors(exit.cause))) return
-      for (const [request, at] of interrupted) {
-        if (now() - at < interruptMillis) break
-        interrupted.delete(request)
-      }
-      interrupted.set(lastSent.get(fiber)!, now())
-    })
+  const onExitOf = (fiber: object) => (exit: Exit.Exit<unknown, unknown>) => {
+    if (Exit.isSuccess(exit) || !isByServer(exit.cause)) return
+    for (const [request, at] of interrupted) {
+      if (now() - at < interruptMillis) break
+      interrupted.delete(request)
+    }
+    interrupted.set(lastSent.get(fiber)!, now())
+  }
 
   return {
     ...storage,
     saveRequest: (message) =>
       Effect.tap(storage.saveRequest(message), (result) =>
         Effect.withFiberRuntime<void>((fiber) => {
-          if (!lastSent.has(fiber)) observe(fiber)
+          if (!lastSent.has(fiber)) fiber.addObserver(onExitOf(fiber))
           lastSent.set(fiber, result._tag === "Duplicate" ? result.originalId : message.envelope.requestId)
           return Effect.void
         })),

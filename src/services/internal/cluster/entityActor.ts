@@ -7,7 +7,6 @@
  *
  * @internal
  */
-import * as Cause from "effect/Cause"
 import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
@@ -52,7 +51,7 @@ export const make = <E>(spawn: Effect.Effect<Ref, E>): Effect.Effect<EntityActor
     let actor = yield* Effect.orDie(spawn)
     // After `entityTerminationTimeout` no reply is stored, and the next runner gets the shard. So the handler must end.
     let isOverdue = false
-    const untilStop = Effect.onError((cause) => Effect.sync(() => isOverdue ||= isByServer(Cause.interruptors(cause))))
+    const untilStop = Effect.onError((cause) => Effect.sync(() => isOverdue ||= isByServer(cause)))
     yield* Effect.addFinalizer(() => system.stop(actor, { within: isOverdue ? 0 : undefined }))
 
     const pending = new Set<Pending>()

@@ -8,7 +8,6 @@
  */
 import { fiberIdClientInterrupt } from "@effect/rpc/RpcServer"
 import * as Effect from "effect/Effect"
-import * as FiberId from "effect/FiberId"
 import * as HashSet from "effect/HashSet"
 import * as Durations from "../../../time/Durations.js"
 import { OutcomeUnknown, Unavailable } from "../../ReplicatedStateMachine.js"
@@ -40,5 +39,5 @@ export const whileRefused = <A, E extends { readonly cause: unknown }>(
 
 const isStopping = Effect.map(
   Effect.descriptor,
-  ({ interruptors }) => HashSet.some(interruptors, (id) => !HashSet.has(FiberId.ids(id), fiberIdClientInterrupt.id))
+  ({ interruptors }) => HashSet.size(HashSet.remove(interruptors, fiberIdClientInterrupt)) > 0
 )
