@@ -128,11 +128,11 @@ export const group = <M, const S extends Strategy<M>>(
     ))
 
 const open = <M, S extends Strategy<M>>(
-  place: ActorRef<never>,
+  own: ActorRef<never>,
   strategy: S,
   routees: () => ReadonlyArray<ActorRef<never>>
 ): Effect.Effect<ActorRef<Routed<M, S>>> =>
   Effect.map(strategy === "random" ? Random.nextInt : Effect.succeed(0), (seed) => {
-    openRoute(place, strategy, routees, seed)
-    return place as ActorRef<Routed<M, S>> // the router now accepts the messages of its routees
+    openRoute(own, strategy, routees, seed)
+    return own as ActorRef<Routed<M, S>> // the router now accepts the messages of its routees
   })

@@ -58,13 +58,13 @@ export class TapeMismatch extends Error {
     /** The choice that the run requested, or `undefined` if it requested no more. */
     readonly actual: Question
   ) {
-    const place = `${path || "/"}[${index}]`
+    const location = `${path || "/"}[${index}]`
     super(
       actual === undefined
-        ? `the tape has ${say(expected)} at ${place}, but the run requested no more choices there`
+        ? `the tape has ${say(expected)} at ${location}, but the run requested no more choices there`
         : expected === undefined
-        ? `the tape has no more choices at ${place}, but the run requested ${say(actual)}`
-        : `the tape has ${say(expected)} at ${place}, but the run requested ${say(actual)}`
+        ? `the tape has no more choices at ${location}, but the run requested ${say(actual)}`
+        : `the tape has ${say(expected)} at ${location}, but the run requested ${say(actual)}`
     )
   }
 }

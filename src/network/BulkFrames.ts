@@ -213,12 +213,12 @@ export const join = <H>(options: BulkOptions<H>): Effect.Effect<Bulk<H>, Network
           return Effect.dieMessage(`a frame of ${data.byteLength} bytes, the limit is ${maxFrameBytes}`)
         }
         return Effect.zipRight(
-          until(to, (link) => link.hasRoom(data.byteLength)),
+          until(to, (link) => link.hasCapacity(data.byteLength)),
           Effect.sync(() => push(to, header, data))
         )
       },
       offer: (to, header, data) => {
-        if (data.byteLength > maxFrameBytes || !linkTo(to).hasRoom(data.byteLength)) return false
+        if (data.byteLength > maxFrameBytes || !linkTo(to).hasCapacity(data.byteLength)) return false
         push(to, header, data)
         return true
       },

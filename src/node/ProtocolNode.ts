@@ -170,9 +170,9 @@ export const make = <P extends Vocabulary>(
           )
           if (verdict !== "accepted") resume(Effect.fail(new RequestRefused({ reason: verdict })))
         }),
-      unsafeState: () => shared.life?.driver.state,
-      unsafeIncarnation: () => shared.life?.incarnation ?? 0,
-      unsafeLinks: () => shared.life?.endpoint,
+      unsafeState: () => shared.incarnation?.driver.state,
+      unsafeIncarnation: () => shared.incarnation?.number ?? 0,
+      unsafeLinks: () => shared.incarnation?.endpoint,
       stats: Effect.sync(() => statsOf(shared)),
       crash: (defect) => Effect.sync(() => void unsafeTell(ref, new Crash(defect))),
       await: system.await(ref)
@@ -184,35 +184,35 @@ const behavior = <P extends Vocabulary>(shared: Shared<P>, seed: number) => {
   return Actor.make(shared.options.protocol.name, {
     messages: [Deliver<P>, Question<P>, Durable<P>, Tick<P>, Crash],
     initial: (self) => open(shared, self, seed),
-    afterBatch: (life) => {
-      life.settle()
-      onBatch?.(life.driver.state)
-      return life
+    afterBatch: (incarnation) => {
+      incarnation.settle()
+      onBatch?.(incarnation.driver.state)
+      return incarnation
     }
   }).on({
-    Deliver: (life, { from, message }) => {
+    Deliver: (incarnation, { from, message }) => {
       shared.backlog--
-      if (life.driver.isBlocked) return life.whenRoom(() => life.driver.message(from, message))
-      life.driver.message(from, message)
-      return life
+      if (incarnation.driver.isBlocked) return incarnation.whenCapacity(() => incarnation.driver.message(from, message))
+      incarnation.driver.message(from, message)
+      return incarnation
     },
-    Question: (life, question) => {
-      if (life.driver.isBlocked) return life.whenRoom(() => life.ask(question))
-      life.ask(question)
-      return life
+    Question: (incarnation, question) => {
+      if (incarnation.driver.isBlocked) return incarnation.whenCapacity(() => incarnation.ask(question))
+      incarnation.ask(question)
+      return incarnation
     },
-    Durable: (life, letter) => {
-      if (letter.life !== life) return life
-      life.notice()
-      life.driver.retryWrites()
-      return life
+    Durable: (incarnation, input) => {
+      if (input.incarnation !== incarnation) return incarnation
+      incarnation.notice()
+      incarnation.driver.retryWrites()
+      return incarnation
     },
-    Tick: (life, { duty, life: of }) => {
-      if (of !== life) return life
-      if (duty === "checkpoint") return Effect.as(Effect.forkScoped(life.checkpoint), life)
-      if (life.driver.isBlocked) return life.whenRoom(() => life.tick())
-      life.tick()
-      return life
+    Tick: (incarnation, { duty, incarnation: of }) => {
+      if (of !== incarnation) return incarnation
+      if (duty === "checkpoint") return Effect.as(Effect.forkScoped(incarnation.checkpoint), incarnation)
+      if (incarnation.driver.isBlocked) return incarnation.whenCapacity(() => incarnation.tick())
+      incarnation.tick()
+      return incarnation
     },
     Crash: (_, { defect }) => {
       throw defect
@@ -237,12 +237,14 @@ const isFatal = (error: unknown): boolean =>
   error instanceof StorageFailed || error instanceof StorageCorrupt || error instanceof StorageForeign ||
   error instanceof RecoveryFailed || error instanceof NodeHalted
 
-const statsOf = <P extends Vocabulary>({ droppedReplies, life, lives, questions, totals }: Shared<P>): NodeStats => ({
+const statsOf = <P extends Vocabulary>(
+  { droppedReplies, incarnation, lives, questions, totals }: Shared<P>
+): NodeStats => ({
   restarts: Math.max(0, lives - 1),
-  steps: totals.steps + (life?.driver.counters.steps ?? 0),
-  batches: totals.batches + (life?.driver.counters.batches ?? 0),
-  frames: totals.frames + (life?.driver.counters.frames ?? 0),
-  checkpoints: totals.checkpoints + (life?.checkpoints ?? 0),
+  steps: totals.steps + (incarnation?.driver.counters.steps ?? 0),
+  batches: totals.batches + (incarnation?.driver.counters.batches ?? 0),
+  frames: totals.frames + (incarnation?.driver.counters.frames ?? 0),
+  checkpoints: totals.checkpoints + (incarnation?.checkpoints ?? 0),
   droppedReplies,
   requests: questions.size
 })

@@ -146,7 +146,7 @@ describe("listings", () => {
             break
           case "hear": {
             const refs = one.who.map((n) => theirs[one.node as "m" | "n"][n]!)
-            listings.place(NodeId.make(one.node), one.key, refs)
+            listings.replace(NodeId.make(one.node), one.key, refs)
             words.set(`${one.node} ${one.key}`, refs)
             break
           }

@@ -5,7 +5,7 @@
 import * as Choice from "../../src/core/Choice.js"
 import * as NodeId from "../../src/core/NodeId.js"
 import { CodecError } from "../../src/network/Bytes.js"
-import { Speeches } from "../../src/network/internal/channels/peerSchemas.js"
+import { PeerSchemas } from "../../src/network/internal/channels/peerSchemas.js"
 import { beat, frame, FrameError, FrameParser, headerBytes } from "../../src/network/internal/tcp/frame.js"
 import * as Handshake from "../../src/network/internal/tcp/handshake.js"
 import { inboundSession } from "../../src/network/internal/tcp/inbound.js"
@@ -61,7 +61,7 @@ const listen = (chunks: Iterable<Uint8Array>, isGreeted: boolean): Verdict => {
     inboxes: new Map([["m", inbox]]),
     ledger,
     limits: { maxChannels: 4 },
-    speeches: new Speeches()
+    peerSchemas: new PeerSchemas()
   }
   // the members of the host and the socket that a session uses
   const open = (version: number) =>

@@ -16,7 +16,7 @@ import type { Children } from "./Children.js"
 import type { Deadlines } from "./Deadlines.js"
 import type { DispatchLoop } from "./DispatchLoop.js"
 import type { Ask, Note, Watcher } from "./Envelope.js"
-import type { FiberClass, LifeExit, LifeFiber, References } from "./fiber.js"
+import type { AnyExit, AnyFiber, FiberClass, References } from "./fiber.js"
 import type { Table } from "./Handlers.js"
 import type { Pace } from "./Pace.js"
 import { Ring } from "./Ring.js"
@@ -74,14 +74,14 @@ export interface Cell extends ActorRef<never> {
   group: GroupLifecycle | undefined
 
   /** The number of the present instance: 1 after `spawn`, and one more after each restart. */
-  life: number
+  instance: number
   state: unknown
   table: Table
   /** The `Self` of the present instance. */
   self: { end(): void } | undefined
   /** Whether `afterBatch` threw. After a `resume` it is not called until another message was handled. */
   hasThrown: boolean
-  fiber: LifeFiber | undefined
+  fiber: AnyFiber | undefined
   /** Whether the fiber continues its loop. */
   alive: boolean
   /** Whether the fiber runs on the dispatcher's stack. */
@@ -98,14 +98,14 @@ export interface Cell extends ActorRef<never> {
   note(note: Note): void
 
   /** Provides the Scope of the instance. It is created for the first Effect. */
-  inLife(effect: Effect.Effect<unknown, unknown, unknown>): Effect.Effect<unknown, unknown, unknown>
-  lifeScope(): Scope.CloseableScope
+  inScope(effect: Effect.Effect<unknown, unknown, unknown>): Effect.Effect<unknown, unknown, unknown>
+  instanceScope(): Scope.CloseableScope
   /** Returns the next effect for the actor's fiber. It is the parking effect if there is nothing to do. */
   next(): Effect.Effect<unknown, unknown, unknown>
   /** Takes the result of that effect. */
   settle(value: unknown): void
   /** Called when the instance has ended. */
-  onExit(exit: LifeExit): void
+  onExit(exit: AnyExit): void
   /** Ends this instance, but not the actor: its group starts the next one. */
   leave(): void
   /** Ends an instance that is idle or waits for its turn. */
@@ -185,9 +185,9 @@ export class Extras {
   crashes: Array<number> = []
   backoff: BackoffDriver | undefined = undefined
   /** Interrupts a handler that takes too long after a stop. */
-  deadline: LifeFiber | undefined = undefined
+  deadline: AnyFiber | undefined = undefined
   /** The fiber that handles a crash. */
-  supervisor: LifeFiber | undefined = undefined
+  supervisor: AnyFiber | undefined = undefined
   /** Receives the result of the first `initial`. */
   starter: Starter | undefined = undefined
 }

@@ -8,16 +8,16 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import type { Address, Reason, Terminated } from "../DeathWatch.js"
-import { endLater, resumeHere, withLife } from "./actorFiber.js"
+import { endLater, resumeHere, withActor } from "./actorFiber.js"
 import { type Cell, type CellOptions, Extras, type GroupLifecycle, type System } from "./Cell.js"
 import type { Children } from "./Children.js"
 import { Declared, declared, isRequest } from "./DeclaredFailures.js"
 import type { DispatchLoop, Runnable } from "./DispatchLoop.js"
 import { Answered, Ask, askTag, Delivery, isAsked, isSpecial, Note, noteTag, type Watcher } from "./Envelope.js"
-import { interruptBy, type LifeExit, type LifeFiber, makeScope, park, type References, type Resume } from "./fiber.js"
+import { type AnyExit, type AnyFiber, interruptBy, makeScope, park, type References, type Resume } from "./fiber.js"
 import type { Table } from "./Handlers.js"
-import * as Life from "./Lifecycle.js"
-import * as Mail from "./MailboxSlowPath.js"
+import * as Lifecycle from "./Lifecycle.js"
+import * as SlowPath from "./MailboxSlowPath.js"
 import { Ring } from "./Ring.js"
 import { BUSY, CLOSED, IDLE, READY, RUNNING } from "./Status.js"
 import { type Definition, type Tagged, TypeId, type Verdict } from "./types.js"
@@ -41,8 +41,8 @@ export class CellImpl implements Cell, Runnable {
 
   current: Tagged | undefined = undefined
   alive = true
-  life = 1
-  fiber: LifeFiber | undefined = undefined
+  instance = 1
+  fiber: AnyFiber | undefined = undefined
   scope: Scope.CloseableScope | undefined = undefined
   /** Whether the context of the fiber contains the Scope. */
   private scoped = false
@@ -74,7 +74,7 @@ export class CellImpl implements Cell, Runnable {
     readonly options: CellOptions,
     readonly inherited: References
   ) {
-    this.bound = Mail.capacityOf(options.mailbox)
+    this.bound = SlowPath.capacityOf(options.mailbox)
     this.afterEach = definition.afterBatch as ((state: unknown) => unknown) | undefined // gets only its own states
     this.dispatch = system.dispatch
     this.table = system.noHandlers
@@ -111,15 +111,15 @@ export class CellImpl implements Cell, Runnable {
       this.tell(message)
       return undefined
     }
-    return Mail.enterLater(this, message)
+    return SlowPath.enterLater(this, message)
   }
 
   ask(ask: Ask): void {
     if (!this.accepting) {
-      Mail.deadLetter(this, ask, "terminated")
-      return Mail.endAsk(ask, this.terminated?.reason ?? { _tag: "Stopped" })
+      SlowPath.deadLetter(this, ask, "terminated")
+      return SlowPath.endAsk(ask, this.terminated?.reason ?? { _tag: "Stopped" })
     }
-    if (this.mailbox.length >= this.bound && !Mail.makeRoom(this)) return Mail.lose(this, ask)
+    if (this.mailbox.length >= this.bound && !SlowPath.dropOldest(this)) return SlowPath.lose(this, ask)
     if (ask.deadline < Number.POSITIVE_INFINITY) ask.deadlines.add(ask)
     this.enqueue(ask)
   }
@@ -131,8 +131,8 @@ export class CellImpl implements Cell, Runnable {
     this.enqueue(note)
   }
 
-  private enqueue(letter: Tagged): void {
-    this.mailbox.push(letter)
+  private enqueue(entry: Tagged): void {
+    this.mailbox.push(entry)
     if (this.status === IDLE) {
       this.status = READY
       this.dispatch.schedule(this)
@@ -140,16 +140,16 @@ export class CellImpl implements Cell, Runnable {
   }
 
   private refuse(message: Tagged): Verdict {
-    Mail.deadLetter(this, message, "terminated")
+    SlowPath.deadLetter(this, message, "terminated")
     return "terminated"
   }
 
   private overflow(message: Tagged): Verdict {
-    if (Mail.makeRoom(this)) {
+    if (SlowPath.dropOldest(this)) {
       this.enqueue(message)
       return "enqueued"
     }
-    Mail.deadLetter(this, message, "overflow")
+    SlowPath.deadLetter(this, message, "overflow")
     return "dropped"
   }
 
@@ -173,10 +173,10 @@ export class CellImpl implements Cell, Runnable {
     let { left } = this
     let effect: Effect.Effect<unknown, unknown, unknown> | undefined
     while (left > 0 && this.halt === false && effect === undefined) {
-      const letter = this.mailbox.shift()
-      if (letter === undefined) break
+      const entry = this.mailbox.shift()
+      if (entry === undefined) break
       left--
-      effect = this.handle(letter)
+      effect = this.handle(entry)
     }
     this.left = left
     return effect
@@ -191,12 +191,12 @@ export class CellImpl implements Cell, Runnable {
     if (this.status === RUNNING) return
     this.dispatch.waits++ // or the instance has ended
     // only a handler that waits needs a deadline, which costs several times as much as a short-lived actor
-    if (this.stopRequested && this.status === BUSY) Life.armDeadline(this, this.options.shutdownMillis)
+    if (this.stopRequested && this.status === BUSY) Lifecycle.armDeadline(this, this.options.shutdownMillis)
   }
 
   endBatch(): boolean {
     if (this.status !== RUNNING) return false // the fiber has the turn
-    if (this.extras !== undefined) Mail.admit(this, this.extras)
+    if (this.extras !== undefined) SlowPath.admit(this, this.extras)
     const effect = this.afterBatch()
     if (effect !== undefined || this.isDone()) {
       this.status = BUSY
@@ -204,101 +204,101 @@ export class CellImpl implements Cell, Runnable {
       resumeHere(this, effect ?? wake)
       return false
     }
-    const hasMail = this.mailbox.length > 0
-    this.status = hasMail ? READY : IDLE
-    return hasMail
+    const hasMessages = this.mailbox.length > 0
+    this.status = hasMessages ? READY : IDLE
+    return hasMessages
   }
 
   /** Handles one mailbox entry. Returns an Effect if the fiber has to run one. */
-  private handle(letter: Tagged): Effect.Effect<unknown, unknown, unknown> | undefined {
+  private handle(entry: Tagged): Effect.Effect<unknown, unknown, unknown> | undefined {
     try {
-      const handler = this.table.find(letter._tag)
-      const result = handler === undefined ? this.special(letter) : handler(this.state, letter)
+      const handler = this.table.find(entry._tag)
+      const result = handler === undefined ? this.special(entry) : handler(this.state, entry)
       if (result !== this.state) {
         if (typeof result === "object" && result !== null && isSpecial(result)) {
-          this.current = letter
-          return this.resolve(letter, result)
+          this.current = entry
+          return this.resolve(entry, result)
         }
         this.state = result
       }
       if (handler === undefined) this.current = undefined
     } catch (defect) {
-      this.current = letter
+      this.current = entry
       return Effect.die(defect)
     }
     return undefined
   }
 
   /** Handles entries that are not plain messages, and messages without a handler. */
-  private special(letter: Tagged): unknown {
-    this.current = letter
-    if (letter instanceof Ask && letter._tag === askTag) {
-      if (!letter.isWanted()) {
-        letter.deadlines.remove(letter)
+  private special(entry: Tagged): unknown {
+    this.current = entry
+    if (entry instanceof Ask && entry._tag === askTag) {
+      if (!entry.isWanted()) {
+        entry.deadlines.remove(entry)
         return this.state
       }
-      const { message } = letter
-      if (this.table.find(message._tag) === undefined) Mail.endAsk(letter, Mail.unknownTag(message))
-      if (!(letter instanceof Delivery)) return this.deliver(message)
-      letter.isStarted = true
-      return this.deliverAndReport(letter, message)
+      const { message } = entry
+      if (this.table.find(message._tag) === undefined) SlowPath.endAsk(entry, SlowPath.unknownTag(message))
+      if (!(entry instanceof Delivery)) return this.deliver(message)
+      entry.isStarted = true
+      return this.deliverAndReport(entry, message)
     }
-    if (letter instanceof Note && letter._tag === noteTag) {
+    if (entry instanceof Note && entry._tag === noteTag) {
       this.notes--
       this.bound--
-      letter.message = letter.open()
-      return this.deliverAndReport(letter, letter.message)
+      entry.message = entry.open()
+      return this.deliverAndReport(entry, entry.message)
     }
-    return this.deliver(letter)
+    return this.deliver(entry)
   }
 
   /** Reports the entry as handled if the handler returns a plain state. `settle` does so after an Effect. */
-  private deliverAndReport(letter: Note | Delivery, message: Tagged | undefined): unknown {
+  private deliverAndReport(entry: Note | Delivery, message: Tagged | undefined): unknown {
     const result = message === undefined ? this.state : this.deliver(message)
-    if (typeof result !== "object" || result === null || !isSpecial(result)) letter.handled?.()
+    if (typeof result !== "object" || result === null || !isSpecial(result)) entry.handled?.()
     return result
   }
 
   private deliver(message: Tagged): unknown {
     const handler = this.table.find(message._tag)
     if (handler !== undefined) return handler(this.state, message)
-    Mail.deadLetter(this, message, "undecodable")
+    SlowPath.deadLetter(this, message, "undecodable")
     return this.state
   }
 
   /** Handles a result that is an answer or an Effect, not a plain state. */
-  private resolve(letter: Tagged, result: object): Effect.Effect<unknown, unknown, unknown> | undefined {
+  private resolve(entry: Tagged, result: object): Effect.Effect<unknown, unknown, unknown> | undefined {
     if (result instanceof Answered) {
-      this.answer(letter, result)
+      this.answer(entry, result)
       return undefined
     }
     const effect = result as Effect.Effect<unknown, unknown, unknown> // `isSpecial` found the type id of an Effect
-    const said = letter instanceof Note ? letter.message : letter
-    const declares = isAsked(said) || (said !== undefined && isRequest(said))
+    const content = entry instanceof Note ? entry.message : entry
+    const declares = isAsked(content) || (content !== undefined && isRequest(content))
     if (Exit.isExit(effect)) {
       const exit = declares && Exit.isFailure(effect) ? declared(effect.cause) : effect // an Exit is also an Effect
       if (!Exit.isExit(exit) || Exit.isFailure(exit)) return exit
       this.settle(exit.value)
       return undefined
     }
-    return this.inLife(declares ? Effect.catchAllCause(effect, declared) : effect)
+    return this.inScope(declares ? Effect.catchAllCause(effect, declared) : effect)
   }
 
-  inLife(effect: Effect.Effect<unknown, unknown, unknown>): Effect.Effect<unknown, unknown, unknown> {
+  inScope(effect: Effect.Effect<unknown, unknown, unknown>): Effect.Effect<unknown, unknown, unknown> {
     if (this.scoped) return effect
     this.scoped = true
-    return withLife(this, this.lifeScope(), effect)
+    return withActor(this, this.instanceScope(), effect)
   }
 
-  lifeScope(): Scope.CloseableScope {
+  instanceScope(): Scope.CloseableScope {
     return this.scope ??= makeScope()
   }
 
-  private answer(letter: Tagged, answered: Answered<unknown, unknown>): void {
+  private answer(entry: Tagged, answered: Answered<unknown, unknown>): void {
     this.state = answered.next
     this.current = undefined
-    if (letter instanceof Note) letter.handled?.()
-    Mail.conclude(this, letter, answered)
+    if (entry instanceof Note) entry.handled?.()
+    SlowPath.conclude(this, entry, answered)
   }
 
   private afterBatch(): Effect.Effect<unknown, unknown, unknown> | undefined {
@@ -324,7 +324,7 @@ export class CellImpl implements Cell, Runnable {
       this.status = BUSY
       return effect ?? (this.parked ??= park(this.register.bind(this)))
     }
-    if (this.extras !== undefined) Mail.admit(this, this.extras)
+    if (this.extras !== undefined) SlowPath.admit(this, this.extras)
     const crash = this.afterBatch()
     if (crash !== undefined) return crash
     if (this.isDone()) {
@@ -344,22 +344,22 @@ export class CellImpl implements Cell, Runnable {
   }
 
   settle(value: unknown): void {
-    const letter = this.current
-    if (value === woken || letter === undefined) return
+    const entry = this.current
+    if (value === woken || entry === undefined) return
     this.asking = undefined
-    if (value instanceof Answered) return this.answer(letter, value)
+    if (value instanceof Answered) return this.answer(entry, value)
     this.current = undefined
-    if (letter instanceof Note || letter instanceof Delivery) letter.handled?.()
+    if (entry instanceof Note || entry instanceof Delivery) entry.handled?.()
     if (!(value instanceof Declared)) this.state = value
-    else if (letter instanceof Ask) Mail.conclude(this, letter, value)
+    else if (entry instanceof Ask) SlowPath.conclude(this, entry, value)
   }
 
-  onExit(exit: LifeExit): void {
+  onExit(exit: AnyExit): void {
     this.fiber = undefined
     this.interruptor = undefined
     this.scoped = false
     this.asking = undefined
-    Life.onExit(this, exit)
+    Lifecycle.onExit(this, exit)
   }
 
   leave(): void {

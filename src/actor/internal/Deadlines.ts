@@ -5,7 +5,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Durations from "../../time/Durations.js"
-import { interrupt, type LifeFiber } from "./fiber.js"
+import { type AnyFiber, interrupt } from "./fiber.js"
 
 /** What the list needs of an ask. */
 interface Expiring<A> {
@@ -18,12 +18,12 @@ export class Deadlines<A extends Expiring<A>> {
   private first: A | undefined = undefined
   private last: A | undefined = undefined
   private asleep = false
-  private sleeper: LifeFiber | undefined = undefined
+  private sleeper: AnyFiber | undefined = undefined
 
   constructor(
     readonly millis: number,
     private readonly now: () => number,
-    private readonly fork: (effect: Effect.Effect<void>) => LifeFiber,
+    private readonly fork: (effect: Effect.Effect<void>) => AnyFiber,
     private readonly expire: (ask: A) => void
   ) {}
 

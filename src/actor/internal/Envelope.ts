@@ -88,8 +88,8 @@ export class Delivery extends Ask {
 }
 
 /** Whether the handler of this entry has an asker, which can receive a failure and can stop waiting. */
-export const isAsked = (letter: Tagged | undefined): letter is Ask =>
-  letter instanceof Ask && (!(letter instanceof Delivery) || isRequest(letter.message))
+export const isAsked = (entry: Tagged | undefined): entry is Ask =>
+  entry instanceof Ask && (!(entry instanceof Delivery) || isRequest(entry.message))
 
 /**
  * A message from the runtime: a timer tick, the termination of a watched actor, or the result of `pipe`. `open` returns

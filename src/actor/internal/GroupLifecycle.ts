@@ -17,7 +17,7 @@ import * as Supervision from "../Supervision.js"
 import { supervise } from "./actorFiber.js"
 import type { BackoffDriver, Cell, GroupLifecycle } from "./Cell.js"
 import { interrupt } from "./fiber.js"
-import { beginLife, endIfStopped, endLife, finish, stop } from "./Lifecycle.js"
+import { beginInstance, endIfStopped, endInstance, finish, stop } from "./Lifecycle.js"
 import { millisOf } from "./SelfImpl.js"
 import { CLOSED, GATED } from "./Status.js"
 import type { SystemImpl } from "./SystemImpl.js"
@@ -161,7 +161,9 @@ class GroupImpl implements GroupLifecycle {
     })
     return Effect.zipRight(
       left,
-      Effect.suspend(() => endLife(child, reason._tag === "Failed" ? Exit.failCause(reason.cause) : Exit.void, reason))
+      Effect.suspend(() =>
+        endInstance(child, reason._tag === "Failed" ? Exit.failCause(reason.cause) : Exit.void, reason)
+      )
     )
   }
 
@@ -175,7 +177,7 @@ class GroupImpl implements GroupLifecycle {
       const own = this.ended.get(child)
       this.ended.delete(child)
       const cause = own?._tag === "Failed" ? own.cause : undefined
-      return this.wait(child, () => beginLife(child, cause, () => this.tell(child, "settled")))
+      return this.wait(child, () => beginInstance(child, cause, () => this.tell(child, "settled")))
     })
   }
 

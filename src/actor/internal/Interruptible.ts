@@ -7,7 +7,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { askOf, onLeave } from "./actorFiber.js"
 import { askerGone } from "./DeclaredFailures.js"
-import { ended, interrupt, type LifeFiber } from "./fiber.js"
+import { type AnyFiber, ended, interrupt } from "./fiber.js"
 
 /**
  * Runs `effect` and returns its result. If the asker stops waiting, interrupts `effect`, waits for its finalizers, and
@@ -15,7 +15,7 @@ import { ended, interrupt, type LifeFiber } from "./fiber.js"
  */
 export const whileAsked = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.withFiberRuntime<A, E, R>((fiber) => {
-    const ask = askOf(fiber as LifeFiber)
+    const ask = askOf(fiber as AnyFiber)
     if (ask === undefined || ask.answered) return effect // the message was told, or the request already has its answer
     if (!ask.isWanted()) return Effect.die(askerGone)
     return Effect.uninterruptibleMask((restore) =>

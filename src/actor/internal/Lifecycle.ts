@@ -1,5 +1,5 @@
 /**
- * The restarts and terminations of actors. An actor instance (`life` in the code) begins with a start or restart, and
+ * The restarts and terminations of actors. An actor instance begins with a start or restart, and
  * ends with a crash or a stop. The supervision observes the exit of the instance's fiber and decides. It allocates
  * nothing before the first crash.
  *
@@ -17,10 +17,10 @@ import * as Scope from "effect/Scope"
 import * as Durations from "../../time/Durations.js"
 import { SpawnError } from "../ActorError.js"
 import type { Reason } from "../DeathWatch.js"
-import { startLife, supervise } from "./actorFiber.js"
+import { startFiber, supervise } from "./actorFiber.js"
 import type { Cell } from "./Cell.js"
 import type { Children } from "./Children.js"
-import { closeEmpty, ended, fork, interrupt, type LifeExit, type LifeFiber, type References } from "./fiber.js"
+import { type AnyExit, type AnyFiber, closeEmpty, ended, fork, interrupt, type References } from "./fiber.js"
 import { disposeAll, forgetOwed, poison } from "./MailboxSlowPath.js"
 import { BUSY, CLOSED, GATED, IDLE, READY } from "./Status.js"
 import type { Directive } from "./types.js"
@@ -32,10 +32,10 @@ const beginning = new WeakSet<Cell>()
 /**
  * The fibers that end the children, timers and Scope of an instance. Others that need this end wait for the same fiber.
  */
-const endings = new WeakMap<Cell, LifeFiber>()
+const endings = new WeakMap<Cell, AnyFiber>()
 
 /** Called when the fiber of an instance has ended, normally, by interruption or by a crash. */
-export const onExit = (cell: Cell, exit: LifeExit): void => {
+export const onExit = (cell: Cell, exit: AnyExit): void => {
   if (cell.status === CLOSED) return // the actor was abandoned and has already terminated
   if (Exit.isSuccess(exit) || Cause.isInterruptedOnly(exit.cause)) {
     // an interrupted handler did not complete its message
@@ -66,9 +66,9 @@ export const onCrash = (cell: Cell, cause: Cause.Cause<unknown>): void => {
     case "stop":
       return finish(cell, failed)
     case "resume": {
-      cell.system.event({ _tag: "Resumed", address: cell.address, life: cell.life, cause })
+      cell.system.event({ _tag: "Resumed", address: cell.address, life: cell.instance, cause })
       cell.status = BUSY
-      return startLife(cell, undefined)
+      return startFiber(cell, undefined)
     }
     case "restart":
       supervise(cell, restartAfter(cell, cause), () => endIfStopped(cell))
@@ -85,7 +85,7 @@ const restartAfter = (cell: Cell, cause: Cause.Cause<unknown>): Effect.Effect<vo
     more.crashes = more.crashes.filter((at) => now - at < periodMillis)
     more.crashes.push(now)
     if (more.crashes.length > intensity) return yield* Effect.sync(() => finish(cell, failed))
-    yield* endLife(cell, Exit.failCause(cause), failed)
+    yield* endInstance(cell, Exit.failCause(cause), failed)
     if (backoff !== undefined) {
       const driver = more.backoff ??= yield* Schedule.driver(backoff)
       if (quiet) yield* driver.reset
@@ -93,7 +93,7 @@ const restartAfter = (cell: Cell, cause: Cause.Cause<unknown>): Effect.Effect<vo
       if (Exit.isFailure(goesOn)) return yield* Effect.sync(() => finish(cell, cell.stopRequested ? stopped : failed))
     }
     if (cell.stopRequested) return yield* Effect.sync(() => finish(cell, stopped))
-    beginLife(cell, cause)
+    beginInstance(cell, cause)
   })
 
 /** Terminates the actor if a stop interrupted the supervision, or if the group gave up. */
@@ -103,29 +103,29 @@ export const endIfStopped = (cell: Cell): void => {
 }
 
 /** Starts the next instance of an actor under the same address. A failure of `initial` counts as a crash. */
-export const beginLife = (cell: Cell, cause: Cause.Cause<unknown> | undefined, onBegun = () => {}): void => {
+export const beginInstance = (cell: Cell, cause: Cause.Cause<unknown> | undefined, onBegun = () => {}): void => {
   cell.more.supervisor = undefined
-  cell.life++
+  cell.instance++
   cell.alive = true
   cell.halt = false
   cell.hasThrown = false
   cell.status = BUSY
   beginning.add(cell)
-  cell.system.event({ _tag: "Restarted", address: cell.address, life: cell.life, cause })
+  cell.system.event({ _tag: "Restarted", address: cell.address, life: cell.instance, cause })
   const begun = () => {
     beginning.delete(cell)
     onBegun()
   }
   const begin = cell.system.begin(cell)
   if (begin === undefined) begun()
-  startLife(cell, begin === undefined ? undefined : Effect.map(begin, begun))
+  startFiber(cell, begin === undefined ? undefined : Effect.map(begin, begun))
 }
 
 /**
  * Ends timers, watches, children (in reverse order) and the Scope of an instance. It cannot be interrupted and is
  * limited only by its own deadlines. Concurrent calls wait for the same end.
  */
-export const endLife = (cell: Cell, exit: Exit.Exit<unknown, unknown>, reason: Reason): Effect.Effect<void> =>
+export const endInstance = (cell: Cell, exit: Exit.Exit<unknown, unknown>, reason: Reason): Effect.Effect<void> =>
   Effect.suspend(() => {
     const under = endings.get(cell)
     if (under !== undefined) return Effect.uninterruptible(ended(under))
@@ -252,9 +252,9 @@ export const finish = (cell: Cell, reason: Reason): void => {
     yield* stopChildren(cell)
     if (stopping !== undefined) {
       const run = Effect.suspend(() => stopping(cell.state as never, reason)) as Effect.Effect<void>
-      yield* ofCell(cell, "stopping", Effect.provideService(run, Scope.Scope, cell.lifeScope()))
+      yield* ofCell(cell, "stopping", Effect.provideService(run, Scope.Scope, cell.instanceScope()))
     }
-    yield* endLife(cell, exit, reason)
+    yield* endInstance(cell, exit, reason)
   })
   fork(cell.inherited, Effect.ensuring(cleanup, Effect.sync(() => terminate(cell, reason))))
 }
@@ -272,7 +272,7 @@ const terminate = (cell: Cell, reason: Reason, report = true): void => {
 }
 
 /** Reports a failed start to the spawner, after the children and resources of the actor have ended. */
-const failStart = (cell: Cell, exit: LifeExit): void => {
+const failStart = (cell: Cell, exit: AnyExit): void => {
   const starter = cell.extras!.starter!
   cell.extras!.starter = undefined
   cell.accepting = false
@@ -287,7 +287,7 @@ const failStart = (cell: Cell, exit: LifeExit): void => {
   const path = cell.path
   fork(
     cell.inherited,
-    Effect.map(endLife(cell, exit, reason), () => {
+    Effect.map(endInstance(cell, exit, reason), () => {
       terminate(cell, reason, false)
       const declared = Cause.isDie(cause) ? undefined : Cause.failureOption(cause)
       starter.end(

@@ -97,7 +97,7 @@ export class Listings implements ReceptionistService {
   }
 
   /** Replaces the registrations of another node under a key. */
-  place(node: NodeId, key: string, refs: Refs): void {
+  replace(node: NodeId, key: string, refs: Refs): void {
     const { others } = this.open(key)
     if (refs.length === 0) others.delete(node)
     else others.set(node, refs)

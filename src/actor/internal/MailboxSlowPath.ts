@@ -24,9 +24,9 @@ const most = 0x3fffffff
 export const capacityOf = (mailbox: Mailbox): number => Math.min(mailbox.capacity, most)
 
 /** Drops the oldest user message if the policy is `drop-oldest`. Returns whether there is room. */
-export const makeRoom = (cell: Cell): boolean => {
+export const dropOldest = (cell: Cell): boolean => {
   if (cell.options.mailbox.overflow !== "drop-oldest") return false
-  const oldest = cell.mailbox.take((letter) => !(letter instanceof Note))
+  const oldest = cell.mailbox.take((entry) => !(entry instanceof Note))
   if (oldest === undefined) return false // the stash takes all the room
   lose(cell, oldest)
   return true
@@ -68,10 +68,10 @@ export const admit = (cell: Cell, { senders, stash }: Extras): void => {
 export const stash = (cell: Cell, message: Tagged): boolean => {
   const { stash } = cell.more
   if (cell.mailbox.length - cell.notes + stash.length >= cell.options.mailbox.capacity) return false
-  const letter = cell.current instanceof Ask && cell.current.message === message ? cell.current : message
-  if (letter instanceof Ask) letter.stashed = true
-  if (letter instanceof Delivery) letter.isStarted = false
-  stash.push(letter)
+  const entry = cell.current instanceof Ask && cell.current.message === message ? cell.current : message
+  if (entry instanceof Ask) entry.stashed = true
+  if (entry instanceof Delivery) entry.isStarted = false
+  stash.push(entry)
   if (cell.bound > 0) cell.bound--
   return true
 }
@@ -81,21 +81,21 @@ export const unstashAll = (cell: Cell): void => {
   if (cell.extras === undefined) return
   const { stash } = cell.extras
   cell.extras.stash = []
-  for (const letter of stash.toReversed()) {
-    if (letter instanceof Ask) letter.stashed = false
-    cell.mailbox.unshift(letter)
+  for (const entry of stash.toReversed()) {
+    if (entry instanceof Ask) entry.stashed = false
+    cell.mailbox.unshift(entry)
   }
   admit(cell, cell.extras)
 }
 
 /** Processes the result of a request's handler: an answer, a declared failure, or `later`. */
-export const conclude = (cell: Cell, letter: Tagged, outcome: Answered<unknown, unknown> | Declared): void => {
+export const conclude = (cell: Cell, entry: Tagged, outcome: Answered<unknown, unknown> | Declared): void => {
   if (outcome instanceof Answered && isLater(outcome)) {
-    if (!(letter instanceof Ask)) cell.more.lapsed.add(letter) // the request was told, not asked
-    else if (letter.pending && !letter.stashed) owe(cell, letter)
-  } else if (letter instanceof Ask) {
-    if (letter.answered) deadLetter(cell, letter, "answered-twice")
-    else letter.end(outcome instanceof Declared ? Exit.fail(outcome.error) : Exit.succeed(outcome.value))
+    if (!(entry instanceof Ask)) cell.more.lapsed.add(entry) // the request was told, not asked
+    else if (entry.pending && !entry.stashed) owe(cell, entry)
+  } else if (entry instanceof Ask) {
+    if (entry.answered) deadLetter(cell, entry, "answered-twice")
+    else entry.end(outcome instanceof Declared ? Exit.fail(outcome.error) : Exit.succeed(outcome.value))
   }
 }
 
@@ -150,13 +150,13 @@ export const forgetOwed = (cell: Cell, reason: Reason): void => {
 
 /** Disposes of all messages of an actor that has terminated. */
 export const disposeAll = (cell: Cell, reason: Reason): void => {
-  for (let letter = cell.mailbox.shift(); letter !== undefined; letter = cell.mailbox.shift()) {
-    dispose(cell, letter, "terminated", reason)
+  for (let entry = cell.mailbox.shift(); entry !== undefined; entry = cell.mailbox.shift()) {
+    dispose(cell, entry, "terminated", reason)
   }
   if (cell.extras === undefined) return
   const { senders, stash } = cell.extras
   cell.extras.stash = []
-  for (const letter of stash) dispose(cell, letter, "stash-lost", reason)
+  for (const entry of stash) dispose(cell, entry, "stash-lost", reason)
   for (let sender = senders.shift(); sender !== undefined; sender = senders.shift()) {
     if (!sender.waiting) continue
     deadLetter(cell, sender.message, "terminated")
@@ -166,21 +166,21 @@ export const disposeAll = (cell: Cell, reason: Reason): void => {
 
 /** Reports the message whose handler crashed as a dead letter. It is never handled again. */
 export const poison = (cell: Cell, reason: Reason): void => {
-  const letter = cell.current
+  const entry = cell.current
   cell.current = undefined
-  if (letter === undefined) return
-  if (cell.extras !== undefined) cell.extras.stash = cell.extras.stash.filter((other) => other !== letter)
-  dispose(cell, letter, "poison", reason)
+  if (entry === undefined) return
+  if (cell.extras !== undefined) cell.extras.stash = cell.extras.stash.filter((other) => other !== entry)
+  dispose(cell, entry, "poison", reason)
 }
 
-const dispose = (cell: Cell, letter: Tagged, as: DeadLetterReason, reason: Reason): void => {
-  if (letter instanceof Note) {
-    if (letter.message !== undefined) deadLetter(cell, letter.message, as)
-    return letter.handled?.()
+const dispose = (cell: Cell, entry: Tagged, as: DeadLetterReason, reason: Reason): void => {
+  if (entry instanceof Note) {
+    if (entry.message !== undefined) deadLetter(cell, entry.message, as)
+    return entry.handled?.()
   }
-  if (letter instanceof Ask && !letter.isWanted()) return letter.deadlines.remove(letter)
-  deadLetter(cell, letter, as)
-  if (letter instanceof Ask) endAsk(letter, reason)
+  if (entry instanceof Ask && !entry.isWanted()) return entry.deadlines.remove(entry)
+  deadLetter(cell, entry, as)
+  if (entry instanceof Ask) endAsk(entry, reason)
 }
 
 export const unknownTag = (message: Tagged): Reason => ({
@@ -189,16 +189,16 @@ export const unknownTag = (message: Tagged): Reason => ({
 })
 
 /** Drops a message because the mailbox is full. An ask whose asker no longer waits does not count as lost. */
-export const lose = (cell: Cell, letter: Tagged): void => {
-  if (letter instanceof Ask && !letter.isWanted()) return letter.deadlines.remove(letter)
-  deadLetter(cell, letter, "overflow")
-  if (!(letter instanceof Ask)) return
-  letter.end(Exit.fail(new MailboxFull({ address: cell.address, capacity: cell.options.mailbox.capacity })))
+export const lose = (cell: Cell, entry: Tagged): void => {
+  if (entry instanceof Ask && !entry.isWanted()) return entry.deadlines.remove(entry)
+  deadLetter(cell, entry, "overflow")
+  if (!(entry instanceof Ask)) return
+  entry.end(Exit.fail(new MailboxFull({ address: cell.address, capacity: cell.options.mailbox.capacity })))
 }
 
 export const endAsk = (ask: Ask, reason: Reason): void => {
   ask.end(Exit.fail(new ActorTerminated({ address: ask.target.address, reason })))
 }
 
-export const deadLetter = (cell: Cell, letter: Tagged, reason: DeadLetterReason): void =>
-  cell.system.deadLetter(cell, letter instanceof Ask ? letter.message : letter, reason)
+export const deadLetter = (cell: Cell, entry: Tagged, reason: DeadLetterReason): void =>
+  cell.system.deadLetter(cell, entry instanceof Ask ? entry.message : entry, reason)

@@ -31,12 +31,12 @@ type Choose = (message: Tagged) => Cell | undefined
 
 /** Replaces the methods by which a cell receives messages. */
 export const openRoute = (
-  place: ActorRef<never>,
+  ref: ActorRef<never>,
   strategy: Strategy<never>,
   refs: () => ReadonlyArray<ActorRef<never>>,
   seed: number
 ): void => {
-  const router = place as unknown as Cell // the cell is the ref (see ActorRef.ts)
+  const router = ref as unknown as Cell // the cell is the ref (see ActorRef.ts)
   const routees = refs as unknown as Routees // the same holds for each routee
   const entrance = strategy === "broadcast"
     ? toAll(router, routees)
@@ -115,9 +115,9 @@ const byHash = (routees: Routees, hash: (message: Tagged) => string): Choose => 
   }
 }
 
-const refuse = (router: Cell, letter: Tagged): Verdict => {
-  deadLetter(router, letter, "terminated")
-  if (letter instanceof Ask) endAsk(letter, router.terminated?.reason ?? { _tag: "NotFound" })
+const refuse = (router: Cell, entry: Tagged): Verdict => {
+  deadLetter(router, entry, "terminated")
+  if (entry instanceof Ask) endAsk(entry, router.terminated?.reason ?? { _tag: "NotFound" })
   return "terminated"
 }
 

@@ -9,14 +9,14 @@ import { type SpawnError, StashFull } from "../ActorError.js"
 import type { Terminated } from "../DeathWatch.js"
 import type { Cell } from "./Cell.js"
 import { Note, type Watcher } from "./Envelope.js"
-import { fork, interrupt, type LifeFiber } from "./fiber.js"
+import { type AnyFiber, fork, interrupt } from "./fiber.js"
 import { stop } from "./Lifecycle.js"
-import * as Mail from "./MailboxSlowPath.js"
+import * as SlowPath from "./MailboxSlowPath.js"
 import type { ActorRef, Behavior, Self, SpawnOptions, Tagged, Timers } from "./types.js"
 
 interface Timer {
   active: boolean
-  fiber: LifeFiber | undefined
+  fiber: AnyFiber | undefined
 }
 
 interface Watch {
@@ -44,23 +44,23 @@ export class SelfImpl implements Self<Tagged> {
   }
 
   unsafeStash(message: Tagged): boolean {
-    return Mail.stash(this.cell, message)
+    return SlowPath.stash(this.cell, message)
   }
 
   stash(message: Tagged): Effect.Effect<void, StashFull> {
     return Effect.suspend(() =>
-      Mail.stash(this.cell, message)
+      SlowPath.stash(this.cell, message)
         ? Effect.void
         : Effect.fail(new StashFull({ address: this.cell.address, capacity: this.cell.options.mailbox.capacity }))
     )
   }
 
   unstashAll(): void {
-    Mail.unstashAll(this.cell)
+    SlowPath.unstashAll(this.cell)
   }
 
   reply(request: Tagged, exit: Exit.Exit<unknown, unknown>): void {
-    Mail.reply(this.cell, request, exit)
+    SlowPath.reply(this.cell, request, exit)
   }
 
   spawn<N, E, R>(
@@ -80,7 +80,7 @@ export class SelfImpl implements Self<Tagged> {
           Effect.exit(effect),
           (exit) => Effect.sync(() => this.cell.note(new Note(() => this.over ? undefined : message(exit))))
         ),
-        this.cell.lifeScope()
+        this.cell.instanceScope()
       ))
     )
   }

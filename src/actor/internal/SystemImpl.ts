@@ -15,14 +15,14 @@ import type { Address, Terminated } from "../DeathWatch.js"
 import type { Turns } from "../Dispatcher.js"
 import * as Mailbox from "../Mailbox.js"
 import * as Supervision from "../Supervision.js"
-import { startLife } from "./actorFiber.js"
+import { startFiber } from "./actorFiber.js"
 import { type Cell, type CellOptions, Starter } from "./Cell.js"
 import { CellImpl } from "./CellImpl.js"
 import { Children } from "./Children.js"
 import { Deadlines } from "./Deadlines.js"
 import { DispatchLoop } from "./DispatchLoop.js"
 import type { Ask } from "./Envelope.js"
-import { canWait, type FiberClass, fork, Inheritance, interruptAll, type LifeFiber, type References } from "./fiber.js"
+import { type AnyFiber, canWait, type FiberClass, fork, Inheritance, interruptAll, type References } from "./fiber.js"
 import { shared, Table } from "./Handlers.js"
 import { abandon, inTime, stopAndWait, stopInTurn } from "./Lifecycle.js"
 import { Listings } from "./Listings.js"
@@ -83,8 +83,8 @@ export class SystemImpl implements RemoteSystem {
   readonly dispatch: DispatchLoop
   readonly pace: Pace
   readonly noHandlers = new Table({})
-  readonly letters = new Topic<DeadLetter>()
-  readonly lives = new Topic<LifecycleEvent>()
+  readonly deadLetters = new Topic<DeadLetter>()
+  readonly events = new Topic<LifecycleEvent>()
   readonly receptionist = new Listings()
   readonly counters = { spawned: 0, ended: 0, crashes: 0, deadLetters: 0, undecodable: 0 }
   remote: RemoteNodes | undefined = undefined
@@ -154,7 +154,7 @@ export class SystemImpl implements RemoteSystem {
         cell.state = state
         return undefined
       }
-      return cell.inLife(Effect.map(state, (value) => {
+      return cell.inScope(Effect.map(state, (value) => {
         cell.state = value
       }))
     } catch (defect) {
@@ -163,7 +163,7 @@ export class SystemImpl implements RemoteSystem {
   }
 
   /** Runs an effect in the background until it ends or the system closes. */
-  background(effect: Effect.Effect<void>): LifeFiber {
+  background(effect: Effect.Effect<void>): AnyFiber {
     const fiber = fork(this.inherited, effect)
     this.fibers.add(fiber)
     fiber.addObserver(() => this.fibers.delete(fiber))
@@ -186,7 +186,7 @@ export class SystemImpl implements RemoteSystem {
   ): Effect.Effect<ActorRef<M>, E | SpawnError, R> {
     return Effect.withFiberRuntime<ActorRef<M>, E | SpawnError, R>((fiber) => {
       // checked at every 16th start, because reading the clock costs a thirtieth of a start
-      if (this.counters.spawned % 16 === 0 && this.pace.isOver() && canWait(fiber as LifeFiber)) {
+      if (this.counters.spawned % 16 === 0 && this.pace.isOver() && canWait(fiber as AnyFiber)) {
         return Effect.zipRight(this.pace.nextTurn, this.spawn(parent, behavior, options, prepare))
       }
       const siblings = parent === undefined ? this.roots : parent.children ??= new Children<Cell>()
@@ -204,7 +204,7 @@ export class SystemImpl implements RemoteSystem {
         name,
         behavior.definition,
         cellOptions(options),
-        this.inheritance.of(fiber as LifeFiber)
+        this.inheritance.of(fiber as AnyFiber)
       )
       const { isObserved } = this.inheritance
       prepare?.(cell)
@@ -235,7 +235,7 @@ export class SystemImpl implements RemoteSystem {
     const cell = new CellClass(this, parent, siblings, name, ++this.incarnations, definition, options, refs)
     siblings.add(cell)
     this.counters.spawned++
-    if (this.lives.isHeard) this.event({ _tag: "Started", address: cell.address, life: 1 })
+    if (this.events.isHeard) this.event({ _tag: "Started", address: cell.address, life: 1 })
     return cell
   }
 
@@ -246,7 +246,7 @@ export class SystemImpl implements RemoteSystem {
   private startPlain(cell: Cell, isObserved: boolean): Effect.Effect<Cell> {
     const hasWork = cell.mailbox.length > 0 || cell.halt || cell.stopRequested ||
       cell.definition.afterBatch !== undefined
-    if (isObserved || hasWork) startLife(cell, undefined)
+    if (isObserved || hasWork) startFiber(cell, undefined)
     else cell.status = IDLE
     return Exit.succeed(cell)
   }
@@ -260,7 +260,7 @@ export class SystemImpl implements RemoteSystem {
     return Effect.uninterruptibleMask((restore) => {
       const starter = new Starter()
       cell.more.starter = starter
-      startLife(
+      startFiber(
         cell,
         Effect.map(begin, () => {
           cell.more.starter = undefined
@@ -275,7 +275,7 @@ export class SystemImpl implements RemoteSystem {
   deadLetter(to: { readonly address: Address }, message: unknown, reason: DeadLetterReason): void {
     this.counters.deadLetters++
     if (reason === "undecodable") this.counters.undecodable++
-    if (this.letters.isHeard) this.letters.publish({ to: to.address, message, reason })
+    if (this.deadLetters.isHeard) this.deadLetters.publish({ to: to.address, message, reason })
   }
 
   /** Returns a number that this node has never used before, also in an earlier process. */
@@ -311,7 +311,7 @@ export class SystemImpl implements RemoteSystem {
         )
       )
     }
-    if (this.lives.isHeard) this.lives.publish(event)
+    if (this.events.isHeard) this.events.publish(event)
   }
 
   ended(cell: Cell, { address, reason }: Terminated, report: boolean): void {
@@ -319,9 +319,10 @@ export class SystemImpl implements RemoteSystem {
     this.receptionist.forget(cell)
     if (!report) {
       const cause = reason._tag === "Failed" ? reason.cause : undefined
-      if (this.lives.isHeard) this.lives.publish({ _tag: "Failed", address, life: cell.life, cause })
-    } else if (reason._tag === "Failed") this.event({ _tag: "Failed", address, life: cell.life, cause: reason.cause })
-    else if (this.lives.isHeard) this.event({ _tag: "Stopped", address, life: cell.life })
+      if (this.events.isHeard) this.events.publish({ _tag: "Failed", address, life: cell.instance, cause })
+    } else if (reason._tag === "Failed") {
+      this.event({ _tag: "Failed", address, life: cell.instance, cause: reason.cause })
+    } else if (this.events.isHeard) this.event({ _tag: "Stopped", address, life: cell.instance })
   }
 
   stop(ref: ActorRef<never>, millis: number | undefined): Effect.Effect<void> {

@@ -16,12 +16,12 @@ import * as Supervisor from "effect/Supervisor"
 import { AskCycle } from "../ActorError.js"
 import type { Cell } from "./Cell.js"
 import { Ask, isAsked, type Target } from "./Envelope.js"
-import { fork, type InternalFiber, internals, type LifeFiber, park, sharedQueue } from "./fiber.js"
+import { type AnyFiber, fork, type InternalFiber, internals, park, sharedQueue } from "./fiber.js"
 import { BUSY } from "./Status.js"
 import type { Tagged } from "./types.js"
 
-/** The actor of a fiber. Child fibers inherit it; `lifeOf` tells them apart by comparing the fibers. */
-class Life extends Context.Tag("synod/actor/Life")<Life, Cell>() {}
+/** The actor of a fiber. Child fibers inherit it; `actorOf` tells them apart by comparing the fibers. */
+class CurrentActor extends Context.Tag("synod/actor/CurrentActor")<CurrentActor, Cell>() {}
 
 const loop = (cell: Cell): Effect.Effect<void, unknown, unknown> =>
   Effect.whileLoop({ while: () => cell.alive, body: () => cell.next(), step: (value) => cell.settle(value) })
@@ -30,8 +30,8 @@ const loop = (cell: Cell): Effect.Effect<void, unknown, unknown> =>
  * Starts the fiber of an actor instance synchronously, until it first waits. A forked fiber would pass through the
  * scheduler, which keeps a runner of 0.4 KB for each such fiber. The fiber is interruptible even if its spawner is not.
  */
-export const startLife = (cell: Cell, begin: Effect.Effect<unknown, unknown, unknown> | undefined): void => {
-  const life = begin === undefined ? loop(cell) : Effect.zipRight(begin, loop(cell))
+export const startFiber = (cell: Cell, begin: Effect.Effect<unknown, unknown, unknown> | undefined): void => {
+  const program = begin === undefined ? loop(cell) : Effect.zipRight(begin, loop(cell))
   const fiber = new cell.system.FiberClass(FiberId.unsafeMake(), cell.inherited, Runtime.defaultRuntimeFlags)
   cell.fiber = fiber
   // arrays with room for one element, which is all that a parked actor needs: the first `push` would reserve 17, an
@@ -41,10 +41,10 @@ export const startLife = (cell: Cell, begin: Effect.Effect<unknown, unknown, unk
   fiber._stack.pop()
   const { currentSupervisor } = fiber
   if (currentSupervisor !== Supervisor.none) {
-    currentSupervisor.onStart(fiber.currentContext, life as Effect.Effect<unknown, unknown>, Option.none(), fiber)
+    currentSupervisor.onStart(fiber.currentContext, program as Effect.Effect<unknown, unknown>, Option.none(), fiber)
     fiber.addObserver((exit) => currentSupervisor.onEnd(exit, fiber))
   }
-  fiber.start(life)
+  fiber.start(program)
 }
 
 /**
@@ -60,7 +60,7 @@ export const resumeHere = (cell: Cell, effect: Effect.Effect<unknown, unknown, u
 
 /** The first Effect of an instance starts its fiber. An instance that ends before that needs none. */
 const resumeWithoutFiber = (cell: Cell, effect: Effect.Effect<unknown, unknown, unknown>): void =>
-  cell.alive ? startLife(cell, Effect.map(effect, (value) => cell.settle(value))) : cell.onExit(Exit.void)
+  cell.alive ? startFiber(cell, Effect.map(effect, (value) => cell.settle(value))) : cell.onExit(Exit.void)
 
 /** Ends an instance that runs no handler, through the scheduler. Its fiber, if it has one, is resumed with `effect`. */
 export const endLater = (cell: Cell, effect: Effect.Effect<unknown>): void => {
@@ -88,14 +88,14 @@ export const supervise = (cell: Cell, effect: Effect.Effect<void>, onEnd: () => 
  * Adds the Scope and the actor to the context of the fiber, and runs `effect`. Needed once for each fiber, before its
  * first effect.
  */
-export const withLife = (
+export const withActor = (
   cell: Cell,
   scope: Scope.CloseableScope,
   effect: Effect.Effect<unknown, unknown, unknown>
 ): Effect.Effect<unknown, unknown, unknown> =>
   Effect.withFiberRuntime((fiber: Fiber.RuntimeFiber<unknown, unknown>) => {
     const { currentContext, setFiberRef } = internals(fiber)
-    const context = new Map(currentContext.unsafeMap).set(Scope.Scope.key, scope).set(Life.key, cell)
+    const context = new Map(currentContext.unsafeMap).set(Scope.Scope.key, scope).set(CurrentActor.key, cell)
     setFiberRef.call(fiber, FiberRef.currentContext as FiberRef.FiberRef<unknown>, Context.unsafeMake(context))
     return effect
   })
@@ -106,7 +106,7 @@ export const withLife = (
  */
 export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effect.Effect<unknown, unknown> =>
   Effect.withFiberRuntime((fiber: Fiber.RuntimeFiber<unknown, unknown>, status) => {
-    const asker = lifeOf(fiber)
+    const asker = actorOf(fiber)
     if (asker !== undefined) {
       const chain = cycle(asker, cell)
       if (chain !== undefined) return Effect.die(new AskCycle({ chain }))
@@ -121,9 +121,9 @@ export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effec
   })
 
 /** Returns the ask whose handler runs in this fiber. */
-export const askOf = (fiber: LifeFiber): Ask | undefined => {
-  const letter = lifeOf(fiber)?.current
-  return isAsked(letter) ? letter : undefined
+export const askOf = (fiber: AnyFiber): Ask | undefined => {
+  const entry = actorOf(fiber)?.current
+  return isAsked(entry) ? entry : undefined
 }
 
 /**
@@ -146,8 +146,8 @@ export const onLeave = (ask: Ask, leave: () => void): void => {
 }
 
 /** Returns the actor whose handler runs in this fiber, or undefined. */
-export const lifeOf = (fiber: Fiber.RuntimeFiber<unknown, unknown>): Cell | undefined => {
-  const cell = internals(fiber).currentContext.unsafeMap.get(Life.key) as Cell | undefined
+export const actorOf = (fiber: Fiber.RuntimeFiber<unknown, unknown>): Cell | undefined => {
+  const cell = internals(fiber).currentContext.unsafeMap.get(CurrentActor.key) as Cell | undefined
   return cell !== undefined && cell.fiber === fiber ? cell : undefined
 }
 

@@ -22,7 +22,7 @@ import { assertInstalled } from "./effectVersion.js"
 assertInstalled()
 
 /** The fiber of an actor, or one that serves it. */
-export type LifeFiber = Fiber.RuntimeFiber<unknown, unknown>
+export type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
 
 /** The FiberRefs that a fiber passes to the fibers that it starts: context, logger, clock. */
 export type References = FiberRefs.FiberRefs
@@ -40,7 +40,7 @@ export interface InternalFiber extends Fiber.RuntimeFiber<unknown, unknown> {
   readonly isInterrupted: () => boolean
   /** Resumes a parked fiber that is interrupted. */
   _asyncInterruptor: Resume | null
-  _observers: Array<(exit: LifeExit) => void>
+  _observers: Array<(exit: AnyExit) => void>
   _stack: Array<unknown>
   readonly setFiberRef: <A>(ref: FiberRef.FiberRef<A>, value: A) => void
 }
@@ -80,10 +80,10 @@ export type FiberClass = new(
   flags: RuntimeFlags.RuntimeFlags
 ) => InternalFiber
 
-export const fiberClass = (fiber: LifeFiber): FiberClass => fiber.constructor as FiberClass
+export const fiberClass = (fiber: AnyFiber): FiberClass => fiber.constructor as FiberClass
 
 /** Sets the callback that resumes a fiber if it is interrupted while parked. */
-export const interruptBy = (fiber: LifeFiber, resume: Resume): void => {
+export const interruptBy = (fiber: AnyFiber, resume: Resume): void => {
   internals(fiber)._asyncInterruptor = resume
 }
 
@@ -100,7 +100,7 @@ export class Inheritance {
   /** `withSpan` is false if messages carry spans. Otherwise an actor would stay in the span of its spawner forever. */
   constructor(private readonly withSpan: boolean) {}
 
-  of(fiber: LifeFiber): References {
+  of(fiber: AnyFiber): References {
     const refs = internals(fiber)._fiberRefs
     if (refs !== this.from || this.shared === undefined) {
       this.from = refs
@@ -157,14 +157,14 @@ export const interrupt = (fiber: Fiber.RuntimeFiber<unknown, unknown>): void =>
   fiber.unsafeInterruptAsFork(FiberId.none)
 
 /** Returns whether a fiber can wait for another turn of the event loop. Under `Effect.runSync` it cannot. */
-export const canWait = (fiber: LifeFiber): boolean =>
+export const canWait = (fiber: AnyFiber): boolean =>
   !(internals(fiber).currentScheduler instanceof Scheduler.SyncScheduler)
 
 /** Waits until a fiber has ended, and ignores its result. */
-export const ended = (fiber: LifeFiber): Effect.Effect<void> => Effect.asVoid(Fiber.await(fiber))
+export const ended = (fiber: AnyFiber): Effect.Effect<void> => Effect.asVoid(Fiber.await(fiber))
 
 /** Interrupts fibers and waits until they have ended. */
-export const interruptAll = (fibers: Iterable<LifeFiber>): Effect.Effect<void> => Fiber.interruptAll(fibers)
+export const interruptAll = (fibers: Iterable<AnyFiber>): Effect.Effect<void> => Fiber.interruptAll(fibers)
 
 /** Creates a Scope without running a fiber: the effect of `Scope.make` wraps a plain function. */
 export const makeScope = (): Scope.CloseableScope =>
@@ -184,14 +184,14 @@ type ScopeState =
   | { readonly _tag: "Open"; readonly finalizers: ReadonlyMap<unknown, unknown> }
   | { readonly _tag: "Closed"; readonly exit: Exit.Exit<unknown, unknown> }
 
-export type LifeExit = Exit.Exit<unknown, unknown>
+export type AnyExit = Exit.Exit<unknown, unknown>
 
 /** Continues with the current fiber. */
-export const withFiber = <A, E, R>(then: (fiber: LifeFiber) => Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+export const withFiber = <A, E, R>(then: (fiber: AnyFiber) => Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.withFiberRuntime<A, E, R>(then)
 
 /** Sets a FiberRef of the current fiber without running an Effect. */
-export const setFiberRef = <A>(fiber: LifeFiber, ref: FiberRef.FiberRef<A>, value: A): void =>
+export const setFiberRef = <A>(fiber: AnyFiber, ref: FiberRef.FiberRef<A>, value: A): void =>
   internals(fiber).setFiberRef(ref, value)
 
 /** Represents a waiting fiber of another node, with the parts that `Ask` and `onLeave` use. */

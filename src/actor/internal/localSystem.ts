@@ -11,7 +11,7 @@ import * as NodeId from "../../core/NodeId.js"
 import { Dispatcher } from "../Dispatcher.js"
 import type { Cell } from "./Cell.js"
 import type { Children } from "./Children.js"
-import { type FiberClass, fiberClass, type LifeFiber } from "./fiber.js"
+import { type AnyFiber, type FiberClass, fiberClass } from "./fiber.js"
 import { spawnGroup } from "./GroupLifecycle.js"
 import { millisOf } from "./SelfImpl.js"
 import { BUSY, CLOSED, GATED, IDLE } from "./Status.js"
@@ -50,7 +50,7 @@ export const makeLocal = (options: LocalOptions): Effect.Effect<ActorSystemServi
     const clock = yield* Clock.clockWith(Effect.succeed)
     const turns = yield* Dispatcher
     const refs = yield* Effect.getFiberRefs
-    const fibers = yield* Effect.withFiberRuntime<FiberClass>((fiber) => Effect.succeed(fiberClass(fiber as LifeFiber)))
+    const fibers = yield* Effect.withFiberRuntime<FiberClass>((fiber) => Effect.succeed(fiberClass(fiber as AnyFiber)))
     const system = new SystemImpl(node, clock, refs, fibers, turns, options.tracing === true)
     const shutdown = options.shutdown === undefined ? undefined : millisOf(options.shutdown, 0)
     const within = options.within === undefined ? undefined : millisOf(options.within, 0)
@@ -62,8 +62,8 @@ export const makeLocal = (options: LocalOptions): Effect.Effect<ActorSystemServi
       stop: (ref, stopOptions) =>
         system.stop(ref, stopOptions?.within === undefined ? undefined : millisOf(stopOptions.within, 0)),
       await: (ref) => system.await(ref),
-      deadLetters: system.letters.stream,
-      events: system.lives.stream,
+      deadLetters: system.deadLetters.stream,
+      events: system.events.stream,
       stats: Effect.sync(() => ({ ...system.counters, ready: system.dispatch.length })),
       tree: Effect.sync(() => describe(system.roots)),
       receptionist: system.receptionist,
@@ -76,7 +76,7 @@ export const makeLocal = (options: LocalOptions): Effect.Effect<ActorSystemServi
 const describe = (cells: Children<Cell> | undefined): Array<TreeNode> =>
   (cells?.inStartOrder() ?? []).map((cell) => ({
     address: cell.address,
-    life: cell.life,
+    life: cell.instance,
     does: activityOf(cell),
     waiting: cell.mailbox.length,
     children: describe(cell.children)

@@ -14,8 +14,8 @@ export type Conform = (value: unknown, before: unknown, walk: Walk) => unknown
 /** Takes the place of an earlier value that does not exist. */
 export const nothing: unique symbol = Symbol("nothing")
 
-/** Receives what is wrong with a value that can still be stored. `place` returns its path. */
-export type Warn = (reason: string, place: () => string) => void
+/** Receives what is wrong with a value that can still be stored. `location` returns its path. */
+export type Warn = (reason: string, location: () => string) => void
 
 /** The end of the reason for a value that breaks a filter. */
 export const breach = ", so it breaks a filter of its Schema"

@@ -62,7 +62,7 @@ export const detailed = (root: Described, ast: AST.AST, inside: Inside): Describ
       for (const source of sources) used.add(source)
       return go(of, sources)
     }
-    const at = (place: string, of: Described) => part(of, view.parts.get(place))
+    const at = (location: string, of: Described) => part(of, view.parts.get(location))
     switch (shape.kind) {
       case "struct": {
         const { entries, fields } = shape

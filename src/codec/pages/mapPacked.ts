@@ -24,10 +24,10 @@ export const isWide = <V>({ children }: Branch<V>): boolean => children.length >
 export abstract class PackedValues<V> implements Packed<V> {
   constructor(readonly values: Values<V>) {}
 
-  abstract read(place: Place, slot: number): Node<V>
-  abstract digest(place: Place, add: Add<V>, into: Digest): boolean
+  abstract read(position: Place, slot: number): Node<V>
+  abstract digest(position: Place, add: Add<V>, into: Digest): boolean
   /** Writes the bytes of a child. */
-  abstract copy(place: Place, writer: Writer): void
+  abstract copy(position: Place, writer: Writer): void
 
   /** What was read once is often read again. It is kept as an object, unless it is quick to decode. */
   search(branch: Branch<V>, at: number, _key: string, hash: number, shift: number): Node<V> | undefined {
@@ -54,9 +54,9 @@ class PackedChildren<V> extends PackedValues<V> {
     super(values)
   }
 
-  read(place: Place, slot: number): Node<V> {
+  read(position: Place, slot: number): Node<V> {
     const { bytes, level, name, path, values } = this
-    const reader = new Reader(bytes, Number(place)).stored()
+    const reader = new Reader(bytes, Number(position)).stored()
     const below = path | slot << level * bits
     try {
       switch (reader.u8()) {
@@ -73,21 +73,21 @@ class PackedChildren<V> extends PackedValues<V> {
     }
   }
 
-  digest(place: Place, add: Add<V>, into: Digest): boolean {
+  digest(position: Place, add: Add<V>, into: Digest): boolean {
     const { bytes, values } = this
     if (add !== values.add) return false
     try {
-      digestBytes(new Reader(bytes, Number(place)).stored(), values, into)
+      digestBytes(new Reader(bytes, Number(position)).stored(), values, into)
       return true
     } catch (error) {
       throw this.lost(error)
     }
   }
 
-  copy(place: Place, writer: Writer): void {
-    const reader = new Reader(this.bytes, Number(place)).stored()
+  copy(position: Place, writer: Writer): void {
+    const reader = new Reader(this.bytes, Number(position)).stored()
     passOver(reader, this.values)
-    writer.raw(this.bytes.subarray(Number(place), reader.offset))
+    writer.raw(this.bytes.subarray(Number(position), reader.offset))
   }
 
   private lost(error: unknown): unknown {
@@ -110,15 +110,15 @@ export const readPacked = <V>(
   if (reader.u8() !== BRANCH) reader.fail("not a branch")
   if (level > deepest) reader.fail("a branch below the deepest level")
   const bitmap = reader.u32() | 0
-  const places: Array<number> = []
+  const positions: Array<number> = []
   for (let left = bitmap; left !== 0; left &= left - 1) {
-    places.push(reader.offset)
+    positions.push(reader.offset)
     passOver(reader, values)
   }
-  if (places.length === 0 || (places.length === 1 && reader.bytes[places[0]!] !== BRANCH)) {
+  if (positions.length === 0 || (positions.length === 1 && reader.bytes[positions[0]!] !== BRANCH)) {
     reader.fail("a branch with a single key")
   }
-  const branch = new Branch<V>(bitmap, places, undefined)
+  const branch = new Branch<V>(bitmap, positions, undefined)
   branch.packed = new PackedChildren(values, name, reader.bytes, level, path)
   return branch
 }

@@ -129,8 +129,8 @@ export class MapPacker<V> extends PackedValues<V> implements Packer<V> {
     return undefined
   }
 
-  read(place: Place): Node<V> {
-    const child = String(place)
+  read(position: Place): Node<V> {
+    const child = String(position)
     const { values } = this
     const reader = readerOf(child)
     const kind = reader.u8()
@@ -151,13 +151,13 @@ export class MapPacker<V> extends PackedValues<V> implements Packer<V> {
     return branch
   }
 
-  digest(place: Place, add: Add<V>, into: Digest): boolean {
-    if (add === this.values.add) digestBytes(readerOf(String(place)), this.values, into)
+  digest(position: Place, add: Add<V>, into: Digest): boolean {
+    if (add === this.values.add) digestBytes(readerOf(String(position)), this.values, into)
     return add === this.values.add
   }
 
-  copy(place: Place, writer: Writer): void {
-    const child = String(place)
+  copy(position: Place, writer: Writer): void {
+    const child = String(position)
     const at = writer.skip(child.length)
     viewOf(writer).write(child, at, "latin1")
   }

@@ -40,7 +40,7 @@ export class View {
     if (this.open.has(ast)) return
     this.open.add(ast)
     for (const marker of markersOf(ast)) this.markers.push(marker)
-    const put = (place: string, part: AST.AST) => this.put(place, part, isEncoded)
+    const put = (location: string, part: AST.AST) => this.put(location, part, isEncoded)
     switch (ast._tag) {
       case "Refinement":
         if (isEncoded) this.filters.push(ruleOf(ast))
@@ -82,8 +82,8 @@ export class View {
     }
   }
 
-  private put(place: string, ast: AST.AST, isEncoded: boolean): void {
-    this.parts.set(place, [...this.parts.get(place) ?? [], { ast, isEncoded }])
+  private put(location: string, ast: AST.AST, isEncoded: boolean): void {
+    this.parts.set(location, [...this.parts.get(location) ?? [], { ast, isEncoded }])
   }
 
   /** A transformation whose Type side is stored, unless it has no codec. */

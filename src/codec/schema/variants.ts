@@ -70,10 +70,10 @@ const byLoss = (mayLose: boolean): Rewrite =>
     const parser =
       (parserOf: (schema: Schema.Schema<unknown>) => Parse, isEncoded: boolean) => (...members: Array<AST.AST>) => {
         const parsers = new Map<string, Parse>()
-        const among = (places: ReadonlyArray<number>) => {
-          const parse = parsers.get(places.join()) ??
-            parserOf(Schema.make<unknown>(AST.Union.make(places.map((i) => members[i]!), ast.annotations)))
-          parsers.set(places.join(), parse)
+        const among = (positions: ReadonlyArray<number>) => {
+          const parse = parsers.get(positions.join()) ??
+            parserOf(Schema.make<unknown>(AST.Union.make(positions.map((i) => members[i]!), ast.annotations)))
+          parsers.set(positions.join(), parse)
           return parse
         }
         return (value: unknown, options: AST.ParseOptions) => {

@@ -40,15 +40,17 @@ export const relateStruct = (
       return out.refuse(say(fieldOf(from, name).of), say(fieldOf(to, name).of), name)
     }
   }
-  const places = placesOf(from, to)
-  if (typeof places === "string") return out.refuse("one field", "matched by the names of two", places)
-  const moves = from.fields.map((field, i) => moveOf(out, field, places[i]!, from, to, go, terms))
-  const fillings = to.fields.map((field, i) => fillingOf(out, field, from.fields[places.indexOf(i)], from, to, terms))
+  const positions = placesOf(from, to)
+  if (typeof positions === "string") return out.refuse("one field", "matched by the names of two", positions)
+  const moves = from.fields.map((field, i) => moveOf(out, field, positions[i]!, from, to, go, terms))
+  const fillings = to.fields.map((field, i) =>
+    fillingOf(out, field, from.fields[positions.indexOf(i)], from, to, terms)
+  )
   const required = from.fields.filter(({ optional }) => !optional).length
   const mask = maskOf(from)
   out.isDirect = mask === maskOf(to) && (from.entries === undefined) === (to.entries === undefined) &&
-    required === to.fields.filter(({ optional }) => !optional).length && places.every((at, i) => at === i)
-  const entries = entriesOf(out, from, to, [...to.fields.keys()].filter((at) => !places.includes(at)), go)
+    required === to.fields.filter(({ optional }) => !optional).length && positions.every((at, i) => at === i)
+  const entries = entriesOf(out, from, to, [...to.fields.keys()].filter((at) => !positions.includes(at)), go)
 
   out.run = (reader, writer) => {
     const parts: Array<Uint8Array | undefined> = to.fields.map(() => undefined)
@@ -106,15 +108,15 @@ export const relateStruct = (
  * different fields.
  */
 const placesOf = (from: Struct<Described>, to: Struct<Described>): ReadonlyArray<number> | string => {
-  const places: Array<number> = []
+  const positions: Array<number> = []
   for (const { name, alias = name } of from.fields) {
     const byName = to.fields.findIndex((other) => other.name === name)
     const byAlias = to.fields.findIndex((other) => (other.alias ?? other.name) === alias)
     const at = Math.max(byName, byAlias)
-    if (at >= 0 && (places.includes(at) || (byName !== byAlias && Math.min(byName, byAlias) >= 0))) return name
-    places.push(at)
+    if (at >= 0 && (positions.includes(at) || (byName !== byAlias && Math.min(byName, byAlias) >= 0))) return name
+    positions.push(at)
   }
-  return places
+  return positions
 }
 
 const fieldOf = (struct: Struct<Described>, name: string): Field<Described> =>

@@ -57,14 +57,14 @@ export type Place = number | string
 /** Reads the packed children of a branch. */
 export interface Packed<V> {
   /** Reads the child at a place. `slot` are the five bits of its hash. Throws `PageLost`. */
-  readonly read: (place: Place, slot: number) => Node<V>
+  readonly read: (position: Place, slot: number) => Node<V>
   /**
    * Returns the node below the child `at` of a branch in which the search for a key continues, if there is one. The
    * children of this child differ from the bit `shift` on.
    */
   search(branch: Branch<V>, at: number, key: string, hash: number, shift: number): Node<V> | undefined
   /** Adds the child at a place to a digest. Returns false if the child has to be read for that. */
-  digest(place: Place, add: Add<V>, into: Digest): boolean
+  digest(position: Place, add: Add<V>, into: Digest): boolean
 }
 
 /** Packs the children that a draft writes. */
@@ -249,8 +249,8 @@ const changedChild = <V>(
   shift: number,
   change: Change<V>
 ): Node<V> | Place | undefined => {
-  const place = node.children[at]
-  const packed = typeof place === "string" ? change.packer?.insert(node, place, leaf, shift, change) : undefined
+  const position = node.children[at]
+  const packed = typeof position === "string" ? change.packer?.insert(node, position, leaf, shift, change) : undefined
   if (packed !== undefined) return change.isMade ? packed : undefined
   const child = childOf(node, at, slot)
   const next = insert(child, leaf, shift, change)

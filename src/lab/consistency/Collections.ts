@@ -187,8 +187,8 @@ export const priorityQueue = (): Specification<ReadonlyArray<number>, PriorityQu
   step: (values, input, output) => {
     if (input._tag === "Insert") {
       if (!acknowledged(output)) return undefined
-      const place = values.findIndex((value) => value > input.value)
-      return place < 0 ? [...values, input.value] : values.toSpliced(place, 0, input.value)
+      const position = values.findIndex((value) => value > input.value)
+      return position < 0 ? [...values, input.value] : values.toSpliced(position, 0, input.value)
     }
     if (values.length === 0) return answers(output, null) ? values : undefined
     return answers(output, values[0]!) ? values.slice(1) : undefined

@@ -144,7 +144,7 @@ const search = <S, I>(
   const happened = history.operations.filter(({ outcome }) => outcome !== "fail")
   const objects = new Objects(specification, meter)
   const outputOf = (operation: Operation<I, Value>) => operation.outcome === "ok" ? operation.output : undefined
-  const places = happened.map((operation) =>
+  const positions = happened.map((operation) =>
     objects.add(specification.partition?.(operation.input) ?? "", operation.input, outputOf(operation))
   )
   const compiled = objects.compile()
@@ -154,7 +154,7 @@ const search = <S, I>(
     if (session === undefined) sessions.set(operation.process, [unit])
     else session.push(unit)
     return {
-      steps: [compiled.stepOf(places[unit]!)],
+      steps: [compiled.stepOf(positions[unit]!)],
       isPure: operation.outcome === "ok" && specification.isPure(operation.input, operation.output),
       isOptional: operation.outcome !== "ok"
     }
@@ -174,7 +174,7 @@ const search = <S, I>(
   }
 }
 
-interface Place {
+interface Position {
   readonly object: number
   readonly index: number
 }
@@ -187,7 +187,7 @@ class Objects<S, I> {
 
   constructor(private readonly specification: Specification<S, I, Value>, private readonly meter: Meter) {}
 
-  add(key: string, input: I, output: Value | undefined): Place {
+  add(key: string, input: I, output: Value | undefined): Position {
     let object = this.ids.get(key)
     if (object === undefined) {
       this.ids.set(key, object = this.inputs.push([]) - 1)
@@ -201,7 +201,7 @@ class Objects<S, I> {
     const transitions = this.inputs.map((inputs, object) =>
       new Transitions(this.specification, inputs, this.outputs[object]!, this.meter)
     )
-    const stepOf = ({ index, object }: Place) => ({ object, operationClass: transitions[object]!.classOf[index]! })
+    const stepOf = ({ index, object }: Position) => ({ object, operationClass: transitions[object]!.classOf[index]! })
     return { transitions, stepOf }
   }
 }

@@ -65,8 +65,8 @@ const arrow = ({ fate, isCopy }: Message): string => {
 
 /** Encodes characters that would end the line or start a block with Mermaid's character codes. */
 const escape = (text: string): string => {
-  const letters = [...text]
-  const short = letters.length > limit ? `${letters.slice(0, limit - 1).join("")}…` : text
+  const characters = [...text]
+  const short = characters.length > limit ? `${characters.slice(0, limit - 1).join("")}…` : text
   return short.trim() === "" ? code(" ") : short
     .replace(/[^\p{L}\p{N}\p{M} .,:_()[\]{}|>"'=+/*?!@$^~\u2026-]/gu, code)
     .replace(/^\s*(?:no)?wrap:|\bend\b/gi, (word) => code(word[0]!) + word.slice(1))

@@ -35,7 +35,7 @@ export const fromHistory = <I, O>(
   stepOf: (position: number) => number,
   result?: Result | undefined
 ): ReadonlyArray<Operation> => {
-  const places = pointsOf(operations, stepOf, result)
+  const positions = pointsOf(operations, stepOf, result)
   const violated = result?.verdict === "inconsistent" ? result.blocked : undefined
   return operations.map((operation): Operation => ({
     client: String(operation.process),
@@ -47,7 +47,7 @@ export const fromHistory = <I, O>(
       : undefined,
     invoked: stepOf(operation.call),
     returned: operation.outcome === "ok" ? stepOf(operation.return) : undefined,
-    ...places.get(operation.id),
+    ...positions.get(operation.id),
     isViolation: operation.id === violated
   }))
 }
@@ -58,11 +58,11 @@ const pointsOf = <I, O>(
   result: Result | undefined
 ): ReadonlyMap<number, { readonly point: number; readonly order: number }> => {
   const order = result === undefined || result.verdict === "unknown" ? [] : result.linearization ?? []
-  const places = new Map<number, { readonly point: number; readonly order: number }>()
+  const positions = new Map<number, { readonly point: number; readonly order: number }>()
   let point = 0
   for (const [i, id] of order.entries()) {
     point = Math.max(point, stepOf(operations[id]!.call))
-    places.set(id, { point, order: i + 1 })
+    positions.set(id, { point, order: i + 1 })
   }
-  return places
+  return positions
 }

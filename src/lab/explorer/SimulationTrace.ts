@@ -96,7 +96,7 @@ const operationsOf = <P extends Vocabulary>(
 }
 
 const heading = (
-  { at, content, kind, lane, words }: Sighting,
+  { at, content, kind, lane, description }: Sighting,
   i: number,
   { from }: Window
 ): Pick<Step, "kind" | "lane" | "label" | "headline"> => {
@@ -106,7 +106,9 @@ const heading = (
     return { kind: "start", label, headline: label }
   }
   const said = (render: (value: Value.Value) => string): string =>
-    content === undefined ? words : `${words} ${typeof content === "string" ? content : render(Value.of(content))}`
+    content === undefined
+      ? description
+      : `${description} ${typeof content === "string" ? content : render(Value.of(content))}`
   return { kind, lane, label: `${time}: ${said(Value.text)}`, headline: said(Value.gist) }
 }
 
@@ -141,11 +143,11 @@ interface Window {
 }
 
 /** Converts a step of the run to a step of the trace. */
-const place = ({ from }: Window, step: number): number => Math.max(0, step - from)
+const index = ({ from }: Window, step: number): number => Math.max(0, step - from)
 
 /** Returns undefined for an end after the last visible step. */
 const endIn = (window: Window, step: number | undefined): number | undefined =>
-  step === undefined || step > window.until ? undefined : place(window, step)
+  step === undefined || step > window.until ? undefined : index(window, step)
 
 /** Whether something that lasted from `begin` to `end` is visible. */
 const isIn = ({ from, until }: Window, begin: number, end: number | undefined): boolean =>
@@ -161,8 +163,8 @@ const messageIn = (
   return [{
     ...rest,
     content: Value.of(content),
-    origin: place(window, origin),
-    sent: place(window, sent),
+    origin: index(window, origin),
+    sent: index(window, sent),
     ended: end,
     fate: end === undefined ? "inFlight" : fate
   }]
@@ -170,7 +172,7 @@ const messageIn = (
 
 const bandIn = (window: Window, band: Band): ReadonlyArray<Band> =>
   isIn(window, band.from, band.until)
-    ? [{ ...band, from: place(window, band.from), until: endIn(window, band.until) }]
+    ? [{ ...band, from: index(window, band.from), until: endIn(window, band.until) }]
     : []
 
 const operationIn = (window: Window, operation: Operation): ReadonlyArray<Operation> => {
@@ -180,8 +182,8 @@ const operationIn = (window: Window, operation: Operation): ReadonlyArray<Operat
   const { order, ...unplaced } = rest
   return [{
     ...unplaced,
-    invoked: place(window, invoked),
+    invoked: index(window, invoked),
     returned: endIn(window, returned),
-    ...(isPlaced ? { point: place(window, point), order } : {})
+    ...(isPlaced ? { point: index(window, point), order } : {})
   }]
 }

@@ -156,11 +156,11 @@ export const isPersistentMap = (value: object): value is PersistentMap<unknown> 
   "toJSON" in value && "size" in value && "delete" in value && Symbol.iterator in value
 
 const inOrder = (list: ReadonlyArray<unknown>, order: NodeOrder): ReadonlyArray<unknown> =>
-  list.toSorted((a, b) => placeOf(a, order) - placeOf(b, order))
+  list.toSorted((a, b) => positionOf(a, order) - positionOf(b, order))
 
-const placeOf = (member: unknown, { places }: NodeOrder): number => {
+const positionOf = (member: unknown, { places: positions }: NodeOrder): number => {
   const id: unknown = Array.isArray(member) ? member[0] : member
-  return (typeof id === "string" ? places.get(id) : undefined) ?? -1
+  return (typeof id === "string" ? positions.get(id) : undefined) ?? -1
 }
 
 /**
@@ -183,8 +183,8 @@ export const unordered = (value: unknown, order: NodeOrder): unknown => {
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => {
       if (!order.keys.has(key) || !Array.isArray(item)) return [key, inside(item)]
-      const places = item.map((member) => placeOf(member, order))
-      if (places.some((place, i) => place <= (places[i - 1] ?? -1))) {
+      const positions = item.map((member) => positionOf(member, order))
+      if (positions.some((position, i) => position <= (positions[i - 1] ?? -1))) {
         throw new RangeError(`${key} is not in the order of the nodes: ${encode(item)}`)
       }
       return [key, new Set(item.map(inside))]

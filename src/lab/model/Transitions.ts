@@ -250,7 +250,7 @@ const ofNodes = <P extends Vocabulary, H>(
     }
     for (const [at, timer] of local.timers.entries()) {
       if (system.isStable && local.deadlines![at]![0] > 0) continue
-      const budget = TimerBudget.placeOf(faults.timers, timer)
+      const budget = TimerBudget.positionOf(faults.timers, timer)
       const timers = budget < 0 ? used.timers : TimerBudget.spend(faults.timers, used.timers, budget)
       if (timers !== undefined) fire(timer, { ...used, timers })
     }

@@ -170,14 +170,14 @@ class Tongue<P extends Vocabulary> implements Outbox<P> {
     this.said = liar.said
     this.held = liar.held
     this.now = {
-      send: (to, message) => this.say(to, message, (word) => out.now.send(to, word)),
+      send: (to, message) => this.say(to, message, (original) => out.now.send(to, original)),
       reply: (id, reply) => out.now.reply(id, reply),
       emit: (event) => out.now.emit(event)
     }
   }
 
   send(to: NodeId, message: P["message"]): void {
-    this.say(to, message, (word) => this.out.send(to, word))
+    this.say(to, message, (original) => this.out.send(to, original))
   }
 
   persist(record: P["record"]): void {
@@ -219,10 +219,10 @@ class Tongue<P extends Vocabulary> implements Outbox<P> {
     if (to === this.liar.self.id) return send(message)
     this.said = [...this.said, message].slice(-memory)
     if (this.lie("silent")) return
-    const word = this.story(to, message)
-    const words = this.lie("corrupt") ? spoilt(word, this.draw) : word
-    if (this.lie("delaying")) this.held = [...this.held, [to, words]]
-    else send(words)
+    const original = this.story(to, message)
+    const sent = this.lie("corrupt") ? spoilt(original, this.draw) : original
+    if (this.lie("delaying")) this.held = [...this.held, [to, sent]]
+    else send(sent)
   }
 
   /** Returns the message for this receiver, changed if the node equivocates. */
@@ -235,13 +235,13 @@ class Tongue<P extends Vocabulary> implements Outbox<P> {
     }
     if (!this.lie("equivocating")) return message
     const drawn: Array<number> = []
-    const word = this.alter(message, (n, label) => {
+    const original = this.alter(message, (n, label) => {
       const value = this.draw(n, label)
       drawn.push(value)
       return value
     }, self)
     this.stories = new Map(this.stories).set(to, drawn)
-    return word
+    return original
   }
 
   private lie(habit: Behaviour): boolean {

@@ -138,7 +138,7 @@ export interface Probe<M extends Tagged> {
 }
 
 /** A message class with its tag, made by `Actor` or by `Schema`. */
-type Word = (abstract new(...args: never) => Tagged) & { readonly _tag: string }
+type MessageClass = (abstract new(...args: never) => Tagged) & { readonly _tag: string }
 
 /**
  * Starts a probe that accepts messages of the given classes. Fails with `SpawnError` if its name is taken or invalid.
@@ -163,7 +163,7 @@ type Word = (abstract new(...args: never) => Tagged) & { readonly _tag: string }
  * @since 0.1.0
  * @category constructors
  */
-export const probe = <const Classes extends ReadonlyArray<Word>>(
+export const probe = <const Classes extends ReadonlyArray<MessageClass>>(
   messages: Classes,
   options?: { readonly name?: string | undefined }
 ): Effect.Effect<Probe<InstanceType<Classes[number]>>, SpawnError, ActorSystem.ActorSystem> =>

@@ -76,8 +76,8 @@ export interface Outcome {
  * @category constructors
  */
 export const inbox = <M extends Tagged>(name: string): { readonly ref: ActorRef<M>; readonly mail: Array<M> } => {
-  const mail: Array<M> = []
-  return { ref: refOf<M>(`/${name}`, (message) => mail.push(message)), mail }
+  const mailbox: Array<M> = []
+  return { ref: refOf<M>(`/${name}`, (message) => mailbox.push(message)), mail: mailbox }
 }
 
 /**

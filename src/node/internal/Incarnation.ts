@@ -50,13 +50,13 @@ export class Question<P extends Vocabulary> {
 /** The disk has reported something to this lifetime of the node. */
 export class Durable<P extends Vocabulary> {
   readonly _tag = "Durable"
-  constructor(readonly life: Life<P>) {}
+  constructor(readonly incarnation: Incarnation<P>) {}
 }
 
 /** A timer is due, the node has own work, or its journal has grown. */
 export class Tick<P extends Vocabulary> {
   readonly _tag = "Tick"
-  constructor(readonly life: Life<P>, readonly duty: "timer" | "checkpoint") {}
+  constructor(readonly incarnation: Incarnation<P>, readonly duty: "timer" | "checkpoint") {}
 }
 
 /** Crashes the node with this defect. */
@@ -66,11 +66,11 @@ export class Crash {
 }
 
 /** @internal */
-export type Letter<P extends Vocabulary> = Deliver<P> | Question<P> | Durable<P> | Tick<P> | Crash
+export type NodeInput<P extends Vocabulary> = Deliver<P> | Question<P> | Durable<P> | Tick<P> | Crash
 
 /** What all lifetimes of a node share. */
 export class Shared<P extends Vocabulary> {
-  life: Life<P> | undefined
+  incarnation: Incarnation<P> | undefined
   isTerminated = false
   /** The number of lifetimes that have begun. */
   lives = 0
@@ -99,9 +99,9 @@ export class Shared<P extends Vocabulary> {
 /** Opens the journal, recovers the state, joins the network and starts the protocol. */
 export const open = <P extends Vocabulary>(
   shared: Shared<P>,
-  self: Self<Letter<P>>,
+  self: Self<NodeInput<P>>,
   seed: number
-): Effect.Effect<Life<P>, OpenError | NetworkJoinError | RecoveryFailed, Network | Storage | Scope.Scope> =>
+): Effect.Effect<Incarnation<P>, OpenError | NetworkJoinError | RecoveryFailed, Network | Storage | Scope.Scope> =>
   Effect.gen(function*() {
     const { options } = shared
     const storage = yield* Storage
@@ -116,25 +116,33 @@ export const open = <P extends Vocabulary>(
     if (refusal !== undefined) return yield* refusal
     const prng = Prng.make(seed, `${options.node}/${journal.recovered.incarnation}`)
     const now = yield* Durations.makeStopwatch
-    const life = new Life<P>(shared, self, journal, durable, (n) => prng.below(n), now, Fragments.pieceBytes(storage))
-    yield* Effect.addFinalizer(() => Effect.sync(() => life.end()))
-    life.endpoint = yield* (yield* Network).join<P["message"]>({
+    const incarnation = new Incarnation<P>(
+      shared,
+      self,
+      journal,
+      durable,
+      (n) => prng.below(n),
+      now,
+      Fragments.pieceBytes(storage)
+    )
+    yield* Effect.addFinalizer(() => Effect.sync(() => incarnation.end()))
+    incarnation.endpoint = yield* (yield* Network).join<P["message"]>({
       node: options.node,
       channel: options.channel,
       codec: options.codecs.message,
       receive: (from, message) => {
-        if (options.aside?.(from, message) !== true) life.deliver(new Deliver<P>(from, message))
+        if (options.aside?.(from, message) !== true) incarnation.deliver(new Deliver<P>(from, message))
       }
     })
     shared.lives++
-    shared.life = life
-    yield* recovering(options, () => life.driver.start())
-    life.settle()
-    return life
+    shared.incarnation = incarnation
+    yield* recovering(options, () => incarnation.driver.start())
+    incarnation.settle()
+    return incarnation
   })
 
 /** @internal */
-export class Life<P extends Vocabulary> {
+export class Incarnation<P extends Vocabulary> {
   readonly driver: Driver<P>
   endpoint: Endpoint<P["message"]> | undefined
   /** Requests in progress. */
@@ -151,7 +159,7 @@ export class Life<P extends Vocabulary> {
   private offset = 0
   private isNoted = false
   private failure: AppendError | undefined
-  private onRoom: (() => void) | undefined
+  private onCapacity: (() => void) | undefined
   private armed: number | undefined
   private isResting = false
   private isPaused = false
@@ -164,7 +172,7 @@ export class Life<P extends Vocabulary> {
 
   constructor(
     private readonly shared: Shared<P>,
-    private readonly self: Self<Letter<P>>,
+    private readonly self: Self<NodeInput<P>>,
     private readonly journal: Journal,
     durable: P["durable"],
     draw: (n: number) => number,
@@ -193,16 +201,16 @@ export class Life<P extends Vocabulary> {
     })
   }
 
-  get incarnation(): number {
+  get number(): number {
     return this.journal.recovered.incarnation
   }
 
-  get ref(): ActorRef<Letter<P>> {
+  get ref(): ActorRef<NodeInput<P>> {
     return this.self.ref
   }
 
-  deliver(letter: Deliver<P>): void {
-    if (unsafeTell(this.ref, letter) !== "enqueued") return
+  deliver(input: Deliver<P>): void {
+    if (unsafeTell(this.ref, input) !== "enqueued") return
     if (++this.shared.backlog > maxBacklog && !this.isPaused) this.pause(true)
   }
 
@@ -213,7 +221,7 @@ export class Life<P extends Vocabulary> {
   }
 
   ask(question: Question<P>): void {
-    const id = requestId(this.incarnation, this.sequence++)
+    const id = requestId(this.number, this.sequence++)
     this.pending.set(id, question)
     this.driver.request(id, question.request)
   }
@@ -267,8 +275,8 @@ export class Life<P extends Vocabulary> {
       this.noted = position
       this.sequenceNoted = sequence
     }
-    if (this.onRoom !== undefined) {
-      this.onRoom()
+    if (this.onCapacity !== undefined) {
+      this.onCapacity()
     } else if (!this.isNoted) {
       this.isNoted = true
       unsafeTell(this.ref, new Durable<P>(this))
@@ -284,19 +292,19 @@ export class Life<P extends Vocabulary> {
   }
 
   /** A step that waits until the disk takes what it has refused. */
-  whenRoom(step: () => void): Effect.Effect<this> {
+  whenCapacity(step: () => void): Effect.Effect<this> {
     if (!this.isPaused) this.pause(true)
     const wait = Effect.async<void>((resume) => {
       if (this.isNoted) return resume(Effect.void) // the message about it waits behind this step
-      this.onRoom = () => {
-        this.onRoom = undefined
+      this.onCapacity = () => {
+        this.onCapacity = undefined
         resume(Effect.void)
       }
     })
     return Effect.flatMap(wait, () =>
       Effect.suspend(() => {
         this.notice()
-        if (!this.driver.retryWrites()) return this.whenRoom(step)
+        if (!this.driver.retryWrites()) return this.whenCapacity(step)
         step()
         return Effect.succeed(this)
       }))
@@ -400,7 +408,7 @@ export class Life<P extends Vocabulary> {
   end(): void {
     const { shared } = this
     this.isOver = true
-    if (shared.life === this) shared.life = undefined
+    if (shared.incarnation === this) shared.incarnation = undefined
     guarded(() => shared.options.onLifeEnd?.())
     shared.totals.steps += this.driver.counters.steps
     shared.totals.batches += this.driver.counters.batches

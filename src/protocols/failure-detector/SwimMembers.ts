@@ -53,9 +53,9 @@ const rank = { alive: 0, accused: 1, down: 2 } as const
  */
 export const hear = (member: Member, rumour: Rumour, most: number, tellings: number): Member => {
   const { by, incarnation, status } = rumour
-  const isNews = incarnation > member.incarnation ||
+  const isNew = incarnation > member.incarnation ||
     (incarnation === member.incarnation && rank[status] > rank[member.status])
-  if (isNews) {
+  if (isNew) {
     return { status, incarnation, accusers: status === "accused" ? [by] : [], age: 0, tellings }
   }
   const isFurther = status === "accused" && member.status === "accused" && incarnation === member.incarnation &&
@@ -91,10 +91,10 @@ export const tell = (
     { ...self, by: self.node },
     ...(accused === undefined || accused.status === "alive" ? [] : rumoursOf(to, accused))
   ]
-  const news = [...members].filter(([node, { tellings }]) => tellings > 0 && node !== to)
-  if (news.length === 0) return [rumours, members]
+  const updates = [...members].filter(([node, { tellings }]) => tellings > 0 && node !== to)
+  if (updates.length === 0) return [rumours, members]
   const next = new Map(members)
-  for (const [node, member] of news.sort(([, one], [, other]) => other.tellings - one.tellings)) {
+  for (const [node, member] of updates.sort(([, one], [, other]) => other.tellings - one.tellings)) {
     if (rumours.length >= most) break
     rumours = [...rumours, ...rumoursOf(node, member)]
     next.set(node, { ...member, tellings: member.tellings - 1 })

@@ -89,10 +89,10 @@ export const protocol = <A = string>(
     let { items } = state
     for (const { from, items: more, of } of message.items) {
       const known = items.get(of) ?? []
-      const news = from <= known.length ? more.slice(known.length - from) : []
-      if (news.length === 0) continue
-      for (const payload of news) out.emit({ _tag: "Delivered", from: of, payload })
-      items = new Map(items).set(of, [...known, ...news])
+      const updates = from <= known.length ? more.slice(known.length - from) : []
+      if (updates.length === 0) continue
+      for (const payload of updates) out.emit({ _tag: "Delivered", from: of, payload })
+      items = new Map(items).set(of, [...known, ...updates])
     }
     if (message.counts !== undefined) {
       const missing = beyond(items, message.counts)

@@ -99,14 +99,14 @@ export const breadthFirstSearch = (partition: Partition, source: number): Comput
       }
     },
     step: (state, said) => {
-      const news = sumOf(said, 0)
-      if (news === 0) return { state, said: undefined }
+      const updates = sumOf(said, 0)
+      if (updates === 0) return { state, said: undefined }
       const edges = sumOf(said, 1)
       const unexplored = state.unexplored - edges
       const level = state.level + 1
       const isUpwards = state.upwards === 0
         ? edges > unexplored / alpha
-        : state.upwards === 1 && news >= vertices / beta
+        : state.upwards === 1 && updates >= vertices / beta
       const next: Search = { ...state, level, unexplored, upwards: isUpwards ? 1 : state.upwards === 0 ? 0 : 2 }
       return {
         state: next,
@@ -128,9 +128,9 @@ const downwards = (
   let found = 0
   let edges = 0
   for (let p = 0; p < said.length; p++) {
-    const news = listed(asFrontier(said[p]!.columns[0]), starts[p]!, room)
-    for (let i = 0; i < news.length; i++) {
-      const u = news[i]!
+    const updates = listed(asFrontier(said[p]!.columns[0]), starts[p]!, room)
+    for (let i = 0; i < updates.length; i++) {
+      const u = updates[i]!
       for (let k = begins[u]!, end = ends[u]!; k < end; k++) {
         const v = targets[k]! - first
         if (distances[v]! >= 0) continue
@@ -153,7 +153,7 @@ const upwards = (
 ): Said => {
   const { arriving, first, heads, leaving, size } = partition
   const { begins, ends, targets } = arriving
-  const news = allOf(partition, said)
+  const updates = allOf(partition, said)
   const bits = new Int32Array(wordsFor(size))
   const open = openOf(partition, scratch, distances, level)
   let rest = 0
@@ -162,10 +162,10 @@ const upwards = (
   for (let i = 0; i < open.length; i++) {
     const v = open[i]!
     let u = heads[v]! // most searches end at the first neighbour, so its row need not be read
-    if ((news[u >>> 5]! & (1 << (u & 31))) === 0) {
+    if ((updates[u >>> 5]! & (1 << (u & 31))) === 0) {
       let k = begins[v]! + 1
       const end = ends[v]!
-      while (k < end && (news[(u = targets[k]!) >>> 5]! & (1 << (u & 31))) === 0) k++
+      while (k < end && (updates[(u = targets[k]!) >>> 5]! & (1 << (u & 31))) === 0) k++
       if (k >= end) {
         open[rest++] = v
         continue

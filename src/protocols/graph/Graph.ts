@@ -102,8 +102,8 @@ export const idOf = ({ ids }: Pick<Graph, "ids">, name: number): string => Strin
  * @category accessors
  */
 export const nameOf = ({ ids, names }: Pick<Graph, "ids" | "names">, id: bigint): number | undefined => {
-  const place = ids === undefined ? indexOf({ names }, Number(id)) : ids.indexOf(id)
-  return place < 0 || (ids === undefined && BigInt(names[place]!) !== id) ? undefined : names[place]
+  const position = ids === undefined ? indexOf({ names }, Number(id)) : ids.indexOf(id)
+  return position < 0 || (ids === undefined && BigInt(names[position]!) !== id) ? undefined : names[position]
 }
 
 /**

@@ -43,7 +43,7 @@ export class IdReader {
 }
 
 /** Positions by number, without gaps for missing ids. */
-class Places {
+class Positions {
   private keys: Float64Array
   /** Each entry is the position plus one. 0 means free. */
   private places: Uint32Array
@@ -73,30 +73,30 @@ class Places {
   /** Returns the numbers by position. */
   all(): Float64Array {
     const all = new Float64Array(this.count)
-    this.places.forEach((place, slot) => {
-      if (place !== 0) all[place - 1] = this.keys[slot]!
+    this.places.forEach((position, slot) => {
+      if (position !== 0) all[position - 1] = this.keys[slot]!
     })
     return all
   }
 
   private slotOf(key: number): number {
-    const { keys, places } = this
+    const { keys, places: positions } = this
     const mask = keys.length - 1
     const mixed = Math.imul((key >>> 0) ^ Math.imul(Math.floor(key / 0x100000000), 0x85ebca6b), 0x9e3779b1)
     let slot = (mixed ^ (mixed >>> 15)) & mask
-    while (places[slot] !== 0 && keys[slot] !== key) slot = (slot + 1) & mask
+    while (positions[slot] !== 0 && keys[slot] !== key) slot = (slot + 1) & mask
     return slot
   }
 
   private grow(): void {
-    const { keys, places } = this
+    const { keys, places: positions } = this
     this.keys = new Float64Array(2 * keys.length)
     this.places = new Uint32Array(2 * keys.length)
-    places.forEach((place, slot) => {
-      if (place === 0) return
+    positions.forEach((position, slot) => {
+      if (position === 0) return
       const to = this.slotOf(keys[slot]!)
       this.keys[to] = keys[slot]!
-      this.places[to] = place
+      this.places[to] = position
     })
   }
 }
@@ -107,18 +107,18 @@ const isCompact = (largest: number, count: number): boolean => largest < 4 * cou
 /** Returns a function from the number of an id to its position in a list, or -1. */
 export const placesIn = (ids: Ids, { large }: IdReader): (number: number) => number => {
   const safe = ids instanceof Float64Array ? ids : Float64Array.from(ids.subarray(0, safeIn(ids)), Number)
-  const places = new Map(
+  const positions = new Map(
     ids instanceof Float64Array ? [] : Array.from(ids.subarray(safe.length), (id, i) => [id, safe.length + i])
   )
   const largest = safe.at(-1) ?? -1
   if (isCompact(largest, safe.length)) {
     const table = new Int32Array(largest + 1).fill(-1)
-    safe.forEach((id, place) => table[id] = place)
-    return (number) => number >= 0 ? table[number] ?? -1 : places.get(large[-number - 1]!) ?? -1
+    safe.forEach((id, position) => table[id] = position)
+    return (number) => number >= 0 ? table[number] ?? -1 : positions.get(large[-number - 1]!) ?? -1
   }
-  const table = new Places(safe.length)
+  const table = new Positions(safe.length)
   for (const id of safe) table.add(id)
-  return (number) => number >= 0 ? table.get(number) : places.get(large[-number - 1]!) ?? -1
+  return (number) => number >= 0 ? table.get(number) : positions.get(large[-number - 1]!) ?? -1
 }
 
 /** Returns the number of ids up to 2^53 - 1 in an ascending list. */
@@ -151,36 +151,36 @@ export const numbered = (sources: Float64Array, targets: Float64Array, reader: I
     if (targets[i]! > largest) largest = targets[i]!
   }
   if (reader.large.length === 0 && isCompact(largest, sources.length)) return inTable(sources, targets, largest)
-  const places = new Places(1_024)
+  const positions = new Positions(1_024)
   const from = new Uint32Array(sources.length)
   const to = new Uint32Array(targets.length)
   for (let i = 0; i < sources.length; i++) {
-    from[i] = places.add(sources[i]!)
-    to[i] = places.add(targets[i]!)
+    from[i] = positions.add(sources[i]!)
+    to[i] = positions.add(targets[i]!)
   }
-  const inOrder = places.all()
+  const inOrder = positions.all()
   const ids = idsOf(inOrder.slice(), reader)
-  const placeOf = placesIn(ids, reader)
-  const ranks = Uint32Array.from(inOrder, placeOf)
-  return { ids, sources: from.map((place) => ranks[place]!), targets: to.map((place) => ranks[place]!) }
+  const positionOf = placesIn(ids, reader)
+  const ranks = Uint32Array.from(inOrder, positionOf)
+  return { ids, sources: from.map((position) => ranks[position]!), targets: to.map((position) => ranks[position]!) }
 }
 
 const inTable = (sources: Float64Array, targets: Float64Array, largest: number): Numbered => {
-  const places = new Uint32Array(largest + 1)
-  for (let i = 0; i < sources.length; i++) places[sources[i]!] = places[targets[i]!] = 1
+  const positions = new Uint32Array(largest + 1)
+  for (let i = 0; i < sources.length; i++) positions[sources[i]!] = positions[targets[i]!] = 1
   let count = 0
-  for (let id = 0; id <= largest; id++) count += places[id]!
+  for (let id = 0; id <= largest; id++) count += positions[id]!
   const ids = new Float64Array(count)
-  for (let id = 0, place = 0; id <= largest; id++) {
-    if (places[id] === 0) continue
-    ids[place] = id
-    places[id] = place++
+  for (let id = 0, position = 0; id <= largest; id++) {
+    if (positions[id] === 0) continue
+    ids[position] = id
+    positions[id] = position++
   }
   const from = new Uint32Array(sources.length)
   const to = new Uint32Array(targets.length)
   for (let i = 0; i < sources.length; i++) {
-    from[i] = places[sources[i]!]!
-    to[i] = places[targets[i]!]!
+    from[i] = positions[sources[i]!]!
+    to[i] = positions[targets[i]!]!
   }
   return { ids, sources: from, targets: to }
 }

@@ -260,8 +260,8 @@ const isWaiting = (work: Work, self: NodeContext): boolean => work.state === und
 
 const isOver = ({ parts }: Work, self: NodeContext): boolean => parts[indexOf(self, self.id)] !== undefined
 
-const isWhole = (places: ReadonlyArray<unknown> = [], { nodes }: NodeContext): boolean =>
-  nodes.every((_, index) => places[index] !== undefined)
+const isWhole = (positions: ReadonlyArray<unknown> = [], { nodes }: NodeContext): boolean =>
+  nodes.every((_, index) => positions[index] !== undefined)
 
 /**
  * Returns the nodes whose messages, or at the end whose parts, are missing.
@@ -271,8 +271,8 @@ const isWhole = (places: ReadonlyArray<unknown> = [], { nodes }: NodeContext): b
 export const silent = (self: NodeContext, { heard, parts, state }: Work): ReadonlyArray<NodeId> =>
   self.nodes.filter((_, index) => (state === undefined ? parts : heard[0] ?? [])[index] === undefined)
 
-const placed = <A>(places: ReadonlyArray<A | undefined>, index: number, value: A): ReadonlyArray<A | undefined> =>
-  Array.from({ length: Math.max(places.length, index + 1) }, (_, i) => i === index ? value : places[i])
+const placed = <A>(positions: ReadonlyArray<A | undefined>, index: number, value: A): ReadonlyArray<A | undefined> =>
+  Array.from({ length: Math.max(positions.length, index + 1) }, (_, i) => i === index ? value : positions[i])
 
 const tell = ({ id, nodes }: NodeContext, message: Message, out: Out): void => {
   for (const to of nodes) if (to !== id) out.send(to, message)

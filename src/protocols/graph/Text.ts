@@ -192,7 +192,7 @@ export class EdgeReader {
       ? { ids: names, sources: new Uint32Array(sources.finish()), targets: new Uint32Array(targets.finish()) }
       : declared?.vertices !== undefined
       ? {
-        ids: new Float64Array(declared.vertices).map((_, place) => place + 1),
+        ids: new Float64Array(declared.vertices).map((_, position) => position + 1),
         sources: new Uint32Array(sources.finish()),
         targets: new Uint32Array(targets.finish())
       }
@@ -241,10 +241,10 @@ export class EdgeReader {
   /** Returns the position of a vertex, or its id if positions are assigned at the end. */
   private numberOf(id: number, line: number): number {
     if (this.placeOf === undefined) return this.declared === undefined ? id : id - 1
-    const place = this.placeOf(id)
-    if (place < 0) {
+    const position = this.placeOf(id)
+    if (position < 0) {
       throw new MalformedLine(line, `vertices of the list, and ${id < 0 ? this.ids.large[-id - 1] : id} is not in it`)
     }
-    return place
+    return position
   }
 }

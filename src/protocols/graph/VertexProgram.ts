@@ -215,22 +215,22 @@ const gatherer = (
   heardOver: ReadonlyArray<Rows>
 ): (told: Float64Array, v: number) => number => {
   if ("all" in combiner) {
-    let room = new Float64Array(64)
+    let buffer = new Float64Array(64)
     return (told, v) => {
       let count = 0
       for (const { begins, ends, targets, weights } of heardOver) {
         const end = ends[v]!
-        if (count + end - begins[v]! > room.length) {
+        if (count + end - begins[v]! > buffer.length) {
           const larger = new Float64Array(2 * (count + end - begins[v]!))
-          larger.set(room.subarray(0, count))
-          room = larger
+          larger.set(buffer.subarray(0, count))
+          buffer = larger
         }
         for (let k = begins[v]!; k < end; k++) {
           const value = told[targets[k]!]!
-          room[count++] = along === undefined ? value : along(value, weights === undefined ? 1 : weights[k]!)
+          buffer[count++] = along === undefined ? value : along(value, weights === undefined ? 1 : weights[k]!)
         }
       }
-      return combiner.all(room.subarray(0, count))
+      return combiner.all(buffer.subarray(0, count))
     }
   }
   const { combine, empty } = combiner

@@ -33,7 +33,7 @@ export class KeyOrder {
    */
   *changed(added: Keys, removed: ReadonlySet<string>): Generator<void, KeyOrder> {
     if (added.length === 0 && removed.size === 0) return this
-    const news = yield* sorted(added)
+    const updates = yield* sorted(added)
     const removals = yield* sorted([...removed])
     const chunks: Array<Keys> = []
     let next = 0
@@ -42,14 +42,14 @@ export class KeyOrder {
       const chunk = this.chunks[i] ?? []
       const end = this.chunks[i + 1]?.[0]
       const [first, firstGone] = [next, gone]
-      next = end === undefined ? news.length : placeOf(news, end)
-      gone = end === undefined ? removals.length : placeOf(removals, end)
+      next = end === undefined ? updates.length : positionOf(updates, end)
+      gone = end === undefined ? removals.length : positionOf(removals, end)
       if (next === first && gone === firstGone) {
         chunks.push(chunk)
         continue
       }
       const rest = gone === firstGone ? chunk : chunk.filter((key) => !removed.has(key))
-      yield* cut(yield* merged(rest, news.slice(first, next)), chunks)
+      yield* cut(yield* merged(rest, updates.slice(first, next)), chunks)
     }
     return new KeyOrder(chunks)
   }
@@ -63,17 +63,17 @@ export class KeyOrder {
     const at = this.chunkOf(key)
     let count = 0
     for (let i = 0; i < at; i++) count += this.chunks[i]!.length
-    return count + placeOf(this.chunks[at] ?? [], key)
+    return count + positionOf(this.chunks[at] ?? [], key)
   }
 
   /** Iterates over the keys from this one on. */
   *from(key: string): IterableIterator<string> {
     let at = this.chunkOf(key)
-    let place = placeOf(this.chunks[at] ?? [], key)
+    let position = positionOf(this.chunks[at] ?? [], key)
     for (; at < this.chunks.length; at++) {
       const chunk = this.chunks[at]!
-      for (; place < chunk.length; place++) yield chunk[place]!
-      place = 0
+      for (; position < chunk.length; position++) yield chunk[position]!
+      position = 0
     }
   }
 
@@ -91,7 +91,7 @@ export class KeyOrder {
 }
 
 /** The number of keys before this one. */
-const placeOf = (keys: Keys, key: string): number => {
+const positionOf = (keys: Keys, key: string): number => {
   let low = 0
   let high = keys.length
   while (low < high) {

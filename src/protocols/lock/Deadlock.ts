@@ -65,8 +65,8 @@ export const waitsFor = (table: Table, owner: Owner): ReadonlyArray<Owner> =>
   table.requestsOf(owner).filter(({ waits }) => waits > 0).flatMap(({ names, seq }) =>
     names.flatMap((name) => {
       const lock = table.lockOf(name)
-      const place = lock?.queue.findIndex((waiter) => waiter.seq === seq && isSame(waiter, owner)) ?? -1
-      return place < 0 ? [] : blockers(lock, owner, lock!.queue[place]!.mode, place)
+      const position = lock?.queue.findIndex((waiter) => waiter.seq === seq && isSame(waiter, owner)) ?? -1
+      return position < 0 ? [] : blockers(lock, owner, lock!.queue[position]!.mode, position)
     })
   )
 
@@ -78,14 +78,14 @@ const blockers = (
   lock: Lock | undefined,
   owner: Owner,
   mode: Mode,
-  place = lock?.queue.length ?? 0
+  position = lock?.queue.length ?? 0
 ): ReadonlyArray<Owner> => {
   if (lock === undefined) return []
   const holds = lock.holds.filter((hold) => isBlockedBy(hold, mode))
   const first = isReentrant(mode)
     ? lock.queue.findIndex((one) => isSame(one, owner) && isReentrant(one.mode) && one.mode.units >= mode.units)
     : -1
-  for (let i = (first < 0 ? place : Math.min(first, place)) - 1; i >= 0; i--) {
+  for (let i = (first < 0 ? position : Math.min(first, position)) - 1; i >= 0; i--) {
     const before = lock.queue[i]!
     if (!isSame(before, owner)) return [before, ...holds]
   }

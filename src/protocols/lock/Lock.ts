@@ -335,10 +335,10 @@ class Step {
   }
 
   private ahead(owner: Owner, { names, seq }: Request): number {
-    const places = names.map((name) =>
+    const positions = names.map((name) =>
       this.lockOf(name)!.queue.findIndex((one) => one.seq === seq && isSame(one, owner))
     )
-    return Math.max(0, ...places)
+    return Math.max(0, ...positions)
   }
 
   readonly lockOf = (name: string): Lock | undefined => this.locks.get(name)

@@ -55,9 +55,9 @@ export const applyDecided = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C
   const next = closing(draft, draft.decided)
   if (next !== undefined) begin(config, draft, next, pending?.at(next.index), out)
   else settle(draft, draft.decided, out)
-  const place = () => Snapshots.placeAmong(draft.self, draft.nodes)
+  const position = () => Snapshots.placeAmong(draft.self, draft.nodes)
   const isDue = draft.due === undefined && hasReachedEpoch(draft) &&
-    Snapshots.isDue(config, draft, draft.durable.snapshot, place, config.machine.costOf)
+    Snapshots.isDue(config, draft, draft.durable.snapshot, position, config.machine.costOf)
   if (isDue) Snapshots.begin(config, draft, headOf(draft), out)
 }
 

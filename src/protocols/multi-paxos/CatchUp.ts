@@ -73,8 +73,8 @@ export const onLater = <S, C, R>(
   draft.source = { node: from, since: draft.election.beat }
   if (isAnswer && message._tag === "Suffix") takeDecided(config, draft, message, out)
   else if (isAnswer && message._tag === "Image") receive(config, draft, from, message, out)
-  const isNews = draft.decided !== state.decided || draft.incoming !== state.incoming || draft.arrived !== state.arrived
-  if (isAnswer && !isNews) return state
+  const isNew = draft.decided !== state.decided || draft.incoming !== state.incoming || draft.arrived !== state.arrived
+  if (isAnswer && !isNew) return state
   if (draft.arrived !== undefined) return draft // the application restores the image first
   if (draft.epoch.number < Ballots.configurationOf(ballotOf(message))) {
     draft.source = { node: from, since: draft.election.beat }

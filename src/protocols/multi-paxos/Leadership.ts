@@ -164,7 +164,7 @@ export const onPrepare = <S, C, R>(
   if (ballot !== promised) {
     handedOver(draft, from, out)
     promise(config, draft, ballot, out)
-    draft.election = Elections.hear(draft.election, standing(draft.election, from, ballot))
+    draft.election = Elections.hear(draft.election, candidacy(draft.election, from, ballot))
   }
   const { last, lastTerm } = draft.durable.log
   out.send(from, { _tag: "Promise", ballot, accepted: lastTerm, last, decided: draft.decided })
@@ -172,7 +172,7 @@ export const onPrepare = <S, C, R>(
 }
 
 /** A node that sends a message in its own ballot is running and follows itself. */
-const standing = ({ beat }: Elections.Election, node: NodeId, ballot: Ballot): Elections.Peer => ({
+const candidacy = ({ beat }: Elections.Election, node: NodeId, ballot: Ballot): Elections.Peer => ({
   node,
   heard: beat,
   own: ballot,

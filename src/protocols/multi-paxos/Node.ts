@@ -107,8 +107,8 @@ export const ownerOf = (
   { nodes }: Pick<State<unknown, unknown, unknown>, "nodes">,
   ballot: Ballot
 ): NodeId | undefined => {
-  const place = Ballots.placeOf(ballot)
-  return place === undefined ? undefined : nodes[place]
+  const position = Ballots.placeOf(ballot)
+  return position === undefined ? undefined : nodes[position]
 }
 
 /**

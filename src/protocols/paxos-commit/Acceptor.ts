@@ -64,11 +64,11 @@ export const onYes = (
   const open = opened(config, state, transaction, roster)
   if (open?.roster.participants.includes(from) !== true) return state
   if (instancesOf(state, transaction, open).promised.round > 0) return state
-  const isNews = !open.yes.has(from)
-  const heard = isNews ? { ...open, yes: new Set(open.yes).add(from) } : open
-  const next = isNews ? { ...state, open: state.open.set(transaction, heard) } : state
+  const isNew = !open.yes.has(from)
+  const heard = isNew ? { ...open, yes: new Set(open.yes).add(from) } : open
+  const next = isNew ? { ...state, open: state.open.set(transaction, heard) } : state
   const isComplete = heard.yes.size === roster.participants.length
-  if (isNews && (isComplete || !state.open.has(transaction))) {
+  if (isNew && (isComplete || !state.open.has(transaction))) {
     wait(
       config,
       state,
@@ -80,7 +80,7 @@ export const onYes = (
   }
   if (!isComplete) return next
   const instances = instancesOf(state, transaction, heard)
-  const written = isNews ? persist(next, { _tag: "Accepted", transaction, instances }, out) : next
+  const written = isNew ? persist(next, { _tag: "Accepted", transaction, instances }, out) : next
   out.send(roster.coordinator, { _tag: "Accepted", transaction, ballot: instances.promised })
   return written
 }
@@ -107,9 +107,9 @@ export const onBallot = (
     return state
   }
   const isAccepted = before.accepted !== undefined && isSame(before.accepted.ballot, ballot)
-  const isNews = message._tag === "Propose" ? !isAccepted : !isSame(before.promised, ballot)
+  const isNew = message._tag === "Propose" ? !isAccepted : !isSame(before.promised, ballot)
   const accepted = message._tag === "Propose" ? { ballot, decision: message.decision } : before.accepted
-  const written = isNews
+  const written = isNew
     ? persist(state, { _tag: "Accepted", transaction, instances: { ...before, promised: ballot, accepted } }, out)
     : state
   out.send(
@@ -118,7 +118,7 @@ export const onBallot = (
       ? { _tag: "Accepted", transaction, ballot }
       : { _tag: "Promise", transaction, ballot, yes: before.yes, accepted }
   )
-  if (!isNews || from === state.self.id) return written
+  if (!isNew || from === state.self.id) return written
   wait(config, state, transaction, roster, config.leadTimeout, out)
   return { ...written, open: state.open.set(transaction, outbid(open, ballot)) }
 }

@@ -157,9 +157,9 @@ export const run = <S, C, R>(
     // a quorum has these batches on disk, so the answers need no write of this replica
     const execution = new Execution<S, C, R>(config, draft.machine, draft.sessions, out.now)
     const count = config.voters.length
-    for (const [place, order] of batch.entries()) {
+    for (const [position, order] of batch.entries()) {
       const rank = config.voters.indexOf(order.origin)
-      const index = (sequence * config.maxBatch + place) * count + rank
+      const index = (sequence * config.maxBatch + position) * count + rank
       answer(config, draft, order, replyTo(execution, order, index, count), out)
     }
     draft.machine = execution.state

@@ -36,7 +36,7 @@ import type { Durable, Message, Role, State } from "./Types.js"
 type Msg<Tag extends string> = Extract<Message<unknown, unknown>, { readonly _tag: Tag }>
 
 /** The roles of a node during an election. */
-type Standing = Extract<Role, { readonly _tag: "PreCandidate" | "Candidate" }>
+type Candidacy = Extract<Role, { readonly _tag: "PreCandidate" | "Candidate" }>
 
 /**
  * Handles the election timer. A leader checks its quorum. Any other voter asks whether it would win an election. A node
@@ -197,7 +197,7 @@ export const onVote = <S, C, R>(
   if (!message.granted && message.term > state.durable.term) return state
   const draft = copy(state)
   const votes = new Map(role.votes).set(from, message.granted)
-  const next: Standing = { _tag: role._tag, votes }
+  const next: Candidacy = { _tag: role._tag, votes }
   draft.role = next
   settle(config, draft, next, out)
   return draft
@@ -206,7 +206,7 @@ export const onVote = <S, C, R>(
 const settle = <S, C, R>(
   config: Config<S, C, R>,
   draft: Draft<S, C, R>,
-  role: Standing,
+  role: Candidacy,
   out: Out<S, C, R>
 ): void => {
   const outcome = config.rules.tally(draft.quorum, role.votes)
@@ -233,7 +233,7 @@ export const onOwnVoteDurable = <S, C, R>(
   if (role._tag !== "Candidate" || role.votes.has(state.self)) return state
   if (durable.term !== state.durable.term || durable.votedFor !== state.self) return state
   const draft = copy(state)
-  const next: Standing = { _tag: "Candidate", votes: new Map(role.votes).set(draft.self, true) }
+  const next: Candidacy = { _tag: "Candidate", votes: new Map(role.votes).set(draft.self, true) }
   draft.role = next
   settle(config, draft, next, out)
   return draft

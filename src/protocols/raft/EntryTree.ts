@@ -128,12 +128,12 @@ export class Path {
   }
 
   private walk(from: number): void {
-    const { log, places, tree } = this
-    let place = places[from - 1]!
+    const { log, places: positions, tree } = this
+    let place = positions[from - 1]!
     for (let i = from; i <= log.last; i++) {
       const entry = log.at(i)!
       place = place === unknown ? tree.locate(i, entry.term) ?? unknown : tree.extend(place, i, entry)
-      places[i] = place
+      positions[i] = place
     }
     this.last = log.last
     this.lastTerm = log.lastTerm

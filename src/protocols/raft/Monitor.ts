@@ -162,7 +162,7 @@ export class Monitor {
     const b = after.state
     if (before.durable !== after.durable) disk.follow(after.durable.log)
     const last = memory.last
-    const lastPlace = memory.at(last)
+    const lastPosition = memory.at(last)
     if (b === undefined) return { at, before, after, log: true, disk: true, cut: true, role: true, term: true }
     if (a === undefined) memory.become(disk)
     memory.follow(b.durable.log)
@@ -172,7 +172,7 @@ export class Monitor {
       after,
       log: a === undefined || a.durable.log !== b.durable.log,
       disk: before.durable !== after.durable,
-      cut: a === undefined || memory.last < last || memory.at(last) !== lastPlace,
+      cut: a === undefined || memory.last < last || memory.at(last) !== lastPosition,
       role: a?.role._tag !== b.role._tag,
       term: a?.durable.term !== b.durable.term
     }
@@ -201,11 +201,11 @@ export class Monitor {
    */
   private lookForTop(changed: number, members: ReadonlyArray<Member>, isHigher: boolean): boolean {
     let isLost = isHigher
-    const place = this.committed[this.top]!
+    const position = this.committed[this.top]!
     for (let i = isHigher ? 0 : changed; i < (isHigher ? this.nodes.length : changed + 1); i++) {
       const node = this.nodes[i]!
-      const isOnDisk = node.disk.isAt(this.top, place)
-      const holds = members[i]!.state === undefined ? isOnDisk : node.memory.isAt(this.top, place)
+      const isOnDisk = node.disk.isAt(this.top, position)
+      const holds = members[i]!.state === undefined ? isOnDisk : node.memory.isAt(this.top, position)
       isLost ||= (node.holds && !holds) || (node.isOnDisk && !isOnDisk)
       node.holds = holds
       node.isOnDisk = isOnDisk

@@ -60,7 +60,7 @@ export const empty: Sessions<never> = []
  * @internal
  */
 export const keptOf = <R>(sessions: Sessions<R>, id: number, sequence: number): Kept<R> | undefined => {
-  const session = sessions[placeOf(sessions, id)]
+  const session = sessions[positionOf(sessions, id)]
   return session === undefined ? undefined : keptIn(session, sequence)
 }
 
@@ -73,7 +73,7 @@ const keptIn = <R>({ results }: Session<R>, sequence: number): Kept<R> | undefin
 }
 
 /** The position of a session in the table, or -1. */
-const placeOf = (sessions: Sessions<unknown>, id: number): number => {
+const positionOf = (sessions: Sessions<unknown>, id: number): number => {
   let low = 0
   let high = sessions.length - 1
   while (low <= high) {
@@ -143,7 +143,7 @@ export class Draft<R> {
   }
 
   lookup(id: number, sequence: number): Lookup<R> {
-    const session = this.table[placeOf(this.table, id)]
+    const session = this.table[positionOf(this.table, id)]
     if (session === undefined) return expired
     if (sequence < session.lowest) return superseded
     const seen = keptIn(session, sequence)
@@ -152,7 +152,7 @@ export class Draft<R> {
 
   /** Keeps the result of a new command. The client has received every answer below `lowest`. */
   keep(id: number, kept: Kept<R>, lowest: number): void {
-    const at = placeOf(this.table, id)
+    const at = positionOf(this.table, id)
     const session = this.table[at]
     if (session === undefined) throw new Error(`session ${id} is not in the table`) // lookup comes first
     const results = withKept(session.results, kept, lowest)
@@ -171,9 +171,9 @@ const withKept = <R>(results: ReadonlyArray<Kept<R>>, kept: Kept<R>, lowest: num
   let from = 0
   while (from < results.length && results[from]!.sequence < lowest) from++
   if (from === results.length) return [kept] // the client sends one command at a time
-  let place = results.length
-  while (place > from && results[place - 1]!.sequence > kept.sequence) place--
-  return [...results.slice(from, place), kept, ...results.slice(place)]
+  let position = results.length
+  while (position > from && results[position - 1]!.sequence > kept.sequence) position--
+  return [...results.slice(from, position), kept, ...results.slice(position)]
 }
 
 /** Removes the least recently used session. No two sessions have the same `used`, because an entry uses one session. */

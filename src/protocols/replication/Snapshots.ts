@@ -245,11 +245,11 @@ export const onReport = <S, C, R, Snapshot extends Kept, N extends Node<S, C, R,
 ): N => {
   const { rules } = config
   if (report._tag === "TakeSnapshot") {
-    const isNews = state.applied > (state.durable.snapshot?.index ?? 0)
-    if (isNews) begin(config, draft, headOf(), out)
-    if (isNews && draft.due !== undefined) out.now.reply(id, { _tag: "SnapshotAwaited" })
+    const isNew = state.applied > (state.durable.snapshot?.index ?? 0)
+    if (isNew) begin(config, draft, headOf(), out)
+    if (isNew && draft.due !== undefined) out.now.reply(id, { _tag: "SnapshotAwaited" })
     else out.reply(id, { _tag: "SnapshotKept" })
-    return isNews ? draft : state
+    return isNew ? draft : state
   }
   if (report._tag !== "SnapshotMade") {
     const installed = (snapshot: Snapshot, image: Image<S, R>) => {

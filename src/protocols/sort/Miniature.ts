@@ -213,12 +213,12 @@ class Host {
       }
       case "Shuffle": {
         const keys = order.algorithm === "merge" ? input.toSorted(ascending) : input
-        const places = keys.map((key, index) => ({
+        const positions = keys.map((key, index) => ({
           key,
           parts: this.shuffle.partsOf(task.cuts, { key, split, index })
         }))
         const got = workers.reduce((got, worker, rank) => {
-          const own = places.flatMap(({ key, parts }) =>
+          const own = positions.flatMap(({ key, parts }) =>
             parts.filter((part) => Math.floor(part / order.parts) === rank).map(() => key)
           )
           const { attempt, job } = order

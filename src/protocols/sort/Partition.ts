@@ -81,20 +81,20 @@ export const numbers = (elements: Numbers, { cuts, first, parts, room }: Order):
       })
     }
     const sizes = Array.from(found)
-    let place = to
+    let position = to
     for (const [part, size] of sizes.entries()) {
-      found[part] = place
-      place += size * 8
+      found[part] = position
+      position += size * 8
     }
     inPieces(from, byteLength, (at, end) => kernel.spread(at, end, names + (at - from) / 4, counts))
     const owned: Array<Uint8Array> = []
-    place = to
+    position = to
     for (let part = 0; part < sizes.length; part += parts) {
       const size = sizes.slice(part, part + parts).reduce((all, size) => all + size * 8, 0)
       const own = room(size)
-      own.set(new Uint8Array(memory, place, size))
+      own.set(new Uint8Array(memory, position, size))
       owned.push(own)
-      place += size
+      position += size
     }
     return { owned, sizes, sum: sum >>> 0 }
   })
@@ -108,11 +108,11 @@ const halves = (elements: Numbers, key: bigint, { cuts, first, room }: Order): P
   const { buffer, byteLength, byteOffset, length } = elements
   const { largest, negative, sign } = formOf(elements)
   const from = tableBytes
-  const places = [from + byteLength, from + 2 * byteLength] as const // either side may get all elements
-  return withKernel(places[1] + byteLength, (kernel, memory) => {
+  const positions = [from + byteLength, from + 2 * byteLength] as const // either side may get all elements
+  return withKernel(positions[1] + byteLength, (kernel, memory) => {
     new Uint8Array(memory, from, byteLength).set(new Uint8Array(buffer, byteOffset, byteLength))
     const ends = new Uint32Array(memory, 0, 2)
-    ends.set(places)
+    ends.set(positions)
     let sum = 0
     for (const [begin, end] of runs(length, first, cuts)) {
       const bound = isRight(cuts[0]!, first.split, first.index + begin) ? key - 1n : key
@@ -120,8 +120,8 @@ const halves = (elements: Numbers, key: bigint, { cuts, first, room }: Order): P
         sum += kernel.halve(at, end, negative, sign, largest, bound, 0)
       })
     }
-    const owned = places.map((place, i) => {
-      const half = new Uint8Array(memory, place, ends[i]! - place)
+    const owned = positions.map((position, i) => {
+      const half = new Uint8Array(memory, position, ends[i]! - position)
       const own = room(half.length)
       own.set(half)
       return own

@@ -25,10 +25,10 @@ export const sort = (numbers: Numbers): void => {
 /** A stable counting sort by one byte. */
 const byByte = (keys: BigUint64Array<ArrayBuffer>, shift: bigint): BigUint64Array<ArrayBuffer> => {
   const byteOf = (key: bigint): number => Number((key >> shift) & 255n)
-  const places = new Uint32Array(257)
-  for (const key of keys) places[byteOf(key) + 1]!++
-  for (let byte = 0; byte < 256; byte++) places[byte + 1]! += places[byte]!
+  const positions = new Uint32Array(257)
+  for (const key of keys) positions[byteOf(key) + 1]!++
+  for (let byte = 0; byte < 256; byte++) positions[byte + 1]! += positions[byte]!
   const sorted = new BigUint64Array(keys.length)
-  for (const key of keys) sorted[places[byteOf(key)]!++] = key
+  for (const key of keys) sorted[positions[byteOf(key)]!++] = key
   return sorted
 }

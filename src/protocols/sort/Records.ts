@@ -70,8 +70,8 @@ const arrange = (records: Uint8Array, shape: Shape, order: Uint32Array, skipped:
   Radix.sort(new BigUint64Array(halves.buffer), indexBits >> 3)
 
   for (let i = 0; i < count; i++) {
-    const place = (halves[2 * i]! & ~mask) >>> 0
-    order[i] = before === undefined ? place : before[place]!
+    const position = (halves[2 * i]! & ~mask) >>> 0
+    order[i] = before === undefined ? position : before[position]!
   }
   const seen = skipped + ((64 - indexBits) >> 3)
   if (seen >= key) return
@@ -148,11 +148,11 @@ export const partition = (records: Uint8Array, shape: Shape, { cuts, first, part
   const from = new Uint32Array(records.buffer, records.byteOffset, records.length / 4)
   const owned: Array<Uint8Array> = []
   const targets: Array<Uint32Array> = []
-  const places: Array<number> = []
+  const positions: Array<number> = []
   for (let part = 0; part < sizes.length; part += parts) {
     let size = 0
     for (const own of sizes.slice(part, part + parts)) {
-      places.push(size)
+      positions.push(size)
       size += own * words
     }
     const own = room(size * 4)
@@ -162,9 +162,9 @@ export const partition = (records: Uint8Array, shape: Shape, { cuts, first, part
   for (let index = 0, at = 0; index < count; index++) {
     const part = names[index]!
     const target = targets[Math.floor(part / parts)]!
-    let place = places[part]!
-    for (const end = at + words; at < end; at++) target[place++] = from[at]!
-    places[part] = place
+    let position = positions[part]!
+    for (const end = at + words; at < end; at++) target[position++] = from[at]!
+    positions[part] = position
   }
   return { owned, sizes, sum }
 }

@@ -72,8 +72,8 @@ export const choose = <K>(
   order: Order<K>
 ): ReadonlyArray<Cut<K>> => {
   const sorted = [...sample].sort(byPlace(order))
-  const places = Array.from({ length: parts - 1 }, (_, i) => Math.floor(((i + 1) * sorted.length) / parts))
-  return [...new Set(places)].flatMap((place) => place > 0 ? [sorted[place]!] : [])
+  const positions = Array.from({ length: parts - 1 }, (_, i) => Math.floor(((i + 1) * sorted.length) / parts))
+  return [...new Set(positions)].flatMap((place) => place > 0 ? [sorted[place]!] : [])
 }
 
 /**

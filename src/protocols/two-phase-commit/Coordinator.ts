@@ -105,9 +105,9 @@ class Coordinator<W> {
   }
 
   onVote(before: State<W>, from: NodeId, message: Message<W> & Of<"Vote">, out: Out<W>): State<W> {
-    const { life, refusal, transaction, vote } = message
-    const isNews = life > (before.lives.get(from) ?? 0) && before.self.nodes.includes(from)
-    const state = isNews ? { ...before, lives: set(before.lives, from, life) } : before
+    const { life: incarnation, refusal, transaction, vote } = message
+    const isNew = incarnation > (before.lives.get(from) ?? 0) && before.self.nodes.includes(from)
+    const state = isNew ? { ...before, lives: set(before.lives, from, incarnation) } : before
     const round = state.rounds.get(transaction)
     // a participant that votes yes on a finished transaction waits for the decision
     if (round === undefined) return vote === "yes" ? this.onInquire(state, from, transaction, out) : state

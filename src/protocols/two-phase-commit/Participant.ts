@@ -148,7 +148,7 @@ class Participant<W> {
   }
 
   onInquire(state: State<W>, from: NodeId, message: Message<W> & Of<"Inquire">, out: Out<W>): State<W> {
-    const { life, transaction } = message
+    const { life: incarnation, transaction } = message
     const { asked, committing, durable, epoch } = state
     const answer = (state: State<W>, decision: Decision): State<W> =>
       this.rules.tell(state, from, { _tag: "Decision", transaction, decision }, out)
@@ -158,7 +158,7 @@ class Participant<W> {
     const isFresh = asked.has(transaction)
       ? asked.get(transaction)?.isReadOnly === false
       : !isBelowFloor(durable, transaction) && !this.isFull(state)
-    return isFresh && (epoch === 1 || epoch === life) ? answer(refuse(state, transaction, out), "abort") : state
+    return isFresh && (epoch === 1 || epoch === incarnation) ? answer(refuse(state, transaction, out), "abort") : state
   }
 
   inquire(state: State<W>, transaction: TxId, out: Out<W>): State<W> {
@@ -176,7 +176,8 @@ class Participant<W> {
       ? peers.filter(({ node }) => node !== coordinator && node !== state.self.id)
       : []
     return [{ node: coordinator, life: 0 }, ...others].reduce(
-      (state, { life, node }) => this.rules.tell(state, node, { _tag: "Inquire", transaction, life }, out, out.now),
+      (state, { life: incarnation, node }) =>
+        this.rules.tell(state, node, { _tag: "Inquire", transaction, life: incarnation }, out, out.now),
       wait === before ? state : { ...state, doubts: set(state.doubts, transaction, wait) }
     )
   }

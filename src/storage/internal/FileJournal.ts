@@ -239,8 +239,8 @@ export class FileJournal {
    */
   private seal({ buffer, callbacks, first, length }: Batch): number {
     const end = this.position + length + markBytes
-    const isRoom = end <= this.segments.at(-1)!.capacity // a write always goes to a segment
-    this.isSealed = isRoom && Math.floor(this.position / sectorBytes) === Math.floor((end - 1) / sectorBytes)
+    const fits = end <= this.segments.at(-1)!.capacity // a write always goes to a segment
+    this.isSealed = fits && Math.floor(this.position / sectorBytes) === Math.floor((end - 1) / sectorBytes)
     if (this.isSealed) buffer.set(putMark(this.known.salt, first + callbacks.length - 1), length)
     return this.isSealed ? markBytes : 0
   }

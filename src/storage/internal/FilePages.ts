@@ -321,7 +321,7 @@ export class FilePages implements PageStore {
     const isMany = this.packs.length > maxPacks
     const old = new Set(
       this.packs.toSorted((a, b) => a.live - b.live)
-        .filter(({ bytes, live }, place) => 2 * live < bytes || (isMany && 2 * place < maxPacks))
+        .filter(({ bytes, live }, position) => 2 * live < bytes || (isMany && 2 * position < maxPacks))
     )
     if ([...old].some(({ live }) => live > 0)) await this.rewrite(old, this.index)
     this.packs = this.packs.filter((pack) => !old.has(pack))

@@ -173,10 +173,10 @@ export const makeFile = (options: FileOptions, files: FileSystem): StorageServic
       const { journal } = whose
       const opened = async () =>
         openFolder(files, journal === undefined ? folder : await folderOf(files, folder, journal), bounds, whose)
-      const said = journal === undefined ? folder : `${folder}/${folderName(journal)}`
+      const text = journal === undefined ? folder : `${folder}/${folderName(journal)}`
       return Effect.map(
         Effect.acquireRelease(
-          Effect.tryPromise({ try: opened, catch: openError(said) }),
+          Effect.tryPromise({ try: opened, catch: openError(text) }),
           ({ journal, release }) => Effect.promise(() => journal.close().then(() => release().catch(() => undefined)))
         ),
         ({ directory, journal, pages, recovered }): Journal => ({

@@ -97,14 +97,14 @@ export class PackWriter {
   add(name: PageName, content: Buffer, total: number): number {
     const { pack, position: at } = this
     const size = content.length
-    const piece = roomIn(pack.pieces, at, size, this.spare, (full) => this.hand(full))
+    const piece = bufferIn(pack.pieces, at, size, this.spare, (full) => this.hand(full))
     content.copy(piece.buffer, piece.length)
     piece.length += size
     this.position += size
     pack.bytes += size
     pack.live += size
     const bytes = entryBytes(content.readUInt32LE(0))
-    const entries = roomIn(this.index, 0, bytes, [])
+    const entries = bufferIn(this.index, 0, bytes, [])
     putEntry(entries.buffer, entries.length, { name, at, size, total }, content)
     entries.length += bytes
     return at
@@ -161,7 +161,7 @@ export class PackWriter {
 }
 
 /** Returns the last piece if it has room, or a new one at `at`. `full` is called for the last one if it has none. */
-const roomIn = (
+const bufferIn = (
   pieces: Array<Piece>,
   at: number,
   bytes: number,

@@ -20,11 +20,11 @@ export const nameBytes = 16
 /** Returns the length of a page as it is stored. */
 export const sizeOf = ({ bytes, children }: Page): number => 4 + nameBytes * children.length + bytes.length
 
-/** Returns a page as it is stored. The result is a part of `room` if it fits there. */
-export const contentOf = (page: Page, room?: Buffer): Buffer => {
+/** Returns a page as it is stored. The result is a part of `target` if it fits there. */
+export const contentOf = (page: Page, target?: Buffer): Buffer => {
   const { bytes, children } = page
   const size = sizeOf(page)
-  const content = room !== undefined && size <= room.length ? room.subarray(0, size) : Buffer.allocUnsafe(size)
+  const content = target !== undefined && size <= target.length ? target.subarray(0, size) : Buffer.allocUnsafe(size)
   content.writeUInt32LE(children.length, 0)
   let at = 4
   for (const child of children) {

@@ -54,15 +54,15 @@ export class Directory {
   constructor(private readonly remote: Registry, private readonly peer: Connection) {}
 
   announce(key: string, refs: Refs): void {
-    if (this.peer.isReachable) this.say([entryOf(key, refs)], false)
+    if (this.peer.isReachable) this.sendListing([entryOf(key, refs)], false)
   }
 
   repeat(): void {
     if (this.confirmed === this.remote.version) return
-    this.say([...this.remote.system.receptionist.owned()].map(([key, refs]) => entryOf(key, refs)), true)
+    this.sendListing([...this.remote.system.receptionist.owned()].map(([key, refs]) => entryOf(key, refs)), true)
   }
 
-  private say(entries: Listing["entries"], isWhole: boolean): void {
+  private sendListing(entries: Listing["entries"], isWhole: boolean): void {
     this.peer.send({ _tag: "Listing", version: this.remote.version, isWhole, entries })
   }
 
@@ -70,7 +70,7 @@ export class Directory {
     this.confirmed = version
   }
 
-  hear(listing: Listing): void {
+  receive(listing: Listing): void {
     if (!this.peer.isReachable) {
       this.held = listing.isWhole ? [listing] : [...this.held, listing].slice(-maxHeld)
       this.peer.awaitLink()
@@ -91,18 +91,18 @@ export class Directory {
     if (version !== this.known && (isWhole || version === this.known + 1)) {
       this.known = version
       const left = isWhole ? [...this.keys].filter((key) => !entries.some((entry) => entry.key === key)) : []
-      for (const key of left) this.place({ key, places: [] })
-      for (const entry of entries) this.place(entry)
+      for (const key of left) this.replace({ key, places: [] })
+      for (const entry of entries) this.replace(entry)
     }
     if (version === this.known) this.peer.send({ _tag: "Listed", version })
   }
 
-  private place({ key, places }: Listing["entries"][number]): void {
+  private replace({ key, places: locations }: Listing["entries"][number]): void {
     const { node } = this.peer
     const { receptionist, refAt } = this.remote.system
-    if (places.length === 0) this.keys.delete(key)
+    if (locations.length === 0) this.keys.delete(key)
     else this.keys.add(key)
-    receptionist.place(node, key, places.map((place) => refAt({ node, ...place })))
+    receptionist.replace(node, key, locations.map((location) => refAt({ node, ...location })))
   }
 
   lose(): void {

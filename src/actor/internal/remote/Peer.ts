@@ -11,7 +11,7 @@
  *          -> Unwatch
  * any node -> Listing, <- Listed      the registered actors: see `Directory`
  *          -> Over                    the received message belongs to a session that has ended
- *          -> Meaning, <- Unknown     how the bytes of a message class are encoded: see `Vocabulary`
+ *          -> Meaning, <- Unknown     how the bytes of a message class are encoded: see `MessageSchemas`
  * ```
  *
  * Every frame belongs to a session. Each side identifies it by its own number, which no other session ever had. A
@@ -35,9 +35,9 @@ import type { Tagged } from "../types.js"
 import { reading } from "./addressCodec.js"
 import type { Detector } from "./Detector.js"
 import { Directory, type Registry } from "./Directory.js"
-import type { Envelope, Frame, Of, Said, Stop } from "./frames.js"
-import { meaningTo, type Meant, type Written } from "./messageCodec.js"
-import { Vocabulary } from "./MessageSchemas.js"
+import type { Envelope, Frame, Of, Payload, Stop } from "./frames.js"
+import { schemaOf, type SenderSchema, type Written } from "./messageCodec.js"
+import { MessageSchemas } from "./MessageSchemas.js"
 import { readOutcome, readReason, writeOutcome, writeReason } from "./outcomes.js"
 import type { RemoteNode } from "./RemoteRef.js"
 
@@ -72,7 +72,11 @@ export interface Host extends Registry {
   /** The interval in milliseconds at which missing connections are checked. */
   readonly lookMillis: number
   /** Returns the receiving actor and the decoded message, or the reason why the message became a dead letter. */
-  open(from: NodeId, sent: Sent, meant: Meant | undefined): { readonly cell: Cell; readonly message: Tagged } | Reason
+  open(
+    from: NodeId,
+    sent: Sent,
+    senderSchema: SenderSchema | undefined
+  ): { readonly cell: Cell; readonly message: Tagged } | Reason
   /** Reports a message to a terminated actor, or from a session that has ended, as a dead letter. */
   refuse(sent: Sent): void
 }
@@ -94,12 +98,12 @@ export class Peer implements RemoteNode {
   private readonly watchIds = new Map<Watcher, number>()
   private readonly watched = new Map<number, Watched>()
   readonly directory: Directory
-  private readonly vocabulary: Vocabulary
+  private readonly schemas: MessageSchemas
 
   constructor(private readonly remote: Host, readonly node: NodeId) {
     this.session = remote.system.nextNumber()
     this.directory = new Directory(remote, this)
-    this.vocabulary = new Vocabulary((frame) => this.send(frame))
+    this.schemas = new MessageSchemas((frame) => this.send(frame))
   }
 
   get isReachable(): boolean {
@@ -116,10 +120,10 @@ export class Peer implements RemoteNode {
    * Sends a frame that contains an encoded message, with a description of its encoding if the other node understands
    * it.
    */
-  say(message: Tagged, frame: Said): void {
+  sendPayload(message: Tagged, frame: Payload): void {
     const { endpoint } = this.remote
     const isUnderstood = (endpoint.peer?.(this.node)?.protocol ?? 0) >= declaring
-    if (isUnderstood) this.vocabulary.say(meaningTo(message), frame)
+    if (isUnderstood) this.schemas.sendPayload(schemaOf(message), frame)
     else this.send(frame)
   }
 
@@ -140,7 +144,7 @@ export class Peer implements RemoteNode {
       this.send({ _tag: "Withdraw", id })
     })
     const { incarnation, path } = address
-    this.say(ask.message, { _tag: "Ask", id, path, incarnation, millis: ask.deadlines.millis, message })
+    this.sendPayload(ask.message, { _tag: "Ask", id, path, incarnation, millis: ask.deadlines.millis, message })
   }
 
   watch(address: Address, watcher: Watcher, stop: Stop): void {
@@ -196,7 +200,7 @@ export class Peer implements RemoteNode {
     this.isAttended = false
     this.remote.detector.forget(this.node)
     this.directory.lose()
-    this.vocabulary.lose()
+    this.schemas.lose()
     const asks = [...this.asks.values()]
     const watches = [...this.watches.values()]
     for (const asker of this.asked.values()) asker.leave()
@@ -215,8 +219,8 @@ export class Peer implements RemoteNode {
       return
     }
     if ((to !== 0 && to !== this.session) || session === this.over) {
-      const said = frame._tag === "Meant" ? frame.frame : frame
-      if (said._tag === "Tell" || said._tag === "Ask") this.remote.refuse(said)
+      const payload = frame._tag === "Meant" ? frame.frame : frame
+      if (payload._tag === "Tell" || payload._tag === "Ask") this.remote.refuse(payload)
       return this.send({ _tag: "Over", session })
     }
     if (session !== this.theirs) {
@@ -232,23 +236,23 @@ export class Peer implements RemoteNode {
   }
 
   /**
-   * Handles a frame with an encoded message. `meant` describes the sender's encoding. Nodes of Synod 0.1.0 do not
+   * Handles a frame with an encoded message. `senderSchema` describes the sender's encoding. Nodes of Synod 0.1.0 do not
    * send it.
    */
-  private hear(frame: Said, meant?: Meant): void {
+  private receivePayload(frame: Payload, senderSchema?: SenderSchema): void {
     switch (frame._tag) {
       case "Tell": {
-        const opened = this.remote.open(this.node, frame, meant)
+        const opened = this.remote.open(this.node, frame, senderSchema)
         if ("cell" in opened) opened.cell.tell(opened.message)
         return
       }
       case "Ask":
-        return this.onAsk(frame, meant)
+        return this.onAsk(frame, senderSchema)
       case "Answer": {
         const ask = this.asks.get(frame.id)
         if (ask === undefined) return // the answer is too late
         this.asks.delete(frame.id)
-        const read = () => readOutcome(ask.message, ask.target.address, frame.outcome, meant)
+        const read = () => readOutcome(ask.message, ask.target.address, frame.outcome, senderSchema)
         ask.end(reading(this.remote.system, read))
       }
     }
@@ -259,13 +263,13 @@ export class Peer implements RemoteNode {
       case "Tell":
       case "Ask":
       case "Answer":
-        return this.hear(frame)
+        return this.receivePayload(frame)
       case "Meant":
-        return this.hear(frame.frame, this.vocabulary.meant(frame.as))
+        return this.receivePayload(frame.frame, this.schemas.senderSchema(frame.as))
       case "Meaning":
-        return this.vocabulary.learn(frame)
+        return this.schemas.learn(frame)
       case "Unknown":
-        return this.vocabulary.repeat(frame.of)
+        return this.schemas.repeat(frame.of)
       case "Withdraw": {
         const asker = this.asked.get(frame.id)
         this.asked.delete(frame.id)
@@ -292,7 +296,7 @@ export class Peer implements RemoteNode {
         return
       }
       case "Listing":
-        return this.directory.hear(frame)
+        return this.directory.receive(frame)
       case "Listed":
         return this.directory.confirm(frame.version)
       case "Detect":
@@ -300,9 +304,9 @@ export class Peer implements RemoteNode {
     }
   }
 
-  private onAsk(frame: Of<"Ask">, meant: Meant | undefined): void {
+  private onAsk(frame: Of<"Ask">, senderSchema: SenderSchema | undefined): void {
     const { id, millis } = frame
-    const opened = this.remote.open(this.node, frame, meant)
+    const opened = this.remote.open(this.node, frame, senderSchema)
     if (!("cell" in opened)) {
       return this.send({ _tag: "Answer", id, outcome: { _tag: "Terminated", reason: writeReason(opened) } })
     }
@@ -310,17 +314,24 @@ export class Peer implements RemoteNode {
     const asker = new RemoteAsker()
     this.asked.set(id, asker)
     const { deadlines, now } = this.remote.system.deadlinesOf(millis)
-    cell.ask(new Ask(cell, message, (exit) => this.answer(id, message, exit, meant), asker, deadlines, now + millis))
+    cell.ask(
+      new Ask(cell, message, (exit) => this.answer(id, message, exit, senderSchema), asker, deadlines, now + millis)
+    )
   }
 
-  private answer(id: number, request: Tagged, exit: Exit.Exit<unknown, unknown>, meant: Meant | undefined): void {
+  private answer(
+    id: number,
+    request: Tagged,
+    exit: Exit.Exit<unknown, unknown>,
+    senderSchema: SenderSchema | undefined
+  ): void {
     if (!this.asked.delete(id)) return // the asker no longer waits
     const outcome = writeOutcome(request, exit)
     if (outcome === undefined) return
     const answer: Of<"Answer"> = { _tag: "Answer", id, outcome }
-    const isShared = meant === undefined || meant.as === meaningTo(request).of
+    const isShared = senderSchema === undefined || senderSchema.as === schemaOf(request).of
     if (isShared) this.send(answer)
-    else this.say(request, answer)
+    else this.sendPayload(request, answer)
   }
 
   private onWatch(frame: Of<"Watch">): void {

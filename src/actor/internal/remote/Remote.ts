@@ -15,7 +15,7 @@ import type { ActorSystemService, Tagged } from "../types.js"
 import { reading } from "./addressCodec.js"
 import { Detector } from "./Detector.js"
 import { codec, type Envelope } from "./frames.js"
-import { type Meant, read } from "./messageCodec.js"
+import { read, type SenderSchema } from "./messageCodec.js"
 import { type Host, Peer, type Sent } from "./Peer.js"
 import type { RemoteNodes } from "./RemoteRef.js"
 
@@ -63,7 +63,11 @@ export class Remote implements Host, RemoteNodes {
     for (const peer of this.peers.values()) peer.repeat()
   }
 
-  open(from: NodeId, sent: Sent, meant: Meant | undefined): { readonly cell: Cell; readonly message: Tagged } | Reason {
+  open(
+    from: NodeId,
+    sent: Sent,
+    senderSchema: SenderSchema | undefined
+  ): { readonly cell: Cell; readonly message: Tagged } | Reason {
     const { system } = this
     const cell = system.find(sent)
     if (cell === undefined) {
@@ -71,9 +75,9 @@ export class Remote implements Host, RemoteNodes {
       return { _tag: "NotFound" }
     }
     try {
-      return { cell, message: reading(system, () => read(cell.definition.messages, sent.message, meant)) }
+      return { cell, message: reading(system, () => read(cell.definition.messages, sent.message, senderSchema)) }
     } catch (error) {
-      if (meant !== undefined) this.differ(from, String(error))
+      if (senderSchema !== undefined) this.differ(from, String(error))
       system.deadLetter(cell, sent.message, "undecodable")
       return { _tag: "Failed", cause: Cause.die(error) }
     }

@@ -15,14 +15,14 @@ import { endAsk } from "../MailboxSlowPath.js"
 import { GATED } from "../Status.js"
 import { type Tagged, TypeId, type Verdict } from "../types.js"
 import { textOf } from "./addressCodec.js"
-import type { Said, Stop } from "./frames.js"
+import type { Payload, Stop } from "./frames.js"
 import { write, type Written } from "./messageCodec.js"
 
 /** The connection to the actor system of another node, as a ref uses it. `Peer` implements it. */
 export interface RemoteNode {
   /** Whether a frame could be sent at this moment. */
   readonly isReachable: boolean
-  say(message: Tagged, frame: Said): void
+  sendPayload(message: Tagged, frame: Payload): void
   ask(address: Address, ask: Ask, message: Written): void
   watch(address: Address, watcher: Watcher, stop: Stop): void
   unwatch(watcher: Watcher): boolean
@@ -47,7 +47,7 @@ type LikeCell = Pick<
  * `unsafeTell`.
  */
 class Obstacle {
-  constructor(readonly letter: DeadLetterReason, readonly reason: Reason, readonly verdict: Verdict) {}
+  constructor(readonly deadLetterReason: DeadLetterReason, readonly reason: Reason, readonly verdict: Verdict) {}
 }
 const ended = new Obstacle("terminated", { _tag: "NotFound" }, "terminated")
 const unreachable = new Obstacle("unreachable", { _tag: "NodeLost" }, "dropped")
@@ -81,7 +81,7 @@ export class RemoteRef implements LikeCell, Equal.Equal {
     const written = this.write(message)
     if (written instanceof Obstacle) return written.verdict
     const { incarnation, path } = this.address
-    this.peer?.say(message, { _tag: "Tell", path, incarnation, message: written })
+    this.peer?.sendPayload(message, { _tag: "Tell", path, incarnation, message: written })
     return "enqueued"
   }
 
@@ -118,7 +118,7 @@ export class RemoteRef implements LikeCell, Equal.Equal {
   private write(message: Tagged): Written | Obstacle {
     const obstacle = this.isOwn ? ended : this.peer?.isReachable === true ? undefined : unreachable
     const written = obstacle ?? attempt(message)
-    if (written instanceof Obstacle) this.system.deadLetter(this, message, written.letter)
+    if (written instanceof Obstacle) this.system.deadLetter(this, message, written.deadLetterReason)
     return written
   }
 }

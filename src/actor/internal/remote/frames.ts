@@ -5,7 +5,7 @@ import * as Codec from "../../../network/Codec.js"
 
 const Id = Schema.NonNegativeInt
 const Node: Schema.Schema<NodeId, string> = Schema.String.pipe(Schema.filter(isNodeId))
-const Place = { path: Schema.String, incarnation: Id }
+const Location = { path: Schema.String, incarnation: Id }
 const Message = Schema.Struct({ _tag: Schema.String, bytes: Schema.Uint8ArrayFromSelf })
 
 /** The name and message of an error. They represent a cause, which is not encoded as a whole. */
@@ -43,19 +43,19 @@ export const Detection = Schema.Union(
 const Stop = Schema.Union(Schema.Literal("no", "own"), Schema.Number)
 export type Stop = typeof Stop.Type
 
-const Tell = Schema.TaggedStruct("Tell", { ...Place, message: Message })
-const Ask = Schema.TaggedStruct("Ask", { id: Id, ...Place, millis: Schema.Number, message: Message })
+const Tell = Schema.TaggedStruct("Tell", { ...Location, message: Message })
+const Ask = Schema.TaggedStruct("Ask", { id: Id, ...Location, millis: Schema.Number, message: Message })
 const Answer = Schema.TaggedStruct("Answer", { id: Id, outcome: Outcome })
 /** The frames that contain an encoded message or answer. */
-const Said = Schema.Union(Tell, Ask, Answer)
-export type Said = typeof Said.Type
+const Payload = Schema.Union(Tell, Ask, Answer)
+export type Payload = typeof Payload.Type
 
 const Frame = Schema.Union(
   Tell,
   Ask,
   Answer,
   Schema.TaggedStruct("Withdraw", { id: Id }),
-  Schema.TaggedStruct("Watch", { id: Id, ...Place, stop: Stop }),
+  Schema.TaggedStruct("Watch", { id: Id, ...Location, stop: Stop }),
   Schema.TaggedStruct("Watching", { id: Id }),
   Schema.TaggedStruct("Ended", { id: Id, reason: Reason }),
   Schema.TaggedStruct("Unwatch", { id: Id }),
@@ -63,14 +63,14 @@ const Frame = Schema.Union(
   Schema.TaggedStruct("Listing", {
     version: Id,
     isWhole: Schema.Boolean,
-    entries: Schema.Array(Schema.Struct({ key: Schema.String, places: Schema.Array(Schema.Struct(Place)) }))
+    entries: Schema.Array(Schema.Struct({ key: Schema.String, places: Schema.Array(Schema.Struct(Location)) }))
   }),
   Schema.TaggedStruct("Listed", { version: Id }),
   Schema.TaggedStruct("Detect", { message: Detection }),
   // see `Vocabulary`; Synod 0.1.0 does not know these frames, and new ones must be added after them
   Schema.TaggedStruct("Meaning", { of: Id, message: Schema.String, success: Schema.String, failure: Schema.String }),
   Schema.TaggedStruct("Unknown", { of: Id }),
-  Schema.TaggedStruct("Meant", { as: Id, frame: Said })
+  Schema.TaggedStruct("Meant", { as: Id, frame: Payload })
 )
 export type Frame = typeof Frame.Type
 export type Of<Tag extends Frame["_tag"]> = Extract<Frame, { readonly _tag: Tag }>

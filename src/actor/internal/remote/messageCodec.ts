@@ -11,29 +11,29 @@ import { around, declarationOf, shortened, translatorOf } from "../../../network
 import type { Definition, Tagged } from "../types.js"
 
 /** The codecs of one message class and its answers. */
-interface Word {
+interface ClassCodecs {
   readonly message: Codec.Codec<unknown>
   readonly success: Codec.Codec<unknown>
   readonly failure: Codec.Codec<unknown>
-  readonly meaning: Meaning
+  readonly schema: ClassSchema
 }
 
 /**
  * The description of how a node encodes a message class and its answers. Equal `of` numbers mean equal descriptions. A
  * part without a Schema is empty.
  */
-export interface Meaning extends Readonly<Record<Part, string>> {
+export interface ClassSchema extends Readonly<Record<Part, string>> {
   readonly of: number
 }
 type Part = "message" | "success" | "failure"
 
 /**
- * The description that the sender used, by number. `meaning` looks it up; this is needed only if the number differs
+ * The description that the sender used, by number. `schema` looks it up; this is needed only if the number differs
  * from that of the receiver's class.
  */
-export interface Meant {
+export interface SenderSchema {
   readonly as: number
-  readonly meaning: () => Meaning
+  readonly schema: () => ClassSchema
 }
 
 /** An encoded message. It also represents a message that was never decoded in a dead letter. */
@@ -43,25 +43,25 @@ export interface Written extends Tagged {
 
 type AnyClass = Definition["messages"][number]
 
-const words = new WeakMap<object, Word>()
+const byClass = new WeakMap<object, ClassCodecs>()
 
-const wordOf = (Class: object): Word => {
-  const known = words.get(Class)
+const codecsOf = (Class: object): ClassCodecs => {
+  const known = byClass.get(Class)
   if (known !== undefined) return known
   const codecs = {
     message: messageCodec(Class),
     success: codecOf(Reflect.get(Class, "success")),
     failure: codecOf(Reflect.get(Class, "failure"))
   }
-  const word = { ...codecs, meaning: meaningOf(codecs) }
-  words.set(Class, word)
-  return word
+  const found = { ...codecs, schema: describeClass(codecs) }
+  byClass.set(Class, found)
+  return found
 }
 
 /** The maximum length of a declaration, in characters; see `shortened`. */
 export const longestDeclaration = 65_536
 
-const meaningOf = (codecs: Readonly<Record<Part, Codec.Codec<unknown>>>): Meaning => {
+const describeClass = (codecs: Readonly<Record<Part, Codec.Codec<unknown>>>): ClassSchema => {
   const declared = (part: Part) => shortened(declarationOf(codecs[part]) ?? "", longestDeclaration)
   const parts = { message: declared("message"), success: declared("success"), failure: declared("failure") }
   return { of: Number.parseInt(fingerprint(parts).slice(0, 13), 16), ...parts } // 52 bits: a safe integer
@@ -93,30 +93,34 @@ const noCodec: Codec.Codec<unknown> = { encode: refuse, decode: refuse }
 /** Encodes a message. Throws `CodecError` if its class has no Schema. */
 export const write = (message: Tagged): Written => ({
   _tag: message._tag,
-  bytes: Codec.encodeSync(wordOf(message.constructor).message, message)
+  bytes: Codec.encodeSync(codecsOf(message.constructor).message, message)
 })
 
 /**
  * Decodes a message. Throws `CodecError` if the actor has no handler for it, if the bytes are invalid, or if its class
  * does not accept the sender's encoding.
  */
-export const read = (classes: ReadonlyArray<AnyClass>, { _tag, bytes }: Written, meant: Meant | undefined): Tagged => {
+export const read = (
+  classes: ReadonlyArray<AnyClass>,
+  { _tag, bytes }: Written,
+  senderSchema: SenderSchema | undefined
+): Tagged => {
   const Class = classes.find((candidate) => Predicate.hasProperty(candidate, "_tag") && candidate._tag === _tag)
   if (Class === undefined) throw new Codec.CodecError({ reason: `no handler for ${_tag}`, offset: 0 })
-  return readAs(Class, "message", bytes, meant) as Tagged // `Class` is one of the actor's message classes
+  return readAs(Class, "message", bytes, senderSchema) as Tagged // `Class` is one of the actor's message classes
 }
 
 const readAs = (
   Class: AnyClass | Tagged["constructor"],
   part: Part,
   bytes: Uint8Array,
-  meant: Meant | undefined
+  senderSchema: SenderSchema | undefined
 ): unknown => {
-  const word = wordOf(Class)
-  const codec = word[part]
-  if (meant === undefined || meant.as === word.meaning.of) return Codec.decodeSync(codec, bytes)
+  const found = codecsOf(Class)
+  const codec = found[part]
+  if (senderSchema === undefined || senderSchema.as === found.schema.of) return Codec.decodeSync(codec, bytes)
   try {
-    const decode = translatorOf(codec, meant.meaning()[part]) ?? codec.decode
+    const decode = translatorOf(codec, senderSchema.schema()[part]) ?? codec.decode
     return Codec.decodeSync({ encode: codec.encode, decode }, bytes)
   } catch (error) {
     if (!(error instanceof Codec.CodecError)) throw error
@@ -126,16 +130,16 @@ const readAs = (
 }
 
 /** Returns how this node encodes a message and its answers. */
-export const meaningTo = (message: Tagged): Meaning => wordOf(message.constructor).meaning
+export const schemaOf = (message: Tagged): ClassSchema => codecsOf(message.constructor).schema
 
 /** Encodes an answer. Throws `CodecError` if the class of the request does not allow it. */
 export const writeAnswer = (request: Tagged, part: "success" | "failure", value: unknown): Uint8Array =>
-  Codec.encodeSync(wordOf(request.constructor)[part], value)
+  Codec.encodeSync(codecsOf(request.constructor)[part], value)
 
 /** Decodes an answer. Throws `CodecError` under the same conditions as `read`. */
 export const readAnswer = (
   request: Tagged,
   part: "success" | "failure",
   bytes: Uint8Array,
-  meant: Meant | undefined
-): unknown => readAs(request.constructor, part, bytes, meant)
+  senderSchema: SenderSchema | undefined
+): unknown => readAs(request.constructor, part, bytes, senderSchema)

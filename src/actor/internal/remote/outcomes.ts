@@ -10,7 +10,7 @@ import { ActorTerminated, AskTimeout, MailboxFull } from "../../ActorError.js"
 import type { Address, Reason } from "../../DeathWatch.js"
 import type { Tagged } from "../types.js"
 import type { Fault, Outcome, WrittenReason } from "./frames.js"
-import { type Meant, readAnswer, writeAnswer } from "./messageCodec.js"
+import { readAnswer, type SenderSchema, writeAnswer } from "./messageCodec.js"
 
 /** The maximum length of an encoded error message, in characters. */
 const longest = 4_096
@@ -57,15 +57,15 @@ export const readOutcome = (
   request: Tagged,
   address: Address,
   outcome: Outcome,
-  meant: Meant | undefined
+  senderSchema: SenderSchema | undefined
 ): Exit.Exit<unknown, unknown> => {
   switch (outcome._tag) {
     case "Success":
     case "Failure":
       try {
         return outcome._tag === "Success"
-          ? Exit.succeed(readAnswer(request, "success", outcome.bytes, meant))
-          : Exit.fail(readAnswer(request, "failure", outcome.bytes, meant))
+          ? Exit.succeed(readAnswer(request, "success", outcome.bytes, senderSchema))
+          : Exit.fail(readAnswer(request, "failure", outcome.bytes, senderSchema))
       } catch (error) {
         return Exit.fail(new ActorTerminated({ address, reason: { _tag: "Failed", cause: Cause.die(error) } }))
       }

@@ -95,16 +95,16 @@ const wayBack = (
   spending: Spending
 ): ReadonlyArray<Dependency> | undefined => {
   // a place is a node, and whether an rw edge led to it
-  const place = (edge: Dependency): number => 2 * edge.to + (isApart && edge.kind === "rw" ? 1 : 0)
+  const position = (edge: Dependency): number => 2 * edge.to + (isApart && edge.kind === "rw" ? 1 : 0)
   const via = new Map<number, { readonly before: number; readonly edge: Dependency }>()
-  const begin = place(first)
+  const begin = position(first)
   const queue = [begin]
   for (const at of queue) {
     const edges = out[at >> 1]!
     spending.step(1 + edges.length)
     for (const edge of edges) {
       if (!may.includes(edge.kind) || (edge.kind === "rw" && (at & 1) === 1)) continue
-      const next = place(edge)
+      const next = position(edge)
       if (next === begin || via.has(next)) continue
       via.set(next, { before: at, edge })
       if (edge.to === first.from && (next & 1) === 0) {

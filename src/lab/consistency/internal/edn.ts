@@ -220,14 +220,14 @@ export class Reader {
   }
 }
 
-const letters: { readonly [escape: string]: string } = { n: "\n", t: "\t", r: "\r", b: "\b", f: "\f" }
+const escapes: { readonly [escape: string]: string } = { n: "\n", t: "\t", r: "\r", b: "\b", f: "\f" }
 
 const unescaped = (escape: string): string =>
   escape.length > 1 && escape[0] === "u"
     ? String.fromCharCode(Number.parseInt(escape.slice(1), 16))
     : /^[0-7]/.test(escape)
     ? String.fromCharCode(Number.parseInt(escape, 8))
-    : letters[escape] ?? escape
+    : escapes[escape] ?? escape
 
 const atom = (token: string): Edn => {
   if (token[0] === ":") return { keyword: token.slice(1) }

@@ -64,7 +64,7 @@ export const interleave = (problem: Problem, spending: Spending, meter: Meter): 
     spending.step((width + objects.length) >>> 4)
     return `${positions.join()}|${states.values.join()}|${guard?.configuration() ?? ""}`
   }
-  const place = (session: number): boolean => {
+  const schedule = (session: number): boolean => {
     spending.step(1 + (width >>> 4))
     const unit = sessions[session]![positions[session]!]
     if (unit === undefined) return false
@@ -120,7 +120,7 @@ export const interleave = (problem: Problem, spending: Spending, meter: Meter): 
   let from = 0
   while (placed.required < required) {
     let session = candidate(from)
-    while (session >= 0 && !place(session)) session = candidate(sessions[session]![positions[session]!]! + 1)
+    while (session >= 0 && !schedule(session)) session = candidate(sessions[session]![positions[session]!]! + 1)
     const isPlaced = session >= 0
     if (isPlaced && (dead.size === 0 || !dead.has(configuration()))) {
       from = 0

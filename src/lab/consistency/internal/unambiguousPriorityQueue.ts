@@ -15,18 +15,18 @@ export const isByPriority = (items: ReadonlyArray<Item>): boolean => {
   const moments = items.flatMap(({ dequeueCall, dequeueReturn, enqueueCall, enqueueReturn }) =>
     [enqueueCall, enqueueReturn, dequeueCall, dequeueReturn].filter((moment) => moment !== OPEN)
   ).sort((a, b) => a - b)
-  const places = new Map(moments.map((moment, i) => [moment, i]))
+  const positions = new Map(moments.map((moment, i) => [moment, i]))
   const last = moments.length - 1
   // a gap is named by the moment before it
-  const before = (moment: number): number => moment === OPEN ? last : places.get(moment)! - 1
+  const before = (moment: number): number => moment === OPEN ? last : positions.get(moment)! - 1
   const cover = new Cover(moments.length)
   const smallestFirst = items.toSorted((a, b) => Number(a.value) - Number(b.value))
   for (const { dequeueCall, dequeueReturn, enqueueCall, enqueueReturn } of smallestFirst) {
     if (dequeueReturn !== OPEN) {
-      const first = places.get(Math.max(enqueueCall, dequeueCall))!
+      const first = positions.get(Math.max(enqueueCall, dequeueCall))!
       if (cover.firstZero(first, before(dequeueReturn)) < 0) return false
     }
-    if (enqueueReturn < dequeueCall) cover.add(places.get(enqueueReturn)!, before(dequeueCall), 1)
+    if (enqueueReturn < dequeueCall) cover.add(positions.get(enqueueReturn)!, before(dequeueCall), 1)
   }
   return true
 }

@@ -16,7 +16,7 @@ export interface Sighting {
   /** In virtual microseconds. */
   readonly at: number
   readonly lane: string | undefined
-  readonly words: string
+  readonly description: string
   /** The message, request or timer of the step. */
   readonly content: unknown
   /** For each lane, the state after the step. `undefined` if the node is down. */
@@ -53,7 +53,7 @@ export class Spectator<P extends Vocabulary> implements Watcher {
       kind: "start",
       at: 0,
       lane: undefined,
-      words: "start",
+      description: "start",
       content: undefined,
       states: this.states
     }]
@@ -111,10 +111,10 @@ export class Spectator<P extends Vocabulary> implements Watcher {
     while (this.stepOf.length < size) this.stepOf.push(this.step)
   }
 
-  private see(kind: Kind, lane: NodeId | undefined, words: string, content?: unknown, state?: unknown): number {
+  private see(kind: Kind, lane: NodeId | undefined, description: string, content?: unknown, state?: unknown): number {
     this.catchUp()
     if (lane !== undefined && state !== undefined) this.states = this.states.with(this.lanes.indexOf(lane), state)
-    this.sightings.push({ kind, at: this.now(), lane, words, content, states: this.states })
+    this.sightings.push({ kind, at: this.now(), lane, description, content, states: this.states })
     return this.step
   }
 

@@ -19,8 +19,8 @@ export const arm = <P extends Vocabulary>(
   const before = disarm(local, timer)
   const { deadlines, endOfBatch = [], timers } = before
   const key = encode(timer)
-  if (max <= 0) return { ...before, endOfBatch: endOfBatch.toSpliced(place(endOfBatch, key), 0, timer) }
-  const at = place(timers, key)
+  if (max <= 0) return { ...before, endOfBatch: endOfBatch.toSpliced(position(endOfBatch, key), 0, timer) }
+  const at = position(timers, key)
   return {
     ...before,
     timers: timers.toSpliced(at, 0, timer),
@@ -31,7 +31,7 @@ export const arm = <P extends Vocabulary>(
   }
 }
 
-const place = (timers: ReadonlyArray<unknown>, key: string): number => {
+const position = (timers: ReadonlyArray<unknown>, key: string): number => {
   const at = timers.findIndex((other) => encode(other) > key)
   return at < 0 ? timers.length : at
 }

@@ -9,7 +9,7 @@ import * as Flight from "./Flight.js"
 type Nodes<P extends Vocabulary, H> = Pick<SystemModel<P, H>, "nodes" | "network" | "symmetry">
 
 export const orderOf = <P extends Vocabulary, H>({ nodes, symmetry }: Nodes<P, H>): NodeOrder => ({
-  places: new Map(nodes.map((id, place) => [id, place])),
+  places: new Map(nodes.map((id, position) => [id, position])),
   keys: new Set(symmetry?.inNodeOrder)
 })
 

@@ -77,7 +77,7 @@ export const starts = <P extends Vocabulary>(of: Stepping<P>, before: Local<P>):
     written: before.written,
     deadlines: of.tick === undefined ? undefined : []
   }
-  return outcomes(of, booting, [], (life) => life.step((_, out) => of.protocol.start(of.context, before.durable, out)))
+  return outcomes(of, booting, [], (run) => run.step((_, out) => of.protocol.start(of.context, before.durable, out)))
 }
 
 export const deliveries = <P extends Vocabulary>(
@@ -86,7 +86,7 @@ export const deliveries = <P extends Vocabulary>(
   from: NodeId,
   message: P["message"]
 ): ReadonlyArray<Outcome<P>> =>
-  outcomes(of, before, [], (life) => life.step((state, out) => of.protocol.onMessage(state, from, message, out)))
+  outcomes(of, before, [], (run) => run.step((state, out) => of.protocol.onMessage(state, from, message, out)))
 
 export const requests = <P extends Vocabulary>(
   of: Stepping<P>,
@@ -98,14 +98,14 @@ export const requests = <P extends Vocabulary>(
     of,
     before,
     [],
-    (life) => life.step((state, out) => of.protocol.onRequest?.(state, id, request, out) ?? state)
+    (run) => run.step((state, out) => of.protocol.onRequest?.(state, id, request, out) ?? state)
   )
 
 export const firings = <P extends Vocabulary>(
   of: Stepping<P>,
   before: Local<P>,
   timer: P["timer"]
-): ReadonlyArray<Outcome<P>> => outcomes(of, before, [], (life) => life.fire(timer))
+): ReadonlyArray<Outcome<P>> => outcomes(of, before, [], (run) => run.fire(timer))
 
 /** Returns the number of frames that were written and not reported. */
 export const frames = <P extends Vocabulary>({ unfinished }: Local<P>): number =>
@@ -125,7 +125,7 @@ export const flushes = <P extends Vocabulary>(
     of,
     after,
     released,
-    (life) => life.step((state, out) => of.protocol.onDurable?.(state, after.durable, out) ?? state)
+    (run) => run.step((state, out) => of.protocol.onDurable?.(state, after.durable, out) ?? state)
   )
 }
 
@@ -156,17 +156,17 @@ export const rounds = <P extends Vocabulary>(
   before: Local<P>,
   inbox: ReadonlyArray<{ readonly from: NodeId; readonly message: P["message"] }>
 ): ReadonlyArray<Outcome<P>> =>
-  outcomes(of, before, [], (life) => {
+  outcomes(of, before, [], (run) => {
     for (const { from, message } of inbox) {
-      life.step((state, out) => of.protocol.onMessage(state, from, message, out))
+      run.step((state, out) => of.protocol.onMessage(state, from, message, out))
     }
     for (const timer of before.timers) {
-      if (!life.hasArmed(timer) && Armed.has(life.local.timers, timer)) life.fire(timer)
+      if (!run.hasArmed(timer) && Armed.has(run.local.timers, timer)) run.fire(timer)
     }
     for (;;) {
-      const [timer] = life.local.endOfBatch ?? []
+      const [timer] = run.local.endOfBatch ?? []
       if (timer === undefined) return
-      life.fire(timer)
+      run.fire(timer)
     }
   })
 
@@ -177,19 +177,19 @@ const outcomes = <P extends Vocabulary>(
   of: Stepping<P>,
   before: Local<P>,
   released: ReadonlyArray<Effect<P>>,
-  script: (life: Life<P>) => void
+  script: (run: NodeRun<P>) => void
 ): ReadonlyArray<Outcome<P>> => {
   const results: Array<Outcome<P>> = []
   const tape: Array<number> = []
   for (;;) {
     const widths: Array<number> = []
-    const life = new Life(of, before, (n) => {
+    const run = new NodeRun(of, before, (n) => {
       const at = widths.push(n) - 1
       return tape[at] ?? 0
     })
-    for (const effect of released) life.leave(effect)
-    script(life)
-    results.push(life.outcome(before))
+    for (const effect of released) run.leave(effect)
+    script(run)
+    results.push(run.outcome(before))
     if (results.length > maxOutcomes) {
       throw new RangeError(`a step of ${of.protocol.name} has more than ${maxOutcomes} outcomes`)
     }
@@ -204,7 +204,7 @@ const outcomes = <P extends Vocabulary>(
 }
 
 /** A node while it takes steps. */
-class Life<P extends Vocabulary> {
+class NodeRun<P extends Vocabulary> {
   private readonly recorder: Recorder<P>
   private readonly leaves: Array<Leaving<P>> = []
   private readonly replies: Array<{ readonly id: RequestId; readonly reply: P["reply"] }> = []

@@ -15,9 +15,9 @@ export const bounds = (bound: TimerCount): ReadonlyArray<number> =>
   typeof bound === "number" ? [bound] : Object.values(bound)
 
 /** Returns the position among `bounds` of the budget for a timer, or -1 if it has none. */
-export const placeOf = (bound: TimerCount, timer: unknown): number => {
-  const place = typeof bound === "number" ? 0 : Object.keys(bound).indexOf(nameOf(timer))
-  return Number.isFinite(bounds(bound)[place]) ? place : -1
+export const positionOf = (bound: TimerCount, timer: unknown): number => {
+  const position = typeof bound === "number" ? 0 : Object.keys(bound).indexOf(nameOf(timer))
+  return Number.isFinite(bounds(bound)[position]) ? position : -1
 }
 
 const nameOf = (timer: unknown): string =>
@@ -27,13 +27,13 @@ const nameOf = (timer: unknown): string =>
     ? String(timer._tag)
     : encode(timer)
 
-/** Returns the count after one more timer of the budget at `place` has fired, or undefined if the budget is used up. */
-export const spend = (bound: TimerCount, used: TimerCount, place: number): TimerCount | undefined => {
+/** Returns the count after one more timer of the budget at `position` has fired, or undefined if the budget is used up. */
+export const spend = (bound: TimerCount, used: TimerCount, position: number): TimerCount | undefined => {
   if (typeof bound === "number") {
     const count = typeof used === "number" ? used : 0
     return count < bound ? count + 1 : undefined
   }
-  const [name, most] = Object.entries(bound)[place]!
+  const [name, most] = Object.entries(bound)[position]!
   const counts = typeof used === "number" ? {} : used
   const count = counts[name] ?? 0
   return count < most ? { ...counts, [name]: count + 1 } : undefined

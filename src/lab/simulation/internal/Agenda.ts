@@ -47,7 +47,7 @@ export class Agenda<E extends Entry<E>> {
       throw new RangeError(`cannot add an event at ${entry.time} µs, because the time is ${this.now} µs`)
     }
     const slot = Math.floor(entry.time / width)
-    if (slot < this.at + slots) return this.place(entry, slot)
+    if (slot < this.at + slots) return this.insert(entry, slot)
     this.later.push({ entry, sequence: this.sequence++ })
     this.laterFrom = Math.min(this.laterFrom, slot)
   }
@@ -72,7 +72,7 @@ export class Agenda<E extends Entry<E>> {
   }
 
   /** Adds an entry to its slot, after all entries with the same time. */
-  private place(entry: E, number: number): void {
+  private insert(entry: E, number: number): void {
     const { heads } = this
     const slot = number & (slots - 1)
     const { time } = entry
@@ -100,7 +100,7 @@ export class Agenda<E extends Entry<E>> {
         return
       }
       this.later.pop()
-      this.place(first.entry, slot)
+      this.insert(first.entry, slot)
     }
     this.laterFrom = Infinity
   }

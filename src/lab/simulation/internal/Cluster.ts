@@ -179,9 +179,9 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
     this.counters.flushes++
     const choice = this.tearing[node.index]!
     if (this.healed || this.plan.tornFlush === 0 || !chance(choice, "tornFlush")) return
-    const { life } = node
+    const { incarnation } = node
     this.at(choice.below(micros, "moment"), () => {
-      if (node.life !== life || this.healed) return
+      if (node.incarnation !== incarnation || this.healed) return
       this.counters.tornFlushes++
       this.nemesis.crash(node, choice)
     })

@@ -119,7 +119,7 @@ export class Nemesis<P extends Vocabulary> {
     const { cluster } = this
     cluster.counters.crashes++
     node.crash()
-    const { life } = node
+    const { incarnation } = node
     if (cluster.plan.lostDisk > 0 && !cluster.healed && !this.hasLostDisk && chance(this.robbing, "lostDisk")) {
       this.hasLostDisk = true
       node.loseDisk()
@@ -131,7 +131,7 @@ export class Nemesis<P extends Vocabulary> {
     }
     const down = choice.below(2, "long") === 0 ? 50_000 : 3_000_000
     cluster.at(1 + choice.below(down, "down"), () => {
-      if (node.life === life) this.restart(node)
+      if (node.incarnation === incarnation) this.restart(node)
     })
   }
 

@@ -52,7 +52,7 @@ const inputCost = 1
 /** @internal */
 export class SimulatedNode<P extends Vocabulary> {
   /** Counts starts and crashes. Events that were scheduled before the last of them are ignored. */
-  life = 0
+  incarnation = 0
   private state: P["state"] | undefined
   private up = false
   private gate = new Gate<Effect<P>>()
@@ -110,12 +110,12 @@ export class SimulatedNode<P extends Vocabulary> {
   }
 
   boot(): void {
-    this.life++
+    this.incarnation++
     this.up = true
     this.gate = new Gate()
-    const { life } = this
+    const { incarnation } = this
     const endFlush = (): void => {
-      if (this.life === life) this.onFlushed()
+      if (this.incarnation === incarnation) this.onFlushed()
     }
     // the function has a name first: V8 would allocate a directly assigned one in its old space, where it keeps the run
     // from being collected early
@@ -135,7 +135,7 @@ export class SimulatedNode<P extends Vocabulary> {
   /** Stops the node immediately. */
   crash(): void {
     const survived = this.disk.crash()
-    this.life++
+    this.incarnation++
     this.up = false
     this.state = undefined
     this.timers.end()

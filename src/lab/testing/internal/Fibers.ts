@@ -4,7 +4,7 @@
  */
 import type * as Fiber from "effect/Fiber"
 import * as FiberId from "effect/FiberId"
-import { lifeOf } from "../../../actor/internal/actorFiber.js"
+import { actorOf } from "../../../actor/internal/actorFiber.js"
 import { BUSY } from "../../../actor/internal/Status.js"
 
 type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
@@ -31,7 +31,7 @@ export class Fibers {
   }
 
   nameOf(fiber: AnyFiber): string {
-    const name = lifeOf(fiber)?.path ?? spanOf(fiber)
+    const name = actorOf(fiber)?.path ?? spanOf(fiber)
     return name === undefined ? `#${this.numberOf(fiber)}` : `#${this.numberOf(fiber)} ${name}`
   }
 
@@ -41,7 +41,7 @@ export class Fibers {
   waiting(): ReadonlyArray<string> {
     const lines: Array<string> = []
     for (const fiber of this.numbers.keys()) {
-      const actor = lifeOf(fiber)
+      const actor = actorOf(fiber)
       if (fiber.unsafePoll() !== null || (actor !== undefined && actor.status !== BUSY)) continue
       const asked = actor?.asking?.target
       lines.push(

@@ -127,8 +127,8 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
   private readonly logger = Logger.make<unknown, void>(({ cause, message }) => {
     this.quota += logged
     this.tell(Option.getOrUndefined(Fiber.getCurrentFiber()), "log", () => {
-      const words = (Array.isArray(message) ? message : [message]).map((part) => Inspectable.toStringUnknown(part, 0))
-      return [...words, ...Cause.prettyErrors(cause).map((error) => error.message)].join(" ")
+      const parts = (Array.isArray(message) ? message : [message]).map((part) => Inspectable.toStringUnknown(part, 0))
+      return [...parts, ...Cause.prettyErrors(cause).map((error) => error.message)].join(" ")
     })
   })
 

@@ -31,7 +31,7 @@ export class Outgoing<H> {
     return this.held.length === 0
   }
 
-  hasRoom(bytes: number): boolean {
+  hasCapacity(bytes: number): boolean {
     return this.isIdle || this.bytes + bytes <= this.windowBytes
   }
 

@@ -8,7 +8,7 @@ const mostChannels = 256
 
 interface Known {
   /** For every channel without a declaration of the peer. */
-  readonly speech: PeerSpeech
+  readonly fallback: PeerSpeech
   readonly channels: Map<string, PeerSpeech>
 }
 
@@ -18,7 +18,7 @@ const keep = <K, V>(map: Map<K, V>, key: K, value: V, most: number): void => {
   if (map.size > most) map.delete(map.keys().next().value!)
 }
 
-export class Speeches {
+export class PeerSchemas {
   private readonly peers = new Map<NodeId, Known>()
 
   /** A connection is established. A peer of another release has not sent its declarations yet. */
@@ -27,9 +27,9 @@ export class Speeches {
     keep(
       this.peers,
       node,
-      known?.speech.protocol === protocol
+      known?.fallback.protocol === protocol
         ? known
-        : { speech: { protocol, declaration: undefined }, channels: new Map() },
+        : { fallback: { protocol, declaration: undefined }, channels: new Map() },
       mostPeers
     )
   }
@@ -39,7 +39,7 @@ export class Speeches {
     const known = this.peers.get(node)
     if (known === undefined) return
     const before = known.channels.get(channel)
-    const { speech: { protocol } } = known
+    const { fallback: { protocol } } = known
     keep(
       known.channels,
       channel,
@@ -51,6 +51,6 @@ export class Speeches {
   /** Returns the same object until the peer sends another declaration. */
   of(node: NodeId, channel: string): PeerSpeech | undefined {
     const known = this.peers.get(node)
-    return known?.channels.get(channel) ?? known?.speech
+    return known?.channels.get(channel) ?? known?.fallback
   }
 }

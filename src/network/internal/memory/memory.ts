@@ -7,7 +7,7 @@ import * as Ledger from "../channels/counters.js"
 import { declarationOf } from "../channels/declarations.js"
 import { Deliveries, type Inbox, makeInbox } from "../channels/inbox.js"
 import { Incompatible, Line } from "../channels/peerChannel.js"
-import { Speeches } from "../channels/peerSchemas.js"
+import { PeerSchemas } from "../channels/peerSchemas.js"
 import type { Endpoint, JoinOptions, MemoryOptions, NetworkService } from "../types.js"
 import { ownVersion } from "../version.js"
 
@@ -25,7 +25,7 @@ export const makeMemory = (options: MemoryOptions): Effect.Effect<NetworkService
   Effect.map(Ledger.make, (ledger) => {
     const channels = new Map<string, Map<NodeId, Member>>()
     const deliveries = new Deliveries(ledger, options.capacity ?? 65_536, options.schedule)
-    const speeches = new Speeches()
+    const peerSchemas = new PeerSchemas()
 
     const lineOf = (from: Member, to: Member): Line => {
       const known = from.lines.get(to)
@@ -79,8 +79,8 @@ export const makeMemory = (options: MemoryOptions): Effect.Effect<NetworkService
           const member = { inbox, channel, members, declaration: declarationOf(codec), lines: new WeakMap() }
           channels.set(channel, members)
           members.set(node, member)
-          speeches.meet(node, ownVersion)
-          speeches.hear(node, channel, member.declaration)
+          peerSchemas.meet(node, ownVersion)
+          peerSchemas.hear(node, channel, member.declaration)
           return Effect.succeed(member)
         }),
         ({ channel, inbox, members }) =>
@@ -96,7 +96,7 @@ export const makeMemory = (options: MemoryOptions): Effect.Effect<NetworkService
           channel,
           send: (to, message) => send(member, to, message),
           reachable: (to) => inbox.isOpen && members.has(to),
-          peer: (node) => speeches.of(node, channel),
+          peer: (node) => peerSchemas.of(node, channel),
           pause: () => {
             inbox.isPaused = true
           },

@@ -44,34 +44,34 @@ export class AddressBook {
   /** Records where a peer was seen. Returns true if it was last seen at another address, or never. */
   see(peer: NodeId, address: Address): boolean {
     const [last] = this.of(peer)
-    const isNews = last === undefined || !isSame(last, address)
-    this.learn(peer, isNews, (others) => [address, ...others])
-    return isNews && !this.configured.has(peer)
+    const isNew = last === undefined || !isSame(last, address)
+    this.learn(peer, isNew, (others) => [address, ...others])
+    return isNew && !this.configured.has(peer)
   }
 
   /** Records an address that another node named. Returns true if the peer was unknown. */
   hear(peer: NodeId, address: Address): boolean {
     const known = this.of(peer)
-    const isNews = !known.some((other) => isSame(other, address))
-    this.learn(peer, isNews, ([seen = address, ...others]) => [seen, address, ...others])
+    const isNew = !known.some((other) => isSame(other, address))
+    this.learn(peer, isNew, ([seen = address, ...others]) => [seen, address, ...others])
     return known.length === 0
   }
 
   private learn(
     peer: NodeId,
-    isNews: boolean,
+    isNew: boolean,
     change: (addresses: ReadonlyArray<Address>) => ReadonlyArray<Address>
   ): void {
     if (this.configured.has(peer)) return
     const before = this.of(peer)
-    const addresses = isNews
+    const addresses = isNew
       ? change(before).filter((one, i, all) => all.findIndex((other) => isSame(one, other)) === i)
       : before
     this.learned.delete(peer)
     this.learned.set(peer, addresses.slice(0, maxAddresses))
     const [oldest] = this.learned.keys()
     if (oldest !== undefined && this.learned.size > maxLearned) this.learned.delete(oldest)
-    if (isNews) this.onChange()
+    if (isNew) this.onChange()
   }
 
   /** The learned addresses, to be kept for a restart. */

@@ -7,7 +7,7 @@ import type { Address, TcpLimits, TcpOptions } from "../../TcpOptions.js"
 import type { Identified } from "../types.js"
 import type { AddressBook } from "./addressBook.js"
 import type { Link } from "./connection.js"
-import { beats, forPeer, fromPeer, type Word, wordChannel, wordCodec } from "./controlMessages.js"
+import { beats, controlChannel, controlCodec, type ControlMessage, forPeer, fromPeer } from "./controlMessages.js"
 import type { Outbound } from "./outbound.js"
 
 /** The time limit for a peer that never sent its heartbeat interval. */
@@ -75,10 +75,10 @@ export class Contacts {
     const writer = outbound.get(peer)
     if (writer === undefined) return
     const beatMillis = limits.silenceTimeoutMillis / beats
-    writer.send(wordChannel, wordCodec, { beatMillis, nodes: forPeer(nodes, options.node, writer.remoteHost) })
+    writer.send(controlChannel, controlCodec, { beatMillis, nodes: forPeer(nodes, options.node, writer.remoteHost) })
   }
 
-  hear(from: NodeId, { beatMillis, nodes }: Word): void {
+  hear(from: NodeId, { beatMillis, nodes }: ControlMessage): void {
     const { book, inbound, options } = this.host
     const host = inbound.get(from)?.remoteAddress
     if (host === undefined) return // the connection has ended in the meantime

@@ -103,7 +103,7 @@ const open = (
   onEstablished: () => void,
   onClose: (wasEstablished: boolean) => void
 ): Link => {
-  const { contacts, inboxes, ledger, limits, options, outbound, speeches } = host
+  const { contacts, inboxes, ledger, limits, options, outbound, peerSchemas } = host
   const { hello, onFrame } = Handshake.dial({ ...options, port: host.port }, peer)
   const socket = host.connect(host, peer, address, () => socket.write(frame(hello)))
   const writer = new Outbound(socket, limits, (bytes) => {
@@ -120,7 +120,7 @@ const open = (
     onEstablished: ({ version }) => {
       onEstablished()
       writer.version = version
-      speeches.meet(peer, version)
+      peerSchemas.meet(peer, version)
       outbound.set(peer, writer)
       for (const [channel, { options: { codec } }] of inboxes) writer.introduce(channel, declarationOf(codec))
       contacts.reached(peer)

@@ -12,21 +12,21 @@ import { receive } from "../channels/inbox.js"
 import { Incompatible, Line } from "../channels/peerChannel.js"
 import { firstVersion } from "../version.js"
 import type { Link, OnFrame } from "./connection.js"
-import { readWord, wordChannel } from "./controlMessages.js"
+import { controlChannel, readControl } from "./controlMessages.js"
 import { FrameError } from "./frame.js"
 import type { Established } from "./handshake.js"
 import type { Host } from "./wire.js"
 
 export const inboundSession = (host: Host, { peer: from, version }: Established, socket: Link): OnFrame => {
-  const { contacts, deliveries, inboxes, ledger, limits, speeches } = host
+  const { contacts, deliveries, inboxes, ledger, limits, peerSchemas } = host
   /** By the number that the peer assigned, starting with 1. */
   const lines: Array<Line | undefined> = [undefined]
 
   const deliver = (line: Line, data: Uint8Array, start: number, end: number): void => {
     const inbox = inboxes.get(line.channel)
     if (inbox === undefined) {
-      return line.channel === wordChannel
-        ? contacts.hear(from, readWord(data, start, end))
+      return line.channel === controlChannel
+        ? contacts.hear(from, readControl(data, start, end))
         : ledger.refuse(from, "unknown-channel", JSON.stringify(line.channel))
     }
     let message: unknown
@@ -51,7 +51,7 @@ export const inboundSession = (host: Host, { peer: from, version }: Established,
     if (reader.offset !== end) malformed("a channel name whose length is wrong")
     if ((declaration?.length ?? 0) > maxDeclarationLength) malformed("a declaration that is too long")
     const line = lines[id] = new Line(channel, declaration)
-    speeches.hear(from, channel, declaration)
+    peerSchemas.hear(from, channel, declaration)
     const inbox = inboxes.get(channel)
     const refusal = inbox === undefined ? undefined : line.open(inbox)
     if (refusal !== undefined) ledger.differ(from, channel, refusal)

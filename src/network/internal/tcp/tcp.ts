@@ -13,7 +13,7 @@ import type { Address, TcpLimits, TcpOptions, TlsOptions } from "../../TcpOption
 import * as Ledger from "../channels/counters.js"
 import { declarationOf } from "../channels/declarations.js"
 import { Deliveries, type Inbox, makeInbox } from "../channels/inbox.js"
-import { Speeches } from "../channels/peerSchemas.js"
+import { PeerSchemas } from "../channels/peerSchemas.js"
 import type { Endpoint, Identified, JoinOptions, NetworkService } from "../types.js"
 import { ownVersion } from "../version.js"
 import { AddressBook } from "./addressBook.js"
@@ -72,7 +72,7 @@ export const makeLinked = <E>(
       tls: options.tls,
       renew: () => {},
       inboxes,
-      speeches: new Speeches(),
+      peerSchemas: new PeerSchemas(),
       deliveries: new Deliveries(ledger, selfCapacity, undefined),
       outbound: new Map(),
       inbound: new Map(),
@@ -85,7 +85,7 @@ export const makeLinked = <E>(
       isClosing: false
     }
     const host: Host = Object.assign(uninformed, { contacts: new Contacts(uninformed) })
-    host.speeches.meet(options.node, ownVersion)
+    host.peerSchemas.meet(options.node, ownVersion)
     yield* Effect.acquireRelease(wire.listen(host, (link) => serve(host, link)), (stop) => close(host, stop))
     const dials = yield* FiberMap.make<NodeId>()
     // ends connections to an earlier address
@@ -149,7 +149,7 @@ const close = (host: Host, stop: (done: () => void) => void): Effect.Effect<void
   })
 
 const serve = (host: Host, socket: Link): void => {
-  const { book, contacts, inbound, ledger, limits, options, sockets, speeches } = host
+  const { book, contacts, inbound, ledger, limits, options, sockets, peerSchemas } = host
   sockets.add(socket)
   let peer: NodeId | undefined
   converse(socket, {
@@ -167,7 +167,7 @@ const serve = (host: Host, socket: Link): void => {
       // a peer that dials again has lost its old connection, and frames of both could arrive in the wrong order
       inbound.get(from)?.destroy()
       inbound.set(from, socket)
-      speeches.meet(from, version)
+      peerSchemas.meet(from, version)
       contacts.met(from, socket, port)
       host.awaited.get(from)?.()
       return inboundSession(host, other, socket)
@@ -180,7 +180,7 @@ const serve = (host: Host, socket: Link): void => {
 }
 
 const join = <M>(host: Host, joining: JoinOptions<M>): Effect.Effect<Endpoint<M>, NetworkJoinError, Scope.Scope> => {
-  const { deliveries, inboxes, ledger, options, outbound, speeches } = host
+  const { deliveries, inboxes, ledger, options, outbound, peerSchemas } = host
   const { node } = joining
   const channel = joining.channel ?? "main"
   const acquire = Effect.suspend(() => {
@@ -196,7 +196,7 @@ const join = <M>(host: Host, joining: JoinOptions<M>): Effect.Effect<Endpoint<M>
     const inbox = makeInbox(joining as unknown as JoinOptions<unknown>)
     inboxes.set(channel, inbox)
     const declaration = declarationOf(joining.codec)
-    speeches.hear(node, channel, declaration)
+    peerSchemas.hear(node, channel, declaration)
     for (const writer of outbound.values()) writer.introduce(channel, declaration)
     return Effect.succeed(inbox)
   })
@@ -228,7 +228,7 @@ const join = <M>(host: Host, joining: JoinOptions<M>): Effect.Effect<Endpoint<M>
     },
     reachable: (to) => inbox.isOpen && (to === node || outbound.has(to)),
     hasAddress: (to) => to === node || host.book.of(to).length > 0,
-    peer: (of) => speeches.of(of, channel),
+    peer: (of) => peerSchemas.of(of, channel),
     pause: () => {
       inbox.isPaused = true
       for (const socket of host.inbound.values()) socket.pause()

@@ -7,7 +7,7 @@ import type { NodeId } from "../../../core/NodeId.js"
 import type { Address, TlsOptions } from "../../TcpOptions.js"
 import type * as Ledger from "../channels/counters.js"
 import type { Deliveries, Inbox } from "../channels/inbox.js"
-import type { Speeches } from "../channels/peerSchemas.js"
+import type { PeerSchemas } from "../channels/peerSchemas.js"
 import type { Link } from "./connection.js"
 import type { Contacts, Peers } from "./contacts.js"
 
@@ -23,7 +23,7 @@ export interface Host extends Peers {
   /** Gives new ones to the listener. It throws if they cannot be used. */
   renew: (tls: TlsOptions) => void
   readonly inboxes: Map<string, Inbox>
-  readonly speeches: Speeches
+  readonly peerSchemas: PeerSchemas
   readonly deliveries: Deliveries
   readonly sockets: Set<Link>
   /** Incoming connections before the end of their handshake, the oldest first. */

@@ -14,7 +14,7 @@ import * as Ledger from "../channels/counters.js"
 import { declarationOf } from "../channels/declarations.js"
 import { Deliveries, type Inbox, makeInbox } from "../channels/inbox.js"
 import { Incompatible, Line } from "../channels/peerChannel.js"
-import { Speeches } from "../channels/peerSchemas.js"
+import { PeerSchemas } from "../channels/peerSchemas.js"
 import type { DropReason, Endpoint, JoinOptions, NetworkService, WorkersOptions } from "../types.js"
 import { ownVersion } from "../version.js"
 
@@ -47,9 +47,9 @@ export const makeWorkers = (
     const inboxes = new Map<string, Inbox>()
     const deliveries = new Deliveries(ledger, capacity, undefined)
     const open = new Map<NodeId, MessagePort>()
-    const speeches = new Speeches()
-    speeches.meet(node, ownVersion)
-    const arrivals = new Arrivals(ledger, inboxes, deliveries, speeches)
+    const peerSchemas = new PeerSchemas()
+    peerSchemas.meet(node, ownVersion)
+    const arrivals = new Arrivals(ledger, inboxes, deliveries, peerSchemas)
 
     yield* Effect.acquireRelease(
       Effect.sync(() => {
@@ -57,7 +57,7 @@ export const makeWorkers = (
           if (!isNodeId(id) || id === node) continue
           open.set(id, port)
           ledger.connections++
-          speeches.meet(id, ownVersion)
+          peerSchemas.meet(id, ownVersion)
           const lines = new Map<string, Line>()
           // only this module writes to it
           port.on(
@@ -89,7 +89,7 @@ export const makeWorkers = (
         const inbox = makeInbox(joining as unknown as JoinOptions<unknown>)
         inboxes.set(channel, inbox)
         const introduction: Introduction = [channel, declarationOf(joining.codec)]
-        speeches.hear(node, ...introduction)
+        peerSchemas.hear(node, ...introduction)
         for (const port of open.values()) port.postMessage(introduction)
         return Effect.succeed(inbox)
       })
@@ -114,7 +114,7 @@ export const makeWorkers = (
           else ledger.drop(failure)
         },
         reachable: (to) => inbox.isOpen && (to === node || open.has(to)),
-        peer: (of) => speeches.of(of, channel),
+        peer: (of) => peerSchemas.of(of, channel),
         pause: () => {
           inbox.isPaused = true
         },
@@ -130,14 +130,14 @@ class Arrivals {
     private readonly ledger: Ledger.Ledger,
     private readonly inboxes: ReadonlyMap<string, Inbox>,
     private readonly deliveries: Deliveries,
-    private readonly speeches: Speeches
+    private readonly peerSchemas: PeerSchemas
   ) {}
 
   introduced(from: NodeId, lines: Map<string, Line>, [channel, declaration]: Introduction): void {
-    const { inboxes, ledger, speeches } = this
+    const { inboxes, ledger, peerSchemas } = this
     const line = new Line(channel, declaration)
     lines.set(channel, line)
-    speeches.hear(from, channel, declaration)
+    peerSchemas.hear(from, channel, declaration)
     const inbox = inboxes.get(channel)
     const refusal = inbox === undefined ? undefined : line.open(inbox)
     if (refusal !== undefined) ledger.differ(from, channel, refusal)

@@ -10,7 +10,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as FiberRef from "effect/FiberRef"
-import type { LifeFiber } from "../../../actor/internal/fiber.js"
+import type { AnyFiber } from "../../../actor/internal/fiber.js"
 import { setFiberRef, withFiber } from "../../../actor/internal/fiber.js"
 import { join } from "../../../core/Names.js"
 import type { Entry, Grant, Mode } from "../../../protocols/lock/index.js"
@@ -96,7 +96,7 @@ export interface Asker {
 const isNamed = (holder: string): boolean => holder.startsWith("=")
 
 /** @internal */
-export const askerOf = (fiber: LifeFiber, name: string | undefined): Asker => {
+export const askerOf = (fiber: AnyFiber, name: string | undefined): Asker => {
   const place = fiber.getFiberRef(current)
   return { holder: name === undefined ? holderOf(fiber.id().id, place) : `=${name}`, place }
 }

@@ -9,7 +9,7 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import { ended, interrupt, type LifeFiber, withFiber } from "../../../actor/internal/fiber.js"
+import { type AnyFiber, ended, interrupt, withFiber } from "../../../actor/internal/fiber.js"
 import {
   type Command,
   exclusive,
@@ -146,7 +146,7 @@ export const make = (client: LockClient): Effect.Effect<DistributedLockService, 
 /** Asks for locks on behalf of the current fiber, which is uninterruptible meanwhile. */
 const asking = <A, E, R>(
   { options }: Ask,
-  then: (restore: Restore, who: Asker, fiber: LifeFiber) => Effect.Effect<A, E, R>
+  then: (restore: Restore, who: Asker, fiber: AnyFiber) => Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   Effect.uninterruptibleMask((restore) => withFiber((fiber) => then(restore, askerOf(fiber, options.owner), fiber)))
 

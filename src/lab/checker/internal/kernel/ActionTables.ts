@@ -17,7 +17,7 @@ import type { SlotKeys } from "../space/Interner.js"
 import { type Run, runsOf } from "./ActionRuns.js"
 import { nothing, questionHead } from "./Answers.js"
 import type { Kernel, Setup } from "./Kernel.js"
-import { bitsOf, placeOf } from "./Kernel.js"
+import { bitsOf, offsetOf } from "./Kernel.js"
 
 /** The model as the kernel needs it. */
 export interface Source {
@@ -144,7 +144,7 @@ class ActionTables {
       for (let i = 2; i < outcome.length; i += 4) {
         const slot = outcome[i]!
         const isRead = reads.includes(slot)
-        cells[write++] = placeOf(slot) | (bitsOf(outcome[i + 1]!) << 16)
+        cells[write++] = offsetOf(slot) | (bitsOf(outcome[i + 1]!) << 16)
         cells[at + 1]! += outcome[i + 2]! - (isRead ? slots[slot]!.keys.low(vector[slot]!) : 0)
         cells[at + 2]! += outcome[i + 3]! - (isRead ? slots[slot]!.keys.high(vector[slot]!) : 0)
         if (!isRead) cells[unread++] = this.addressOf(slot)

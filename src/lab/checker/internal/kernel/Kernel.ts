@@ -48,7 +48,7 @@ export const largestPart = 0xfffe
 const stateHead = 14
 
 /** Returns the place of the part with this index. */
-export const placeOf = (slot: number): number => stateHead + 2 * slot
+export const offsetOf = (slot: number): number => stateHead + 2 * slot
 
 /** Returns the component that 16 bits stand for. */
 export const componentOf = (bits: number): number => bits > largestPart ? -1 : bits
@@ -142,14 +142,14 @@ export class Kernel implements Batch {
 
   add({ high, length, low, number, vector }: Entry): void {
     const { exports } = this
-    if (exports.tail.value + placeOf(length) > exports.tailEnd.value) this.nextChunk()
+    if (exports.tail.value + offsetOf(length) > exports.tailEnd.value) this.nextChunk()
     const at = exports.tail.value
     const { cells, halves } = this.arena
     cells[at >> 2] = number
     cells[(at >> 2) + 1] = low
     cells[(at >> 2) + 2] = high
     const parts = (at + stateHead) >> 1
-    halves[parts - 1] = placeOf(length)
+    halves[parts - 1] = offsetOf(length)
     for (let i = 0; i < length; i++) halves[parts + i] = vector[i]!
     exports.tail.value = this.after(at)
     this.size++

@@ -18,7 +18,7 @@ import { maxParts } from "../space/Space.js"
 import type { Teacher } from "./Answers.js"
 import { nothing, questionHead } from "./Answers.js"
 import type { Kernel } from "./Kernel.js"
-import { bitsOf, componentOf, placeOf } from "./Kernel.js"
+import { bitsOf, componentOf, offsetOf } from "./Kernel.js"
 
 export type Program = Array<number>
 
@@ -48,9 +48,9 @@ export class Programs {
     const { arena, exports, questions } = this.kernel
     exports.isSystem.value = 1
     exports.isSet.value = Number(isSet)
-    exports.network.value = placeOf(network)
-    exports.largest.value = placeOf(maxParts)
-    exports.drafts.value = 4 * arena.allocate((draftBytes + placeOf(maxParts) + 18) / 4) // copies end late
+    exports.network.value = offsetOf(network)
+    exports.largest.value = offsetOf(maxParts)
+    exports.drafts.value = 4 * arena.allocate((draftBytes + offsetOf(maxParts) + 18) / 4) // copies end late
     exports.draftsEnd.value = exports.drafts.value + draftBytes
     const claims = questions.reads.flatMap((slots = [], group) => [ask, this.claim(group, slots, 0)])
     exports.root.value = this.store([...claims, ...program])
@@ -58,7 +58,7 @@ export class Programs {
 
   /** Returns a new question about the part with this index. `answer` adds instructions to an empty program. */
   question(slot: number, answer: (program: Program, component: number) => void): Question {
-    return this.make(placeOf(slot), (_, key) => {
+    return this.make(offsetOf(slot), (_, key) => {
       const program: Program = []
       answer(program, componentOf(Math.imul(key >>> 4, inverse) & 0xffff))
       if (program.length === 2 && program[0] === ask) return program[1]! + 1
@@ -71,7 +71,7 @@ export class Programs {
     if (before === after) return
     const low = keys.low(after) - (before < 0 ? 0 : keys.low(before))
     const high = keys.high(after) - (before < 0 ? 0 : keys.high(before))
-    program.push(write, placeOf(slot) | (bitsOf(after) << 16), low | 0, high | 0)
+    program.push(write, offsetOf(slot) | (bitsOf(after) << 16), low | 0, high | 0)
   }
 
   insert(program: Program, keys: SlotKeys, envelope: number): void {
@@ -85,16 +85,16 @@ export class Programs {
   /** Returns the question that reads the parts of a group of claims from index `from` on, and then asks the judge. */
   private claim(group: number, slots: ReadonlyArray<number>, from: number): Question {
     return this.make(
-      placeOf(slots[from] ?? -1), // the size of the state, if the claims read no single parts
+      offsetOf(slots[from] ?? -1), // the size of the state, if the claims read no single parts
       (state) => from + 1 < slots.length ? this.claim(group, slots, from + 1) + 1 : this.kernel.judge(group, state)
     )
   }
 
-  private make(place: number, teacher: Teacher): Question {
+  private make(position: number, teacher: Teacher): Question {
     const { answers, arena } = this.kernel
     const at = arena.allocate(questionHead + 1)
     answers.begin(at, teacher)
-    arena.cells[at + questionHead] = place
+    arena.cells[at + questionHead] = position
     return 4 * at
   }
 

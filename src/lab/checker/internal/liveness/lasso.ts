@@ -36,11 +36,11 @@ const shortest = (view: View, way: Way, isGoal: (node: number) => boolean): Walk
   const via = new Int32Array(2 * size).fill(-2)
   const from = new Int32Array(2 * size)
   const queue: Array<number> = []
-  const offer = (place: number, before: number, edge: number): void => {
-    if (via[place] !== -2) return
-    via[place] = edge
-    from[place] = before
-    queue.push(place)
+  const offer = (position: number, before: number, edge: number): void => {
+    if (via[position] !== -2) return
+    via[position] = edge
+    from[position] = before
+    queue.push(position)
   }
   const enter = (node: number, before: number, edge: number): void => {
     if (begins === undefined) return
@@ -52,20 +52,20 @@ const shortest = (view: View, way: Way, isGoal: (node: number) => boolean): Walk
     enter(node, -1, -1)
   }
   for (let at = 0; at < queue.length; at++) {
-    const place = queue[at]!
-    const isInside = place >= size
-    const node = isInside ? place - size : place
+    const position = queue[at]!
+    const isInside = position >= size
+    const node = isInside ? position - size : position
     if (isInside && isGoal(node)) {
       const edges: Array<number> = []
-      let first = place
+      let first = position
       for (; from[first]! >= 0; first = from[first]!) edges.push(via[first]!)
       return { start: first >= size ? first - size : first, edges: edges.toReversed() }
     }
     for (let edge = view.start(node), end = view.end(node); edge < end; edge++) {
       const target = view.target(edge)
       if (target < 0) continue
-      if (!isInside) enter(target, place, edge)
-      else if (inside(target)) offer(size + target, place, edge)
+      if (!isInside) enter(target, position, edge)
+      else if (inside(target)) offer(size + target, position, edge)
     }
   }
   return undefined

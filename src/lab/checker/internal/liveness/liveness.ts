@@ -77,7 +77,7 @@ export class Runs {
           product,
           fairness,
           { initial: product.initial, begins: undefined, inside: () => true },
-          automaton.accepting.map((places) => (node) => places.has(product.placeOf(node)))
+          automaton.accepting.map((automatonStates) => (node) => automatonStates.has(product.automatonStateOf(node)))
         )
       }
     }

@@ -24,11 +24,11 @@ export interface Truth {
 
 export interface Product extends View {
   readonly initial: ReadonlyArray<number>
-  readonly placeOf: (node: number) => number
+  readonly automatonStateOf: (node: number) => number
 }
 
 export const productOf = (system: Graph, automaton: Automaton, truth: Truth): Product => {
-  const { places } = automaton
+  const { automatonStates } = automaton
   const numbers = new PairTable()
   const states = new Wide()
   /** Twice the place of the automaton, plus 1 if the run has ended. */
@@ -39,23 +39,23 @@ export const productOf = (system: Graph, automaton: Automaton, truth: Truth): Pr
   const edges = new Wide()
   let size = 0
   let edgeCount = 0
-  const stateLiterals = places.map(({ forbidden, required }) => ({
+  const stateLiterals = automatonStates.map(({ forbidden, required }) => ({
     required: required.filter((atom) => !truth.isStep(atom)),
     forbidden: forbidden.filter((atom) => !truth.isStep(atom))
   }))
-  const stepLiterals = places.map(({ forbidden, required }) => ({
+  const stepLiterals = automatonStates.map(({ forbidden, required }) => ({
     required: required.filter(truth.isStep),
     forbidden: forbidden.filter(truth.isStep)
   }))
   /** Returns the node for a state and a place of the automaton, or -1 if the state does not satisfy the place. */
-  const nodeOf = (state: number, place: number, hasEnded: 0 | 1): number => {
-    const way = 2 * place + hasEnded
+  const nodeOf = (state: number, automatonState: number, hasEnded: 0 | 1): number => {
+    const way = 2 * automatonState + hasEnded
     const known = numbers.get(state, way)
     if (known >= 0) return known - 1
-    const { forbidden, required } = stateLiterals[place]!
+    const { forbidden, required } = stateLiterals[automatonState]!
     const isTrue = required.every((atom) => truth.ofState(atom, state)) &&
       !forbidden.some((atom) => truth.ofState(atom, state)) &&
-      (hasEnded === 0 || stepLiterals[place]!.required.length === 0) // no further step is taken
+      (hasEnded === 0 || stepLiterals[automatonState]!.required.length === 0) // no further step is taken
     if (!isTrue) {
       numbers.set(state, way, 0)
       return -1
@@ -71,19 +71,19 @@ export const productOf = (system: Graph, automaton: Automaton, truth: Truth): Pr
     edges.set(edgeCount++, edge)
   }
   const begin = (state: number, hasEnded: 0 | 1): ReadonlyArray<number> =>
-    automaton.initial.map((place) => nodeOf(state, place, hasEnded)).filter((node) => node >= 0)
+    automaton.initial.map((automatonState) => nodeOf(state, automatonState, hasEnded)).filter((node) => node >= 0)
   const initial = truth.initial.filter(truth.isOpen).flatMap((state) => [
     ...begin(state, 0),
     ...(truth.mayEnd(state) ? begin(state, 1) : [])
   ])
   for (let node = 0; node < size; node++) {
     const state = states.get(node)
-    const place = ways.get(node) >> 1
-    const { next } = places[place]!
+    const automatonState = ways.get(node) >> 1
+    const { next } = automatonStates[automatonState]!
     starts.set(node, edgeCount)
     if ((ways.get(node) & 1) === 1) { for (const after of next) push(nodeOf(state, after, 1), -1) }
     else {
-      const { forbidden, required } = stepLiterals[place]!
+      const { forbidden, required } = stepLiterals[automatonState]!
       for (let edge = system.start(state), end = system.end(state); edge < end; edge++) {
         const target = system.target(edge)
         if (!truth.isOpen(target)) continue
@@ -105,7 +105,7 @@ export const productOf = (system: Graph, automaton: Automaton, truth: Truth): Pr
     system,
     initial,
     stateOf: (node) => states.get(node),
-    placeOf: (node) => ways.get(node) >> 1,
+    automatonStateOf: (node) => ways.get(node) >> 1,
     edgeOf: (edge) => edges.get(edge),
     stutters: false
   }

@@ -10,7 +10,7 @@ import { Refusal } from "../Refusal.js"
 /** A predicate of a formula on states or steps. */
 export type Atom<S> = Extract<Formula<S>, { readonly _tag: "State" | "Step" }>
 
-export interface Place {
+export interface AutomatonState {
   /** The numbers of atoms that must be true, and of those that must be false. */
   readonly required: ReadonlyArray<number>
   readonly forbidden: ReadonlyArray<number>
@@ -20,13 +20,13 @@ export interface Place {
 
 export interface Automaton {
   readonly initial: ReadonlyArray<number>
-  readonly places: ReadonlyArray<Place>
+  readonly automatonStates: ReadonlyArray<AutomatonState>
   /** Sets of places. Each must be visited infinitely often. */
   readonly accepting: ReadonlyArray<ReadonlySet<number>>
 }
 
 /** Maximum number of places in the automaton of one formula. */
-const maxPlaces = 4_096
+const maxStates = 4_096
 
 /** Negation normal form. Equal subformulas have the same number. */
 type Normal =
@@ -143,8 +143,8 @@ export const automatonAgainst = <S>(formula: Formula<S>, of: string): Automaton 
         continue
       }
       const number = nodes.push(node) - 1
-      if (number >= maxPlaces) {
-        throw new Refusal("limit", of, `the automaton of ${of} has more than ${maxPlaces} places`)
+      if (number >= maxStates) {
+        throw new Refusal("limit", of, `the automaton of ${of} has more than ${maxStates} places`)
       }
       byKey.set(key, number)
       work.push({ incoming: new Set([number]), pending: [...node.next], old: new Set(), next: new Set() })
@@ -205,7 +205,7 @@ export const automatonAgainst = <S>(formula: Formula<S>, of: string): Automaton 
     })
   return {
     initial,
-    places: nodes.map(({ old }, number) => ({
+    automatonStates: nodes.map(({ old }, number) => ({
       required: literals(old, true),
       forbidden: literals(old, false),
       next: next[number]!

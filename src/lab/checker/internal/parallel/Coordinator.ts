@@ -20,7 +20,7 @@ import { capacityOf, larger, mostOf, shapeFor } from "../tables/Capacities.js"
 import type { Answer, Order, Tally } from "./Messages.js"
 import type { Peer } from "./Peer.js"
 import { Local } from "./Peer.js"
-import type { Room } from "./SharedTable.js"
+import type { Allocation } from "./SharedTable.js"
 import { cellsFor, Control } from "./SharedTable.js"
 import { follow } from "./Waypoints.js"
 import { Worker } from "./Worker.js"
@@ -171,7 +171,7 @@ export class Coordinator<S> {
         if (ends.includes("interrupted")) continue
         return undefined
       }
-      if (!await this.makeRoom()) return "memory"
+      if (!await this.grow()) return "memory"
     }
   }
 
@@ -196,7 +196,7 @@ export class Coordinator<S> {
   }
 
   /** Calculates how much the workers may add, so that the number of states ends as close to its limit as possible. */
-  private room(): Room {
+  private allocation(): Allocation {
     const { capacity, limits, stored, workers } = this
     const most = Math.min(mostOf(capacity), stored + limits.maxStates - this.counts.distinct)
     const block = Math.min(largestBlock, Math.max(1, Math.floor((most - stored) / (2 * workers))))
@@ -206,12 +206,12 @@ export class Coordinator<S> {
   /**
    * Lets the workers add more states, in a larger table if necessary. Returns false if that exceeds the memory limit.
    */
-  private async makeRoom(): Promise<boolean> {
+  private async grow(): Promise<boolean> {
     const { capacity, limits, stored, workers } = this
     if (mostOf(capacity) - stored >= 2 * largestBlock * workers) {
-      const room = this.room()
+      const allocation = this.allocation()
       this.control.reset(stored)
-      await this.all(() => ({ _tag: "Allow", room }))
+      await this.all(() => ({ _tag: "Allow", allocation }))
       return true
     }
     let shape = larger(this.shape!)
@@ -225,9 +225,9 @@ export class Coordinator<S> {
   private async table(shape: Shape): Promise<void> {
     this.shape = shape
     const cells = cellsFor(shape)
-    const room = this.room()
+    const allocation = this.allocation()
     this.control.reset(this.stored)
-    await this.all(() => ({ _tag: "Table", cells, shape, control: this.control.words, room }))
+    await this.all(() => ({ _tag: "Table", cells, shape, control: this.control.words, allocation }))
   }
 
   // ---- the results
@@ -266,7 +266,7 @@ export class Coordinator<S> {
     const finder = this.nearest(({ failure }) => failure)
     if (finder === undefined) return undefined
     if (finder === 0) return explored.failureOf()
-    const { path, place, reason = "" } = await this.path(finder, -1)
+    const { path, place: location, reason = "" } = await this.path(finder, -1)
     const visits = follow(explored.space, path)
     let cause: unknown = new Error(reason)
     try {
@@ -274,7 +274,7 @@ export class Coordinator<S> {
     } catch (error) {
       cause = error instanceof Thrown ? error.cause : error
     }
-    return { place, reason, cause, trace: explored.traceOf(visits) }
+    return { place: location, reason, cause, trace: explored.traceOf(visits) }
   }
 
   private async path(index: number, property: number): Promise<Extract<Answer, { _tag: "Found" }>> {
@@ -305,8 +305,8 @@ const refuse = <S>(
   { claims, model, search, settings }: Explored<S, unknown>
 ): void => {
   const { exact = false, lean = false, order = "breadth" } = settings
-  const unable = (place: string, why: string): never => {
-    throw new Refusal("unsupported", place, why)
+  const unable = (location: string, why: string): never => {
+    throw new Refusal("unsupported", location, why)
   }
   if (search.depth > 0) {
     throw new Refusal(

@@ -5,7 +5,7 @@
 import type { Refusal } from "../Refusal.js"
 import type { End } from "../search/SearchOptions.js"
 import type { Shape } from "../tables/Capacities.js"
-import type { Cells, Room } from "./SharedTable.js"
+import type { Allocation, Cells } from "./SharedTable.js"
 import type { Waypoint } from "./Waypoints.js"
 
 export type Order =
@@ -20,10 +20,10 @@ export type Order =
     readonly cells: Cells
     readonly shape: Shape
     readonly control: Int32Array
-    readonly room: Room
+    readonly allocation: Allocation
   }
   /** All workers are paused. Sets how many states may be added from now on. */
-  | { readonly _tag: "Allow"; readonly room: Room }
+  | { readonly _tag: "Allow"; readonly allocation: Allocation }
   /** Expand the states of a level. */
   | { readonly _tag: "Level"; readonly depth: number; readonly maxBytes: number }
   /** Return the path to the state that decided the property, or, for -1, to the state in which a function threw. */

@@ -31,7 +31,7 @@
 import type { Global, Memory } from "../../../../core/internal/webAssembly.js"
 import * as WebAssembly from "../../../../core/internal/webAssembly.js"
 import type { Shape } from "../tables/Capacities.js"
-import { capacityOf, placeOf } from "../tables/Capacities.js"
+import { capacityOf, offsetOf } from "../tables/Capacities.js"
 import type { States, Visited } from "../tables/StateTable.js"
 import { sharedModule } from "./SharedModule.js"
 
@@ -66,9 +66,9 @@ export class Control {
   }
 
   /** Reserves places. Returns false if that would exceed `most`. */
-  take(places: number, most: number): boolean {
-    if (Atomics.add(this.words, reserved, places) + places <= most) return true
-    Atomics.sub(this.words, reserved, places)
+  take(slots: number, most: number): boolean {
+    if (Atomics.add(this.words, reserved, slots) + slots <= most) return true
+    Atomics.sub(this.words, reserved, slots)
     return false
   }
 }
@@ -77,7 +77,7 @@ export class Control {
 export class Full extends Error {}
 
 /** How many states a table may accept. */
-export interface Room {
+export interface Allocation {
   /** Maximum number of states in total. */
   readonly most: number
   /** Number of places that a worker reserves at a time. */
@@ -116,7 +116,7 @@ export class SharedTable implements States {
     cells: Cells,
     shape: Shape,
     private readonly control: Control,
-    private room: Room,
+    private allocation: Allocation,
     public size: number
   ) {
     this.capacity = capacityOf(shape)
@@ -153,7 +153,7 @@ export class SharedTable implements States {
     const { capacity, cells, factor, shift } = this
     const a = low === 0 ? zero : low
     const b = high === 0 ? zero : high
-    for (let i = placeOf(a, factor, shift);; i = i + 1 === capacity ? 0 : i + 1) {
+    for (let i = offsetOf(a, factor, shift);; i = i + 1 === capacity ? 0 : i + 1) {
       let found = cells[2 * i]!
       if (found === 0) {
         if (this.left === 0) this.refill()
@@ -173,7 +173,7 @@ export class SharedTable implements States {
   }
 
   peek(low: number): number {
-    return this.cells[2 * placeOf(low === 0 ? zero : low, this.factor, this.shift)]!
+    return this.cells[2 * offsetOf(low === 0 ? zero : low, this.factor, this.shift)]!
   }
 
   /**
@@ -189,8 +189,8 @@ export class SharedTable implements States {
    * Sets the new limits, and gives up the places that were reserved and not used. Call it only while all workers are
    * paused.
    */
-  allow(room: Room): void {
-    this.room = room
+  allow(allocation: Allocation): void {
+    this.allocation = allocation
     this.left = 0
   }
 
@@ -211,7 +211,7 @@ export class SharedTable implements States {
   put(low: number, high: number): void {
     const { cells } = this
     const a = low === 0 ? zero : low
-    for (let i = placeOf(a, this.factor, this.shift);; i = i + 1 === this.capacity ? 0 : i + 1) {
+    for (let i = offsetOf(a, this.factor, this.shift);; i = i + 1 === this.capacity ? 0 : i + 1) {
       if (cells[2 * i] !== 0 || Atomics.compareExchange(cells, 2 * i, 0, a) !== 0) continue
       Atomics.store(cells, 2 * i + 1, high === 0 ? zero : high)
       return
@@ -219,7 +219,7 @@ export class SharedTable implements States {
   }
 
   private refill(): void {
-    const { block, most } = this.room
+    const { block, most } = this.allocation
     if (!this.control.take(block, most)) {
       this.control.stop()
       throw new Full()

@@ -33,8 +33,8 @@ export class Worker<S> {
       return this.obey(order)
     } catch (error) {
       if (!(error instanceof Refusal)) return { _tag: "Broken", message: String(error) }
-      const { message, place, reason } = error
-      return { _tag: "Refused", reason, place, message }
+      const { message, place: location, reason } = error
+      return { _tag: "Refused", reason, place: location, message }
     }
   }
 
@@ -49,7 +49,7 @@ export class Worker<S> {
         this.share(order)
         return { _tag: "Done" }
       case "Allow":
-        this.table!.allow(order.room)
+        this.table!.allow(order.allocation)
         return { _tag: "Done" }
       case "Level":
         if (this.explored.search.failure?.error instanceof Full) this.explored.search.retry()
@@ -70,10 +70,10 @@ export class Worker<S> {
     return this.tally("turn")
   }
 
-  private share({ cells, control, room, shape }: Extract<Order, { _tag: "Table" }>): void {
+  private share({ cells, control, allocation, shape }: Extract<Order, { _tag: "Table" }>): void {
     const { explored: { search }, index, workers } = this
     this.control = new Control(control)
-    const table = new SharedTable(cells, shape, this.control, room, search.states.size)
+    const table = new SharedTable(cells, shape, this.control, allocation, search.states.size)
     if (this.table !== undefined) table.move(this.table, index, workers)
     else {
       if (index === 0 && search.states instanceof StateTable) search.states.each((low, high) => table.put(low, high))
@@ -119,8 +119,8 @@ export class Worker<S> {
   private failed(): Answer {
     const { model, search, space } = this.explored
     const { error, number } = search.failure!
-    const { cause, place } = error instanceof Thrown ? error : { cause: error, place: model }
+    const { cause, place: location } = error instanceof Thrown ? error : { cause: error, place: model }
     const path = number < 0 ? [] : waypointsOf(pathTo(space, search, false, number))
-    return { _tag: "Found", path, place, reason: String(cause) }
+    return { _tag: "Found", path, place: location, reason: String(cause) }
   }
 }

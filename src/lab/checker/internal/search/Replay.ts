@@ -52,14 +52,14 @@ class Capture implements Sink {
 }
 
 /** Returns the initial state with this index among the distinct ones. */
-const initialState = (space: Space, place: number, isExact: boolean): Entry => {
+const initialState = (space: Space, position: number, isExact: boolean): Entry => {
   const seen = new Set<string>()
   const capture = new Capture((_, __, entry) => {
     const { high, low, vector } = entry()
     const key = isExact ? vector.join() : `${low}/${high}`
     if (seen.has(key)) return false
     seen.add(key)
-    return seen.size - 1 === place
+    return seen.size - 1 === position
   })
   space.begin(capture)
   return capture.found ?? refuse()

@@ -161,8 +161,8 @@ export class Explored<S, R> implements Exploration<S> {
   failureOf(): Failure<S> | undefined {
     if (this.search.failure === undefined) return undefined
     const { error, number } = this.search.failure
-    const { cause, place } = error instanceof Thrown ? error : { cause: error, place: this.model }
-    return { place, reason: String(cause), cause, trace: this.pathOf(number) }
+    const { cause, place: location } = error instanceof Thrown ? error : { cause: error, place: this.model }
+    return { place: location, reason: String(cause), cause, trace: this.pathOf(number) }
   }
 }
 

@@ -190,7 +190,7 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
     }
     if (this.purity.isOn && this.purity.isDue()) {
       this.purity.compare(
-        () => this.placeOf(compiled.members[0]!),
+        () => this.locationOf(compiled.members[0]!),
         compiled.outcomes[prefix],
         this.run(compiled, vector)
       )
@@ -210,7 +210,7 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
     return next
   }
 
-  private placeOf({ action }: Member): string {
+  private locationOf({ action }: Member): string {
     return `action ${action.name} of ${this.model.name}`
   }
 
@@ -222,14 +222,14 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
 
   private addOutcomes(outcomes: Array<Outcome>, member: Member, values: Values): void {
     const { action, label } = member
-    const place = () => this.placeOf(member)
+    const location = () => this.locationOf(member)
     const read = member.declared(values)
-    const instances = this.purity.call(place, read, () => action.step(read))
+    const instances = this.purity.call(location, read, () => action.step(read))
     if (instances.length > maxInstances) {
       throw new Refusal(
         "limit",
-        place(),
-        `${place()} has ${instances.length} instances in one state, more than ${maxInstances}`
+        location(),
+        `${location()} has ${instances.length} instances in one state, more than ${maxInstances}`
       )
     }
     for (let instance = 0; instance < instances.length; instance++) {
@@ -241,7 +241,7 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
       for (let i = 0, at = head; i < names.length; i++) {
         const name = names[i]!
         const slot = outcome[at++] = this.slotOf(`action ${action.name}`, name)
-        const component = outcome[at++] = guarded(place, () => this.components[slot]!.intern(assignment[name]))
+        const component = outcome[at++] = guarded(location, () => this.components[slot]!.intern(assignment[name]))
         outcome[at++] = this.keys[slot]!.low(component)
         outcome[at++] = this.keys[slot]!.high(component)
       }
@@ -312,7 +312,7 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
     return instance === 0 ? name : `${name} #${instance + 1}`
   }
 
-  eachPart(vector: Int32Array, length: number, visit: (place: number, component: number) => void): void {
+  eachPart(vector: Int32Array, length: number, visit: (location: number, component: number) => void): void {
     for (let slot = 0; slot < length; slot++) visit(slot, vector[slot]!)
   }
 

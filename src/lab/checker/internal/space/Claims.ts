@@ -52,7 +52,7 @@ interface StepQuestion<S> {
   readonly reader: Reader<S> | undefined
   /** (before, after) -> pair, and (pair, label) -> index of `answers`. */
   readonly pairs: PairTable
-  readonly places: PairTable
+  readonly answerIndexes: PairTable
   readonly answers: Array<Answer>
 }
 
@@ -110,7 +110,7 @@ export class Claims<S, R> implements Judge {
         marks,
         reader,
         pairs: new PairTable(),
-        places: new PairTable(),
+        answerIndexes: new PairTable(),
         answers: []
       })
       return marks
@@ -227,7 +227,7 @@ export class Claims<S, R> implements Judge {
   }
 
   private judgeStep(
-    { answers, ask, marks, pairs, places, property, reader, settles }: StepQuestion<S>,
+    { answers, ask, marks, pairs, answerIndexes, property, reader, settles }: StepQuestion<S>,
     from: Entry,
     event: number,
     label: number,
@@ -248,12 +248,12 @@ export class Claims<S, R> implements Judge {
       const after = reader.key(vector)
       let pair = pairs.get(before, after)
       if (pair < 0) pairs.set(before, after, pair = pairs.size)
-      let place = places.get(pair, label)
-      if (place < 0) {
-        place = answers.push(decide()) - 1
-        places.set(pair, label, place)
-      } else if (this.purity.isOn && this.purity.isDue()) this.compare(property, answers[place]!, decide())
-      answer = answers[place]!
+      let position = answerIndexes.get(pair, label)
+      if (position < 0) {
+        position = answers.push(decide()) - 1
+        answerIndexes.set(pair, label, position)
+      } else if (this.purity.isOn && this.purity.isDue()) this.compare(property, answers[position]!, decide())
+      answer = answers[position]!
     }
     if (answer instanceof Thrown) this.settle(property, from.number, event, answer)
     else if (marks !== undefined) marks.set(edge, answer === yes)

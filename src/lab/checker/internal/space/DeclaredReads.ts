@@ -11,14 +11,14 @@ import { Refusal } from "../Refusal.js"
  */
 export const declaredOnly = (
   parts: ReadonlySet<string>,
-  place: () => string,
+  location: () => string,
   isWhole: boolean
 ): (values: Readonly<Record<string, unknown>>) => Readonly<Record<string, unknown>> => {
   const refuse = (what: string): never => {
     throw new Refusal(
       "impure",
-      place(),
-      `${place()} depends on more than it reads: it accesses ${what}, which is missing in its reads`
+      location(),
+      `${location()} depends on more than it reads: it accesses ${what}, which is missing in its reads`
     )
   }
   const handler: ProxyHandler<Readonly<Record<string, unknown>>> = {

@@ -190,7 +190,7 @@ export class Moves<P extends Vocabulary, H> {
     if (known >= 0) {
       const list = this.lists[known]!
       if (this.purity.isOn && this.purity.isDue()) {
-        this.purity.compare(() => placeOf("onMessage", node), list, this.deliver(node, local, envelope))
+        this.purity.compare(() => locationOf("onMessage", node), list, this.deliver(node, local, envelope))
       }
       return list
     }
@@ -206,7 +206,7 @@ export class Moves<P extends Vocabulary, H> {
     const before = node.locals.values[local]!
     return this.purity
       .call(
-        () => placeOf("onMessage", node),
+        () => locationOf("onMessage", node),
         [before, message],
         () => Steps.deliveries(node.stepping, before, from, message)
       )
@@ -220,14 +220,14 @@ export class Moves<P extends Vocabulary, H> {
     before: Local<P>,
     run: () => ReadonlyArray<Outcome<P>>
   ): ReadonlyArray<Outcome<P>> {
-    return this.purity.call(() => placeOf(handler, node), before, run)
+    return this.purity.call(() => locationOf(handler, node), before, run)
   }
 
   timersOf(node: NodeMemo<P>, local: number): Choices<TimerOf> {
     const known = node.timers[local]
     if (known === undefined) return node.timers[local] = this.fire(node, local)
     if (this.purity.isOn && this.purity.isDue()) {
-      this.purity.compare(() => placeOf("onTimer", node), known, this.fire(node, local))
+      this.purity.compare(() => locationOf("onTimer", node), known, this.fire(node, local))
     }
     return known
   }
@@ -248,7 +248,7 @@ export class Moves<P extends Vocabulary, H> {
     })
     return [
       ...before.timers.map((timer, i) =>
-        fire(timer, TimerBudget.placeOf(this.model.faults.timers, timer), (before.deadlines?.[i]?.[0] ?? 0) <= 0)
+        fire(timer, TimerBudget.positionOf(this.model.faults.timers, timer), (before.deadlines?.[i]?.[0] ?? 0) <= 0)
       ),
       ...(before.endOfBatch ?? []).map((timer) => fire(timer, none, true))
     ]
@@ -284,7 +284,7 @@ export class Moves<P extends Vocabulary, H> {
   isInside(slot: number, local: number): boolean {
     const node = this.nodes[slot]!
     return node.isInside[local] ??= guarded(
-      () => placeOf("nodeBoundary", node),
+      () => locationOf("nodeBoundary", node),
       () => this.model.nodeBoundary?.(node.locals.values[local]!, node.id) ?? true
     )
   }
@@ -369,5 +369,5 @@ export class Moves<P extends Vocabulary, H> {
   }
 }
 
-const placeOf = <P extends Vocabulary>(handler: string, { id, stepping }: NodeMemo<P>): string =>
+const locationOf = <P extends Vocabulary>(handler: string, { id, stepping }: NodeMemo<P>): string =>
   `${handler} of ${stepping.protocol.name} at ${id}`

@@ -29,29 +29,29 @@ export class Purity {
   }
 
   /** Calls a function of the model. */
-  call<A>(place: () => string, given: unknown, run: () => A): A {
-    if (!this.isOn) return guarded(place, run)
+  call<A>(location: () => string, given: unknown, run: () => A): A {
+    if (!this.isOn) return guarded(location, run)
     const before = encode(given)
     let result: A
     try {
-      result = guarded(place, run)
+      result = guarded(location, run)
     } catch (error) {
-      if (error instanceof Thrown && isFrozen(error.cause)) throw changes(place(), error.cause)
+      if (error instanceof Thrown && isFrozen(error.cause)) throw changes(location(), error.cause)
       throw error
     }
-    if (encode(given) !== before) throw changes(place(), undefined)
+    if (encode(given) !== before) throw changes(location(), undefined)
     return result
   }
 
   /** Throws a `Refusal` if a function returned different results for the same arguments. */
-  compare(place: () => string, first: unknown, second: unknown): void {
+  compare(location: () => string, first: unknown, second: unknown): void {
     if (encode(plain(first)) === encode(plain(second))) return
-    throw new Refusal("impure", place(), `${place()} returns different results for the same arguments`)
+    throw new Refusal("impure", location(), `${location()} returns different results for the same arguments`)
   }
 }
 
-const changes = (place: string, cause: unknown): Refusal =>
-  new Refusal("impure", place, `${place} changes its arguments`, { cause })
+const changes = (location: string, cause: unknown): Refusal =>
+  new Refusal("impure", location, `${location} changes its arguments`, { cause })
 
 /** Recognises the error that the JavaScript engine throws for a write to a frozen value. */
 const isFrozen = (error: unknown): boolean =>

@@ -124,16 +124,16 @@ export type Say = (text: string) => string
  * not matter, equal parts may occur several times.
  */
 export interface Parts {
-  readonly eachPart: (vector: Int32Array, length: number, visit: (place: number, component: number) => void) => void
+  readonly eachPart: (vector: Int32Array, length: number, visit: (position: number, component: number) => void) => void
   /** Whether a state may have several parts in this place. */
-  readonly isCrowded: (place: number) => boolean
+  readonly isCrowded: (position: number) => boolean
   /** Returns the words of a place that may be names. */
-  readonly namesOf: (place: number) => ReadonlyArray<string>
+  readonly namesOf: (position: number) => ReadonlyArray<string>
   /**
    * Returns the text of a part and its place, in which `say` writes every name. Parts that differ only in names get
    * equal texts if `say` writes these names alike.
    */
-  readonly textOf: (place: number, component: number) => (say: Say) => string
+  readonly textOf: (position: number, component: number) => (say: Say) => string
   /** Returns the fingerprint that the space itself uses for the state. */
   readonly fingerprintOf: (vector: Int32Array, length: number) => { readonly low: number; readonly high: number }
 }

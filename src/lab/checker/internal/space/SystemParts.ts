@@ -28,55 +28,55 @@ export class SystemParts<P extends Vocabulary, H> implements Parts {
     this.emptyQueue = next.channels.queues.intern([])
   }
 
-  eachPart(vector: Int32Array, length: number, visit: (place: number, component: number) => void): void {
+  eachPart(vector: Int32Array, length: number, visit: (position: number, component: number) => void): void {
     const { head } = this.next
     for (let at = 0; at < head; at++) if (vector[at]! >= 0) visit(at, vector[at]!)
     if (!this.isOrdered) { for (let at = head; at < length; at++) visit(head, vector[at]!) }
     else for (let at = head; at < length; at++) if (vector[at] !== this.emptyQueue) visit(at, vector[at]!)
   }
 
-  isCrowded(place: number): boolean {
-    return place === this.next.head && !this.isOrdered
+  isCrowded(position: number): boolean {
+    return position === this.next.head && !this.isOrdered
   }
 
-  namesOf(place: number): ReadonlyArray<string> {
+  namesOf(position: number): ReadonlyArray<string> {
     const { nodes } = this.model
-    if (place < nodes.length) return [nodes[place]!]
-    const channel = place - this.next.head
+    if (position < nodes.length) return [nodes[position]!]
+    const channel = position - this.next.head
     return this.isOrdered && channel >= 0
       ? [nodes[Math.floor(channel / nodes.length)]!, nodes[channel % nodes.length]!]
       : []
   }
 
-  textOf(place: number, component: number): (say: Say) => string {
-    const names = this.namesOf(place)
+  textOf(position: number, component: number): (say: Say) => string {
+    const names = this.namesOf(position)
     // places without names are identified by their index
-    const kind = names.length === 0 ? `${place}` : names.length === 1 ? "node" : "channel"
-    const shape = this.shapeOf(place, component)
+    const kind = names.length === 0 ? `${position}` : names.length === 1 ? "node" : "channel"
+    const shape = this.shapeOf(position, component)
     return (say) => `${kind} ${names.map(say).join(" ")}=${encodeAs(shape, say)}`
   }
 
-  private shapeOf(place: number, component: number): unknown {
+  private shapeOf(position: number, component: number): unknown {
     const { moves, next, order } = this
     try {
-      return place < next.historyAt
-        ? localShape(moves.nodes[place]!.locals.values[component]!, order)
-        : unordered(this.valueAt(place, component), order)
+      return position < next.historyAt
+        ? localShape(moves.nodes[position]!.locals.values[component]!, order)
+        : unordered(this.valueAt(position, component), order)
     } catch (error) {
       if (!(error instanceof RangeError)) throw error
       throw new Refusal("invalid", "symmetry", `${this.model.name}: ${error.message}`, { cause: error })
     }
   }
 
-  private valueAt(place: number, component: number): unknown {
+  private valueAt(position: number, component: number): unknown {
     const { moves, next } = this
-    if (place === next.historyAt) return moves.stories.histories.values[component]
-    if (place === next.conditionsAt) {
+    if (position === next.historyAt) return moves.stories.histories.values[component]
+    if (position === next.conditionsAt) {
       const { cut, isStable, used } = next.conditions.values[component]!
       return { cut: this.model.partitions.cuts[cut], isStable, used }
     }
-    if (place === next.lastAt) return moves.envelopes.values[component]
-    if (place < next.head) return moves.clients[place - next.clientsAt]!.locals.values[component]
+    if (position === next.lastAt) return moves.envelopes.values[component]
+    if (position < next.head) return moves.clients[position - next.clientsAt]!.locals.values[component]
     return this.isOrdered ? next.channels.queues.values[component] : moves.envelopes.values[component]
   }
 

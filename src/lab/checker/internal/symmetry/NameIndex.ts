@@ -60,11 +60,11 @@ export class Lexicon {
   }
 
   /** Returns the number of a part. */
-  part(place: number, component: number): number {
-    const row = this.parts[place] ??= []
+  part(position: number, component: number): number {
+    const row = this.parts[position] ??= []
     const known = row[component]
     if (known !== undefined) return known - 1
-    row[component] = this.known.push(this.learn(place, component))
+    row[component] = this.known.push(this.learn(position, component))
     return this.known.length - 1
   }
 
@@ -95,8 +95,8 @@ export class Lexicon {
     return this.lows.push(low)
   }
 
-  private learn(place: number, component: number): Known {
-    const text = this.space.textOf(place, component)
+  private learn(position: number, component: number): Known {
+    const text = this.space.textOf(position, component)
     const occurring = new Set<number>()
     const plain = text(this.saying((atom) => {
       occurring.add(atom)
@@ -119,7 +119,7 @@ export class Lexicon {
       blankLow: blank.low,
       blankHigh: blank.high,
       isSimple: atoms.length < 2 ||
-        (this.isAlwaysThere(place) && (alike || this.isUnary(atoms, keys, isSame))),
+        (this.isAlwaysThere(position) && (alike || this.isUnary(atoms, keys, isSame))),
       images: images > maxRow ? new Map() : new Int32Array(images),
       text
     }
@@ -133,8 +133,8 @@ export class Lexicon {
    * Whether every renamed form of a state has this place, with exactly one part. Otherwise equal words of two atoms may
    * come from different parts.
    */
-  private isAlwaysThere(place: number): boolean {
-    return !this.space.isCrowded(place) && !this.space.namesOf(place).some((name) => this.numbers.has(name))
+  private isAlwaysThere(position: number): boolean {
+    return !this.space.isCrowded(position) && !this.space.namesOf(position).some((name) => this.numbers.has(name))
   }
 
   /** Whether atoms with equal words can be exchanged. */

@@ -22,7 +22,7 @@ const maxOrders = 40_320
 interface Tie {
   readonly atoms: ReadonlyArray<number>
   /** The positions that they share in the sorted order. */
-  readonly places: ReadonlyArray<number>
+  readonly positions: ReadonlyArray<number>
 }
 
 export class Orbits {
@@ -85,8 +85,8 @@ export class Orbits {
     return this.isSimple
   }
 
-  private readonly note = (place: number, component: number): void => {
-    const part = this.lexicon.part(place, component)
+  private readonly note = (position: number, component: number): void => {
+    const part = this.lexicon.part(position, component)
     if (this.partCount === this.parts.length) {
       const longer = new Int32Array(this.partCount * 2)
       longer.set(this.parts)
@@ -144,8 +144,8 @@ export class Orbits {
         image[atom] = at
         if (at + 1 < end && compare(lows, highs, atom, sorted[at + 1]!) === 0) continue
         if (at > start) {
-          const places = Array.from({ length: at + 1 - start }, (_, i) => start + i)
-          ties.push({ atoms: places.map((place) => sorted[place]!), places })
+          const positions = Array.from({ length: at + 1 - start }, (_, i) => start + i)
+          ties.push({ atoms: positions.map((position) => sorted[position]!), positions })
         }
         start = at + 1
       }
@@ -196,9 +196,9 @@ export class Orbits {
         }
         return
       }
-      const { atoms, places } = open[tie]!
-      for (const order of ordersOf(places.length)) {
-        for (let i = 0; i < atoms.length; i++) image[atoms[i]!] = places[order[i]!]!
+      const { atoms, positions } = open[tie]!
+      for (const order of ordersOf(positions.length)) {
+        for (let i = 0; i < atoms.length; i++) image[atoms[i]!] = positions[order[i]!]!
         tryAll(tie + 1)
       }
     }

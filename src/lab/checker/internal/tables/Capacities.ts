@@ -17,9 +17,9 @@ export const smallest: Shape = { factor: 4, shift: hashBits - 10 }
 export const capacityOf = ({ factor, shift }: Shape): number => factor * 2 ** (hashBits - shift)
 
 /** Returns the smallest shape with at least this many places, and at least 65,536. */
-export const shapeFor = (places: number): Shape => {
+export const shapeFor = (slots: number): Shape => {
   let shape: Shape = { factor: 4, shift: hashBits - 14 }
-  while (capacityOf(shape) < places) shape = larger(shape)
+  while (capacityOf(shape) < slots) shape = larger(shape)
   return shape
 }
 
@@ -31,5 +31,5 @@ export const larger = ({ factor, shift }: Shape): Shape =>
 export const mostOf = (capacity: number): number => Math.floor(capacity / 4) * 3
 
 /** Returns the index at which the search for a word begins. */
-export const placeOf = (word: number, factor: number, shift: number): number =>
+export const offsetOf = (word: number, factor: number, shift: number): number =>
   Math.imul(Math.imul(word ^ (word >>> 15), 0x9e3779b1) >>> (32 - hashBits), factor) >>> shift

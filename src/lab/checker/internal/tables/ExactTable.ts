@@ -49,9 +49,9 @@ export class ExactTable implements States {
   }
 
   private isAt(number: number, vector: Int32Array, length: number): boolean {
-    const place = this.places[number]!
-    const segment = this.segments[Math.floor(place / segmentSize)]!
-    const at = place % segmentSize
+    const offset = this.places[number]!
+    const segment = this.segments[Math.floor(offset / segmentSize)]!
+    const at = offset % segmentSize
     if (segment[at] !== length) return false
     for (let i = 0; i < length; i++) if (segment[at + 1 + i] !== vector[i]) return false
     return true
@@ -65,13 +65,13 @@ export class ExactTable implements States {
       this.used = this.segments.length * segmentSize
       this.segments.push(new Int32Array(segmentSize))
     }
-    const place = this.used
+    const offset = this.used
     const segment = this.segments.at(-1)!
-    const at = place % segmentSize
+    const at = offset % segmentSize
     segment[at] = length
     for (let i = 0; i < length; i++) segment[at + 1 + i] = vector[i]!
     this.used += length + 1
-    return place
+    return offset
   }
 
   private grow(): void {

@@ -6,7 +6,7 @@
  */
 import type { Memory } from "../../../../core/internal/webAssembly.js"
 import type { Shape } from "./Capacities.js"
-import { capacityOf, larger, mostOf, placeOf, smallest } from "./Capacities.js"
+import { capacityOf, larger, mostOf, offsetOf, smallest } from "./Capacities.js"
 import { Expanse } from "./GrowableArray.js"
 
 /** Replaces the fingerprint (0, 0), because this marks an empty cell. */
@@ -75,7 +75,7 @@ export class StateTable implements States {
   add(low: number, high: number): boolean {
     const { capacity, cells, shape: { factor, shift } } = this
     const a = low === 0 && high === 0 ? zero : low
-    let i = placeOf(a, factor, shift)
+    let i = offsetOf(a, factor, shift)
     for (;; i = i + 1 === capacity ? 0 : i + 1) {
       const at = cells[2 * i]!
       const above = cells[2 * i + 1]!
@@ -95,13 +95,13 @@ export class StateTable implements States {
 
   peek(low: number, high: number): number {
     const { cells, shape: { factor, shift } } = this
-    return cells[2 * placeOf(low === 0 && high === 0 ? zero : low, factor, shift)]!
+    return cells[2 * offsetOf(low === 0 && high === 0 ? zero : low, factor, shift)]!
   }
 
   has(low: number, high: number): boolean {
     const { capacity, cells, shape: { factor, shift } } = this
     const a = low === 0 && high === 0 ? zero : low
-    for (let i = placeOf(a, factor, shift);; i = i + 1 === capacity ? 0 : i + 1) {
+    for (let i = offsetOf(a, factor, shift);; i = i + 1 === capacity ? 0 : i + 1) {
       const at = cells[2 * i]!
       const above = cells[2 * i + 1]!
       if (at === 0 && above === 0) return false
@@ -149,7 +149,7 @@ export class StateTable implements States {
     const numbers = this.numbers = this.numberRoom?.cells
     const aside = this.kernelMove?.(cells, before) ?? this.move(before)
     for (let i = 0; i < aside.length; i += 3) {
-      let to = placeOf(aside[i]!, factor, shift)
+      let to = offsetOf(aside[i]!, factor, shift)
       while (cells[2 * to] !== 0 || cells[2 * to + 1] !== 0) to = to + 1 === capacity ? 0 : to + 1
       cells[2 * to] = aside[i]!
       cells[2 * to + 1] = aside[i + 1]!
@@ -170,7 +170,7 @@ export class StateTable implements States {
       if (a === 0 && b === 0) continue
       cells[2 * from] = 0
       cells[2 * from + 1] = 0
-      let to = placeOf(a, factor, shift)
+      let to = offsetOf(a, factor, shift)
       if (to >= from) { while (to < capacity && (cells[2 * to] !== 0 || cells[2 * to + 1] !== 0)) to++ }
       if (to < from || to === capacity) aside.push(a, b, numbers === undefined ? 0 : numbers[from]!)
       else {

@@ -16,7 +16,7 @@ export interface Offer {
 /** A step by name: the event without the outcome of its choices, and its index among the steps with the same name. */
 export interface Pick {
   readonly event: string
-  readonly place: number
+  readonly position: number
 }
 
 export class Offers implements Sink {
@@ -51,14 +51,14 @@ export class Offers implements Sink {
 
   pickOf(offers: ReadonlyArray<Offer>, at: number): Pick {
     const event = this.nameOf(offers[at]!)
-    let place = 0
-    for (let i = 0; i < at; i++) if (this.nameOf(offers[i]!) === event) place++
-    return { event, place }
+    let position = 0
+    for (let i = 0; i < at; i++) if (this.nameOf(offers[i]!) === event) position++
+    return { event, position }
   }
 
   /** Returns the step with this name, or undefined. */
-  find(offers: ReadonlyArray<Offer>, { event, place }: Pick): Offer | undefined {
-    return offers.filter((offer) => this.nameOf(offer) === event)[place]
+  find(offers: ReadonlyArray<Offer>, { event, position }: Pick): Offer | undefined {
+    return offers.filter((offer) => this.nameOf(offer) === event)[position]
   }
 
   nameOf({ event, label }: Offer): string {

@@ -28,9 +28,9 @@ export class Uniform implements Strategy {
     return this.among(isNew, Array.from({ length: size }, (_, at) => at))
   }
 
-  among(isNew: Menu["isNew"], places: ReadonlyArray<number>): number {
-    const fresh = this.choice.below(2, "new") === 0 ? places.filter(isNew) : []
-    const from = fresh.length > 0 ? fresh : places
+  among(isNew: Menu["isNew"], positions: ReadonlyArray<number>): number {
+    const fresh = this.choice.below(2, "new") === 0 ? positions.filter(isNew) : []
+    const from = fresh.length > 0 ? fresh : positions
     return from[this.choice.below(from.length, "step")]!
   }
 }
@@ -51,9 +51,9 @@ export class Swarm implements Strategy {
   }
 
   next({ isNew, kind, size }: Menu): number {
-    const places = Array.from({ length: size }, (_, at) => at)
-    const within = places.filter((at) => !this.isMasked(kind(at)))
-    return this.uniform.among(isNew, within.length > 0 ? within : places)
+    const positions = Array.from({ length: size }, (_, at) => at)
+    const within = positions.filter((at) => !this.isMasked(kind(at)))
+    return this.uniform.among(isNew, within.length > 0 ? within : positions)
   }
 
   /**
@@ -82,7 +82,7 @@ export class Priorities implements Strategy {
   readonly actors = new Set<string>()
   private choice!: Choice
   /** Actors that have kept their priority, highest first. */
-  private standing: Array<string> = []
+  private ranking: Array<string> = []
   /** Actors that have lost their priority, and the new one. */
   private readonly fallen = new Map<string, number>()
   private falls: ReadonlyArray<number> = []
@@ -93,34 +93,34 @@ export class Priorities implements Strategy {
   begin(choice: Choice): void {
     const steps = Math.max(1, this.within())
     this.choice = choice
-    this.standing = []
+    this.ranking = []
     this.fallen.clear()
     this.falls = Array.from({ length: this.depth - 1 }, () => choice.below(steps, "fall"))
   }
 
   next({ actor, size }: Menu, step: number): number {
     const actors = Array.from({ length: size }, (_, at) => actor(at))
-    for (const name of actors) if (!this.fallen.has(name) && !this.standing.includes(name)) this.meet(name)
+    for (const name of actors) if (!this.fallen.has(name) && !this.ranking.includes(name)) this.meet(name)
     for (const [priority, fall] of this.falls.entries()) if (fall === step) this.fall(this.highest(actors), priority)
     const chosen = this.highest(actors)
-    const places = actors.flatMap((name, at) => name === chosen ? [at] : [])
-    return places[this.choice.below(places.length, "step")]!
+    const positions = actors.flatMap((name, at) => name === chosen ? [at] : [])
+    return positions[this.choice.below(positions.length, "step")]!
   }
 
   /** Inserts an actor at a random position, as if all had been shuffled at the start. */
   private meet(name: string): void {
     this.actors.add(name)
-    this.standing.splice(this.choice.below(this.standing.length + 1, "priority"), 0, name)
+    this.ranking.splice(this.choice.below(this.ranking.length + 1, "priority"), 0, name)
   }
 
   private highest(actors: ReadonlyArray<string>): string {
-    const standing = this.standing.find((name) => actors.includes(name))
-    if (standing !== undefined) return standing
+    const ranking = this.ranking.find((name) => actors.includes(name))
+    if (ranking !== undefined) return ranking
     return actors.reduce((a, b) => this.fallen.get(b)! > this.fallen.get(a)! ? b : a)
   }
 
   private fall(name: string, priority: number): void {
-    this.standing = this.standing.filter((other) => other !== name)
+    this.ranking = this.ranking.filter((other) => other !== name)
     this.fallen.set(name, priority)
   }
 }

@@ -85,10 +85,10 @@ export class Walker<S> {
           tell()
           return { length: step, isFailed: false }
         }
-        const place = strategy.next(this.menu(offers), step)
-        const { event, label, state } = offers[place]!
+        const position = strategy.next(this.menu(offers), step)
+        const { event, label, state } = offers[position]!
         const before = at
-        at = this.take(offers, place, picks)
+        at = this.take(offers, position, picks)
         this.steps++
         claims.step?.(before, event, label, state.vector, state.length, 0)
         tell()
@@ -100,14 +100,14 @@ export class Walker<S> {
     }
   }
 
-  private take(offers: ReadonlyArray<Offer>, place: number, picks: Array<Pick>): Entry {
-    const pick = this.offers.pickOf(offers, place)
+  private take(offers: ReadonlyArray<Offer>, position: number, picks: Array<Pick>): Entry {
+    const pick = this.offers.pickOf(offers, position)
     picks.push(pick)
-    if (offers[place]!.event >= 0) {
+    if (offers[position]!.event >= 0) {
       const kind = kindOf(pick.event)
       this.coverage.set(kind, (this.coverage.get(kind) ?? 0) + 1)
     }
-    return offers[place]!.state
+    return offers[position]!.state
   }
 
   private menu(offers: ReadonlyArray<Offer>): Menu {

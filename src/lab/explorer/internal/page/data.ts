@@ -49,14 +49,14 @@ export const dataOf = (trace: Trace, path?: ReadonlyArray<number> | undefined): 
 
 class Pool {
   readonly nodes: Array<Node> = []
-  private readonly places = new Map<string, number>()
+  private readonly indexes = new Map<string, number>()
 
   place(value: Value): number {
     const node = this.nodeOf(value)
     const key = JSON.stringify(node)
-    const found = this.places.get(key)
+    const found = this.indexes.get(key)
     if (found !== undefined) return found
-    this.places.set(key, this.nodes.length)
+    this.indexes.set(key, this.nodes.length)
     return this.nodes.push(node) - 1
   }
 

@@ -10,14 +10,14 @@ import { glyph, lineClass, lineEnd } from "./glyphs.js"
 import { cut, element, escape, tenth } from "./markup.js"
 
 /** Width of a character in pixels. */
-const letter = 6.3
+const characterWidth = 6.3
 
 /** Maximum length of the tooltip of a line. The details show more. */
 const titleLimit = 160
 
 export const diagram = (trace: Trace, geometry: Geometry): string => {
   const { height, width } = geometry
-  const { lines, words } = messages(trace, geometry)
+  const { lines, captions } = messages(trace, geometry)
   return element(
     "svg",
     {
@@ -37,7 +37,7 @@ export const diagram = (trace: Trace, geometry: Geometry): string => {
       ...loop(trace, geometry),
       ...lines,
       ...trace.steps.map((_, i) => event(trace, i, geometry)),
-      ...words,
+      ...captions,
       ...operations(trace.operations, geometry)
     ].join("\n")
   )
@@ -110,10 +110,10 @@ const loop = ({ loop, steps }: Trace, { y }: Geometry): ReadonlyArray<string> =>
 const messages = (
   trace: Trace,
   geometry: Geometry
-): { readonly lines: ReadonlyArray<string>; readonly words: ReadonlyArray<string> } => {
+): { readonly lines: ReadonlyArray<string>; readonly captions: ReadonlyArray<string> } => {
   const stubs = new Map<string, number>()
   const lines: Array<string> = []
-  const words: Array<string> = []
+  const captions: Array<string> = []
   for (const message of trace.messages) {
     const { content, ended, from, sent, to } = message
     const [left, right] = [geometry.laneX(from), geometry.laneX(to)]
@@ -128,9 +128,9 @@ const messages = (
     const title = element("title", {}, escape(`${from} to ${to}: ${cut(text(content), titleLimit)}`))
     lines.push(element("g", attributes, title + path))
     if (ended === undefined || left === right) continue
-    words.push(element("g", attributes, beside(message, courseOf(message, left, right, stub, geometry), geometry)))
+    captions.push(element("g", attributes, beside(message, courseOf(message, left, right, stub, geometry), geometry)))
   }
-  return { lines, words }
+  return { lines, captions }
 }
 
 type Point = readonly [x: number, y: number]
@@ -165,9 +165,9 @@ const between = (message: Message, [from, to]: Course): string =>
 /** Places the label below the end of the line, towards its beginning. */
 const beside = ({ content, isCopy }: Message, [[x1], [x, y]]: Course, { gap, lanesWidth }: Geometry): string => {
   const isRightwards = x > x1
-  const room = Math.min(Math.max(Math.abs(x - x1), 1.6 * gap), isRightwards ? x : lanesWidth - x) - 12
-  const words = cut(isCopy ? `again ${gist(content)}` : gist(content), Math.floor(room / letter))
-  return label(x + (isRightwards ? -9 : 9), y + 12, words, isRightwards ? "end" : "start")
+  const available = Math.min(Math.max(Math.abs(x - x1), 1.6 * gap), isRightwards ? x : lanesWidth - x) - 12
+  const captions = cut(isCopy ? `again ${gist(content)}` : gist(content), Math.floor(available / characterWidth))
+  return label(x + (isRightwards ? -9 : 9), y + 12, captions, isRightwards ? "end" : "start")
 }
 
 const toItself = (message: Message, x: number, { y }: Geometry): string => {
@@ -216,8 +216,8 @@ const assigned = ({ steps }: Trace, i: number, lane: string, { gap, laneX, y }: 
   if (change === undefined) return ""
   const part = more.length > 0 || change.after === undefined ? after : change.after
   const where = more.length > 0 || change.path === "" ? "" : `${change.path.replace(/^\./, "")} `
-  const words = cut(where + (part === undefined ? "gone" : gist(part)), Math.floor((gap - 14) / letter))
-  return glyph("action", x, at) + label(x + 9, at + 4, words, "start")
+  const captions = cut(where + (part === undefined ? "gone" : gist(part)), Math.floor((gap - 14) / characterWidth))
+  return glyph("action", x, at) + label(x + 9, at + 4, captions, "start")
 }
 
 // ---- clients

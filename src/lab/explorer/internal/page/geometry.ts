@@ -28,14 +28,14 @@ export const geometryOf = ({ lanes, operations, steps }: Trace): Geometry => {
   const columns = steps.some(({ kind }) => kind === "action") ? lanes.length : lanes.length - 1
   const free = roomy - 2 * margin - clients.length * clientWidth
   const gap = Math.min(170, Math.max(70, free / Math.max(1, columns)))
-  const places = new Map(lanes.map((lane, i) => [lane, margin + i * gap]))
+  const positions = new Map(lanes.map((lane, i) => [lane, margin + i * gap]))
   const lanesWidth = 2 * margin + Math.max(0, columns) * gap
   return {
     width: Math.max(roomy, lanesWidth + clients.length * clientWidth),
     height: steps.length * rowHeight,
     lanesWidth,
     gap,
-    laneX: (lane) => places.get(lane),
+    laneX: (lane) => positions.get(lane),
     clients,
     clientX: (client) => lanesWidth + clients.indexOf(client) * clientWidth + 16,
     y: (step) => step * rowHeight + rowHeight / 2
