@@ -44,3 +44,12 @@ export const originalOf = (codec: Functions): object => {
   const found = Object.keys(codec).length > 2 ? originals.get(codec.decode) : undefined
   return found?.encode === codec.encode && found.paged === codec.paged ? found : codec
 }
+
+export interface Combination {
+  readonly codecs: ReadonlyArray<Codec<unknown>>
+  readonly split: (value: never) => ReadonlyArray<unknown>
+  readonly join: (...parts: never) => unknown
+}
+
+/** By the `encode` of the codec, so that a copy of the codec with a `format` has the same parts. */
+export const combinations = new WeakMap<object, Combination>()

@@ -6,8 +6,7 @@
  * @since 0.1.0
  */
 import type * as Schema from "effect/Schema"
-import { combinations } from "../codec/combinations.js"
-import { composed, derivations, original } from "../codec/derivations.js"
+import { combinations, composed, derivations, original } from "../codec/derivations.js"
 import { condensedBy } from "../codec/pages/condensed.js"
 import { mapCodec } from "../codec/pages/mapCodec.js"
 import { compile } from "../codec/schema/schemaCodec.js"

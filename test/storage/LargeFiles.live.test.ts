@@ -3,8 +3,7 @@ import { describe, expect, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as fs from "node:fs"
 import { createRequire } from "node:module"
-import { nodeFileSystem, writeAll } from "../../src/storage/internal/FileSystem.js"
-import { readWhole } from "../../src/storage/internal/ReadWhole.js"
+import { nodeFileSystem, readWhole, writeAll } from "../../src/storage/internal/FileSystem.js"
 import { fileStorage, life, recovered, temporary } from "./support.js"
 
 const native = createRequire(import.meta.url)("@node-rs/crc32") as typeof import("@node-rs/crc32")

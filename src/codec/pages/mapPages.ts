@@ -8,10 +8,21 @@
  * @internal
  */
 import type { Digest } from "../../core/Canonical.js"
-import type { Node } from "../../core/internal/trie.js"
-import { Branch, childOf, childrenOf, Collision, Known, Leaf, loaded, lowestSlot } from "../../core/internal/trie.js"
+import {
+  Branch,
+  childOf,
+  childrenOf,
+  Collision,
+  Known,
+  Leaf,
+  loaded,
+  lowestSlot,
+  type Node,
+  type Place,
+  UnreadLeaf
+} from "../../core/internal/trie.js"
 import { digestOf, digestOfLeaf } from "../../core/internal/trieDigest.js"
-import type { PageName, PageWriter } from "../../core/Pages.js"
+import type { PageName, PageReader, PageWriter } from "../../core/Pages.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
 import { Reader, type Writer } from "../bytes.js"
 import type { Paged } from "../types.js"
@@ -20,7 +31,6 @@ import type { LongValue, Values } from "./mapEntries.js"
 import { bits, BRANCH, COLLISION, LEAF, LONG, PAGE, remember } from "./mapEntries.js"
 import { lowestBytesOf, pageOf, PageOfBranch, readNode } from "./mapNodes.js"
 import { digestOfBranch, isLowest, packedBy } from "./mapPacked.js"
-import { unload } from "./mapUnload.js"
 
 /**
  * Smaller branches are part of their parents. A page has 32 children at most, so it has less than 64 KiB unless its
@@ -215,4 +225,69 @@ export const pagedMap = <V>(values: Values<V>): Paged<PersistentMap<V>> => {
     },
     unload: (map, pages, keep) => unload(PersistentMap.rootOf(map), values, pages, keep)
   }
+}
+
+// Removes branches of a map from memory if they are stored in pages. All maps that share such a branch read it again
+// when they need it.
+//
+// Only the lowest pages leave memory, because those above them are few and lead to all others.
+
+/** Branches that are visited between two pauses. */
+const branchesOfStep = 256
+
+interface Loaded<V> {
+  readonly branch: Branch<V>
+  readonly page: PageOfBranch<V>
+}
+
+/** Lets the unread values at and below a node be read from `pages`. */
+const renew = <V>(node: Node<V> | Place | undefined, values: Values<V>, pages: PageReader): void => {
+  if (node instanceof Branch) { for (const child of node.children) renew(child, values, pages) }
+  const long = node instanceof UnreadLeaf ? values.longs?.get(node) : undefined
+  if (long?.pages !== undefined) long.pages = pages
+}
+
+/** Returns how many bytes of the lowest pages remain in memory. */
+function* unload<V>(
+  root: Node<V> | undefined,
+  values: Values<V>,
+  pages: PageReader,
+  keep: number
+): Generator<void, number> {
+  const byAge = new Map<number, Array<Loaded<V>>>()
+  const pending = root instanceof Branch ? [root] : []
+  if (!(root instanceof Branch)) renew(root, values, pages)
+  let bytes = 0
+  let steps = 0
+  for (let branch = pending.pop(); branch !== undefined; branch = pending.pop()) {
+    if (++steps % branchesOfStep === 0) yield
+    const page = pageOf(branch, values)
+    if (page !== undefined && branch.bitmap === 0) page.pages = pages
+    else if (page !== undefined && page.lowestBytes > 0) {
+      bytes += page.lowestBytes
+      if (values.longs !== undefined) renew(branch, values, pages)
+      const same = byAge.get(page.age)
+      if (same === undefined) byAge.set(page.age, [{ branch, page }])
+      else same.push({ branch, page })
+    } else {
+      for (const child of branch.children) {
+        if (child instanceof Branch) pending.push(child)
+        else renew(child, values, pages)
+      }
+    }
+  }
+  values.age++
+  for (const age of [...byAge.keys()].sort((a, b) => a - b)) {
+    for (const { branch, page } of byAge.get(age)!) {
+      if (bytes <= keep) return bytes
+      if (++steps % branchesOfStep === 0) yield
+      bytes -= page.lowestBytes
+      if (branch.stored !== page || branch.bitmap === 0) continue
+      page.pages = pages
+      branch.bitmap = 0
+      branch.children = []
+      branch.packed = undefined
+    }
+  }
+  return bytes
 }

@@ -7,9 +7,8 @@ import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as AST from "effect/SchemaAST"
 import { nameOf } from "../description/shape.js"
-import { padded } from "../listElements.js"
 import type { Codec } from "../types.js"
-import type { Compile, Node } from "./node.js"
+import { type Compile, type Node, padded } from "./node.js"
 
 /**
  * Annotates a `Schema.declare` with the codec of its values. Each value has at least one byte. Without this annotation,

@@ -6,6 +6,8 @@
  * durable. It is written together with a small batch. After a larger batch it is written when nothing else is left to
  * write. Saving this extra write takes 8 % off the time of an uncontended lock.
  */
+import * as Metric from "effect/Metric"
+import * as MetricBoundaries from "effect/MetricBoundaries"
 import { Buffer, constants } from "node:buffer"
 import { type AppendError, StorageClosed, StorageFailed, StorageOverloaded, StorageTooLarge } from "../StorageError.js"
 import { bounded, CheckpointRefused, writeCheckpoint } from "./Checkpoint.js"
@@ -21,10 +23,38 @@ import {
   segmentHeaderBytes,
   viewOf
 } from "./Format.js"
-import * as Metrics from "./journalMetrics.js"
 import { checkpointName, type Found, headerName, type Segment } from "./Recovery.js"
 import { type Active, closeActive, openActive, SegmentFiles } from "./Segments.js"
 import type { Frame, Limits, Stats } from "./types.js"
+
+// How long the disk takes, as Effect metrics. An update takes less than a microsecond, and a commit at least 100.
+
+/** From 0.1 ms to 6.6 s. */
+const seconds = MetricBoundaries.exponential({ start: 0.0001, factor: 2, count: 17 })
+
+const syncs = Metric.histogram(
+  "synod_journal_sync_seconds",
+  seconds,
+  "From the write of a batch to the journal until the disk has it."
+).register()
+const checkpoints = Metric.histogram(
+  "synod_journal_checkpoint_seconds",
+  MetricBoundaries.exponential({ start: 0.001, factor: 4, count: 10 }),
+  "The time of a checkpoint of the journal."
+).register()
+const queued = Metric.gauge("synod_journal_queued_bytes", {
+  description: "Bytes that waited for the disk when the last batch was written."
+})
+
+/** Starts to measure. Returns how to end it. */
+const measuring = (histogram: Metric.Metric.Histogram<number>) => (): () => void => {
+  const start = performance.now()
+  return () => histogram.unsafeUpdate((performance.now() - start) / 1_000, [])
+}
+
+const syncing = measuring(syncs)
+const checkpointing = measuring(checkpoints)
+const queue = (bytes: number): void => queued.unsafeUpdate(bytes, [])
 
 export interface Bounds extends Limits {
   readonly segmentBytes: number
@@ -224,8 +254,8 @@ export class FileJournal {
   private write({ frames }: Active, path: string): void {
     const batch = this.flying
     const length = batch.length + this.seal(batch)
-    Metrics.queue(this.queued())
-    const synced = Metrics.syncing()
+    queue(this.queued())
+    const synced = syncing()
     writeAll(this.files.commit, frames, batch.buffer, length, this.position, (error) => {
       synced()
       if (error === null) this.committed()
@@ -363,7 +393,7 @@ export class FileJournal {
     if (this.dead !== undefined) throw this.dead
     if (upTo < this.upTo) return
     try {
-      const written = Metrics.checkpointing()
+      const written = checkpointing()
       await writeCheckpoint(this.files, this.directory, { salt: this.known.salt, upTo }, pieces)
       written()
       this.upTo = upTo

@@ -4,7 +4,7 @@ import { twoPhaseCommit } from "synod/catalogue/published/TwoPhaseCommit"
 import * as Choice from "synod/core/Choice"
 import type { Options } from "synod/lab/checker/Checker"
 import { check, start } from "synod/lab/checker/Checker"
-import { runsOf } from "synod/lab/checker/internal/kernel/ActionRuns"
+import { runsOf } from "synod/lab/checker/internal/kernel/ActionTables"
 import { insideOf } from "synod/lab/checker/internal/search/exploration"
 import * as ActionModel from "synod/lab/model/ActionModel"
 

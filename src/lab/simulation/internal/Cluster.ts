@@ -8,14 +8,14 @@ import { Digest } from "../../../core/Canonical.js"
 import type { Choice } from "../../../core/Choice.js"
 import { chance } from "../../../core/Choice.js"
 import type { NodeId } from "../../../core/NodeId.js"
-import type { RequestId, Vocabulary } from "../../../core/Protocol.js"
+import type { Protocol, RequestId, Vocabulary } from "../../../core/Protocol.js"
 import { TapeMismatch } from "../../../core/Tape.js"
+import { behaviours, lying } from "../Byzantine.js"
 import type { FaultPlan } from "../Faults.js"
 import type { Member, Scenario, Session, Violation } from "../Scenario.js"
 import type { Watcher } from "../Watcher.js"
 import { Agenda } from "./Agenda.js"
 import { Clients } from "./Clients.js"
-import { draw } from "./liars.js"
 import { Links } from "./Links.js"
 import { Mark, stamp } from "./marks.js"
 import { Nemesis, noCounters, type Target } from "./Nemesis.js"
@@ -233,4 +233,31 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
   get operations(): number {
     return this.session.operations()
   }
+}
+
+// Chooses the Byzantine nodes of a run.
+
+/**
+ * Draws the Byzantine nodes, and returns the protocol of each. The benign choice is that there are none. Throws a
+ * `RangeError` if the plan has Byzantine nodes but the scenario does not support them.
+ *
+ * @internal
+ */
+const draw = <P extends Vocabulary>(
+  { liars, name, nodes, protocol }: Scenario<P>,
+  plan: FaultPlan,
+  choice: Choice
+): ReadonlyMap<NodeId, Protocol<P>> => {
+  const found = new Map<NodeId, Protocol<P>>()
+  if (plan.byzantine === 0) return found
+  if (liars === undefined) throw new RangeError(`${name} does not tolerate Byzantine faults`)
+  const own = choice.fork("liars")
+  const honest = [...nodes]
+  for (let left = Math.min(liars.most, nodes.length); left > 0 && own.below(4, "liar") > 0; left--) {
+    const [id] = honest.splice(own.below(honest.length, "who"), 1)
+    const habits = new Set(behaviours.filter((behaviour) => own.below(2, behaviour) === 1))
+    const lies = own.fork(id!)
+    found.set(id!, lying(protocol(id!), habits, liars.alter, (n, label) => n <= 1 ? 0 : lies.below(n, label)))
+  }
+  return found
 }

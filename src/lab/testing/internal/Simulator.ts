@@ -6,6 +6,8 @@
  * complete. If a fiber is woken after the run has come to a standstill, the event came from outside.
  */
 import * as Cause from "effect/Cause"
+import * as Clock from "effect/Clock"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
@@ -19,7 +21,7 @@ import * as Random from "effect/Random"
 import * as Runtime from "effect/Runtime"
 import type * as Scheduler from "effect/Scheduler"
 import type * as Scope from "effect/Scope"
-import { Dispatcher } from "../../../actor/Dispatcher.js"
+import { Dispatcher, eventLoop, type Turns } from "../../../actor/Dispatcher.js"
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Choice } from "../../../core/Choice.js"
 import * as Prng from "../../../core/Prng.js"
@@ -27,7 +29,6 @@ import { Deadlock, Escape, type SimulationError, TurnLimit } from "../Simulation
 import { Fibers } from "./Fibers.js"
 import * as Globals from "./Globals.js"
 import type { Order, Task } from "./Order.js"
-import * as services from "./services.js"
 import { Timers } from "./Timers.js"
 import { type Entry, Transcript } from "./Transcript.js"
 
@@ -116,8 +117,8 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
 
   private inside(program: Effect.Effect<A, E, Scope.Scope>): Effect.Effect<A, E> {
     return Effect.scoped(program).pipe(
-      Effect.provideService(Dispatcher, services.turns(this.setup.choice, this.soon)),
-      Effect.withClock(services.clock(this.timers)),
+      Effect.provideService(Dispatcher, turns(this.setup.choice, this.soon)),
+      Effect.withClock(clock(this.timers)),
       Effect.withRandom(Random.make(this.prng.next())),
       Effect.locally(FiberRef.currentLoggers, HashSet.make(this.logger)),
       Effect.locally(FiberRef.currentMinimumLogLevel, LogLevel.All)
@@ -258,4 +259,44 @@ const opened = (before: ReadonlyArray<string>): ReadonlyArray<string> => {
     if (i >= 0) rest.splice(i, 1)
     return i < 0 && !harmless.has(name)
   })
+}
+
+// Effect's default services and the dispatcher settings of actors inside a simulation.
+
+const clock = (timers: Timers): Clock.Clock => {
+  const nanos = () => BigInt(timers.now) * 1_000_000n
+  return {
+    [Clock.ClockTypeId]: Clock.ClockTypeId,
+    unsafeCurrentTimeMillis: () => timers.now,
+    unsafeCurrentTimeNanos: nanos,
+    currentTimeMillis: Effect.sync(() => timers.now),
+    currentTimeNanos: Effect.sync(nanos),
+    sleep: (duration) =>
+      Effect.async<void>((resume) => {
+        const timer = timers.after(Duration.toMillis(duration), () => resume(Effect.void))
+        return Effect.sync(() => void timer.cancel())
+      })
+  }
+}
+
+/** The possible numbers of messages in one turn of the dispatcher. The first one is the number in production. */
+const slices = [eventLoop.slice, 1, 1, 1, 2, 8]
+
+/**
+ * Returns the dispatcher settings. The dispatcher takes turns like a fiber: any ready actor can be first, and other
+ * tasks can run after any message.
+ */
+const turns = (choice: Choice, soon: (run: () => void) => void): Turns => {
+  const [actors, lengths] = [choice.fork("actors"), choice.fork("slices")]
+  return {
+    soon,
+    later: (turn) => turn(), // it only starts the next slice, because timers can fire between any two turns
+    now: () => 0,
+    batch: eventLoop.batch,
+    get slice() {
+      return slices[lengths.below(slices.length, "slice")]!
+    },
+    maxMillis: Number.POSITIVE_INFINITY,
+    first: (ready) => actors.below(ready, "actor")
+  }
 }

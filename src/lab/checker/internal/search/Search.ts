@@ -9,19 +9,46 @@
  */
 import { Graph } from "../liveness/Graph.js"
 import { Refusal } from "../Refusal.js"
-import type { Batch, Sink, Space } from "../space/Space.js"
-import { maxParts } from "../space/Space.js"
+import { type Batch, type Course, maxParts, type Sink, type Space } from "../space/Space.js"
 import { Marks } from "../tables/Columns.js"
 import { ExactTable } from "../tables/ExactTable.js"
 import type { States } from "../tables/StateTable.js"
 import { StateTable } from "../tables/StateTable.js"
-import { batchOf, isWorthwhile, mostTogether, moveAll } from "./Batches.js"
 import { Entry, Frontier } from "./Frontier.js"
 import { Arrivals, together } from "./PendingStates.js"
 import type { End, Judge, Limits, Settings } from "./SearchOptions.js"
 import { Stack } from "./Stack.js"
 import type { Paths } from "./Trail.js"
 import { FewPaths, Trail } from "./Trail.js"
+
+// When a search gives its waiting states to a batch, and how it takes them back.
+
+/** Number of states that a search expands before it prepares to expand many together. */
+const fewest = 512
+
+/** Number of states before the limit at which the search visits one state at a time again, to end exactly there. */
+const farEnough = 1 << 18
+
+/** Whether a batch saves time, if this many states are expanded, and `left` more may be found. */
+const isWorthwhile = (expanded: number, left: number): boolean => expanded >= fewest && left >= farEnough
+
+/** Returns how many states may be visited at a time: up to the next checkpoint, and far from the limit. */
+const mostTogether = (expanded: number, left: number): number =>
+  Math.min(((1_022 - expanded) & 1_023) + 1, Math.floor(left / 4_096))
+
+/** Returns a batch with all waiting states, or undefined if the space has none. */
+const batchOf = (space: Space, course: Course, frontier: Frontier): Batch | undefined => {
+  const batch = space.batch?.(course)
+  const state = new Entry()
+  if (batch !== undefined) { while (frontier.shift(state)) batch.add(state) }
+  return batch
+}
+
+/** Takes all waiting states back. */
+const moveAll = (batch: Batch, frontier: Frontier): void => {
+  const state = new Entry()
+  while (batch.shift(state)) frontier.push(state.number, state.low, state.high, state.vector, state.length)
+}
 
 export class Search implements Sink {
   states: States

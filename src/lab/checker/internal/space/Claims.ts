@@ -1,6 +1,18 @@
 /**
  * Evaluates the properties on states and steps, once for each combination of the values that a property reads, and
  * keeps the results.
+ *
+ * ```
+ * state -> groups[g].reader.key(vector) -> question.memo[key] ------------------------------------+-> answer
+ * step  -> pairs(key before, key after) -> answerIndexes(pair, label) -> question.answers[index] -+
+ *
+ * answer -> findings[property]       if it decides the property, or the predicate threw
+ *        -> marks[state or edge]     if the predicate is an atom of a liveness property
+ * ```
+ *
+ * A group has the questions of all properties with the same `reads`. A property without `reads` has no reader, so it is
+ * evaluated each time. `open` counts the properties without a finding. `atoms[property]` lists the marks of one
+ * property for the search for cycles, and `this.marks` lists all of them for checkpoints.
  */
 import type { Formula, Step } from "../../../model/Formula.js"
 import type { Property } from "../../../model/Property.js"

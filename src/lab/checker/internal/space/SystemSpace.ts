@@ -4,16 +4,15 @@
  */
 import { isSupported } from "../../../../core/internal/webAssembly.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
-import type { Event } from "../../../model/Event.js"
-import { describe } from "../../../model/Event.js"
+import { describe, type Event, nameOf } from "../../../model/Event.js"
 import { ofSystems } from "../../../model/Fairness.js"
 import * as Steps from "../../../model/internal/Steps.js"
-import type { System, SystemModel } from "../../../model/SystemModel.js"
-import { noFaults } from "../../../model/SystemModel.js"
+import { type Envelope, noFaults, type System, type SystemModel } from "../../../model/SystemModel.js"
 import { Kernel, largestPart } from "../kernel/Kernel.js"
 import { systemPrograms } from "../kernel/SystemPrograms.js"
 import type { Entry } from "../search/Frontier.js"
 import { Clock } from "./Clock.js"
+import type { Interner } from "./Interner.js"
 import { Labels } from "./Labels.js"
 import { guarded } from "./ModelError.js"
 import type { Move } from "./Moves.js"
@@ -21,8 +20,6 @@ import { ignored, Moves, none } from "./Moves.js"
 import { Purity } from "./Purity.js"
 import { Rounds } from "./Rounds.js"
 import type { Batch, Course, Readable, Reader, Sink, Space, Store } from "./Space.js"
-import { expectedKinds } from "./StepKinds.js"
-import { storesOf } from "./Stores.js"
 import type { Conditions } from "./Successor.js"
 import { Successor } from "./Successor.js"
 import { SystemParts } from "./SystemParts.js"
@@ -367,4 +364,56 @@ export class SystemSpace<P extends Vocabulary, H>
     const found = this.eventOf(state, event)
     return found === undefined ? "" : describe(found)
   }
+}
+
+// The kinds of steps to expect of a system: those of the faults that it allows, of each message and of each timer.
+
+/** Returns the kinds, in terms of `Event.kindOf`, for the messages and timers that were found so far. */
+const expectedKinds = <P extends Vocabulary, H>({ envelopes, model, nodes }: Moves<P, H>): Iterable<string> => {
+  const { clients, faults, time } = model
+  if (time.kind === "synchronous") return ["round"]
+  const timers = nodes.flatMap(({ locals }) =>
+    locals.values.flatMap(({ endOfBatch = [], timers }) => [...timers, ...endOfBatch])
+  )
+  return new Set([
+    ...clients.length > 0 ? ["request"] : [],
+    ...envelopes.values.map(({ message }) => `deliver ${nameOf(message)}`),
+    ...timers.map((timer) => `timer ${nameOf(timer)}`),
+    ...faults.crashes > 0 ? ["crash"] : [],
+    ...faults.restarts > 0 ? ["restart"] : [],
+    ...faults.partitions > 0 ? ["partition"] : [],
+    ...faults.heals > 0 ? ["heal"] : []
+  ])
+}
+
+// The stores of a system: everything to which its vectors and labels refer by number.
+
+const storesOf = <P extends Vocabulary, H>(
+  moves: Moves<P, H>,
+  { channels, conditions }: Successor<P, H>,
+  labels: Labels<P>
+): ReadonlyArray<Store> => {
+  const envelopes: Store = {
+    values: moves.envelopes.values,
+    intern: (value) => moves.envelope(value as Envelope<P["message"]>)
+  }
+  const events: Store = {
+    values: labels.events,
+    // labels know an envelope by its object
+    intern: (value) => {
+      const event = value as Event<P>
+      return labels.of(
+        "envelope" in event ? { ...event, envelope: moves.envelopes.values[moves.envelope(event.envelope)]! } : event
+      )
+    }
+  }
+  const others = [
+    ...moves.nodes.map(({ locals }) => locals),
+    ...moves.clients.map(({ locals }) => locals),
+    moves.stories.histories,
+    conditions,
+    channels.queues
+  ]
+  // each store gets back the values that it had
+  return [envelopes, events, ...others.map((store): Store => store as Interner<unknown>)]
 }

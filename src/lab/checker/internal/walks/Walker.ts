@@ -1,5 +1,5 @@
 /** Runs random walks through the states of a model, and repeats them by name. */
-import * as Choice from "../../../../core/Choice.js"
+import type * as Choice from "../../../../core/Choice.js"
 import { Refusal } from "../Refusal.js"
 import type { Explored } from "../search/exploration.js"
 import type { Entry } from "../search/Frontier.js"
@@ -8,7 +8,6 @@ import { Thrown } from "../space/ModelError.js"
 import { StateTable } from "../tables/StateTable.js"
 import type { Offer, Pick } from "./EnabledSteps.js"
 import { Offers } from "./EnabledSteps.js"
-import { shrunk } from "./shrink.js"
 import type { Menu, Strategy } from "./Strategy.js"
 
 /** A decided property by its index, or -1 if a function of the model threw, with the steps that led there. */
@@ -170,3 +169,35 @@ export class Walker<S> {
  * parameters.
  */
 export const kindOf = (name: string): string => /^[^\s(]*/.exec(name)![0]
+
+// Shortens a violating walk by delta debugging (Zeller and Hildebrandt, TSE 2002). It removes blocks of steps, large
+// ones first, as long as the same property still fails in the same way. It ends when no single step can be removed, or
+// when the maximum number of runs is reached.
+
+/** Maximum number of runs for one walk. */
+const maxRuns = 2_000
+
+/**
+ * Shortens a list of steps. `run` executes as many of the steps as possible, and returns those that led to the failure,
+ * or undefined if nothing failed. The first step is the initial state and always stays.
+ */
+export const shrunk = <A>(
+  steps: ReadonlyArray<A>,
+  run: (steps: ReadonlyArray<A>) => ReadonlyArray<A> | undefined
+): ReadonlyArray<A> => {
+  let best = steps
+  let runs = 0
+  for (let size = Math.max(1, (steps.length - 1) >> 1);; size = Math.max(1, size >> 1)) {
+    let isShorter = false
+    for (let end = best.length; end > 1 && runs < maxRuns; end -= size) {
+      const start = Math.max(1, end - size)
+      if (start >= best.length) continue
+      runs++
+      const failing = run([...best.slice(0, start), ...best.slice(end)])
+      if (failing === undefined || failing.length >= best.length) continue
+      best = failing
+      isShorter = true
+    }
+    if (runs >= maxRuns || (size === 1 && !isShorter)) return best
+  }
+}

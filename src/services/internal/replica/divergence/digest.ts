@@ -12,8 +12,7 @@
  */
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
-import { combinations } from "../../../../codec/combinations.js"
-import { compositions, derivations, originalOf } from "../../../../codec/derivations.js"
+import { combinations, compositions, derivations, originalOf } from "../../../../codec/derivations.js"
 import type { Described, Struct } from "../../../../codec/description/shape.js"
 import { OmittingWriter } from "../../../../codec/OmittingWriter.js"
 import { Digest } from "../../../../core/Canonical.js"

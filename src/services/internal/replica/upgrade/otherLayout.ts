@@ -5,8 +5,7 @@
  * start and not a later read, and the next image shares no page with the old layout.
  */
 import * as Either from "effect/Either"
-import { combinations } from "../../../../codec/combinations.js"
-import { compositions, originalOf } from "../../../../codec/derivations.js"
+import { combinations, compositions, originalOf } from "../../../../codec/derivations.js"
 import * as description from "../../../../codec/description/description.js"
 import { withoutFilters } from "../../../../codec/description/detail.js"
 import { follow, isComposed } from "../../../../codec/description/shape.js"
