@@ -7,8 +7,8 @@
  */
 import type * as Schema from "effect/Schema"
 import { combinations, composed, derivations, original } from "../codec/derivations.js"
-import { condensedBy } from "../codec/pages/condensed.js"
 import { mapCodec } from "../codec/pages/mapCodec.js"
+import { condensedBy } from "../codec/pages/shortForm.js"
 import { compile } from "../codec/schema/schemaCodec.js"
 import type { Codec } from "../codec/types.js"
 import type { PageName, PageReader } from "../core/Pages.js"

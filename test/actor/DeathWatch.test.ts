@@ -7,7 +7,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Terminated } from "synod/actor/DeathWatch"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
-import { crash, Do, listen, local, type Ref, Say, scribe, settle, type Words } from "./lives.js"
+import { crash, Do, listen, local, type Ref, Say, scribe, settle, type Words } from "./instances.js"
 
 const { tell, unsafeTell } = ActorRef
 const ended = ({ address, reason }: Terminated) => new Say({ word: `${address.path} ${reason._tag}` })

@@ -6,7 +6,7 @@ import * as Schedule from "effect/Schedule"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Supervision from "synod/actor/Supervision"
-import { Count, crash, Do, failureOf, listen, local, type Options, pass, Say, scribe, settle } from "./lives.js"
+import { Count, crash, Do, failureOf, listen, local, type Options, pass, Say, scribe, settle } from "./instances.js"
 
 const { ask, tell } = ActorRef
 

@@ -10,7 +10,7 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Self } from "synod/actor/Self"
 import { adjust } from "../virtualTime.js"
-import { failureOf, isDone, listen, local, pass, settle } from "./lives.js"
+import { failureOf, isDone, listen, local, pass, settle } from "./instances.js"
 
 /** A request that is answered with the count after the latch opens. */
 class Work extends Actor.Request("Work", { success: Schema.Int, failure: Schema.String }) {}

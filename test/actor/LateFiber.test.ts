@@ -11,7 +11,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Cell } from "synod/actor/internal/Cell"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
-import { crash, Do, hold, isDone, listen, local, pass, settle, type Step, type Words } from "./lives.js"
+import { crash, Do, hold, isDone, listen, local, pass, settle, type Step, type Words } from "./instances.js"
 
 const behaviorOf = (initial: (self: Self<Do>) => void = () => {}) =>
   Actor.make("one", {

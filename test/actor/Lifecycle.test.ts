@@ -27,7 +27,7 @@ import {
   scribe,
   settle,
   type Words
-} from "./lives.js"
+} from "./instances.js"
 
 const { ask, tell } = ActorRef
 const supervision = Supervision.restart()

@@ -10,7 +10,7 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Supervision from "synod/actor/Supervision"
 import * as NodeId from "synod/core/NodeId"
-import { crash, Do, local, pass, Say, scribe, settle } from "./lives.js"
+import { crash, Do, local, pass, Say, scribe, settle } from "./instances.js"
 
 const { tell } = ActorRef
 

@@ -17,7 +17,7 @@ import { Dispatcher, type Turns } from "synod/actor/Dispatcher"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
 import { vi } from "vitest"
-import { listen, pass, settle } from "./lives.js"
+import { listen, pass, settle } from "./instances.js"
 
 const poison = vi.hoisted(() => {
   const later = setImmediate

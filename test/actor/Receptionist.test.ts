@@ -12,7 +12,7 @@ import { Listings } from "synod/actor/internal/Listings"
 import * as Receptionist from "synod/actor/Receptionist"
 import * as Supervision from "synod/actor/Supervision"
 import * as NodeId from "synod/core/NodeId"
-import { crash, Do, local, pass, type Ref, scribe, settle, type Words } from "./lives.js"
+import { crash, Do, local, pass, type Ref, scribe, settle, type Words } from "./instances.js"
 
 const scribes = Receptionist.key("scribes", scribe([], "any"))
 const pathsOf = (refs: ReadonlyArray<ActorRef.ActorRef<never>>) => refs.map(({ address }) => address.path)

@@ -15,7 +15,7 @@ import * as Mailbox from "synod/actor/Mailbox"
 import * as Choice from "synod/core/Choice"
 import * as NodeId from "synod/core/NodeId"
 import * as FaultInjection from "synod/network/FaultInjection"
-import { Do, listen, local, pass, scribe, settle } from "./lives.js"
+import { Do, listen, local, pass, scribe, settle } from "./instances.js"
 import * as Support from "./remoteSupport.js"
 
 const {

@@ -14,7 +14,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Supervision from "synod/actor/Supervision"
 import { freePort, serviceOf, tcp } from "../network/support.js"
 import { quick } from "../network/tcpSupport.js"
-import { settle } from "./lives.js"
+import { settle } from "./instances.js"
 import * as Support from "./remoteSupport.js"
 
 const { ask, tell } = ActorRef

@@ -11,7 +11,7 @@ import * as Choice from "synod/core/Choice"
 import * as NodeId from "synod/core/NodeId"
 import * as FaultInjection from "synod/network/FaultInjection"
 import type * as Network from "synod/network/Network"
-import { pass, settle } from "./lives.js"
+import { pass, settle } from "./instances.js"
 import { diary, memory, Note, sent, type System, system } from "./remoteSupport.js"
 
 const diaries = Receptionist.key("diaries", diary([]))

@@ -8,7 +8,7 @@ import * as Receptionist from "synod/actor/Receptionist"
 import * as FaultInjection from "synod/network/FaultInjection"
 import type * as Network from "synod/network/Network"
 import { logged } from "../network/logged.js"
-import { settle } from "./lives.js"
+import { settle } from "./instances.js"
 import { a, b, letters, memory, Note, type System, system, told } from "./remoteSupport.js"
 
 /** The account in one release. */

@@ -10,7 +10,7 @@ import * as Mailbox from "synod/actor/Mailbox"
 import * as Receptionist from "synod/actor/Receptionist"
 import * as Router from "synod/actor/Router"
 import type { Self } from "synod/actor/Self"
-import { failureOf, isDone, listen, local, pass, settle } from "./lives.js"
+import { failureOf, isDone, listen, local, pass, settle } from "./instances.js"
 
 const { ask, tell, unsafeTell } = ActorRef
 

@@ -8,7 +8,7 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
-import { failureOf, listen, local, settle } from "./lives.js"
+import { failureOf, listen, local, settle } from "./instances.js"
 
 class Deposit extends Schema.TaggedClass<Deposit>()("Deposit", { amount: Schema.Int }) {}
 class Poor extends Schema.TaggedError<Poor>()("Poor", { missing: Schema.Int }) {}

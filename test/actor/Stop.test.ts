@@ -9,7 +9,7 @@ import * as Scope from "effect/Scope"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Supervision from "synod/actor/Supervision"
-import { crash, Do, isDone, listen, local, pass, type Ref, Say, scribe, settle } from "./lives.js"
+import { crash, Do, isDone, listen, local, pass, type Ref, Say, scribe, settle } from "./instances.js"
 
 const { tell, unsafeTell } = ActorRef
 const endless = new Do({ step: () => Effect.never })

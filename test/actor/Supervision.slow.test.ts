@@ -16,7 +16,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
 import * as Supervision from "synod/actor/Supervision"
 import { adjust } from "../virtualTime.js"
-import { Count, crash, Do, failureOf, hold, isDone, listen, local, pass, Say, scribe, settle } from "./lives.js"
+import { Count, crash, Do, failureOf, hold, isDone, listen, local, pass, Say, scribe, settle } from "./instances.js"
 
 const always = Supervision.restart({ intensity: 1_000 })
 const { ask, tell, unsafeTell } = ActorRef

@@ -14,7 +14,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Dispatcher from "synod/actor/Dispatcher"
 import * as Mailbox from "synod/actor/Mailbox"
 import * as NodeId from "synod/core/NodeId"
-import { Count, Do, failureOf, hold, isDone, local, pass, Say, scribe, settle } from "./lives.js"
+import { Count, Do, failureOf, hold, isDone, local, pass, Say, scribe, settle } from "./instances.js"
 
 class Hop extends Actor.Message("Hop", {}) {}
 class Pause extends Actor.Message("Pause", {}) {}

@@ -7,7 +7,7 @@ import * as Tracer from "effect/Tracer"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
-import { settle } from "./lives.js"
+import { settle } from "./instances.js"
 
 class Plain extends Actor.Message("Plain", { hops: Schema.Int }) {}
 class Effectful extends Actor.Message("Effectful", { hops: Schema.Int }) {}

@@ -14,7 +14,7 @@ import type { DeadLetter } from "synod/actor/DeadLetters"
 import type { Reason } from "synod/actor/DeathWatch"
 import * as NodeId from "synod/core/NodeId"
 import * as Network from "synod/network/Network"
-import { settle } from "./lives.js"
+import { settle } from "./instances.js"
 
 export const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 export type System = ActorSystem.ActorSystemService

@@ -6,7 +6,7 @@ import { PersistentMap } from "synod/core/PersistentMap"
 import type { Codec } from "synod/network/Codec"
 import { combine, fromSchema, persistentMap, Writer } from "synod/network/Codec"
 import { fromPages, toPages } from "synod/network/Paging"
-import { digestOf, wholeDigestOf } from "../../src/codec/pages/condensed.js"
+import { digestOf, wholeDigestOf } from "../../src/codec/pages/shortForm.js"
 import { MemoryPages } from "./memoryPages.js"
 
 const finish = <A>(steps: Generator<unknown, A>): A => {

@@ -8,9 +8,9 @@ import type { Digest } from "../../core/Canonical.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
 import { Writer } from "../bytes.js"
 import type { Codec } from "../types.js"
-import { condensedMap } from "./mapCondensed.js"
 import type { Values } from "./mapEntries.js"
 import { pagedMap } from "./mapPages.js"
+import { condensedMap } from "./mapShortForm.js"
 
 /** A pause costs more than a small entry. */
 const entriesOfStep = 32

@@ -19,21 +19,21 @@
  * @since 0.1.0
  */
 import type { ProcessId } from "./History.js"
-import { type Anomaly, AppendedTwice, type ListTransaction, observe } from "./internal/appended.js"
 import { Exhausted, type Spending } from "./internal/dataflow.js"
 import type { Dependency } from "./internal/dependencies.js"
 import { worstCycle } from "./internal/dependencies.js"
 import type { IsolationLevel, Ordering } from "./internal/isolation.js"
 import { excluded } from "./internal/isolation.js"
 import { spendingOf } from "./internal/judge.js"
+import { type Anomaly, AppendedTwice, type ListTransaction, observe } from "./internal/listAppend.js"
 import type { Budget, Reason } from "./Verdict.js"
 
-export { AppendedTwice } from "./internal/appended.js"
 export type { Dependency } from "./internal/dependencies.js"
 export type { IsolationLevel, Ordering } from "./internal/isolation.js"
+export { AppendedTwice } from "./internal/listAppend.js"
 
 /** @since 0.1.0 */
-export type { Anomaly, ListOperation, ListTransaction } from "./internal/appended.js"
+export type { Anomaly, ListOperation, ListTransaction } from "./internal/listAppend.js"
 
 /**
  * The verdict. `ruledOut` are the weakest isolation levels that the history violates.

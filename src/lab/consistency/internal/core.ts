@@ -9,7 +9,7 @@
 import type { Operation } from "../History.js"
 import type { Specification } from "../Specification.js"
 import { Exhausted } from "./dataflow.js"
-import { decide } from "./unambiguous.js"
+import { decide } from "./unambiguous/check.js"
 import { Search } from "./wgl.js"
 
 /**

@@ -8,7 +8,7 @@
  * @internal
  */
 import { createHash } from "node:crypto"
-import { digestOf, wholeDigestOf } from "../../../../codec/pages/condensed.js"
+import { digestOf, wholeDigestOf } from "../../../../codec/pages/shortForm.js"
 import type { Codec } from "../../../../network/Codec.js"
 import type { Kind } from "../../../../protocols/pbft/Digests.js"
 import { kindOf, ofTree } from "../../../../protocols/pbft/Digests.js"

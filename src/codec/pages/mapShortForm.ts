@@ -13,7 +13,7 @@ import { Branch, childrenOf, Collision, Leaf, loaded } from "../../core/internal
 import { PersistentMap } from "../../core/PersistentMap.js"
 import type { Writer } from "../bytes.js"
 import type { Codec } from "../types.js"
-import { condensedBy, hashFrom } from "./condensed.js"
+import { condensedBy, hashFrom } from "./shortForm.js"
 
 /** The kinds of nodes. */
 const LEAF = 0

@@ -15,8 +15,8 @@
  * An acquire with an unknown outcome that is the last operation of its holder need not have happened. Histories in
  * which a holder continues after an unknown outcome, or has two operations at once, are not decided here.
  */
-import type { Operation } from "../History.js"
-import type { Access } from "../Specification.js"
+import type { Operation } from "../../History.js"
+import type { Access } from "../../Specification.js"
 import type { Problem } from "./problem.js"
 
 const OPEN = Number.POSITIVE_INFINITY

@@ -2,8 +2,8 @@
  * The rules for a queue in which each value is enqueued once. Stacks and priority queues share most of them. See
  * `unambiguous.ts`.
  */
-import type { Value } from "../Specification.js"
-import { Cover } from "./cover.js"
+import type { Value } from "../../Specification.js"
+import { Cover } from "../cover.js"
 import type { Accessed, Item, Problem } from "./problem.js"
 
 const OPEN = Number.POSITIVE_INFINITY

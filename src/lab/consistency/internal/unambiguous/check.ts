@@ -16,14 +16,14 @@
  * Those that had not returned by then are open, but keep their later result. So bisection finds the longest prefix that
  * can be explained.
  */
-import type { Operation } from "../History.js"
-import type { Specification } from "../Specification.js"
-import { makeFencedProblem } from "./fenced.js"
+import type { Operation } from "../../History.js"
+import type { Specification } from "../../Specification.js"
+import { isValue } from "../values.js"
+import { makeFencedProblem } from "./fencing.js"
 import type { Accessed, Problem } from "./problem.js"
-import { isByPriority, isInOrder, makeItemsProblem } from "./unambiguousQueue.js"
-import { makeRegisterProblem } from "./unambiguousRegister.js"
-import { isNested } from "./unambiguousStack.js"
-import { isValue } from "./values.js"
+import { isByPriority, isInOrder, makeItemsProblem } from "./queue.js"
+import { makeRegisterProblem } from "./register.js"
+import { isNested } from "./stack.js"
 
 export type Decision<I, O> =
   | { readonly verdict: "consistent"; readonly order?: ReadonlyArray<Operation<I, O>> }

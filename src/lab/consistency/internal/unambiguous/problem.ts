@@ -1,5 +1,5 @@
 /** A history in which each value is written once, prepared for a check without a search. */
-import type { Value } from "../Specification.js"
+import type { Value } from "../../Specification.js"
 
 /** The history of one object, prepared for questions about its prefixes. */
 export interface Problem {

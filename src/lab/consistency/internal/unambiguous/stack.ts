@@ -9,7 +9,7 @@
  *
  * Takes O(n k log n) for n values and at most k concurrent calls.
  */
-import { Cover, sizeFor } from "./cover.js"
+import { Cover, sizeFor } from "../cover.js"
 import type { Item } from "./problem.js"
 
 const OPEN = Number.POSITIVE_INFINITY
