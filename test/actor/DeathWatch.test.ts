@@ -13,7 +13,7 @@ const { tell, unsafeTell } = ActorRef
 const ended = ({ address, reason }: Terminated) => new Say({ word: `${address.path} ${reason._tag}` })
 const watch = (target: Ref) => new Do({ step: (n, self) => (self.watch(target, ended), n) })
 const unwatch = (target: Ref) => new Do({ step: (n, self) => (self.unwatch(target), n) })
-const news = (journal: ReadonlyArray<string>) =>
+const notifications = (journal: ReadonlyArray<string>) =>
   journal.flatMap((entry) => entry.startsWith("w.") ? [entry.slice(entry.indexOf(":") + 1)] : [])
 
 describe("death watch", () => {
@@ -39,7 +39,7 @@ describe("death watch", () => {
         }
         yield* ActorSystem.stop(target)
         yield* settle
-        expect(news(journal).length).toBe(orders.filter((order) => order === "watch").length)
+        expect(notifications(journal).length).toBe(orders.filter((order) => order === "watch").length)
       }).pipe(local),
     { fastCheck: { numRuns: 60 } }
   )
@@ -52,7 +52,7 @@ describe("death watch", () => {
       yield* ActorSystem.stop(target)
       yield* tell(watcher, watch(target))
       yield* settle
-      expect(news(journal)).toEqual(["/t NotFound"])
+      expect(notifications(journal)).toEqual(["/t NotFound"])
     }).pipe(local))
 
   it.effect("law 1: messages of an actor arrive before the notification of its termination", () =>
@@ -66,7 +66,7 @@ describe("death watch", () => {
       yield* tell(watcher, new Do({ step: (n) => Effect.as(settle, n) })) // both messages wait behind it
       yield* tell(target, lastWords)
       yield* Effect.repeatN(settle, 2)
-      expect(news(journal)).toEqual(["done", "/t Stopped"])
+      expect(notifications(journal)).toEqual(["done", "/t Stopped"])
     }).pipe(local))
 
   it.effect("law 29: a supervised restart is not a termination; exceeding the restart limit is one", () =>
@@ -81,7 +81,7 @@ describe("death watch", () => {
       for (const expected of [[], [], ["/t Failed"]]) {
         yield* tell(target, crash())
         yield* settle
-        expect(news(journal)).toEqual(expected)
+        expect(notifications(journal)).toEqual(expected)
       }
     }).pipe(local))
 
@@ -109,7 +109,7 @@ describe("death watch", () => {
         })
       yield* tell(watcher, new Do({ step }))
       yield* Effect.repeatN(settle, 3)
-      expect(news(journal)).toEqual(["/t Stopped"])
+      expect(notifications(journal)).toEqual(["/t Stopped"])
     }).pipe(local))
 
   it.effect("law 31: when watchers are notified, finalizers have run and the name is free", () =>
@@ -142,11 +142,11 @@ describe("death watch", () => {
         unsafeTell(watcher as unknown as ActorRef.ActorRef<Actor.Tagged>, forged)
       }
       yield* settle
-      expect(news(journal)).toEqual([])
+      expect(notifications(journal)).toEqual([])
       expect(letters.map((letter) => letter.reason)).toEqual(["undecodable", "undecodable", "undecodable"])
       yield* ActorSystem.stop(target)
       yield* settle
-      expect(news(journal)).toEqual(["/t Stopped"])
+      expect(notifications(journal)).toEqual(["/t Stopped"])
     }).pipe(Effect.scoped, local))
 
   it.effect("the watches of an actor end when it restarts", () =>
@@ -158,6 +158,6 @@ describe("death watch", () => {
       yield* settle
       yield* ActorSystem.stop(target)
       yield* settle
-      expect(news(journal)).toEqual([])
+      expect(notifications(journal)).toEqual([])
     }).pipe(local))
 })

@@ -134,12 +134,12 @@ describe("groups", () => {
       Effect.gen(function*() {
         const journal: Array<string> = []
         const { children } = yield* trio(journal, { strategy, intensity: 1, backoff: Schedule.exponential("1 second") })
-        for (let life = 2; life <= 5; life++) {
+        for (let instance = 2; instance <= 5; instance++) {
           yield* tell(children.a, crash())
           yield* pass("999 millis")
-          expect(journal).not.toContain(`+a.${life}`)
+          expect(journal).not.toContain(`+a.${instance}`)
           yield* pass("1 millis")
-          expect(journal).toContain(`+a.${life}`)
+          expect(journal).toContain(`+a.${instance}`)
           yield* pass("4 seconds")
         }
       }).pipe(local)
@@ -181,7 +181,8 @@ describe("groups", () => {
     (strategy) =>
       Effect.gen(function*() {
         const journal: Array<string> = []
-        const initial = (life: number) => life === 2 ? Effect.fail("the second start of b") : Effect.succeed(life)
+        const initial = (instance: number) =>
+          instance === 2 ? Effect.fail("the second start of b") : Effect.succeed(instance)
         const { children } = yield* trio(journal, { strategy, initial: { b: initial } })
         yield* tell(children.b, crash())
         yield* settle

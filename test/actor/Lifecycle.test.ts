@@ -74,13 +74,13 @@ describe("the lifecycle of an actor and its resources", () => {
             n
           )
       })
-      for (let life = 1; life <= 2; life++) {
+      for (let instance = 1; instance <= 2; instance++) {
         yield* tell(ref, fork)
         yield* settle
-        expect(journal.splice(0)).toEqual([`+a.${life}`, "+forked"])
+        expect(journal.splice(0)).toEqual([`+a.${instance}`, "+forked"])
         yield* tell(ref, crash())
         yield* settle
-        expect(journal.splice(0, 2)).toEqual(["-forked", `-a.${life}`])
+        expect(journal.splice(0, 2)).toEqual(["-forked", `-a.${instance}`])
       }
     }).pipe(local))
 
@@ -122,7 +122,7 @@ describe("the lifecycle of an actor and its resources", () => {
         Effect.provideService(Depth, 7),
         Effect.locally(colour, "red")
       )
-      for (let life = 1; life <= 3; life++) {
+      for (let instance = 1; instance <= 3; instance++) {
         expect(yield* ask(ref, new Look())).toBe("7 red")
         yield* tell(ref, new Fall())
       }
@@ -146,7 +146,7 @@ describe("the lifecycle of an actor and its resources", () => {
   it.effect("law 22: if the spawner is interrupted while `initial` runs, nothing remains", () =>
     Effect.gen(function*() {
       const journal: Array<string> = []
-      const hanging = scribe(journal, "a", { initial: (life) => life === 1 ? Effect.never : Effect.succeed(0) })
+      const hanging = scribe(journal, "a", { initial: (instance) => instance === 1 ? Effect.never : Effect.succeed(0) })
       const spawner = yield* Effect.fork(ActorSystem.spawn(hanging, { name: "a" }))
       yield* settle
       yield* Fiber.interrupt(spawner)
@@ -215,7 +215,7 @@ describe("the lifecycle of an actor and its resources", () => {
         const outcomes: Array<string> = []
         const bear = bearing(outcomes)
         const behavior = scribe([], "a", {
-          initial: (life, self) => life === 1 ? when(bear(self)) : Effect.succeed(0)
+          initial: (instance, self) => instance === 1 ? when(bear(self)) : Effect.succeed(0)
         })
         const ref = yield* ActorSystem.spawn(behavior, { name: "a", supervision })
         yield* ends(ref, bear)

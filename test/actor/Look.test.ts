@@ -19,9 +19,9 @@ describe("observing a system", () => {
     Effect.gen(function*() {
       const { tree } = yield* ActorSystem.ActorSystem
       const outline = (nodes: ReadonlyArray<ActorSystem.TreeNode>): ReadonlyArray<unknown> =>
-        nodes.map(({ address, children, does, life, waiting }) => [
+        nodes.map(({ address, children, does, life: instance, waiting }) => [
           address.path,
-          life,
+          instance,
           does,
           waiting,
           ...outline(children)

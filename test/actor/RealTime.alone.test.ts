@@ -65,7 +65,7 @@ type Words = Say | Fall | Tick | Ended | Get | Never
 /** A scenario with every feature that uses time. Its output depends only on the Effect Clock. */
 const scenario = Effect.gen(function*() {
   const journal: Array<string> = []
-  let life = 0
+  let instance = 0
   const events = yield* listen((system) => system.events)
   const letters = yield* listen((system) => system.deadLetters)
   const child = Actor.make("child", { messages: [Say], initial: () => 0 }).on({ Say: (n) => n + 1 })
@@ -73,9 +73,9 @@ const scenario = Effect.gen(function*() {
     messages: [Say, Fall, Tick, Ended, Get, Never],
     initial: (self: Self<Words>) =>
       Effect.gen(function*() {
-        life++
+        instance++
         const now = yield* Effect.clockWith((clock) => clock.currentTimeMillis)
-        journal.push(`start ${life} at ${now}`)
+        journal.push(`start ${instance} at ${now}`)
         yield* Effect.addFinalizer(() => Effect.sync(() => journal.push("released")))
         const ref = yield* Effect.orDie(self.spawn(child))
         self.watch(ref, ({ reason }) => new Ended({ reason: reason._tag }))

@@ -192,9 +192,9 @@ describe("lost nodes", () => {
       const journal: Array<string> = []
       const target = yield* here.spawn(counter(), { name: "t" })
       const watcher = yield* there.spawn(scribe(journal, "w"), { name: "w" })
-      const news = ({ address, reason }: Terminated) =>
+      const notifications = ({ address, reason }: Terminated) =>
         new Do({ step: (n) => (journal.push(`${address.path} ${reason._tag}`), n) })
-      const watch = tell(watcher, new Do({ step: (n, self) => (self.watch(sent(target, there), news), n) }))
+      const watch = tell(watcher, new Do({ step: (n, self) => (self.watch(sent(target, there), notifications), n) }))
       // another object for the same actor
       const unwatch = tell(watcher, new Do({ step: (n, self) => (self.unwatch(sent(target, there)), n) }))
       yield* watch
@@ -272,12 +272,12 @@ describe("lost nodes", () => {
     Effect.gen(function*() {
       const network = yield* memory()
       const there = yield* system(network, b)
-      const life = yield* Scope.make()
+      const instance = yield* Scope.make()
       const spawned = Effect.flatMap(system(network, a), (here) => here.spawn(counter(), { name: "c" }))
-      const old = sent(yield* Scope.extend(spawned, life), there)
+      const old = sent(yield* Scope.extend(spawned, instance), there)
       const end = yield* Effect.fork(there.await(old))
       yield* settle
-      yield* Scope.close(life, Exit.void)
+      yield* Scope.close(instance, Exit.void)
       expect((yield* Fiber.join(end)).reason._tag).toBe("Stopped")
       const here = yield* system(network, a)
       const ref = yield* here.spawn(counter(), { name: "c" })

@@ -142,7 +142,9 @@ describe("routers", () => {
       expect(yield* ask(pool, new Who({ id: "" }))).toBe("1")
       yield* settle
       const { stats, tree } = yield* ActorSystem.ActorSystem
-      expect((yield* tree).map(({ children }) => children.map(({ address, life }) => [address.path, life]))).toEqual([
+      expect(
+        (yield* tree).map(({ children }) => children.map(({ address, life: instance }) => [address.path, instance]))
+      ).toEqual([
         [["/pool/1", 2], ["/pool/2", 2]]
       ])
       yield* ActorSystem.stop(pool)

@@ -236,9 +236,9 @@ describe("stash", () => {
     local(Effect.gen(function*() {
       const letters = yield* deadLetters
       const seen: Array<string> = []
-      let life = 0
+      let instance = 0
       const ref = yield* ActorSystem.spawn(
-        Actor.make("reborn", { messages: [Item, Boom], initial: () => ++life }).on((self: Self<Item | Boom>) => ({
+        Actor.make("reborn", { messages: [Item, Boom], initial: () => ++instance }).on((self: Self<Item | Boom>) => ({
           Item: (state, item) => {
             if (state === 1) self.unsafeStash(item)
             else seen.push(`${state}:${item.n}`)

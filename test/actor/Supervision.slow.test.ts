@@ -44,8 +44,8 @@ describe("a crash and the waiting messages", () => {
         const sent = orders.map((order, i) => order === "say" ? new Say({ word: String(i) }) : crashes[order]())
         for (const message of sent) unsafeTell(ref, message)
         yield* ask(ref, new Count())
-        let life = 1
-        const expected = orders.flatMap((order, i) => order === "say" ? [`a.${life}:${i}`] : (life++, []))
+        let instance = 1
+        const expected = orders.flatMap((order, i) => order === "say" ? [`a.${instance}:${i}`] : (instance++, []))
         expect(journal.filter((entry) => entry.includes(":"))).toEqual(expected)
         yield* settle
         expect(letters.map((letter) => letter.reason)).toEqual(sent.filter((m) => m instanceof Do).map(() => "poison"))
@@ -107,8 +107,8 @@ describe("successive restarts", () => {
     Effect.gen(function*() {
       const journal: Array<string> = []
       const behavior = scribe(journal, "a", {
-        initial: (life) =>
-          life > 1 ? Effect.succeed(0) : Effect.as(
+        initial: (instance) =>
+          instance > 1 ? Effect.succeed(0) : Effect.as(
             Effect.addFinalizer(() =>
               Effect.zipRight(Effect.sleep("2 seconds"), Effect.sync(() => journal.push("slow release")))
             ),
@@ -157,9 +157,9 @@ describe("successive restarts", () => {
     Effect.gen(function*() {
       const journal: Array<string> = []
       const behavior = scribe(journal, "parent", {
-        initial: (life, self) =>
+        initial: (instance, self) =>
           Effect.gen(function*() {
-            if (life > 1) return 0
+            if (instance > 1) return 0
             for (const name of ["a", "b", "c"]) yield* Effect.orDie(self.spawn(scribe(journal, name), { name }))
             self.timers.once("late", "1 second", new Say({ word: "stale" }))
             self.timers.every("tick", "1 second", new Say({ word: "stale" }))
@@ -230,7 +230,7 @@ describe("intensity", () => {
     Effect.gen(function*() {
       const journal: Array<string> = []
       const behavior = scribe(journal, "a", {
-        initial: (life) => life === 1 ? Effect.succeed(0) : Effect.fail("no second start")
+        initial: (instance) => instance === 1 ? Effect.succeed(0) : Effect.fail("no second start")
       })
       const events = yield* listen((system) => system.events)
       const ref = yield* ActorSystem.spawn(behavior, { supervision: Supervision.restart({ intensity: 2 }) })
@@ -249,7 +249,8 @@ describe("intensity", () => {
       const journal: Array<string> = []
       const slow = Effect.addFinalizer(() => Effect.sleep("1 second"))
       const behavior = scribe(journal, "a", {
-        initial: (life) => life === 1 ? Effect.succeed(0) : Effect.zipRight(slow, Effect.fail("no second start"))
+        initial: (instance) =>
+          instance === 1 ? Effect.succeed(0) : Effect.zipRight(slow, Effect.fail("no second start"))
       })
       const ref = yield* ActorSystem.spawn(behavior, { supervision: always })
       yield* tell(ref, crash())
@@ -264,7 +265,7 @@ describe("intensity", () => {
     Effect.gen(function*() {
       const journal: Array<string> = []
       const behavior = scribe(journal, "a", {
-        initial: (life) => life === 2 ? Effect.fail("the second start") : Effect.succeed(life * 100)
+        initial: (instance) => instance === 2 ? Effect.fail("the second start") : Effect.succeed(instance * 100)
       })
       const ref = yield* ActorSystem.spawn(behavior, {
         supervision: Supervision.restart({ decide: (cause) => Cause.isFailure(cause) ? "resume" : "restart" })
@@ -409,8 +410,8 @@ describe("what the spawner and the log receive", () => {
       Effect.gen(function*() {
         const journal: Array<string> = []
         const behavior = scribe(journal, "a", {
-          initial: (life, self) =>
-            life > 1
+          initial: (instance, self) =>
+            instance > 1
               ? Effect.succeed(0)
               : Effect.zipRight(Effect.orDie(self.spawn(scribe(journal, "child"), { name: "child" })), initial)
         })
@@ -472,8 +473,8 @@ describe("what the spawner and the log receive", () => {
       const expected = ["Restarted /a 2 one", "Resumed /a 2 two", "Restarted /a 3 three", "Failed /a 3 four"]
       expect(lines).toEqual(expected.map((line) => line.replace(/(\w+)$/, "Error: $1")))
       expect(
-        events.flatMap(({ _tag, address, cause, life }) =>
-          cause === undefined ? [] : [`${_tag} ${address.path} ${life} ${(Cause.squash(cause) as Error).message}`]
+        events.flatMap(({ _tag, address, cause, life: instance }) =>
+          cause === undefined ? [] : [`${_tag} ${address.path} ${instance} ${(Cause.squash(cause) as Error).message}`]
         )
       ).toEqual(expected)
       const { stats } = yield* ActorSystem.ActorSystem

@@ -32,7 +32,7 @@ export const crash = (what = "boom") =>
   })
 
 export interface Options {
-  readonly initial?: (life: number, self: Self<Words>) => Effect.Effect<number, string, Scope.Scope>
+  readonly initial?: (instance: number, self: Self<Words>) => Effect.Effect<number, string, Scope.Scope>
   readonly stopping?: (state: number, reason: DeathWatch.Reason) => Effect.Effect<void>
 }
 
@@ -41,17 +41,20 @@ export interface Options {
  * and `name.1:word` for each word.
  */
 export const scribe = (journal: Array<string>, name: string, options: Options = {}) => {
-  let life = 0
+  let instance = 0
   return Actor.make(name, {
     messages: [Say, Do, Count],
     initial: (self: Self<Words>) => {
-      life++
-      return Effect.zipRight(hold(journal, `${name}.${life}`), options.initial?.(life, self) ?? Effect.succeed(0))
+      instance++
+      return Effect.zipRight(
+        hold(journal, `${name}.${instance}`),
+        options.initial?.(instance, self) ?? Effect.succeed(0)
+      )
     },
     ...(options.stopping === undefined ? {} : { stopping: options.stopping })
   }).on((self) => ({
     Say: (heard, { word }) => {
-      journal.push(`${name}.${life}:${word}`)
+      journal.push(`${name}.${instance}:${word}`)
       return heard + 1
     },
     Do: (heard, { step }) => step(heard, self),

@@ -52,8 +52,8 @@ const measuring = (histogram: Metric.Metric.Histogram<number>) => (): () => void
   return () => histogram.unsafeUpdate((performance.now() - start) / 1_000, [])
 }
 
-const syncing = measuring(syncs)
-const checkpointing = measuring(checkpoints)
+const timeSync = measuring(syncs)
+const timeCheckpoint = measuring(checkpoints)
 const queue = (bytes: number): void => queued.unsafeUpdate(bytes, [])
 
 export interface Bounds extends Limits {
@@ -255,7 +255,7 @@ export class FileJournal {
     const batch = this.flying
     const length = batch.length + this.seal(batch)
     queue(this.queued())
-    const synced = syncing()
+    const synced = timeSync()
     writeAll(this.files.commit, frames, batch.buffer, length, this.position, (error) => {
       synced()
       if (error === null) this.committed()
@@ -393,7 +393,7 @@ export class FileJournal {
     if (this.dead !== undefined) throw this.dead
     if (upTo < this.upTo) return
     try {
-      const written = checkpointing()
+      const written = timeCheckpoint()
       await writeCheckpoint(this.files, this.directory, { salt: this.known.salt, upTo }, pieces)
       written()
       this.upTo = upTo

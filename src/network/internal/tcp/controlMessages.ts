@@ -16,28 +16,28 @@ import type { Address } from "../../TcpOptions.js"
 import { PeerAddress } from "./addressBook.js"
 
 /** Node ids, and so the names of channels, have no control characters. */
-export const wordChannel = "\0network"
+export const controlChannel = "\0network"
 
 /** The number of heartbeats within the time after which a silent connection is closed. */
 export const beats = 3
 
-const Word = Schema.parseJson(Schema.Struct({
+const ControlMessage = Schema.parseJson(Schema.Struct({
   /** The milliseconds between two heartbeats. */
   beatMillis: Schema.Positive,
   /** Contains the sender's own address. */
   nodes: Schema.Record({ key: Schema.String, value: PeerAddress })
 }))
-export type Word = typeof Word.Type
+export type ControlMessage = typeof ControlMessage.Type
 
-const encode = Schema.encodeSync(Word)
-const decode = Schema.decodeSync(Word)
+const encode = Schema.encodeSync(ControlMessage)
+const decode = Schema.decodeSync(ControlMessage)
 
-export const wordCodec: Pick<Codec<Word>, "encode"> = {
-  encode: (word, writer) => writer.string(encode(word))
+export const controlCodec: Pick<Codec<ControlMessage>, "encode"> = {
+  encode: (message, writer) => writer.string(encode(message))
 }
 
 /** Throws for any other text. */
-export const readWord = (data: Uint8Array, start: number, end: number): Word =>
+export const readControl = (data: Uint8Array, start: number, end: number): ControlMessage =>
   decode(new Reader(data, start, end).string())
 
 const isLoopback = (host: string): boolean => host === "localhost" || host === "::1" || /^(::ffff:)?127\./.test(host)
@@ -52,7 +52,7 @@ export const forPeer = (
   nodes: Iterable<readonly [NodeId, Address]>,
   own: NodeId,
   to: string
-): Word["nodes"] =>
+): ControlMessage["nodes"] =>
   Object.fromEntries(
     [...nodes]
       .filter(([node, { host }]) => node === own || isLoopback(to) || !isLoopback(host))

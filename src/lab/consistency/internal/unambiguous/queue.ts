@@ -124,8 +124,6 @@ const areEmptiesExplained = (items: ReadonlyArray<Item>, empties: ReadonlyArray<
 // the return of its insertion to the call that takes it. Each value can be checked separately: if all are taken at the
 // first such moment, and inserted as late as possible, they do not conflict. Takes O(n log n) for n values.
 
-const OPEN = Number.POSITIVE_INFINITY
-
 /** Returns false if a value must be taken while a smaller one certainly stays. */
 export const isByPriority = (items: ReadonlyArray<Item>): boolean => {
   const moments = items.flatMap(({ dequeueCall, dequeueReturn, enqueueCall, enqueueReturn }) =>
