@@ -1,7 +1,7 @@
 /**
  * An `HttpClient` for `synod/client` in Node.js: that of undici, with the certificates for HTTPS.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { Agent } from "@effect/platform-node/Undici"
@@ -14,7 +14,7 @@ import type { SecureContextOptions } from "node:tls"
  * The certificates for HTTPS, in PEM format. `ca` is the authority of the members. `cert` and `key` are those of the
  * client, if the members ask for them.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Options = Pick<SecureContextOptions, "ca" | "cert" | "key">
@@ -31,7 +31,7 @@ export type Options = Pick<SecureContextOptions, "ca" | "cert" | "key">
  * const client = Layer.provide(Client.layer({ endpoints: ["http://127.0.0.1:8101"] }), NodeHttp.layer())
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category layers
  */
 export const layer = (options: Options = {}): Layer.Layer<HttpClient.HttpClient> =>

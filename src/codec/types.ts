@@ -61,7 +61,7 @@ export interface Codec<A> {
 /**
  * Writes a value into pages, and reads it back. What is small, or belongs to no page, goes into `writer`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Paged<A> {

@@ -455,6 +455,7 @@ export class ActorSystem extends Context.Tag("synod/ActorSystem")<ActorSystem, A
  * A start, restart, resumption or termination of an actor. Each crash gives exactly one event with a cause, and one log
  * line.
  *
+ * @since 0.1.0
  * @category models
  */
 export interface LifecycleEvent {
@@ -468,6 +469,7 @@ export interface LifecycleEvent {
 /**
  * Counters from the start of the system, and the current number of ready actors.
  *
+ * @since 0.1.0
  * @category models
  */
 export interface Stats {
@@ -485,6 +487,7 @@ export interface Stats {
 /**
  * A snapshot of one actor and its children.
  *
+ * @since 0.1.0
  * @category models
  */
 export interface TreeNode {

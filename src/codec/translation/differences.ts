@@ -7,7 +7,7 @@ import { type Finding, pathOf, type Refusal } from "./relation.js"
  * A difference between the written type and the type that reads it. `path` names the field. It is empty for the whole
  * value.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Difference {

@@ -70,7 +70,7 @@ export interface JoinOptions<M> {
 /**
  * What a node has declared on a channel. The object stays the same until the node declares something else.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface PeerSpeech {
@@ -148,7 +148,7 @@ export interface MemoryOptions {
  * A node whose messages pass through a server, with the limits and the handshake of the TCP network. The nodes need no
  * addresses and open no ports.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface BrokerOptions extends Pick<TcpOptions, "cluster" | "secret" | "node" | "limits" | "reconnect"> {
@@ -175,7 +175,7 @@ export interface WorkersOptions {
 /**
  * How a node proves to the server which user it is.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type NatsLogin =
@@ -187,7 +187,7 @@ export type NatsLogin =
   | { readonly seed: string }
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface NatsOptions extends BrokerOptions {

@@ -102,7 +102,7 @@ export interface Journal {
 /**
  * Maximum sizes for a journal, in bytes.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Limits {

@@ -9,6 +9,7 @@
  * - `unsupported`: this combination of options and properties cannot be run.
  * - `limit`: a limit is not valid, or the model exceeds what the checker supports.
  *
+ * @since 0.1.0
  * @category errors
  */
 export class Refusal extends Error {

@@ -75,7 +75,7 @@ export interface Exploration<S> {
 /**
  * The counts of a search that may still be running.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Progress extends Pick<Report<unknown>, "depth" | "distinctStates" | "frontier" | "generatedStates"> {

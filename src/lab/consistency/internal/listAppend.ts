@@ -48,6 +48,7 @@ export interface Anomaly {
 /**
  * The history appends the same value to the same key twice, so a read does not show which append it saw.
  *
+ * @since 0.1.0
  * @category errors
  */
 export class AppendedTwice extends Error {

@@ -5,7 +5,7 @@ import type { Image, SnapshotArrived, SnapshotDue } from "../../replication/Type
 /**
  * `Whole`: the hash of the encoded image. `Tree`: a hash over the tree of the state.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Kind = "Whole" | "Tree"
@@ -13,7 +13,7 @@ export type Kind = "Whole" | "Tree"
 /**
  * The state of this replica at a checkpoint that is not stable.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Own<S, R> {
@@ -32,7 +32,7 @@ export interface Own<S, R> {
  * An image that the application makes. `kind` is the kind of digest that the other replicas use. If `isSettled` is not
  * set, the application may choose the other kind.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Due<S, R> {
@@ -45,7 +45,7 @@ export interface Due<S, R> {
 /**
  * What a replica requests from its application.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Asking<S, R> = (SnapshotDue<S, R> & Due<S, R>) | SnapshotArrived

@@ -8,7 +8,7 @@ import type { LogCompacted, LogError, LogOutcomeUnknown, LogRefused } from "../.
 /**
  * The result of an append.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Appended {
@@ -24,7 +24,7 @@ export interface Appended {
 /**
  * An entry of the log.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Entry {
@@ -35,7 +35,7 @@ export interface Entry {
 /**
  * A part of the log: all entries after the requested position, and up to `through`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Page {
@@ -50,7 +50,7 @@ export interface Page {
 /**
  * A state that replaces all entries up to its position.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Snapshot<out E> {
@@ -62,7 +62,7 @@ export interface Snapshot<out E> {
 /**
  * A leadership. It ends when its Scope closes, or when the engine cannot be reached for too long.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Leadership {
@@ -75,7 +75,7 @@ export interface Leadership {
 /**
  * The limits of a request.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Limits {
@@ -90,7 +90,7 @@ export interface Limits {
 /**
  * An open log. Its operations may run concurrently, and the engine orders concurrent appends.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Log {
@@ -138,7 +138,7 @@ export interface Log {
 }
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface SharedLogService {

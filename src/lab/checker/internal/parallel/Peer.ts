@@ -9,6 +9,7 @@ import type { Answer, Order } from "./Messages.js"
  * One end of a connection between threads: a `Worker` of `node:worker_threads` on one side, and its `parentPort` on the
  * other.
  *
+ * @since 0.1.0
  * @category models
  */
 export interface Port {
@@ -21,6 +22,7 @@ export interface Port {
 /**
  * A worker stopped or failed before the search ended.
  *
+ * @since 0.1.0
  * @category errors
  */
 export class WorkerDied extends Error {

@@ -13,6 +13,7 @@ import type { End as SearchEnd } from "./SearchOptions.js"
  * - `failed`: a function of the model threw.
  * - `walks`: all requested random walks are done.
  *
+ * @since 0.1.0
  * @category models
  */
 export type End = SearchEnd | "walks"
@@ -20,6 +21,7 @@ export type End = SearchEnd | "walks"
 /**
  * One step of a trace: the event and the state after it. The initial state has no event.
  *
+ * @since 0.1.0
  * @category models
  */
 export interface Step<S> {
@@ -30,6 +32,7 @@ export interface Step<S> {
 /**
  * The verdict on a property. `unknown` means that the check ended before the property was decided.
  *
+ * @since 0.1.0
  * @category models
  */
 export interface Verdict<S> {
@@ -51,6 +54,7 @@ export interface Verdict<S> {
  * A function of the model threw: an action, a handler, a history hook or a boundary. The model is then wrong, whatever
  * the verdicts on its properties are.
  *
+ * @since 0.1.0
  * @category models
  */
 export interface Failure<S> {
@@ -64,6 +68,7 @@ export interface Failure<S> {
 /**
  * The result of a check.
  *
+ * @since 0.1.0
  * @category models
  */
 export interface Report<S> {

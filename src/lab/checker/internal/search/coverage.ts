@@ -5,6 +5,7 @@ import type { Space } from "../space/Space.js"
  * What a search covered of its model. A model in which something never happens may be wrong, and a claim that no state
  * puts to the test says nothing.
  *
+ * @since 0.2.0
  * @category models
  */
 export interface Coverage {

@@ -3,7 +3,7 @@
 /**
  * The part of a map to read.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Range {
@@ -14,7 +14,7 @@ export interface Range {
 }
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface ReadonlyDiskMap {
@@ -32,7 +32,7 @@ export interface ReadonlyDiskMap {
  * A version of a map that does not change. The disk reclaims no space until it is closed. LMDB has room for 126 open
  * versions of different commits, including those of listings and copies. One more is a failure of the storage.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface DiskMapVersion extends ReadonlyDiskMap {
@@ -47,7 +47,7 @@ export interface DiskMapVersion extends ReadonlyDiskMap {
 /**
  * The map. It changes only while a command is applied.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface DiskMap extends ReadonlyDiskMap {

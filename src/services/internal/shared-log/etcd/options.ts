@@ -2,7 +2,7 @@
 import * as Duration from "effect/Duration"
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Options {
@@ -32,7 +32,7 @@ export interface Options {
 /**
  * Certificates for HTTPS, in PEM.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Tls {
