@@ -19,7 +19,7 @@ const { Int, Literal, NullOr, String: Text, Struct, TaggedStruct, Tuple, Union, 
 type Any = Schema.Schema.AnyNoContext
 
 const described = <A>(codec: Codec.Codec<A>) => JSON.stringify(SchemaChange.describe(codec))
-const record = (key: Any) => Schema.Record({ key, value: Int })
+const record = (key: Any): Any => Schema.Record({ key, value: Int })
 const [A, B] = [TaggedStruct("A", { n: Int }), TaggedStruct("B", { n: NullOr(Int) })]
 
 /** The narrow Schema, the wide one, a value of both, and a value of the wide one. */

@@ -20,7 +20,7 @@ const nodeOf = (self: () => Any, more = {}) =>
 const operators: Record<string, readonly [(node: ReturnType<typeof nodeOf>) => Any, (value: object) => object]> = {
   "rename": [(node) => Schema.rename(node, { a: "b" }), (value) => ({ b: 1, ...value })],
   "rename twice": [
-    (node) => Schema.rename(Schema.rename(node, { a: "b" }), { b: "c" }),
+    (node) => node.pipe(Schema.rename({ a: "b" }), Schema.rename({ b: "c" })),
     (value) => ({ c: 1, ...value })
   ],
   "attachPropertySignature": [Schema.attachPropertySignature("k", "x"), (value) => ({ a: 1, k: "x", ...value })],
