@@ -3,7 +3,7 @@
  *
  * The fields of the search are numbers, typed arrays, and lists and objects of these. They are copied into records, and
  * later assigned to the fields of a new search with the same settings. A typed array that two fields share stays
- * shared.
+ * shared. The names of these fields are part of the format of a checkpoint, so they cannot be renamed.
  */
 
 /** Numbers, texts, typed arrays, and lists, Maps and records of these. */
