@@ -3,8 +3,7 @@
  * that were written by hand.
  */
 import type * as AST from "effect/SchemaAST"
-import { combinations } from "../combinations.js"
-import { compositions, derivations, originalOf } from "../derivations.js"
+import { combinations, compositions, derivations, originalOf } from "../derivations.js"
 import { AnnotationId } from "../schema/declaredCodec.js"
 import { type Defaults, defaultsOf, noDefaults, partsOf } from "../schema/defaults.js"
 import { isOverlapping } from "../schema/overlaps.js"
