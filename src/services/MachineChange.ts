@@ -28,7 +28,7 @@
  * const change = MachineChange.check(JSON.stringify(MachineChange.describe(before)), after) // { _tag: "Rolling", ... }
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import * as Either from "effect/Either"
 import * as Predicate from "effect/Predicate"
@@ -39,7 +39,7 @@ import type { Machine } from "./StateMachine.js"
 /**
  * Describes the values that a release of a machine reads and writes. It is plain JSON: store it with `JSON.stringify`.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Description extends Readonly<Record<Part, SchemaChange.Description>> {
@@ -53,7 +53,7 @@ export interface Description extends Readonly<Record<Part, SchemaChange.Descript
 }
 
 /**
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Part = "command" | "result" | "state"
@@ -61,7 +61,7 @@ export type Part = "command" | "result" | "state"
 /**
  * A machine, or the class that `ReplicatedStateMachine.Tag` creates for one.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Definition<S, C, R> = Machine<S, C, R> | { readonly machine: Machine<S, C, R> }
@@ -69,7 +69,7 @@ export type Definition<S, C, R> = Machine<S, C, R> | { readonly machine: Machine
 /**
  * A difference between two releases. `part` is absent if the difference concerns the whole machine.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Difference extends SchemaChange.Difference {
@@ -86,7 +86,7 @@ export interface Difference extends SchemaChange.Difference {
  *   started once with the old release.
  * - `Unsafe`: do not deploy. Data may exist that the new release cannot read. Declare a `migration` for them.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export type Verdict =
@@ -114,7 +114,7 @@ export type Verdict =
  * writeFileSync("counter.1.json", JSON.stringify(MachineChange.describe(Counter))) // commit this file
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category constructors
  */
 export const describe = <S, C, R>(definition: Definition<S, C, R>): Description => {
@@ -162,7 +162,7 @@ const describePart = <A>(name: string, part: Part, codec: Codec<A>): SchemaChang
  * if (verdict._tag === "Unsafe") throw new Error(verdict.differences.map(({ message }) => message).join("\n"))
  * ```
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category checks
  */
 export const check = <S, C, R, S2, C2, R2>(

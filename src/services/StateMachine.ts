@@ -1,7 +1,7 @@
 /**
  * A state machine: the definition that an application writes, and the form in which replicas run it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  */
 import { type Codec, fromSchema } from "../network/Codec.js"
 import type { Later, Machine, Step, Untyped } from "./internal/replica/machine.js"
@@ -190,7 +190,7 @@ export const machine = <const S, C, const R, SI, CI, RI, S0 = never, C0 = never,
         applyAll(before, commands, Math.max(version, minVersion), revision, series)),
     growth,
     isGrowthVague,
-    later: migration === undefined ? later : undefined, // the first release knows no versions
+    later: migration === undefined ? later : undefined, // Synod 0.1.0 knows no versions
     command: codecOf(command),
     result: codecOf(result),
     state: codecOf(state)

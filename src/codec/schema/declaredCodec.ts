@@ -14,6 +14,7 @@ import { type Compile, type Node, padded } from "./node.js"
  * Annotates a `Schema.declare` with the codec of its values. Each value has at least one byte. Without this annotation,
  * the values go through the encoding of the Schema.
  *
+ * @since 0.1.0
  * @category symbols
  */
 export const AnnotationId: unique symbol = Symbol.for("synod/Codec")

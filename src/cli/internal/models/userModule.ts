@@ -151,7 +151,7 @@ const packages: Plugin = {
   }
 }
 
-/** Returns the file that bundlers take instead of one that Node.js takes. The first release has only one of each. */
+/** Returns the file that bundlers take instead of one that Node.js takes. Synod 0.1.0 has only one of each. */
 const singleModule = (path: string): string => {
   const single = path.replace(/^.*[\\/]dist([\\/])/, "$&modules$1")
   return existsSync(single) ? single : path

@@ -84,19 +84,19 @@ export interface Step {
 }
 
 /**
- * The commands and states that the first release of Synod cannot read. Only for codecs that were written by hand, which
+ * The commands and states that Synod 0.1.0 cannot read. Only for codecs that were written by hand, which
  * nodes cannot compare as they compare Schemas.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Later<in S, in C> {
   /**
-   * Returns true if the first release cannot read the command. Such a command is refused with `Unsupported` while a
+   * Returns true if Synod 0.1.0 cannot read the command. Such a command is refused with `Unsupported` while a
    * member runs that release.
    */
   readonly command: (state: S, command: C) => boolean
-  /** Returns why the first release refuses the state, or `undefined` if it can read it. */
+  /** Returns why Synod 0.1.0 refuses the state, or `undefined` if it can read it. */
   readonly state: (state: S) => string | undefined
 }
 

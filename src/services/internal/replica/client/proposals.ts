@@ -19,7 +19,7 @@ import type { Capacity } from "./Capacity.js"
 import { Client } from "./Client.js"
 import type { Alarm } from "./deadlines.js"
 
-/** For so long after the start, a member that has not connected counts as one of an earlier release. */
+/** For this time after the start, a member that has not connected counts as one of Synod 0.2.0 or older. */
 const meetingMillis = 10_000
 
 /** The functions of its replica that the client uses, apart from the node. */

@@ -7,7 +7,7 @@ import type { Shape } from "../shape.js"
 /**
  * An open state. Its functions are called on the event loop, one at a time.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface OpenState<out T> {
@@ -51,7 +51,7 @@ export interface OpenState<out T> {
 /**
  * Opens states. `folder` exists, and no other process uses it.
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Engine<out T> {
@@ -62,7 +62,7 @@ export interface Engine<out T> {
  * A state machine whose state is on disk. `apply` changes the data in place, and returns the result. It decides by its
  * arguments alone. If it throws, the data do not change, and the error is the result (`ApplyFailed`).
  *
- * @since 0.1.0
+ * @since 0.2.0
  * @category models
  */
 export interface Definition<T, C, R, CI, RI, C0 = never, R0 = never, CI0 = never, RI0 = never> {

@@ -59,7 +59,7 @@ export const refusalsOf = (
 }
 
 /**
- * Returns the check that refuses a command which the first release cannot read, while a member runs that release.
+ * Returns the check that refuses a command which Synod 0.1.0 cannot read, while a member runs that release.
  * `undefined` if none does.
  */
 export const laterRefusalsOf = <S, C, R>(

@@ -489,7 +489,7 @@ export class Written<S, C, R> implements Layout {
   readonly recovered = <D extends Logged>(durable: D): D => {
     const { initial } = this
     const { log, snapshot } = durable
-    // the first release recorded no Schemas, and has only version 1
+    // Synod 0.1.0 recorded no Schemas, and has only version 1
     if (log.last > 0 && this.history.length === 0) this.assertMigrations(1, [{ ...this.own, minVersion: 1 }])
     if (log.last > 0 && snapshot === undefined) this.assertMigrations(1)
     if (log.last === 0 || snapshot !== undefined) initial.reset()

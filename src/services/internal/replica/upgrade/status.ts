@@ -1,6 +1,6 @@
 /**
- * The part of a status about upgrades: the releases and Schemas of the members, and whether this node can return to the
- * first release.
+ * The part of a status about upgrades: the releases and Schemas of the members, and whether this node can return to
+ * Synod 0.1.0.
  *
  * @internal
  */

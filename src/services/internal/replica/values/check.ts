@@ -1,9 +1,9 @@
 /**
  * Checks the state and the result that a command produces, so that a replica can store what it acknowledges.
  *
- * Earlier releases execute a command without this check. Their logs must give the same state again, and their replicas
+ * 0.1.0 and 0.2.0 execute a command without this check. Their logs must give the same state again, and their replicas
  * the same state as ours. So the log says for each batch whether it is checked, and a client asks for the check only if
- * every member has it. The client says so by the sequence of the batch: earlier releases store and forward any
+ * every member has it. The client says so by the sequence of the batch: those versions store and forward any
  * sequence, and the signatures of PBFT cover it.
  *
  * @internal
