@@ -135,28 +135,26 @@ export const stop = (
   options?: { readonly within?: Duration.DurationInput | undefined }
 ): Effect.Effect<void, never, ActorSystem> => Effect.flatMap(ActorSystem, (system) => system.stop(ref, options))
 
+/**
+ * Waits until an actor has terminated, and returns the notification.
+ *
+ * @example
+ * ```ts
+ * import { Effect } from "effect"
+ * import type { ActorRef } from "synod"
+ * import { ActorSystem } from "synod"
+ *
+ * const report = (worker: ActorRef.ActorRef<never>) =>
+ *   Effect.flatMap(ActorSystem.await(worker), ({ reason }) => Effect.log(`the worker has ended: ${reason._tag}`))
+ * ```
+ *
+ * @since 0.1.0
+ * @category running
+ */
 const await_ = (ref: ActorRef<never>): Effect.Effect<Terminated, never, ActorSystem> =>
   Effect.flatMap(ActorSystem, (system) => system.await(ref))
 
-export {
-  /**
-   * Waits until an actor has terminated, and returns the notification.
-   *
-   * @example
-   * ```ts
-   * import { Effect } from "effect"
-   * import type { ActorRef } from "synod"
-   * import { ActorSystem } from "synod"
-   *
-   * const report = (worker: ActorRef.ActorRef<never>) =>
-   *   Effect.flatMap(ActorSystem.await(worker), ({ reason }) => Effect.log(`the worker has ended: ${reason._tag}`))
-   * ```
-   *
-   * @since 0.1.0
-   * @category running
-   */
-  await_ as await
-}
+export { await_ as await }
 
 /** @since 0.1.0 */
 export type { LocalOptions } from "./internal/localSystem.js"
