@@ -23,6 +23,8 @@ const rules = [
   ["who", "(?:by|does|for|from|than|to) who\\b", "put a noun before it: the node that"],
   ["letter", "(?<!dead(?: |-))(?<!processing )letters?\\b(?!-| of\\b| to lower)", "write: message"],
   ["door", "doors?\\b", "write: endpoint"],
+  ["release", "the (?:first|previous) release\\b(?! frees)", "name the version"],
+  ["notes", "of the notes\\b", "cite a source that readers have, or state the fact"],
   ["for ever", "for ever\\b", "write: forever"],
   ["life", "(?:(?<!signs? of )life(?!-)|(?:its|two|across|all its) lives)\\b", "write: lifetime, or incarnation"]
 ].map(([name, pattern, advice]) => ({
@@ -74,6 +76,9 @@ const main = () => {
     )
   const files = [
     "README.md",
+    "CHANGELOG.md",
+    "CONTRIBUTING.md",
+    "SECURITY.md",
     ...["benchmarks", "docs"].flatMap((folder) => below(folder, ".md")),
     ...["benchmarks", "examples", "src", "test", "types-test"].flatMap((folder) => below(folder, ".ts"))
   ].toSorted()

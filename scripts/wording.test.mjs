@@ -12,6 +12,8 @@ const phrases = {
   who: ["a message to who asked"],
   letter: ["each letter is encoded once"],
   door: ["requests come through one door"],
+  release: ["data of the first release", "as in the previous release"],
+  notes: ["the Paxos of the notes"],
   "for ever": ["a client waits for ever"],
   life: ["the log of an earlier life", "the node counts its lives"]
 }
@@ -24,6 +26,7 @@ const good = [
   "says who leads, and who voted",
   "a dead letter, and dead\n * letters too, as lower-case letters of the alphabet",
   "the lifetime of a node, and its signs of life",
+  "the first release frees the lock",
   "the log lives on the disk"
 ]
 
