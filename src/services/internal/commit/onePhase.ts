@@ -15,8 +15,8 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import type * as Scope from "effect/Scope"
+import { boolean, optional, string, struct, unionAfter } from "../../../codec/combinators.js"
 import type { NodeId } from "../../../core/NodeId.js"
-import type { Codec } from "../../../network/Codec.js"
 import type { NetworkJoinError } from "../../../network/Network.js"
 import { Network } from "../../../network/Network.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
@@ -26,7 +26,7 @@ import { Aborted, InDoubt, Transient, VoteNo } from "../../AtomicCommit.js"
 import type { Limit } from "../replica/limits.js"
 import { contentLimitOf } from "../replica/limits.js"
 import type { Part } from "./codec.js"
-import { readOptional, readPart, readRefusal, readTx, writeOptional, writePart, writeRefusal } from "./codec.js"
+import { part, refusal, transaction } from "./codec.js"
 import type { CommitNode } from "./node.js"
 import type { Completion } from "./outcome.js"
 import { committed } from "./outcome.js"
@@ -83,46 +83,11 @@ interface Result {
   readonly culprit?: Refusal | undefined
 }
 
-const codec: Codec<Message> = {
-  encode: (message, writer) => {
-    writer.string(message.tx)
-    switch (message._tag) {
-      case "Do":
-        writer.u8(0)
-        return writePart(message.part, writer)
-      case "Ask":
-        writer.u8(1)
-        return writer.string(message.participant)
-      case "Did":
-        writer.u8(2)
-        return writeOptional(message.result, writer, ({ culprit, isCommitted }, writer) => {
-          writer.boolean(isCommitted)
-          writeOptional(culprit, writer, writeRefusal)
-        })
-    }
-  },
-  decode: (reader) => {
-    const tx = readTx(reader)
-    const kind = reader.u8()
-    switch (kind) {
-      case 0:
-        return { _tag: "Do", tx, part: readPart(reader) }
-      case 1:
-        return { _tag: "Ask", tx, participant: reader.string() }
-      case 2:
-        return {
-          _tag: "Did",
-          tx,
-          result: readOptional(reader, (reader) => ({
-            isCommitted: reader.boolean(),
-            culprit: readOptional(reader, readRefusal)
-          }))
-        }
-      default:
-        return reader.fail(`unknown kind of message: ${kind}`)
-    }
-  }
-}
+export const codec = unionAfter<Message, "tx">("message", ["tx", transaction], {
+  Do: [0, { part }],
+  Ask: [1, { participant: string }],
+  Did: [2, { result: optional(struct<Result>({ isCommitted: boolean, culprit: optional(refusal) })) }]
+})
 
 /** Access to the participants of other nodes. */
 export interface Elsewhere {

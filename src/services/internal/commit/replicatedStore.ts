@@ -7,8 +7,21 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import {
+  convert,
+  list,
+  map,
+  nodeId,
+  optional,
+  pair,
+  refine,
+  string,
+  struct,
+  union,
+  varint
+} from "../../../codec/combinators.js"
 import type { NodeId } from "../../../core/NodeId.js"
-import type { Codec, Reader, Writer } from "../../../network/Codec.js"
+import type { Codec } from "../../../network/Codec.js"
 import { combine } from "../../../network/Codec.js"
 import type { Command, Result, State } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import { apply, idOf, initial } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
@@ -16,142 +29,37 @@ import type { Reply, Request } from "../../../protocols/two-phase-commit/StoreNo
 import { Transient } from "../../AtomicCommit.js"
 import type { Replica, StartError } from "../../ReplicatedStateMachine.js"
 import { Consensus, machine } from "../../ReplicatedStateMachine.js"
-import {
-  readDecision,
-  readList,
-  readNode,
-  readOptional,
-  readTx,
-  writeDecision,
-  writeList,
-  writeOptional,
-  writeText
-} from "./codec.js"
+import { decision, transaction } from "./codec.js"
 import { operationsCodec, storeCodec } from "./storeCodec.js"
 
-const text = (reader: Reader): string => reader.string()
+const request = union<Command["request"]>("request", {
+  Prepare: [0, { transaction, operations: operationsCodec }],
+  Write: [1, { transaction, operations: operationsCodec }],
+  Decide: [2, { transaction, decision }],
+  Read: [3, { keys: list(string) }]
+})
 
-const writeRequest = (request: Command["request"], writer: Writer): void => {
-  switch (request._tag) {
-    case "Prepare":
-    case "Write":
-      writer.u8(request._tag === "Prepare" ? 0 : 1)
-      writer.string(request.transaction)
-      return operationsCodec.encode(request.operations, writer)
-    case "Decide":
-      writer.u8(2)
-      writer.string(request.transaction)
-      return writeDecision(request.decision, writer)
-    case "Read":
-      writer.u8(3)
-      return writeList(request.keys, writer, writeText)
-  }
-}
+const reply = union<Reply>("reply", {
+  Done: [0, {}],
+  Refused: [1, { reason: string }],
+  Values: [2, { values: list(optional(string)) }],
+  Transactions: [3, { transactions: list(transaction) }]
+})
 
-const readRequest = (reader: Reader): Command["request"] => {
-  const kind = reader.u8()
-  switch (kind) {
-    case 0:
-    case 1:
-      return {
-        _tag: kind === 0 ? "Prepare" : "Write",
-        transaction: readTx(reader),
-        operations: operationsCodec.decode(reader)
-      }
-    case 2:
-      return { _tag: "Decide", transaction: readTx(reader), decision: readDecision(reader) }
-    case 3:
-      return { _tag: "Read", keys: readList(reader, text) }
-    default:
-      return reader.fail(`unknown kind of request: ${kind}`)
-  }
-}
-
-const writeReply = (reply: Reply, writer: Writer): void => {
-  switch (reply._tag) {
-    case "Done":
-      return writer.u8(0)
-    case "Refused":
-      writer.u8(1)
-      return writer.string(reply.reason)
-    case "Values":
-      writer.u8(2)
-      return writeList(reply.values, writer, (value, writer) => writeOptional(value, writer, writeText))
-    case "Transactions":
-      writer.u8(3)
-      return writeList(reply.transactions, writer, writeText)
-  }
-}
-
-const readReply = (reader: Reader): Reply => {
-  const kind = reader.u8()
-  switch (kind) {
-    case 0:
-      return { _tag: "Done" }
-    case 1:
-      return { _tag: "Refused", reason: reader.string() }
-    case 2:
-      return { _tag: "Values", values: readList(reader, (reader) => readOptional(reader, text)) }
-    case 3:
-      return { _tag: "Transactions", transactions: readList(reader, readTx) }
-    default:
-      return reader.fail(`unknown kind of reply: ${kind}`)
-  }
-}
+const requestId = convert(varint, idOf, (id) => id)
 
 /** @internal */
-export const command: Codec<Command> = {
-  encode: ({ by, request }, writer) => {
-    writer.string(by)
-    writeRequest(request, writer)
-  },
-  decode: (reader) => ({ by: readNode(reader), request: readRequest(reader) })
-}
+export const command = struct<Command>({ by: nodeId, request })
 
 /** @internal */
-export const result: Codec<Result> = {
-  encode: ({ replies, revision }, writer) => {
-    writer.varint(revision)
-    writeList(replies, writer, ([to, reply], writer) => {
-      writer.varint(to)
-      writeReply(reply, writer)
-    })
-  },
-  decode: (reader) => ({
-    revision: reader.varint(),
-    replies: readList(reader, (reader) => [idOf(reader.varint()), readReply(reader)])
-  })
-}
+export const result = struct<Result>({ revision: varint, replies: list(pair(requestId, reply)) })
 
-const count: Codec<number> = { encode: (value, writer) => writer.varint(value), decode: (reader) => reader.varint() }
+const waitingCodec = list(
+  pair(requestId, refine(request, (one) => one._tag !== "Decide", "a decision waits for nobody"))
+)
 
-type Waiting = State["store"]["waiting"]
-
-const waitingCodec: Codec<Waiting> = {
-  encode: (waiting, writer) =>
-    writeList(waiting, writer, ([id, request], writer) => {
-      writer.varint(id)
-      writeRequest(request, writer)
-    }),
-  decode: (reader) =>
-    readList(reader, (reader) => {
-      const id = idOf(reader.varint())
-      const request = readRequest(reader)
-      return request._tag === "Decide" ? reader.fail("a decision waits for nobody") : [id, request] as const
-    })
-}
-
-const hostsCodec: Codec<State["hosts"]> = {
-  encode: (hosts, writer) =>
-    writeList([...hosts], writer, ([transaction, node], writer) => {
-      writer.string(transaction)
-      writer.string(node)
-    }),
-  decode: (reader) => new Map(readList(reader, (reader) => [readTx(reader), readNode(reader)] as const))
-}
-
-const parts = combine<State, readonly [number, State["store"]["store"], Waiting, State["hosts"]]>(
-  [count, storeCodec, waitingCodec, hostsCodec],
+const parts = combine<State, readonly [number, State["store"]["store"], State["store"]["waiting"], State["hosts"]]>(
+  [varint, storeCodec, waitingCodec, map(transaction, nodeId)],
   ({ hosts, revision, store: { store, waiting } }) => [revision, store, waiting, hosts],
   (revision, store, waiting, hosts) => ({ revision, store: { store, waiting }, hosts })
 )

@@ -8,7 +8,7 @@
  *
  * @internal
  */
-import { list } from "../../../codec/combinators.js"
+import { list, nodeId, string } from "../../../codec/combinators.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
 import type { Codec, Writer } from "../../../network/Codec.js"
@@ -19,7 +19,6 @@ import type { Configuration } from "../../../protocols/raft/Configuration.js"
 import { members } from "../../../protocols/raft/Configuration.js"
 import type { Origin, Remembering } from "../../../protocols/replication/Origin.js"
 import { isOrigin, remembering } from "../../../protocols/replication/Origin.js"
-import { readSomeNode } from "./algorithms/clientCodec.js"
 import { isSameSchemas, type Layout } from "./upgrade/schemaReader.js"
 
 /**
@@ -122,20 +121,14 @@ const contradiction = (
   })
 }
 
-const nodesCodec = list<NodeId>({
-  encode: (node, writer) => writer.string(node),
-  decode: (reader) => readSomeNode(reader)
-})
+const nodesCodec = list(nodeId)
 
 const writeOrigin = ({ algorithm, nodes }: Origin, writer: Writer): void => {
   writer.string(algorithm)
   nodesCodec.encode(nodes, writer)
 }
 
-const layoutsCodec = list<string>({
-  encode: (text, writer) => writer.string(text),
-  decode: (reader) => reader.string()
-})
+const layoutsCodec = list(string)
 
 /** Refuses the data of another algorithm immediately, because nothing after this record can be read. */
 const readOrigin = (algorithm: string, reader: Reader): Origin => {

@@ -24,10 +24,7 @@ const format = 1
 
 const codecOf = <C>(command: Codec<Batch<C>>): Codec<Operation<Batch<C>>> => {
   const { decode, encode } = operationCodec(command)
-  return {
-    encode: (operation, writer) => encode({ term: 0, ...operation }, writer),
-    decode: (reader) => decode(reader.u8(), reader.varint(), reader)
-  }
+  return { encode: (operation, writer) => encode({ term: 0, ...operation }, writer), decode }
 }
 
 export class Entries<S, C, R> {

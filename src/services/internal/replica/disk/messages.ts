@@ -4,7 +4,9 @@
  *
  * @internal
  */
-import type { Codec, Reader } from "../../../../network/Codec.js"
+import { blob, boolean, constant, convert, varint } from "../../../../codec/combinators.js"
+import type { Codec } from "../../../../network/Codec.js"
+import { sideKind, withSideMessages } from "../sideMessages.js"
 
 /** Requests a piece of copy `id`. The first one is 0, and begins the copy. */
 export class PieceWanted {
@@ -26,47 +28,20 @@ export class PieceSent {
   ) {}
 }
 
-/** No message of a protocol and no other message of a replica starts with these numbers. */
-const PART = 245
-const WANTED = 248
-const SENT = 249
-
 const none = new Uint8Array(0)
 
-const read = (kind: number, reader: Reader): PieceWanted | PieceSent => {
-  const id = reader.varint()
-  const piece = reader.varint()
-  if (kind === WANTED) return new PieceWanted(id, piece)
-  const isEnd = reader.boolean()
-  const bytes = reader.blob()
-  return new PieceSent(id, piece, bytes.length === 0 ? undefined : bytes, isEnd, kind === PART)
+const place = { id: varint, piece: varint }
+const sent = {
+  ...place,
+  isEnd: boolean,
+  bytes: convert(blob, (bytes) => bytes.length === 0 ? undefined : bytes, (bytes) => bytes ?? none)
 }
 
+const kinds = [
+  sideKind(245, PieceSent, { ...sent, isPart: constant(true) }, ({ isPart }) => isPart),
+  sideKind(248, PieceWanted, place),
+  sideKind(249, PieceSent, { ...sent, isPart: constant(false) })
+]
+
 /** Adds these messages to the codec of a replica's messages. */
-export const withPieces = <M>(messages: Codec<M>): Codec<M> => {
-  const reading = (decode: (reader: Reader) => M) => (reader: Reader): M => {
-    const kind = reader.bytes[reader.offset]
-    if (kind !== WANTED && kind !== SENT && kind !== PART) return decode(reader)
-    reader.u8()
-    return read(kind, reader) as M // the replica takes them before the protocol sees them
-  }
-  const { under } = messages
-  return {
-    ...messages,
-    encode: (message, writer) => {
-      if (message instanceof PieceSent) {
-        writer.u8(message.isPart ? PART : SENT)
-        writer.varint(message.id)
-        writer.varint(message.piece)
-        writer.boolean(message.isEnd)
-        writer.blob(message.bytes ?? none)
-      } else if (message instanceof PieceWanted) {
-        writer.u8(WANTED)
-        writer.varint(message.id)
-        writer.varint(message.piece)
-      } else messages.encode(message, writer)
-    },
-    decode: reading((reader) => messages.decode(reader)),
-    ...(under !== undefined && { under: (text) => reading(under(text)) })
-  }
-}
+export const withPieces = <M>(messages: Codec<M>): Codec<M> => withSideMessages(messages, kinds)

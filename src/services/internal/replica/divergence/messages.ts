@@ -4,9 +4,11 @@
  *
  * @internal
  */
+import { string, varint } from "../../../../codec/combinators.js"
 import type { NodeId } from "../../../../core/NodeId.js"
-import type { Codec, Reader } from "../../../../network/Codec.js"
+import type { Codec } from "../../../../network/Codec.js"
 import type { Endpoint } from "../../../../network/Network.js"
+import { sideKind, withSideMessages } from "../sideMessages.js"
 
 /** The state of a node at a mark. */
 export class Report {
@@ -23,37 +25,14 @@ export class Report {
   ) {}
 }
 
-/** No message of a protocol starts with this number. */
-const REPORT = 250
+const kinds = [sideKind(250, Report, { index: varint, digest: string, kind: string, version: varint, millis: varint })]
 
-const readReport = (reader: Reader): Report =>
-  new Report(reader.varint(), reader.string(), reader.string(), reader.varint(), reader.varint())
-
-/**
- * Adds reports to the codec of a protocol's messages. The node handles them (`NodeOptions.aside`) before the protocol
- * sees them. Releases that do not know reports never receive one.
- */
+/** Adds reports to the codec of a protocol's messages. Releases that do not know reports never receive one. */
 export const withReports = <M>(messages: Codec<M>, version: number, hasPages = false): Codec<M> => {
-  const reading = (decode: (reader: Reader) => M) => (reader: Reader): M => {
-    if (reader.bytes[reader.offset] !== REPORT) return decode(reader)
-    reader.u8()
-    return readReport(reader) as M // see above
-  }
-  const { declaration, under } = messages
+  const { declaration } = messages
   return {
-    ...messages,
-    encode: (message, writer) => {
-      if (!(message instanceof Report)) return messages.encode(message, writer)
-      writer.u8(REPORT)
-      writer.varint(message.index)
-      writer.string(message.digest)
-      writer.string(message.kind)
-      writer.varint(message.version)
-      writer.varint(message.millis)
-    },
-    decode: reading((reader) => messages.decode(reader)),
-    ...(declaration !== undefined && { declaration: declare(declaration, version, hasPages) }),
-    ...(under !== undefined && { under: (text) => reading(under(text)) })
+    ...withSideMessages(messages, kinds),
+    ...(declaration !== undefined && { declaration: declare(declaration, version, hasPages) })
   }
 }
 

@@ -3,7 +3,10 @@
  *
  * @internal
  */
-import type { Codec, Reader } from "../../../../network/Codec.js"
+import type { Layout } from "../../../../codec/combinators.js"
+import { blob, oneOf, string, struct, varint } from "../../../../codec/combinators.js"
+import type { Codec } from "../../../../network/Codec.js"
+import { sideKind, withSideMessages } from "../sideMessages.js"
 
 /** Requests a part of the latest snapshot. The member takes a new one if that ends before the log index `least`. */
 export class SnapshotWanted {
@@ -27,54 +30,24 @@ export class SnapshotOffered {
 /** The first version of the network protocol that has these messages. */
 export const firstRepairing = 5
 
-/** No other message of a replica starts with these numbers. */
-const WANTED = 240
-const OFFERED = 241
+const part = struct<Part>({ head: blob, size: varint, digest: string, offset: varint, data: blob })
+const answer = oneOf("offer", ["none", "damaged", "part"])
 
-const readOffer = (reader: Reader): SnapshotOffered["offer"] => {
-  const kind = reader.u8()
-  if (kind < 2) return kind === 0 ? "none" : "damaged"
-  return {
-    head: reader.blob(),
-    size: reader.varint(),
-    digest: reader.string(),
-    offset: reader.varint(),
-    data: reader.blob()
+const offer: Layout<SnapshotOffered["offer"]> = {
+  encode: (value, writer) => {
+    answer.encode(typeof value === "string" ? value : "part", writer)
+    if (typeof value !== "string") part.encode(value, writer)
+  },
+  decode: (reader) => {
+    const value = answer.decode(reader)
+    return value === "part" ? part.decode(reader) : value
   }
 }
 
-/** Adds these messages to the codec of a replica's messages. The node handles them before the protocol sees them. */
-export const withRepairs = <M>(messages: Codec<M>): Codec<M> => {
-  const reading = (decode: (reader: Reader) => M) => (reader: Reader): M => {
-    const kind = reader.bytes[reader.offset]
-    if (kind !== WANTED && kind !== OFFERED) return decode(reader)
-    reader.u8()
-    const message = kind === WANTED
-      ? new SnapshotWanted(reader.varint(), reader.varint())
-      : new SnapshotOffered(readOffer(reader))
-    return message as M // see above
-  }
-  const { under } = messages
-  return {
-    ...messages,
-    encode: (message, writer) => {
-      if (message instanceof SnapshotWanted) {
-        writer.u8(WANTED)
-        writer.varint(message.least)
-        writer.varint(message.offset)
-      } else if (message instanceof SnapshotOffered) {
-        const { offer } = message
-        writer.u8(OFFERED)
-        if (typeof offer === "string") return writer.u8(offer === "none" ? 0 : 1)
-        writer.u8(2)
-        writer.blob(offer.head)
-        writer.varint(offer.size)
-        writer.string(offer.digest)
-        writer.varint(offer.offset)
-        writer.blob(offer.data)
-      } else messages.encode(message, writer)
-    },
-    decode: reading((reader) => messages.decode(reader)),
-    ...(under !== undefined && { under: (text) => reading(under(text)) })
-  }
-}
+const kinds = [
+  sideKind(240, SnapshotWanted, { least: varint, offset: varint }),
+  sideKind(241, SnapshotOffered, { offer })
+]
+
+/** Adds these messages to the codec of a replica's messages. */
+export const withRepairs = <M>(messages: Codec<M>): Codec<M> => withSideMessages(messages, kinds)

@@ -4,9 +4,12 @@
  *
  * @internal
  */
+import type { Layout } from "../../../../codec/combinators.js"
+import { blob, list, pair, struct, varint } from "../../../../codec/combinators.js"
 import { readName, writeName } from "../../../../codec/pages/content.js"
 import type { Page, PageName } from "../../../../core/Pages.js"
-import type { Codec, Reader, Writer } from "../../../../network/Codec.js"
+import type { Codec } from "../../../../network/Codec.js"
+import { sideKind, withSideMessages } from "../sideMessages.js"
 
 /** A node requests pages below `root`. */
 export class PagesWanted {
@@ -39,82 +42,16 @@ export class PartSent {
 
 export type PageMessage = PagesWanted | PagesSent | PartWanted | PartSent
 
-/** No message of a protocol and no report starts with these numbers. */
-const PART_WANTED = 246
-const PART_SENT = 247
-const WANTED = 251
-const SENT = 252
+const name: Layout<PageName> = { encode: writeName, decode: readName }
+const names = list(name)
+const page = struct<Page>({ children: names, bytes: blob })
 
-const writeNames = (names: ReadonlyArray<PageName>, writer: Writer): void => {
-  writer.varint(names.length)
-  for (const name of names) writeName(name, writer)
-}
+const kinds = [
+  sideKind(246, PartWanted, { id: varint, root: name, name, offset: varint }),
+  sideKind(247, PartSent, { id: varint, name, length: varint, bytes: blob }),
+  sideKind(251, PagesWanted, { id: varint, root: name, names }),
+  sideKind(252, PagesSent, { id: varint, pages: list(pair(name, page)), absent: names })
+]
 
-const readNames = (reader: Reader): ReadonlyArray<PageName> =>
-  Array.from({ length: reader.count() }, () => readName(reader))
-
-const readSent = (reader: Reader): PagesSent => {
-  const id = reader.varint()
-  const pages = Array.from({ length: reader.count() }, () => {
-    const name = readName(reader)
-    const children = readNames(reader)
-    return [name, { children, bytes: reader.blob() }] as const
-  })
-  return new PagesSent(id, pages, readNames(reader))
-}
-
-const readers = new Map<number | undefined, (reader: Reader) => PageMessage>([
-  [WANTED, (reader) => new PagesWanted(reader.varint(), readName(reader), readNames(reader))],
-  [SENT, readSent],
-  [PART_WANTED, (reader) => new PartWanted(reader.varint(), readName(reader), readName(reader), reader.varint())],
-  [PART_SENT, (reader) => new PartSent(reader.varint(), readName(reader), reader.varint(), reader.blob())]
-])
-
-/**
- * Adds messages about pages to the codec of a replica's messages. The node handles them (`NodeOptions.aside`) before
- * the protocol sees them.
- */
-export const withPages = <M>(messages: Codec<M>): Codec<M> => {
-  const reading = (decode: (reader: Reader) => M) => (reader: Reader): M => {
-    const read = readers.get(reader.bytes[reader.offset])
-    if (read === undefined) return decode(reader)
-    reader.u8()
-    return read(reader) as M // see above
-  }
-  const { under } = messages
-  return {
-    ...messages,
-    encode: (message, writer) => {
-      if (message instanceof PagesWanted) {
-        writer.u8(WANTED)
-        writer.varint(message.id)
-        writeName(message.root, writer)
-        writeNames(message.names, writer)
-      } else if (message instanceof PagesSent) {
-        writer.u8(SENT)
-        writer.varint(message.id)
-        writer.varint(message.pages.length)
-        for (const [name, { bytes, children }] of message.pages) {
-          writeName(name, writer)
-          writeNames(children, writer)
-          writer.blob(bytes)
-        }
-        writeNames(message.absent, writer)
-      } else if (message instanceof PartWanted) {
-        writer.u8(PART_WANTED)
-        writer.varint(message.id)
-        writeName(message.root, writer)
-        writeName(message.name, writer)
-        writer.varint(message.offset)
-      } else if (message instanceof PartSent) {
-        writer.u8(PART_SENT)
-        writer.varint(message.id)
-        writeName(message.name, writer)
-        writer.varint(message.length)
-        writer.blob(message.bytes)
-      } else messages.encode(message, writer)
-    },
-    decode: reading((reader) => messages.decode(reader)),
-    ...(under !== undefined && { under: (text) => reading(under(text)) })
-  }
-}
+/** Adds messages about pages to the codec of a replica's messages. */
+export const withPages = <M>(messages: Codec<M>): Codec<M> => withSideMessages(messages, kinds)
