@@ -134,7 +134,7 @@ const message: FastCheck.Arbitrary<Message> = f.oneof(
   f.record({ _tag: tagged("Known"), disk: index, own: index, isKnown: f.boolean() }),
   f.record({ _tag: tagged("Welcome"), term: index, disk: index }),
   f.record({ _tag: tagged("Vote"), term: index, granted: f.boolean(), preVote: f.boolean() }),
-  f.record({ _tag: tagged("Append"), term: index, prevIndex: index, prevTerm: index, entries, commit: index }),
+  f.record({ _tag: tagged("Append"), term: index, prevIndex: index, prevTerm: index, commit: index, entries }),
   f.record({ _tag: tagged("Appended"), term: index, match: index }),
   f.record({ _tag: tagged("Rejected"), term: index, prevIndex: index, hintIndex: index, hintTerm: index }),
   f.record({ _tag: tagged("Heartbeat"), term: index, commit: index, position: index }),
