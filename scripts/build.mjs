@@ -1,6 +1,8 @@
 // Builds dist from src. It deletes the old dist first, so that no module of an earlier build can be imported.
 // It does not check types: `npm run check` does. The steps are in scripts/package/dist.mjs.
 // Only one process builds at a time. Others wait for it, and then use its result.
+// package.json runs it as `prepack`, and as `preprepare` for an install from git. npm would warn each user of the
+// tarball about a script `prepare`.
 // usage: node scripts/build.mjs
 // Other scripts call `ensureBuilt`, which builds only if src is newer than dist.
 import { spawnSync } from "node:child_process"

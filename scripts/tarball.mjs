@@ -235,6 +235,10 @@ try {
   )
   if (extra.length > 0) failures.push(`a bundle has packages that it does not use: ${extra.join(", ")}`)
 
+  for (const script of ["preinstall", "install", "postinstall", "prepare"].filter((name) => name in manifest.scripts)) {
+    failures.push(`npm warns each user about the script ${script}`)
+  }
+
   const fault = faultOfStack()
   if (fault !== undefined) failures.push(fault)
 
