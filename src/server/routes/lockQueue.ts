@@ -5,6 +5,8 @@
  * the revision that created it is the fencing token: claims are granted in their order, so tokens only grow. All of it
  * is in the store, so that it survives the loss of any member and a change of the leader.
  *
+ * Ordinary keys may have such names too. The queue never changes, deletes or counts them (`claimMarks.ts`).
+ *
  * A claim waits for the one before it, and not for the holder. So the end of a claim wakes a single other one.
  *
  * Source: `concurrency.Mutex` of etcd.
@@ -14,8 +16,9 @@ import * as Exit from "effect/Exit"
 import { eventsOf } from "../../protocols/key-value/Changes.js"
 import { claimKey } from "../../protocols/key-value/Claims.js"
 import type { Entry } from "../../protocols/key-value/Entries.js"
-import { EntryStore } from "../../protocols/key-value/Entries.js"
+import { entryOf, EntryStore } from "../../protocols/key-value/Entries.js"
 import type { Store } from "../../protocols/key-value/KeyValue.js"
+import { claimType, isClaim } from "../../services/internal/key-value/claimMarks.js"
 import type { KeyValueService } from "../../services/KeyValue.js"
 import { LeaseNotFound } from "../../services/KeyValue.js"
 import type {
@@ -43,8 +46,10 @@ const claimOf = (lease: number, { createRevision, value }: Entry): Claim => ({
 /** Returns the claims to a lock, the holder first. */
 const claimsOf = (store: Store, name: string): ReadonlyArray<Claim> =>
   store instanceof EntryStore
-    ? Array.from(store.claimants(name), (lease) => claimOf(lease, store.entry(claimKey(name, lease))!))
-      .sort((one, other) => one.token - other.token)
+    ? [...store.claimants(name)].flatMap((lease) => {
+      const entry = store.entry(claimKey(name, lease))
+      return isClaim(entry, lease) ? [claimOf(lease, entry)] : []
+    }).sort((one, other) => one.token - other.token)
     : []
 
 /** The queues, as one member serves them. */
@@ -68,7 +73,7 @@ export class LockQueue {
         compare: [{ key, target: "lease", value: lease }],
         success: [{ _tag: "Get", key }],
         // a key without the lease is not a claim, and its revision is not a token
-        failure: [{ _tag: "Delete", key }, { _tag: "Put", key, value, lease }]
+        failure: [{ _tag: "Delete", key }, { _tag: "Put", key, value, lease, contentType: claimType }]
       }, options),
       ({ results: [first], revision }) =>
         first?._tag === "Get" ? claimOf(lease, first.entry!) : { lease, token: revision, value }
@@ -82,11 +87,15 @@ export class LockQueue {
     options?: ProposeOptions
   ): Effect.Effect<boolean, Unavailable | OutcomeUnknown> {
     const key = claimKey(name, lease)
-    return this.store.transact({
-      compare: [{ key, target: "lease", value: lease }],
-      success: [{ _tag: "Delete", key }]
-    }, options).pipe(
-      Effect.map(({ succeeded }) => succeeded),
+    const remove = ({ modRevision }: Entry) =>
+      this.store.transact({
+        compare: [{ key, target: "modRevision", value: modRevision! }], // a store with leases counts
+        success: [{ _tag: "Delete", key }]
+      }, options)
+    return this.store.replica.read((store) => entryOf(store, key), options).pipe(
+      Effect.flatMap((entry) =>
+        isClaim(entry, lease) ? Effect.map(remove(entry), ({ succeeded }) => succeeded) : Effect.succeed(false)
+      ),
       Effect.catchTag("LeaseNotFound", Effect.die) // only a Put needs a lease
     )
   }

@@ -9,6 +9,7 @@ import type { Command, Result, Store } from "../../../protocols/key-value/KeyVal
 import type { Transacted, Transaction } from "../../../protocols/key-value/Transaction.js"
 import type { OutcomeUnknown, ProposeOptions, Replica } from "../../ReplicatedStateMachine.js"
 import { Unavailable } from "../../ReplicatedStateMachine.js"
+import { withoutClaims } from "./claimMarks.js"
 import { firstKeyOf } from "./commandCodecs.js"
 
 /** The lease has ended, or never existed. Nothing was executed. */
@@ -29,7 +30,7 @@ export const transact = (
   options?: ProposeOptions
 ): Effect.Effect<Transacted, Unavailable | OutcomeUnknown | LeaseNotFound> =>
   Effect.flatMap(
-    replica.propose({ _tag: "Transact", key: firstKeyOf(transaction), ...transaction }, options),
+    replica.propose({ _tag: "Transact", key: firstKeyOf(transaction), ...withoutClaims(transaction) }, options),
     ({ transacted }): Effect.Effect<Transacted, Unavailable | LeaseNotFound> => {
       if (transacted === "TooLarge") return Effect.fail(tooLarge)
       if (transacted === "LeaseNotFound") return Effect.fail(new LeaseNotFound({ lease: leaseOf(transaction) }))
