@@ -11,6 +11,7 @@
  *
  * Source: `concurrency.Mutex` of etcd.
  */
+import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { eventsOf } from "../../protocols/key-value/Changes.js"
@@ -37,6 +38,15 @@ export interface Claim {
   readonly value: string
 }
 
+/** An ordinary key has the name that the claim of a lease needs. Nothing was executed. */
+export class KeyTaken extends Data.TaggedError("KeyTaken")<{ readonly key: string }> {}
+
+/** The number of free names in a row that `skipTaken` looks for. A client may use a few revisions for other things. */
+const freeNames = 8
+
+/** Maximum number of revisions that `skipTaken` skips at once. */
+const maxSkipped = 1_024
+
 const claimOf = (lease: number, { createRevision, value }: Entry): Claim => ({
   lease,
   token: createRevision!, // a store with leases counts
@@ -60,23 +70,42 @@ export class LockQueue {
 
   constructor(private readonly store: Pick<KeyValueService, "replica" | "transact">) {}
 
-  /** Claims a lock. A lease that has a claim keeps it. */
+  /** Claims a lock. A lease that has a claim keeps it. After `KeyTaken`, try a new lease. */
   enter(
     name: string,
     lease: number,
     value: string,
     options?: ProposeOptions
-  ): Effect.Effect<Claim, Unavailable | OutcomeUnknown | LeaseNotFound> {
+  ): Effect.Effect<Claim, Unavailable | OutcomeUnknown | LeaseNotFound | KeyTaken> {
     const key = claimKey(name, lease)
-    return Effect.map(
+    return Effect.flatMap(
       this.store.transact({
-        compare: [{ key, target: "lease", value: lease }],
-        success: [{ _tag: "Get", key }],
-        // a key without the lease is not a claim, and its revision is not a token
-        failure: [{ _tag: "Delete", key }, { _tag: "Put", key, value, lease, contentType: claimType }]
+        compare: [{ key, target: "version", value: 0 }],
+        success: [{ _tag: "Put", key, value, lease, contentType: claimType }],
+        failure: [{ _tag: "Get", key }]
       }, options),
-      ({ results: [first], revision }) =>
-        first?._tag === "Get" ? claimOf(lease, first.entry!) : { lease, token: revision, value }
+      ({ results: [first], revision }): Effect.Effect<Claim, KeyTaken> => {
+        if (first?._tag !== "Get") return Effect.succeed({ lease, token: revision, value })
+        return isClaim(first.entry, lease) ? Effect.succeed(claimOf(lease, first.entry)) : new KeyTaken({ key })
+      }
+    )
+  }
+
+  /**
+   * Skips the next revisions, if ordinary keys have the names of their claims. The number of a lease is a revision, so
+   * a client would otherwise try one lease for every few keys of a numbered series.
+   */
+  skipTaken(name: string, options?: ProposeOptions): Effect.Effect<void> {
+    const taken = this.store.replica.read((store, revision) => {
+      let count = 0
+      for (let ahead = 1; ahead <= Math.min(count + freeNames, maxSkipped); ahead++) {
+        if (store.has(claimKey(name, revision + ahead))) count = ahead
+      }
+      return count
+    }, { level: "stale" })
+    const skip = this.store.transact({}, options)
+    return Effect.ignore( // it only saves time
+      Effect.flatMap(taken, (count) => Effect.replicateEffect(skip, count, { concurrency: "unbounded", discard: true }))
     )
   }
 

@@ -14,7 +14,7 @@ import type { RequestGate } from "../http/requestGate.js"
 import { text } from "../http/requestText.js"
 import type { May } from "../security/access.js"
 import { event, ownLease, progressMillis, refusal } from "./keys.js"
-import type { Claim } from "./lockQueue.js"
+import type { Claim, KeyTaken } from "./lockQueue.js"
 import { LockQueue } from "./lockQueue.js"
 
 interface Options {
@@ -98,11 +98,9 @@ const claiming = (queue: LockQueue, { gate, maxValueBytes, store }: Options) => 
       ])
     )
 
-  return (key: string, request: HttpServerRequest.HttpServerRequest, { wait = 0, ...options }: Waiting) =>
+  const attempt = (key: string, asked: Api.Claim, { wait = 0, ...options }: Waiting) =>
     Effect.gen(function*() {
-      const { keepPlace = false, lease: own, ttl, value = "" } = yield* claimOf(
-        yield* text(request, maxValueBytes, maxValueBytes)
-      )
+      const { keepPlace = false, lease: own, ttl, value = "" } = asked
       const lease = own ?? (yield* Effect.mapError(store.leases.grant((ttl ?? 1) * 1_000, options), failure)).lease
       const position = Effect.map(
         Effect.mapError(queue.look(key, { level: "sequential" }), notExecuted),
@@ -123,15 +121,14 @@ const claiming = (queue: LockQueue, { gate, maxValueBytes, store }: Options) => 
         if (own === undefined) return store.leases.revoke(lease) // without an answer, the client does not know it
         return isWaiting && !keepPlace ? queue.leave(key, lease) : Effect.void // it may have held the lock before
       }).pipe(Effect.catchAll((error) => error._tag === "LeaseNotFound" ? Effect.void : stillThere))
-      const entered = Effect.tapError(
-        queue.enter(key, lease, value, options),
+      const entered = Effect.tapError(queue.enter(key, lease, value, options), ({ _tag }) => {
+        if (_tag === "KeyTaken") return Effect.zipRight(Effect.ignore(withdraw), queue.skipTaken(key, options))
         // the claim may exist, or may yet: the answer does not wait for its end
-        ({ _tag }) =>
-          _tag === "OutcomeUnknown" && own === undefined ? Effect.forkDaemon(Effect.ignore(withdraw)) : Effect.void
-      )
+        return _tag === "OutcomeUnknown" && own === undefined ? Effect.forkDaemon(Effect.ignore(withdraw)) : Effect.void
+      })
       return yield* Effect.uninterruptibleMask((restore) =>
         Effect.flatMap(
-          Effect.mapError(entered, refused),
+          Effect.mapError(entered, (error) => error._tag === "KeyTaken" ? error : refused(error)),
           (claim) =>
             restore(answer(claim)).pipe(
               Effect.onInterrupt(() => Effect.ignore(withdraw)),
@@ -140,7 +137,24 @@ const claiming = (queue: LockQueue, { gate, maxValueBytes, store }: Options) => 
         )
       )
     })
+
+  return (key: string, request: HttpServerRequest.HttpServerRequest, options: Waiting) =>
+    Effect.gen(function*() {
+      const asked = yield* claimOf(yield* text(request, maxValueBytes, maxValueBytes))
+      return yield* attempt(key, asked, options).pipe(
+        Effect.retry({ while: ({ _tag }) => _tag === "KeyTaken" && asked.lease === undefined && !gate.isDraining }),
+        Effect.catchTag("KeyTaken", (error) => Effect.fail(asked.lease === undefined ? stopping : unusable(error)))
+      )
+    })
 }
+
+/** Every release of the client tries a new lease after this error. */
+const unusable = ({ key }: KeyTaken) =>
+  new Api.LeaseNotFound({
+    executed: false,
+    message: `this lease cannot claim the lock, because ${JSON.stringify(key)} is an ordinary key: use a new lease; ` +
+      "nothing was executed"
+  })
 
 const late = (key: string, wait: number) =>
   new Api.LockTimeout({
