@@ -25,6 +25,7 @@ import { nodeFamilies } from "../monitoring/metrics.js"
 import * as Prometheus from "../monitoring/prometheus.js"
 import * as StatusPage from "../monitoring/statusPage.js"
 import { batchRoutes, executing } from "../routes/batch.js"
+import { guardClaims } from "../routes/claimGuard.js"
 import * as Direct from "../routes/direct.js"
 import { keysRoutes } from "../routes/keys.js"
 import { lockRoutes } from "../routes/locks.js"
@@ -86,11 +87,12 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
       )
     )
     const may = mayOf(options.tokens)
-    const executeBatch = executing(options.store, options.maxValueBytes, may)
+    const store = guardClaims(options.store)
+    const executeBatch = executing(store, options.maxValueBytes, may)
     const routes = HttpApiBuilder.api(Api.api).pipe(
       Layer.provide([
-        storeRoutes(options),
-        keysRoutes(options.store, options.maxValueBytes, gate, may),
+        storeRoutes({ ...options, store }),
+        keysRoutes(store, options.maxValueBytes, gate, may),
         batchRoutes(executeBatch, options.maxValueBytes),
         ...lockRoutes({ ...options, gate, may }),
         memberRoutes(options),
@@ -105,7 +107,7 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
         Layer.provide(routes),
         Layer.provide(exactRoutes),
         Layer.provide([
-          behind(Direct.make(options.store, options.maxValueBytes, gate, executeBatch), server, gate, options.tokens),
+          behind(Direct.make(store, options.maxValueBytes, gate, executeBatch), server, gate, options.tokens),
           NodeHttpServer.layerContext
         ])
       )
