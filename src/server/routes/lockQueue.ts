@@ -143,8 +143,8 @@ export class LockQueue {
   }
 
   /**
-   * Returns true if the lease holds the lock. Otherwise it waits for a change of the claim before it, and returns
-   * false.
+   * Returns true if the lease holds the lock. Otherwise it waits for a change of its claim or of the one before
+   * it, and returns false.
    */
   private next(name: string, lease: number, level: ReadLevel): Effect.Effect<boolean, Unavailable | LeaseNotFound> {
     return Effect.async((resume) => {
@@ -154,7 +154,10 @@ export class LockQueue {
           const claims = claimsOf(store, name)
           const at = claims.findIndex((one) => one.lease === lease)
           // registered at the revision that was read, so that no change is missed
-          if (at > 0) forget = this.onChange(claimKey(name, claims[at - 1]!.lease), revision, () => resume(again))
+          if (at > 0) {
+            const keys = [claims[at - 1]!.lease, lease].map((one) => claimKey(name, one))
+            forget = this.onChange(keys, revision, () => resume(again))
+          }
           return at
         },
         (outcome) => {
@@ -168,19 +171,20 @@ export class LockQueue {
     })
   }
 
-  /** Calls back once, after a change of a key behind a revision. Returns a function that forgets the call. */
-  private onChange(key: string, revision: number, onChange: () => void): () => void {
+  /** Calls back once, after a change of one of the keys behind a revision. Returns a function that forgets the call. */
+  private onChange(keys: ReadonlyArray<string>, revision: number, onChange: () => void): () => void {
     const forget = (): void => {
-      const waiting = this.awaited.get(key)
-      if (waiting?.delete(call) !== true || waiting.size > 0) return
-      this.awaited.delete(key)
+      for (const key of keys) {
+        const waiting = this.awaited.get(key)
+        if (waiting?.delete(call) === true && waiting.size === 0) this.awaited.delete(key)
+      }
       if (this.awaited.size === 0) this.watching?.end()
     }
     const call = (): void => {
       forget()
       onChange()
     }
-    this.awaited.set(key, (this.awaited.get(key) ?? new Set()).add(call))
+    for (const key of keys) this.awaited.set(key, (this.awaited.get(key) ?? new Set()).add(call))
     this.watching ??= this.watch(revision)
     if (this.watching.reached > revision) queueMicrotask(call) // the change may have been told already
     return forget
