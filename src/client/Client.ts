@@ -194,9 +194,10 @@ export const make = (
       timeoutMillis: Duration.toMillis(timeout),
       token: typeof token === "string" ? Redacted.make(token) : token
     })
-    const mutexes = locks.make(known)
+    const keys = store.make(known, yield* Pipeline.make(known))
+    const mutexes = locks.make(known, keys)
     return {
-      ...store.make(known, yield* Pipeline.make(known)),
+      ...keys,
       locks: mutexes,
       elections: elections.make(known, mutexes)
     }

@@ -96,15 +96,15 @@ export {
 } from "../contract/locks.js"
 
 /**
- * The lease of a lock could not be renewed in time, so another client may hold the lock. The protected resource must
- * refuse the `token` once it has seen a larger one.
+ * The lease of a lock could not be renewed in time, or somebody has ended the claim. So another client may hold the
+ * lock. The protected resource must refuse the `token` once it has seen a larger one.
  *
  * @since 0.2.0
  * @category errors
  */
 export class LockLost extends Data.TaggedError("LockLost")<{ readonly key: string; readonly token: number }> {
   override get message(): string {
-    return `the lock ${JSON.stringify(this.key)} with token ${this.token} was lost: its lease was not renewed in time`
+    return `the lock ${JSON.stringify(this.key)} with token ${this.token} was lost: its lease or its claim has ended`
   }
 }
 

@@ -4,10 +4,12 @@
  *
  * @internal
  */
+import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import type { LockState } from "../../contract/locks.js"
 import { Claim, Held } from "../../contract/locks.js"
@@ -18,9 +20,13 @@ import { onlyRead } from "./failures.js"
 import { hold, secondsOf } from "./lease.js"
 import type { Members } from "./members.js"
 import { requestMillis } from "./members.js"
+import type { Store } from "./store.js"
 
 /** The longest wait of one request. The next request keeps the place in the queue, at any member. */
 const longestWaitMillis = 10_000
+
+/** The longest time between two checks of a holder's claim. The checks of all locks share their requests. */
+const checkMillis = 1_000
 
 export interface LockOptions {
   /** How long to wait for the lock. Defaults to no limit. */
@@ -36,7 +42,7 @@ export interface Lock {
   readonly key: string
   /** The fencing token: larger than that of every earlier holder. */
   readonly token: number
-  /** Completes when the lease could not be renewed in time. */
+  /** Completes when the lease could not be renewed in time, or when somebody has ended the claim. */
   readonly lost: Effect.Effect<LockLost>
 }
 
@@ -55,12 +61,14 @@ export interface Locks {
   readonly look: (key: string) => Effect.Effect<LockState, ReadError>
 }
 
-export const make = (members: Members): Locks => {
+export const make = (members: Members, store: Pick<Store, "entry">): Locks => {
   const acquire: Locks["acquire"] = (key, options = {}) =>
     Effect.flatMap(
       Durations.makeStopwatch,
       (now) =>
-        Effect.retry(apart(claim(members, key, options, now)), { while: (error) => error._tag === "LeaseNotFound" })
+        Effect.retry(apart(claim(members, store, key, options, now)), {
+          while: (error) => error._tag === "LeaseNotFound"
+        })
     ).pipe(Effect.catchTag("LeaseNotFound", Effect.die)) // it was repeated
   return {
     acquire,
@@ -96,6 +104,7 @@ const apart = <A, E>(effect: Effect.Effect<A, E, Scope.Scope>): Effect.Effect<A,
 /** Waits in the queue. `LeaseNotFound` means that the place in the queue was lost. */
 const claim = (
   members: Members,
+  store: Pick<Store, "entry">,
   key: string,
   { timeout, ttl = "10 seconds", value = "" }: LockOptions,
   now: () => number
@@ -116,7 +125,12 @@ const claim = (
       const answer = yield* Effect.raceFirst(ask(Math.ceil(Math.min(left, longestWaitMillis))), isOver)
       if (answer instanceof Held) {
         const { token } = answer
-        return { key, token, lost: Effect.as(lost, new LockLost({ key, token })) }
+        const end = yield* Deferred.make<LockLost>()
+        const gone = removal(store, answer, Math.min(checkMillis, secondsOf(ttl) * 1_000 / 3))
+        yield* Effect.forkScoped(Effect.interruptible(
+          Effect.zipRight(Effect.raceFirst(lost, gone), Deferred.succeed(end, new LockLost({ key, token })))
+        ))
+        return { key, token, lost: Deferred.await(end) }
       }
       if (now() >= limit) {
         return yield* new LockTimeout({
@@ -128,6 +142,18 @@ const claim = (
       }
     }
   })
+
+/** Completes when a claim is gone. Its lease may continue, so the renewals do not show that. */
+const removal = (store: Pick<Store, "entry">, { key, lease, token }: Held, millis: number): Effect.Effect<void> =>
+  store.entry(`${key}/${lease}`).pipe(
+    Effect.match({
+      onFailure: () => false, // without a member that answers, the lease ends
+      onSuccess: (entry) => !Option.exists(entry, (one) => one.modRevision === token)
+    }),
+    Effect.delay(millis),
+    Effect.repeat({ until: (isGone) => isGone }),
+    Effect.asVoid
+  )
 
 /** Returns a name as a segment of a path. */
 export const segmentOf = (key: string): Effect.Effect<string, BadRequest> =>
