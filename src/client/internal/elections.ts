@@ -3,6 +3,7 @@
  *
  * @internal
  */
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -10,11 +11,13 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Holder } from "../../contract/locks.js"
 import { Leading } from "../../contract/locks.js"
+import * as Durations from "../../time/Durations.js"
 import type { BadRequest, Forbidden, LockTimeout, ReadError, Unauthorized, WriteError } from "../ClientError.js"
-import { LockLost } from "../ClientError.js"
+import { LockLost, Unavailable } from "../ClientError.js"
 import { serverEvents } from "./events.js"
+import { isRetryable } from "./failures.js"
 import type { Lock, LockOptions, Locks } from "./locks.js"
-import { segmentOf } from "./locks.js"
+import { holding, segmentOf } from "./locks.js"
 import type { Members } from "./members.js"
 
 /** The leader of an election, as others see it. `token` is its fencing token. */
@@ -23,7 +26,7 @@ export type Leader = typeof Holder.Type
 export type CampaignOptions = Omit<LockOptions, "value">
 
 export interface Elections {
-  /** Waits until this client leads. It then leads until the Scope closes. Others can read `value`. */
+  /** Waits until this client leads, also during an outage. It then leads until the Scope closes. Others can read `value`. */
   readonly campaign: (
     key: string,
     value: string,
@@ -47,8 +50,27 @@ export interface Elections {
 
 const readLeading = Schema.decode(Schema.parseJson(Leading))
 
-export const make = (members: Members, { acquire, look, withLock }: Locks): Elections => ({
-  campaign: (key, value, options) => acquire(key, { ...options, value }),
+/** The pause of a candidate that the cluster could not serve. */
+const pauseMillis = 500
+
+/** Acquires the lock of an election. Only its timeout and a refusal that lasts end the candidacy. */
+const campaign = ({ acquire }: Locks, key: string, value: string, options: CampaignOptions = {}) =>
+  Effect.gen(function*() {
+    const now = yield* Durations.makeStopwatch
+    const limit = options.timeout === undefined ? Infinity : Duration.toMillis(options.timeout)
+    for (let failures = 0;; failures++) {
+      const outcome = yield* Effect.either(acquire(key, { ...options, value, timeout: Math.max(0, limit - now()) }))
+      if (outcome._tag === "Right") return outcome.right
+      const error = outcome.left
+      const mayPass = isRetryable(error, true) || (error instanceof Unavailable && error.reason === "Full")
+      if (!mayPass || now() >= limit) return yield* error
+      if (failures === 0) yield* Effect.logWarning(`the candidate for ${JSON.stringify(key)} waits: ${error.message}`)
+      yield* Effect.sleep(Math.min(pauseMillis, limit - now()))
+    }
+  })
+
+export const make = (members: Members, locks: Locks): Elections => ({
+  campaign: (key, value, options) => campaign(locks, key, value, options),
   whileLeading: <A, E, R>(
     key: string,
     value: string,
@@ -56,13 +78,13 @@ export const make = (members: Members, { acquire, look, withLock }: Locks): Elec
     options?: CampaignOptions
   ) => {
     const lead: Effect.Effect<A, E | LockTimeout | WriteError, R> = Effect.catchIf(
-      withLock(key, body, { ...options, value }),
+      holding(campaign(locks, key, value, options), body),
       (error): error is LockLost => error instanceof LockLost,
       () => lead
     )
     return lead
   },
-  leader: (key) => Effect.map(look(key), ({ holder }) => Option.fromNullable(holder)),
+  leader: (key) => Effect.map(locks.look(key), ({ holder }) => Option.fromNullable(holder)),
   observe: (key) =>
     Stream.unwrap(
       Effect.map(segmentOf(key), (name) =>

@@ -72,12 +72,7 @@ export const make = (members: Members, store: Pick<Store, "entry">): Locks => {
     ).pipe(Effect.catchTag("LeaseNotFound", Effect.die)) // it was repeated
   return {
     acquire,
-    withLock: (key, body, options) =>
-      Effect.scoped(Effect.flatMap(acquire(key, options), (lock) =>
-        Effect.raceFirst(
-          Effect.isEffect(body) ? body : body(lock),
-          Effect.flatMap(lock.lost, (error) => Effect.fail(error))
-        ))),
+    withLock: (key, body, options) => holding(acquire(key, options), body),
     look: (key) =>
       Effect.flatMap(
         segmentOf(key),
@@ -88,6 +83,17 @@ export const make = (members: Members, store: Pick<Store, "entry">): Locks => {
       )
   }
 }
+
+/** Runs a body while a lock is held. If the lock is lost, it interrupts the body and fails with `LockLost`. */
+export const holding = <A, E, R, E2>(
+  acquire: Effect.Effect<Lock, E2, Scope.Scope>,
+  body: Effect.Effect<A, E, R> | ((lock: Lock) => Effect.Effect<A, E, R>)
+): Effect.Effect<A, E | E2 | LockLost, R> =>
+  Effect.scoped(Effect.flatMap(acquire, (lock) =>
+    Effect.raceFirst(
+      Effect.isEffect(body) ? body : body(lock),
+      Effect.flatMap(lock.lost, (error) => Effect.fail(error))
+    )))
 
 /** Runs an effect with its own Scope, which closes immediately if the effect fails. */
 const apart = <A, E>(effect: Effect.Effect<A, E, Scope.Scope>): Effect.Effect<A, E, Scope.Scope> =>
