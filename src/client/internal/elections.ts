@@ -79,7 +79,7 @@ export const make = (members: Members, locks: Locks): Elections => ({
   ) => {
     const lead: Effect.Effect<A, E | LockTimeout | WriteError, R> = Effect.catchIf(
       holding(campaign(locks, key, value, options), body),
-      (error): error is LockLost => error instanceof LockLost,
+      (error): error is LockLost => error instanceof LockLost && error.key === key, // the body may hold other locks
       () => lead
     )
     return lead
