@@ -3,7 +3,7 @@
  *
  * ```
  * {"synod":"backup/1","cluster":"synod","node":"a","revision":9,"keys":2,"begun":7}
- * {"lease":8,"ttl":30}
+ * {"lease":8,"ttl":30,"owner":"shop"}
  * {"key":"colour","value":"blue",...}
  * {"key":"worker/1","value":"10.0.0.7:9000","lease":8,...}
  * {"sha256":"...","keys":2}
@@ -103,8 +103,9 @@ export const readLine = (line: string): Line | undefined => {
       ? { _tag: "End", sha256: json.sha256, keys: json.keys }
       : undefined
   }
+  const owner = "owner" in json && typeof json.owner === "string" && { owner: json.owner }
   return "lease" in json && typeof json.lease === "number" && "ttl" in json && typeof json.ttl === "number"
-    ? { _tag: "Lease", lease: { lease: json.lease, ttl: json.ttl } }
+    ? { _tag: "Lease", lease: { lease: json.lease, ttl: json.ttl, ...owner } }
     : undefined
 }
 

@@ -59,6 +59,12 @@ export interface Lease {
   /** How often it was renewed. */
   readonly renewals: number
   readonly keys: PersistentMap<true>
+  /**
+   * The name of the token that requested the lease from `synod node`.
+   *
+   * @since 0.3.0
+   */
+  readonly owner?: string | undefined
 }
 
 /**
@@ -75,8 +81,8 @@ export interface Ledger {
   readonly leases: PersistentMap<Lease>
 }
 
-/** The part of a lease that tells when it ends. */
-type Term = Pick<Lease, "renewals" | "ttl">
+/** A lease without its keys. */
+type Term = Omit<Lease, "keys">
 
 /**
  * Leases by id.
@@ -253,8 +259,8 @@ export class Counting {
     return this.leases.get(String(id))
   }
 
-  hold(id: number, ttl: number): void {
-    this.leases.set(String(id), { ttl, renewals: 0, keys: PersistentMap.empty() })
+  hold(id: number, ttl: number, owner?: string): void {
+    this.leases.set(String(id), { ttl, renewals: 0, keys: PersistentMap.empty(), ...owner !== undefined && { owner } })
   }
 
   renew(id: number): void {

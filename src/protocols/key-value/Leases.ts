@@ -13,7 +13,8 @@ import type { Counting } from "./Entries.js"
  * @category models
  */
 export type LeaseRequest =
-  | { readonly _tag: "Grant"; readonly ttl: number }
+  /** Synod 0.2.0 cannot read a request with an `owner`. Propose one only if no member runs that release. */
+  | { readonly _tag: "Grant"; readonly ttl: number; readonly owner?: string | undefined }
   | { readonly _tag: "Renew"; readonly lease: number }
   | { readonly _tag: "Revoke"; readonly lease: number }
   | { readonly _tag: "Expire"; readonly lease: number; readonly renewals: number }
@@ -41,7 +42,7 @@ export interface Leased {
  */
 export const lease = (store: Counting, request: LeaseRequest, revision: number): Leased | "LeaseNotFound" => {
   if (request._tag === "Grant") {
-    store.hold(revision, request.ttl)
+    store.hold(revision, request.ttl, request.owner)
     return { lease: revision, ttl: request.ttl, ended: [] }
   }
   const { lease } = request

@@ -124,9 +124,9 @@ class Filling implements Sink {
   }
 
   finish(): void {
-    for (const { lease, ttl } of this.ends) {
+    for (const { lease, owner, ttl } of this.ends) {
       const keys = PersistentMap.from(this.keysOfLeases.get(lease)!) // `lease` has made the list
-      this.tables.leases.set(String(lease), { ttl, renewals: 0, keys })
+      this.tables.leases.set(String(lease), { ttl, renewals: 0, keys, ...owner !== undefined && { owner } })
     }
   }
 }

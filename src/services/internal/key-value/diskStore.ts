@@ -23,7 +23,7 @@ const inJson = <A>(map: DiskMap): Table<A> => ({
   delete: (key) => map.delete(key)
 })
 
-type Saved = Pick<Lease, "renewals" | "ttl"> & { readonly keys: ReadonlyArray<readonly [string, true]> }
+type Saved = Omit<Lease, "keys"> & { readonly keys: ReadonlyArray<readonly [string, true]> }
 
 const leasesOf = (map: DiskMap): Table<Lease> => {
   const saved = inJson<Saved>(map)

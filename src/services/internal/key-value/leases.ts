@@ -65,6 +65,29 @@ export const leasesOf = (replica: Pick<StoreReplica, "propose">): Leases => ({
   revoke: (lease, options) => ask(replica, { _tag: "Revoke", lease }, options)
 })
 
+/** The first version of the network protocol whose members know the owners of leases. */
+const firstWithOwners = 5
+
+/**
+ * Grants a lease of `ttl` seconds to an owner. A member of Synod 0.2.0 would stop at that command. So the lease has no
+ * owner unless every other member has declared a later release to this one.
+ */
+export const grantTo = (
+  replica: Pick<StoreReplica, "propose" | "status">,
+  owner: string,
+  ttl: number,
+  options?: ProposeOptions
+): Effect.Effect<Leased, Unavailable | OutcomeUnknown> =>
+  Effect.flatMap(replica.status, ({ members, node }) => {
+    const isKnown = members.length > 0 &&
+      members.every((member) => member.node === node || (member.protocol ?? 0) >= firstWithOwners)
+    return Effect.catchTag(
+      ask(replica, { _tag: "Grant", ttl, ...isKnown && { owner } }, options),
+      "LeaseNotFound",
+      Effect.die // a new lease exists
+    )
+  })
+
 const lookMillis = 500
 
 /** What the leader knows of a lease: the number of renewals, and the time at which it ends without another one. */

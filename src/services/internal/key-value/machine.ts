@@ -20,6 +20,8 @@ const DELETE = 1
 const COMPARE = 2
 const TRANSACT = 3
 const LEASE = 4
+/** The grant of a lease with an owner. Synod 0.2.0 refuses it. */
+const OWNED_LEASE = 5
 
 /**
  * A result starts with `true` or `false`, or with one of these if it has more fields. Synod 0.1.0 refuses them.
@@ -32,6 +34,11 @@ type LaterCommand = Extract<Command, { readonly _tag: "Transact" | "Lease" }>
 
 const encodeLater = (value: LaterCommand, writer: Writer): void => {
   if (value._tag === "Lease") {
+    if (value.request._tag === "Grant" && value.request.owner !== undefined) {
+      writer.u8(OWNED_LEASE)
+      writer.number(value.request.ttl)
+      return writer.string(value.request.owner)
+    }
     writer.u8(LEASE)
     return leaseRequest.encode(value.request, writer)
   }
@@ -41,6 +48,9 @@ const encodeLater = (value: LaterCommand, writer: Writer): void => {
 
 const decodeLater = (kind: number, reader: Reader): LaterCommand => {
   if (kind === LEASE) return { _tag: "Lease", key: "", request: leaseRequest.decode(reader) }
+  if (kind === OWNED_LEASE) {
+    return { _tag: "Lease", key: "", request: { _tag: "Grant", ttl: reader.number(), owner: reader.string() } }
+  }
   if (kind !== TRANSACT) return reader.fail(`unknown kind of command: ${kind}`)
   const asked = transaction.decode(reader)
   return { _tag: "Transact", key: firstKeyOf(asked), ...asked }
@@ -150,12 +160,14 @@ const succeeds = (store: Store, { compare = [] }: Transaction): boolean => {
   return typeof transacted === "object" && transacted.succeeded
 }
 
+const leaseBytes = (owner = ""): number => detailBytes + Buffer.byteLength(owner)
+
 /** The end of a lease deletes its keys. */
 const leaseGrowth = (store: Store, request: LeaseRequest): number => {
-  if (request._tag === "Grant") return detailBytes
+  if (request._tag === "Grant") return leaseBytes(request.owner)
   const lease = request._tag === "Renew" ? undefined : ledgerOf(store)?.leases.get(String(request.lease))
   if (lease === undefined || (request._tag === "Expire" && request.renewals !== lease.renewals)) return 0
-  return growthOf(store, Array.from(lease.keys, ([key]) => ({ _tag: "Delete", key }))) - detailBytes
+  return growthOf(store, Array.from(lease.keys, ([key]) => ({ _tag: "Delete", key }))) - leaseBytes(lease.owner)
 }
 
 /** Returns the growth by the details of a key, which contain the key once more. */

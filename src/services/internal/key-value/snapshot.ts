@@ -15,6 +15,7 @@ export interface LeaseEntry {
   readonly lease: number
   /** In seconds. */
   readonly ttl: number
+  readonly owner?: string | undefined
 }
 
 export interface KeySnapshot {
@@ -64,6 +65,6 @@ const entriesOf = (store: Store): Iterable<Entry> => ({
   }
 })
 
-function* leaseEntries(leases: Iterable<readonly [string, Pick<Lease, "ttl">]>): Iterable<LeaseEntry> {
-  for (const [id, { ttl }] of leases) yield { lease: Number(id), ttl }
+function* leaseEntries(leases: Iterable<readonly [string, Pick<Lease, "owner" | "ttl">]>): Iterable<LeaseEntry> {
+  for (const [id, { owner, ttl }] of leases) yield { lease: Number(id), ttl, ...owner !== undefined && { owner } }
 }

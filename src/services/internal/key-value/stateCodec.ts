@@ -72,11 +72,31 @@ const present: Codec<true> = {
 const plain = mapCodec(text)
 const detailed = mapCodec(details)
 const keys = persistentMap(present)
-const term = fromSchema(Struct({ ttl: Number, renewals: Number }))
-const lease = combine<Lease, readonly [Pick<Lease, "renewals" | "ttl">, PersistentMap<true>]>(
+const numbers = fromSchema(Struct({ ttl: Number, renewals: Number }))
+
+/** No number begins with this byte, so Synod 0.2.0 refuses a lease with an owner. Other leases have its layout. */
+const ownerMark = 255
+
+const term: Codec<Omit<Lease, "keys">> = {
+  encode: (one, writer) => {
+    if (one.owner !== undefined) {
+      writer.u8(ownerMark)
+      writer.string(one.owner)
+    }
+    numbers.encode(one, writer)
+  },
+  decode: (reader) => {
+    if (reader.bytes[reader.offset] !== ownerMark) return numbers.decode(reader)
+    reader.u8()
+    const owner = reader.string()
+    return { ...numbers.decode(reader), owner }
+  }
+}
+
+const lease = combine<Lease, readonly [Omit<Lease, "keys">, PersistentMap<true>]>(
   [term, keys],
   (one) => [one, one.keys],
-  ({ renewals, ttl }, keys) => ({ ttl, renewals, keys })
+  (one, keys) => ({ ...one, keys })
 )
 
 const counting = combine<Store, readonly [number, PersistentMap<string>, Ledger["details"], Ledger["leases"]]>(
