@@ -31,6 +31,7 @@ import { keysRoutes } from "../routes/keys.js"
 import { lockRoutes } from "../routes/locks.js"
 import { backupRoutes, memberRoutes } from "../routes/operations.js"
 import { mayOf, refuseBy } from "../security/access.js"
+import { leaseAccessOf } from "../security/leaseAccess.js"
 import type { Certificates } from "../security/secrets.js"
 import type { Tokens } from "../security/tokens.js"
 import { createServer, maxDescriptors } from "./connections.js"
@@ -88,13 +89,14 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
     )
     const may = mayOf(options.tokens)
     const store = guardClaims(options.store)
+    const leases = leaseAccessOf(store, options.tokens)
     const executeBatch = executing(store, options.maxValueBytes, may)
     const routes = HttpApiBuilder.api(Api.api).pipe(
       Layer.provide([
         storeRoutes({ ...options, store }),
-        keysRoutes(store, options.maxValueBytes, gate, may),
+        keysRoutes(store, options.maxValueBytes, gate, may, leases),
         batchRoutes(executeBatch, options.maxValueBytes),
-        ...lockRoutes({ ...options, gate, may }),
+        ...lockRoutes({ ...options, gate, leases }),
         memberRoutes(options),
         backupRoutes(options),
         probeRoutes(options, gate, log)

@@ -6,9 +6,8 @@ import * as Option from "effect/Option"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import * as Api from "../../contract/api.js"
-import { EntryStore } from "../../protocols/key-value/Entries.js"
 import { progressing } from "../../services/internal/key-value/watch.js"
-import type { KeyValueService, LeaseNotFound } from "../../services/KeyValue.js"
+import type { KeyValueService, Leased, LeaseNotFound } from "../../services/KeyValue.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
 import type { Transaction } from "../http/refusals.js"
 import { failure, leaseOf, maxComparisonBytes, notExecuted, tooLarge, transactionOf } from "../http/refusals.js"
@@ -16,11 +15,18 @@ import type { RequestGate } from "../http/requestGate.js"
 import { bytes, text } from "../http/requestText.js"
 import type { May, Need } from "../security/access.js"
 import { forbidden } from "../security/access.js"
+import type { LeaseAccess } from "../security/leaseAccess.js"
 
 /** How often a watcher is told which revision it has reached. It also keeps proxies from closing the connection. */
 export const progressMillis = 10_000
 
-export const keysRoutes = (store: KeyValueService, maxValueBytes: number, gate: RequestGate, may: May) =>
+export const keysRoutes = (
+  store: KeyValueService,
+  maxValueBytes: number,
+  gate: RequestGate,
+  may: May,
+  leases: LeaseAccess
+) =>
   HttpApiBuilder.group(Api.api, "keys", (handlers) =>
     handlers
       .handle("list", ({ urlParams: { prefix = "", ...options } }) =>
@@ -51,6 +57,7 @@ export const keysRoutes = (store: KeyValueService, maxValueBytes: number, gate: 
           const body = yield* text(request, maxComparisonBytes(maxValueBytes), maxValueBytes)
           const transaction = yield* transactionOf(body, maxValueBytes)
           if (!needsOf(transaction).every((need) => may(request.headers, ...need))) return yield* denied
+          yield* leases.check(request.headers, leasesOf(transaction), urlParams)
           const transacted = yield* Effect.mapError(
             store.transact(transaction, urlParams),
             (error) => refusal(error, maxValueBytes)
@@ -71,6 +78,7 @@ export const keysRoutes = (store: KeyValueService, maxValueBytes: number, gate: 
       .handleRaw("putBytes", ({ path: { key }, request, urlParams: { lease, ...options } }) =>
         Effect.gen(function*() {
           const body = yield* bytes(request, maxValueBytes)
+          yield* leases.check(request.headers, [lease], options)
           const contentType = request.headers["content-type"]
           return new Api.Transacted(
             yield* Effect.mapError(
@@ -83,28 +91,18 @@ export const keysRoutes = (store: KeyValueService, maxValueBytes: number, gate: 
         Effect.gen(function*() {
           if (!may(request.headers, "write")) return yield* denied
           const { ttl } = yield* leaseOf(yield* text(request, maxValueBytes, maxValueBytes))
-          return new Api.Leased(yield* Effect.mapError(store.leases.grant(ttl * 1_000, urlParams), failure))
+          return new Api.Leased(yield* leases.grant(request.headers, ttl, urlParams))
         }))
       .handle("keepAlive", ({ path: { lease }, request, urlParams }) =>
-        ownLease(store, lease, (key) =>
-          may(request.headers, "write", key)).pipe(
-            Effect.zipRight(store.leases.keepAlive(lease, urlParams)),
-            Effect.mapBoth({
-              onFailure: (error) => leaseRefusal(error),
-              onSuccess: (leased) => new Api.Leased(leased)
-            })
-          ))
+        Effect.zipRight(
+          leases.check(request.headers, [lease], urlParams),
+          leased(store.leases.keepAlive(lease, urlParams))
+        ))
       .handle("revokeLease", ({ path: { lease }, request, urlParams }) =>
-        ownLease(store, lease, (key) =>
-          may(request.headers, "write", key)).pipe(
-            Effect.zipRight(store.leases.revoke(lease, urlParams)),
-            Effect.mapBoth({
-              onFailure: (error) =>
-                leaseRefusal(error),
-              onSuccess: (leased) =>
-                new Api.Leased(leased)
-            })
-          )))
+        Effect.zipRight(
+          leases.check(request.headers, [lease], urlParams),
+          leased(store.leases.revoke(lease, urlParams))
+        )))
 
 export const denied = new Api.Forbidden({ executed: false, message: forbidden })
 
@@ -114,23 +112,16 @@ const needsOf = ({ compare = [], failure = [], success = [] }: Transaction): Rea
   ...[...success, ...failure].map(({ _tag, key }): Need => [_tag === "Get" ? "read" : "write", key])
 ]
 
-/** Fails if the client may not write every key of a lease, because they end with it. */
-export const ownLease = (
-  { replica }: KeyValueService,
-  lease: number,
-  mayWrite: (key?: string) => boolean
-): Effect.Effect<void, Unavailable | Api.Forbidden> =>
-  Effect.flatMap(
-    replica.read((store) => store instanceof EntryStore ? [...store.keysOf(lease)] : []),
-    (keys) => mayWrite() && keys.every(([key]) => mayWrite(key)) ? Effect.void : denied
-  )
+const leasesOf = ({ failure = [], success = [] }: Transaction): ReadonlyArray<number | undefined> =>
+  [...success, ...failure].map((one) => one._tag === "Put" ? one.lease : undefined)
 
 const noLease = ({ message }: LeaseNotFound): Api.LeaseNotFound => new Api.LeaseNotFound({ executed: false, message })
 
-const leaseRefusal = (error: Api.Forbidden | LeaseNotFound | OutcomeUnknown | Unavailable) => {
-  if (error._tag === "Forbidden") return error
-  return error._tag === "LeaseNotFound" ? noLease(error) : failure(error)
-}
+const leased = (request: Effect.Effect<Leased, LeaseNotFound | OutcomeUnknown | Unavailable>) =>
+  Effect.mapBoth(request, {
+    onFailure: (error) => error._tag === "LeaseNotFound" ? noLease(error) : failure(error),
+    onSuccess: (result) => new Api.Leased(result)
+  })
 
 export const refusal = (error: LeaseNotFound | OutcomeUnknown | Unavailable, limit: number) => {
   if (error._tag === "LeaseNotFound") return noLease(error)

@@ -1,4 +1,5 @@
 /** The routes for locks and elections. */
+import type { Headers } from "@effect/platform/Headers"
 import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import type * as HttpServerRequest from "@effect/platform/HttpServerRequest"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
@@ -12,8 +13,8 @@ import type { OutcomeUnknown, ProposeOptions, Unavailable } from "../../services
 import { claimOf, failure, notExecuted } from "../http/refusals.js"
 import type { RequestGate } from "../http/requestGate.js"
 import { text } from "../http/requestText.js"
-import type { May } from "../security/access.js"
-import { event, ownLease, progressMillis, refusal } from "./keys.js"
+import type { LeaseAccess } from "../security/leaseAccess.js"
+import { event, progressMillis, refusal } from "./keys.js"
 import type { Claim, KeyTaken } from "./lockQueue.js"
 import { LockQueue } from "./lockQueue.js"
 
@@ -21,14 +22,14 @@ interface Options {
   readonly store: KeyValueService
   readonly maxValueBytes: number
   readonly gate: RequestGate
-  readonly may: May
+  readonly leases: LeaseAccess
 }
 
 type Failure = Unavailable | OutcomeUnknown | LeaseNotFound
 
 /** The two groups of routes over one queue for each name. */
 export const lockRoutes = (options: Options) => {
-  const { gate, may, store } = options
+  const { gate, leases, store } = options
   const queue = new LockQueue(store)
   const claim = claiming(queue, options)
   const look = (key: string, level: typeof Api.Reading.Type) =>
@@ -50,8 +51,8 @@ export const lockRoutes = (options: Options) => {
           const [holder] = yield* Effect.mapError(queue.look(key, urlParams), notExecuted)
           if (holder?.lease !== lease) return yield* notHeld(key, lease)
           yield* Effect.mapError(
-            ownLease(store, lease, (owned) => may(request.headers, "write", owned)),
-            (error) => error._tag === "Forbidden" ? error : notExecuted(error)
+            leases.check(request.headers, [lease], urlParams),
+            (error) => error._tag === "LeaseNotFound" ? notHeld(key, lease) : error
           )
           yield* Effect.mapError(
             store.leases.keepAlive(lease, urlParams),
@@ -82,7 +83,7 @@ type Waiting = ProposeOptions & { readonly wait?: number }
  * Claims a lock. What ends the waiting without the lock also ends the claim, unless it keeps its place. A claim whose
  * client never learns its lease is withdrawn too.
  */
-const claiming = (queue: LockQueue, { gate, maxValueBytes, store }: Options) => {
+const claiming = (queue: LockQueue, { gate, leases, maxValueBytes, store }: Options) => {
   const refused = (error: Failure) => refusal(error, maxValueBytes)
 
   /** Waits for the turn of a lease. A lease that was made for this request is renewed meanwhile. */
@@ -98,10 +99,11 @@ const claiming = (queue: LockQueue, { gate, maxValueBytes, store }: Options) => 
       ])
     )
 
-  const attempt = (key: string, asked: Api.Claim, { wait = 0, ...options }: Waiting) =>
+  const attempt = (key: string, asked: Api.Claim, headers: Headers, { wait = 0, ...options }: Waiting) =>
     Effect.gen(function*() {
       const { keepPlace = false, lease: own, ttl, value = "" } = asked
-      const lease = own ?? (yield* Effect.mapError(store.leases.grant((ttl ?? 1) * 1_000, options), failure)).lease
+      yield* leases.check(headers, [own], options)
+      const lease = own ?? (yield* leases.grant(headers, ttl ?? 1, options)).lease
       const position = Effect.map(
         Effect.mapError(queue.look(key, { level: "sequential" }), notExecuted),
         (claims) => claims.findIndex((one) => one.lease === lease)
@@ -141,7 +143,7 @@ const claiming = (queue: LockQueue, { gate, maxValueBytes, store }: Options) => 
   return (key: string, request: HttpServerRequest.HttpServerRequest, options: Waiting) =>
     Effect.gen(function*() {
       const asked = yield* claimOf(yield* text(request, maxValueBytes, maxValueBytes))
-      return yield* attempt(key, asked, options).pipe(
+      return yield* attempt(key, asked, request.headers, options).pipe(
         Effect.retry({ while: ({ _tag }) => _tag === "KeyTaken" && asked.lease === undefined && !gate.isDraining }),
         Effect.catchTag("KeyTaken", (error) => Effect.fail(asked.lease === undefined ? stopping : unusable(error)))
       )

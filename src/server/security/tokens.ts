@@ -21,13 +21,16 @@ const Token = Schema.Struct({
 
 export type Grants = typeof Token.Type["grants"]
 
+/** A token without its secret. */
+export type Token = Omit<typeof Token.Type, "token">
+
 const decode = Schema.decodeEither(Schema.parseJson(Schema.Array(Token)), { onExcessProperty: "error" })
 
 /** The hash of a token. Looking it up takes a time that says nothing about the tokens. */
 const hashOf = (token: string): string => createHash("sha256").update(token).digest("hex")
 
-/** Returns the grants by the hash of the token, or a sentence that names the mistake without the token. */
-const parse = (text: string): Either.Either<ReadonlyMap<string, Grants>, string> =>
+/** Returns the tokens by their hashes, or a sentence that names the mistake without the token. */
+const parse = (text: string): Either.Either<ReadonlyMap<string, Token>, string> =>
   Either.flatMap(
     Either.mapLeft(decode(text.replace(/^\ufeff/, "")), (error) => {
       const [issue] = ParseResult.ArrayFormatter.formatErrorSync(error)
@@ -37,7 +40,7 @@ const parse = (text: string): Either.Either<ReadonlyMap<string, Grants>, string>
         : `${path} ${path.endsWith("token") ? tokenRule : issue?.message}`
     }),
     (tokens) => {
-      const found = new Map(tokens.map(({ grants, token }) => [hashOf(token), grants]))
+      const found = new Map(tokens.map(({ token, ...rest }) => [hashOf(token), rest]))
       if (tokens.length === 0) return Either.left("has no token")
       return found.size === tokens.length ? Either.right(found) : Either.left("has the same token twice")
     }
@@ -47,7 +50,7 @@ const tokenRule = "has 16 to 1024 printable characters, and no spaces"
 
 /** The present tokens. */
 export class Tokens {
-  private constructor(private known: ReadonlyMap<string, Grants>) {}
+  private constructor(private known: ReadonlyMap<string, Token>) {}
 
   /** Reads the tokens, or returns what is wrong with the text. */
   static parse(text: string): Either.Either<Tokens, string> {
@@ -62,10 +65,15 @@ export class Tokens {
     return undefined
   }
 
-  /** Returns what the token in the header `Authorization` permits. `undefined` without a valid one. */
-  grantsOf(authorization: string | undefined): Grants | undefined {
+  /** Returns the token in the header `Authorization`. `undefined` without a valid one. */
+  find(authorization: string | undefined): Token | undefined {
     const token = /^Bearer +([\x21-\x7e]+) *$/i.exec(authorization ?? "")?.[1]
     return token === undefined ? undefined : this.known.get(hashOf(token))
+  }
+
+  /** Returns what the token in the header `Authorization` permits. `undefined` without a valid one. */
+  grantsOf(authorization: string | undefined): Grants | undefined {
+    return this.find(authorization)?.grants
   }
 }
 
