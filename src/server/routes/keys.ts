@@ -56,7 +56,10 @@ export const keysRoutes = (
         Effect.gen(function*() {
           const body = yield* text(request, maxComparisonBytes(maxValueBytes), maxValueBytes)
           const transaction = yield* transactionOf(body, maxValueBytes)
-          if (!needsOf(transaction).every((need) => may(request.headers, ...need))) return yield* denied
+          const needs = needsOf(transaction)
+          // an empty transaction enters the log too, and makes the store keep revisions
+          if (needs.length === 0 && !may(request.headers, "write")) return yield* denied
+          if (!needs.every((need) => may(request.headers, ...need))) return yield* denied
           yield* leases.check(request.headers, leasesOf(transaction), urlParams)
           const transacted = yield* Effect.mapError(
             store.transact(transaction, urlParams),
