@@ -30,7 +30,7 @@ import * as Direct from "../routes/direct.js"
 import { keysRoutes } from "../routes/keys.js"
 import { lockRoutes } from "../routes/locks.js"
 import { backupRoutes, memberRoutes } from "../routes/operations.js"
-import { mayOf, refuseBy } from "../security/access.js"
+import { mayOf, refuseBy, whilePermitted } from "../security/access.js"
 import { leaseAccessOf } from "../security/leaseAccess.js"
 import type { Certificates } from "../security/secrets.js"
 import type { Tokens } from "../security/tokens.js"
@@ -102,10 +102,11 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
         probeRoutes(options, gate, log)
       ])
     )
+    const permitted = whilePermitted(options.tokens)
     const pages = Layer.mergeAll(HttpApiBuilder.middlewareOpenApi(), DocsPage.layer, StatusPage.layer)
     yield* Layer.build(
       HttpApiBuilder.serve(gate.middleware).pipe(
-        Layer.provide([pages, HttpApiBuilder.middleware(exactly)]),
+        Layer.provide([pages, HttpApiBuilder.middleware((app) => permitted(exactly(app)))]),
         Layer.provide(routes),
         Layer.provide(exactRoutes),
         Layer.provide([

@@ -2,6 +2,12 @@
  * Decides which HTTP requests a token permits. The target of a request says what it needs. A route that is not named
  * here needs the role `admin`, so a new route is closed until somebody opens it.
  */
+import type * as HttpApp from "@effect/platform/HttpApp"
+import * as HttpBody from "@effect/platform/HttpBody"
+import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
+import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
+import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
 import type * as Http from "node:http"
 import type * as Api from "../../contract/api.js"
 import type { Answer } from "../http/connections.js"
@@ -55,29 +61,78 @@ const needsOf = (method: string, url: string): ReadonlyArray<Need> => {
 export type Refuse = (request: Http.IncomingMessage, answer: Answer) => boolean
 
 export const refuseBy = (tokens: Tokens, gate: RequestGate): Refuse => ({ headers, method = "", url = "" }, answer) => {
-  if (isPage(method, url)) return false // it holds no data
-  const grants = tokens.grantsOf(headers.authorization)
-  if (grants === undefined) {
-    gate.enter(method, answer)
-    respond(answer, 401, { _tag: "Unauthorized", executed: false, message: unauthorized })
-    return true
-  }
-  if (needsOf(method, url).every((need) => permits(grants, ...need))) return false
+  const refusal = refusalOf(tokens, method, url, headers.authorization)
+  if (refusal === undefined) return false
   gate.enter(method, answer)
-  respond(answer, 403, { _tag: "Forbidden", executed: false, message: forbidden })
+  answer.writeHead(refusal.status, refusal.headers)
+  answer.end(JSON.stringify(refusal.body))
   return true
+}
+
+/**
+ * Middleware that ends a stream, or the wait for a lock, as soon as its token no longer permits it. Other requests have
+ * a deadline, and are completed.
+ */
+export const whilePermitted = (tokens: Tokens | undefined) => (app: HttpApp.Default): HttpApp.Default =>
+  tokens === undefined ? app : Effect.flatMap(HttpServerRequest.HttpServerRequest, ({ headers, method, url }) => {
+    const revoked = Effect.async<Refusal>((resume) => {
+      const check = (): void => {
+        const refusal = refusalOf(tokens, method, url, headers["authorization"])
+        if (refusal === undefined) return
+        tokens.listeners.delete(check)
+        resume(Effect.succeed(refusal))
+      }
+      tokens.listeners.add(check)
+      check()
+      return Effect.sync(() => tokens.listeners.delete(check))
+    })
+    if (isClaim(method, url)) {
+      const refused = Effect.map(revoked, ({ body, ...head }) => HttpServerResponse.unsafeJson(body, head))
+      return Effect.raceFirst(Effect.interruptible(app), Effect.interruptible(refused))
+    }
+    return Effect.map(app, (response) => {
+      const { body } = response
+      if (body._tag !== "Stream") return response
+      const stream = Stream.interruptWhen(body.stream, revoked)
+      return HttpServerResponse.setBody(response, HttpBody.stream(stream, body.contentType, body.contentLength))
+    })
+  })
+
+const isClaim = (method: string, url: string): boolean => {
+  const target = resolve(method, url)
+  return method === "POST" && typeof target === "string" && /^\/(locks|elections)\/[^/?]*(\?|$)/.test(target)
+}
+
+const refusalOf = (
+  tokens: Tokens,
+  method: string,
+  url: string,
+  authorization: string | undefined
+): Refusal | undefined => {
+  if (isPage(method, url)) return undefined // it holds no data
+  const grants = tokens.grantsOf(authorization)
+  if (grants === undefined) return withoutToken
+  return needsOf(method, url).every((need) => permits(grants, ...need)) ? undefined : withoutRole
 }
 
 export const forbidden = "the token does not permit this; nothing was executed"
 
 const unauthorized = "this node needs a valid token: Authorization: Bearer ...; nothing was executed"
 
-type Refusal = typeof Api.Unauthorized.Encoded | typeof Api.Forbidden.Encoded
+interface Refusal {
+  readonly status: number
+  readonly headers: Record<string, string>
+  readonly body: typeof Api.Unauthorized.Encoded | typeof Api.Forbidden.Encoded
+}
 
-const respond = (answer: Answer, status: 401 | 403, body: Refusal): void => {
-  answer.writeHead(status, {
-    "content-type": "application/json",
-    ...status === 401 && { "www-authenticate": "Bearer" }
-  })
-  answer.end(JSON.stringify(body))
+const withoutToken: Refusal = {
+  status: 401,
+  headers: { "content-type": "application/json", "www-authenticate": "Bearer" },
+  body: { _tag: "Unauthorized", executed: false, message: unauthorized }
+}
+
+const withoutRole: Refusal = {
+  status: 403,
+  headers: { "content-type": "application/json" },
+  body: { _tag: "Forbidden", executed: false, message: forbidden }
 }

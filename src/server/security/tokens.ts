@@ -50,6 +50,9 @@ const tokenRule = "has 16 to 1024 printable characters, and no spaces"
 
 /** The present tokens. */
 export class Tokens {
+  /** Each of them is called after the tokens were replaced. */
+  readonly listeners = new Set<() => void>()
+
   private constructor(private known: ReadonlyMap<string, Token>) {}
 
   /** Reads the tokens, or returns what is wrong with the text. */
@@ -62,6 +65,7 @@ export class Tokens {
     const found = parse(text)
     if (Either.isLeft(found)) return found.left
     this.known = found.right
+    for (const listener of this.listeners) listener()
     return undefined
   }
 
