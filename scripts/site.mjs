@@ -121,7 +121,7 @@ const app = await Application.bootstrap({
   customCss: join(root, "scripts", "site.css"),
   searchInComments: true,
   searchInDocuments: true,
-  searchGroupBoosts: { Documents: 4, Modules: 2 },
+  searchGroupBoosts: { Documents: 30, Modules: 2 }, // the search ranks long texts low
   highlightLanguages: ["typescript", "bash", "console", "diff", "json", "sql", "yaml"],
   ignoredHighlightLanguages: ["mermaid"],
   validation: { notExported: false },
