@@ -6,6 +6,7 @@ import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import * as Api from "../../contract/api.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
+import { parseJson } from "./json.js"
 import type { Unreadable } from "./requestBody.js"
 
 export const badRequest = (message: string): Api.BadRequest => new Api.BadRequest({ executed: false, message })
@@ -38,22 +39,36 @@ const bodyFactor = 2 * 6
  */
 export const maxComparisonBytes = (limit: number): number => bodyFactor * limit + 1_024
 
-/** Reads a body in JSON. `what` names it in a refusal. A byte order mark is ignored. */
-const bodyOf = <A, I>(what: string, schema: Schema.Schema<A, I>, onExcessProperty: "error" | "ignore" = "error") => {
-  const decode = Schema.decodeEither(Schema.parseJson(schema), { onExcessProperty })
-  return (body: string): Either.Either<A, Api.BadRequest> =>
-    Either.mapLeft(decode(body.replace(/^\ufeff/, "")), (error) => badRequest(sentence(what, error)))
+/**
+ * Reads a body in JSON. `what` names it in a refusal. `plain` reads the usual bodies without the Schema, and returns
+ * `undefined` for a body that the Schema has to judge.
+ */
+export const bodyOf = <A, I>(
+  what: string,
+  schema: Schema.Schema<A, I>,
+  plain: (json: unknown) => A | undefined = () => undefined,
+  onExcessProperty: "error" | "ignore" = "error"
+) => {
+  const decode = Schema.decodeUnknownEither(schema, { onExcessProperty })
+  return (body: string): Either.Either<A, Api.BadRequest> => {
+    const json = parseJson(body)
+    if (Either.isLeft(json)) return Either.left(badRequest(`the body is not a ${what}: ${json.left}`))
+    const read = plain(json.right)
+    return read === undefined
+      ? Either.mapLeft(decode(json.right), (error) => badRequest(shortened(sentence(what, error))))
+      : Either.right(read)
+  }
 }
 
-const readComparison = bodyOf("comparison", Api.Comparison, "ignore")
-const readTransaction = bodyOf("transaction", Api.Transaction)
+/** A message quotes the wrong value, which may have megabytes. */
+const shortened = (message: string): string =>
+  message.length <= 1_000 ? message : `${message.slice(0, 1_000).toWellFormed()}...`
+
+const readComparison = bodyOf("comparison", Api.Comparison, undefined, "ignore")
 const readClaim = bodyOf("claim", Api.Claim)
 
 /** Reads the options of a new lease. */
 export const leaseOf = bodyOf("lease", Api.LeaseOptions)
-
-/** Reads the operations of a batch. */
-export const batchOf = bodyOf("batch", Api.Batch)
 
 /** Reads the body of a comparison. */
 export const comparisonOf = (
@@ -66,21 +81,16 @@ export const comparisonOf = (
     () => tooLarge(limit)
   )
 
-/** Reads a body that is only a list under this name, with at most `most` plain elements. Returns `undefined` for others. */
+/** Returns the list of a body that has only this field, with at most `most` plain elements. */
 export const plainList = <A>(
-  body: string,
+  json: unknown,
   name: string,
   most: number,
   isPlain: (one: unknown) => one is A
 ): ReadonlyArray<A> | undefined => {
-  try {
-    const fields: unknown = JSON.parse(body)
-    if (!Predicate.isRecord(fields) || Object.keys(fields).length !== 1) return undefined
-    const list = fields[name]
-    return Array.isArray(list) && list.length <= most && list.every(isPlain) ? list : undefined
-  } catch {
-    return undefined
-  }
+  if (!Predicate.isRecord(json) || Object.keys(json).length !== 1) return undefined
+  const list = json[name]
+  return Array.isArray(list) && list.length <= most && list.every(isPlain) ? list : undefined
 }
 
 /** The content of a transaction. */
@@ -98,12 +108,12 @@ const isPlain = (one: unknown): one is Operation => {
 
 /**
  * Reads a transaction without conditions and leases. The Schema takes more time than to execute it, and leaves 5 KB of
- * garbage for each operation. Returns `undefined` for a body that the Schema has to judge.
+ * garbage for each operation.
  */
-const plainTransaction = (body: string): Transaction | undefined => {
-  const success = plainList(body, "success", Api.maxOperations, isPlain)
+const readTransaction = bodyOf("transaction", Api.Transaction, (json): Transaction | undefined => {
+  const success = plainList(json, "success", Api.maxOperations, isPlain)
   return success && { success }
-}
+})
 
 /** Reads the body of a transaction. */
 export const transactionOf = (
@@ -111,7 +121,7 @@ export const transactionOf = (
   limit: number
 ): Either.Either<Transaction, Api.BadRequest | Api.TooLarge> =>
   Either.filterOrLeft(
-    Either.orElse(Either.fromNullable(plainTransaction(body), () => undefined), () => readTransaction(body)),
+    readTransaction(body),
     ({ failure = [], success = [] }) =>
       [...success, ...failure].every((one) => one._tag !== "Put" || Buffer.byteLength(one.value) <= limit),
     () => tooLarge(limit)

@@ -17,7 +17,7 @@ import { entryOf } from "../../protocols/key-value/Entries.js"
 import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
 import type { KeyValueService } from "../../services/KeyValue.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
-import { badRequest, batchOf, failure, maxComparisonBytes, plainList, tooLarge } from "../http/refusals.js"
+import { badRequest, bodyOf, failure, maxComparisonBytes, plainList, tooLarge } from "../http/refusals.js"
 import { text } from "../http/requestText.js"
 import type { May } from "../security/access.js"
 import { denied } from "./keys.js"
@@ -45,10 +45,7 @@ export type ExecuteBatch = (
 
 export const executing =
   (store: KeyValueService, maxValueBytes: number, may: May): ExecuteBatch => (body, headers, timeoutMillis, onDone) => {
-    const plain = plainOperations(body)
-    const read = plain === undefined
-      ? Either.map(batchOf(body), ({ operations }) => operations.map(inFull))
-      : Either.right(plain)
+    const read = Either.map(readBatch(body), ({ operations }) => operations.map(inFull))
     if (Either.isLeft(read)) return onDone(Either.left(read.left))
     const refusal = (operation: Operation): Outcome | undefined => {
       const role = operation._tag === "Get" ? "read" : "write"
@@ -82,12 +79,11 @@ export const batchRoutes = (executeBatch: ExecuteBatch, maxValueBytes: number) =
           )))
   )
 
-/**
- * Reads the usual operations without their Schema, which took longer than to execute them. Returns `undefined` for a
- * body that the Schema has to judge.
- */
-const plainOperations = (body: string): ReadonlyArray<Operation> | undefined =>
-  plainList(body, "operations", Api.maxBatch, isPlain)?.map(inFull)
+/** Reads the usual operations without their Schema, which took longer than to execute them. */
+const readBatch = bodyOf("batch", Api.Batch, (json) => {
+  const operations = plainList(json, "operations", Api.maxBatch, isPlain)
+  return operations && { operations }
+})
 
 const inFull = (one: Operation | string): Operation => typeof one === "string" ? { _tag: "Get", key: one } : one
 
