@@ -2,6 +2,9 @@
  * The connections of an HTTP server. Their number is limited, and the end of each response is reported, whatever ends
  * it.
  */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Logger from "effect/Logger"
 import { Buffer } from "node:buffer"
 import { readFileSync } from "node:fs"
 import * as Http from "node:http"
@@ -26,6 +29,8 @@ const reasons: { readonly [code: string]: readonly [number, string] } = {
   ERR_HTTP_REQUEST_TIMEOUT: [408, "the request did not arrive in time"]
 }
 
+const toStandardError = Logger.replace(Logger.defaultLogger, Logger.withConsoleError(Logger.stringLogger))
+
 /** Called with true if the response was sent, and with false if its connection was lost. */
 type OnOver = (hasLeft: boolean) => void
 
@@ -48,6 +53,24 @@ export class Answer<Request extends Http.IncomingMessage = Http.IncomingMessage>
     if (this.hasLeft !== undefined) return
     this.hasLeft = hasLeft
     for (const onOver of this.waiting) onOver(hasLeft)
+  }
+
+  /** Returns a function that calls `f`. If `f` throws, only this response fails. */
+  guard<Arguments extends ReadonlyArray<unknown>>(f: (...given: Arguments) => void): (...given: Arguments) => void {
+    return (...given) => {
+      try {
+        f(...given)
+      } catch (error) {
+        this.fail(Cause.die(error))
+      }
+    }
+  }
+
+  /** Logs a defect, and answers 500. The defect is not shown to the client. */
+  fail(cause: Cause.Cause<unknown>): void {
+    Effect.runFork(Effect.logError("a request failed", cause).pipe(Effect.provide(toStandardError)))
+    if (!this.headersSent) this.writeHead(500).end()
+    else if (!this.writableEnded) this.destroy()
   }
 
   /**
@@ -139,6 +162,7 @@ export const createServer = (maxConnections: number, certificates?: Certificates
       connection.lastUse = ++uses
     })
   })
+  server.on("error", () => {}) // a connection that cannot be accepted; without a listener it would end the process
   server.on("clientError", ({ code }: NodeJS.ErrnoException, socket: Net.Socket) => {
     const isAnswering = [...connections.get(socket)?.answers ?? []].some(({ headersSent }) => headersSent)
     if (code === "ECONNRESET" || isAnswering || !socket.writable) socket.destroy()

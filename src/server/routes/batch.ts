@@ -71,12 +71,15 @@ export const batchRoutes = (executeBatch: ExecuteBatch, maxValueBytes: number) =
     "batches",
     (handlers) =>
       handlers.handleRaw("execute", ({ request, urlParams: { timeout } }) =>
-        Effect.flatMap(text(request, maxBodyBytes(maxValueBytes), maxValueBytes), (body) =>
-          Effect.async<HttpServerResponse.HttpServerResponse, Api.BadRequest>((resume) =>
-            executeBatch(body, request.headers, timeout, (answer) =>
-              resume(Either.map(answer, ({ body, contentType }) =>
-                HttpServerResponse.unsafeJson(body, { contentType }))))
-          )))
+        text(request, maxBodyBytes(maxValueBytes), maxValueBytes).pipe(
+          Effect.flatMap((body) =>
+            Effect.async<Executed, Api.BadRequest>((resume) =>
+              executeBatch(body, request.headers, timeout, resume)
+            )
+          ),
+          // in the fiber: the callback of a replica must not throw
+          Effect.map(({ body, contentType }) => HttpServerResponse.unsafeJson(body, { contentType }))
+        ))
   )
 
 /** Reads the usual operations without their Schema, which took longer than to execute them. */

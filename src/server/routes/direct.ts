@@ -49,30 +49,30 @@ export const make = (
 ): Serve => {
   const together = gathering()
   const propose = ({ answer, query }: Asked, command: Command, onResult: (result: Result) => void): void =>
-    together(() =>
+    together(answer.guard(() =>
       replica.unsafePropose(
         command,
-        (outcome) => Exit.isSuccess(outcome) ? onResult(outcome.value) : fail(answer, outcome.cause),
+        answer.guard((outcome) => Exit.isSuccess(outcome) ? onResult(outcome.value) : fail(answer, outcome.cause)),
         query.timeout
       )
-    )
+    ))
   const withText = ({ answer, request }: Asked, maxBytes: number, onText: (text: string) => void): void =>
-    readText(request, maxBytes, onText, (why) => refuse(answer, unreadable(why, maxValueBytes)))
+    readText(request, maxBytes, answer.guard(onText), (why) => refuse(answer, unreadable(why, maxValueBytes)))
 
   const handlers: { readonly [name: string]: Handler } = {
     get: ({ answer, key, query }) =>
-      together(() =>
+      together(answer.guard(() =>
         replica.unsafeRead(
           (store) => entryOf(store, key),
-          (outcome) => {
+          answer.guard((outcome) => {
             if (Exit.isFailure(outcome)) fail(answer, outcome.cause)
             else if (outcome.value === undefined) absent(answer, { key, _tag: "KeyNotFound" })
             else found(answer, outcome.value)
-          },
+          }),
           query.level,
           query.timeout
         )
-      ),
+      )),
     put: (asked) =>
       withText(asked, maxValueBytes, (value) => {
         const { answer, key } = asked
@@ -108,7 +108,7 @@ export const make = (
 
   const batch = batching(executeBatch, maxValueBytes, together)
 
-  return (request, answer) => {
+  const serve: Serve = (request, answer) => {
     const target = request.url ?? ""
     if (target === batchPath && request.method === "POST" && gate.isOpenTo(request)) {
       gate.enter(request.method, answer)
@@ -129,6 +129,14 @@ export const make = (
     route.handle({ key, query, request, answer })
     return true
   }
+  return (request, answer) => {
+    try {
+      return serve(request, answer)
+    } catch (error) {
+      answer.fail(Cause.die(error))
+      return true
+    }
+  }
 }
 
 /** Serves a batch without a query. */
@@ -139,13 +147,18 @@ const batching =
       request,
       maxBodyBytes(maxValueBytes),
       (body) =>
-        together(() =>
-          executeBatch(body, request.headers as Record<string, string>, undefined, (outcome) => {
-            if (Either.isLeft(outcome)) return refuse(answer, outcome.left)
-            const { body, contentType } = outcome.right
-            respond(answer, executed, JSON.stringify(body), contentType)
-          })
-        ),
+        together(answer.guard(() =>
+          executeBatch(
+            body,
+            request.headers as Record<string, string>,
+            undefined,
+            answer.guard((outcome) => {
+              if (Either.isLeft(outcome)) return refuse(answer, outcome.left)
+              const { body, contentType } = outcome.right
+              respond(answer, executed, JSON.stringify(body), contentType)
+            })
+          )
+        )),
       (why) => refuse(answer, unreadable(why, maxValueBytes))
     )
 
@@ -217,10 +230,8 @@ const refuse = (answer: Answer, refusal: typeof Refusal.Type): void => {
   respond(answer, HttpApiSchema.getStatusError(schema), JSON.stringify(encodeRefusal(refusal)))
 }
 
-/** A defect is not shown to the client. */
 const fail = (answer: Answer, cause: Cause.Cause<Unavailable | OutcomeUnknown>): void => {
   const error = Cause.failureOption(cause)
-  if (Option.isSome(error)) return refuse(answer, failure(error.value))
-  answer.writeHead(500)
-  answer.end()
+  if (Option.isSome(error)) refuse(answer, failure(error.value))
+  else answer.fail(cause)
 }
