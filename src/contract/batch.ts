@@ -11,6 +11,12 @@ export const maxBatch = 1_024
 /** Maximum size of the body of a batch, besides the room that a single value needs. */
 export const maxBatchBytes = 4_194_304
 
+/** Maximum size of the values that a batch reads, as JSON. The longest value has 12 MiB in this form. */
+export const maxAnswerBytes = 16_777_216
+
+/** The reason of an operation that was not executed because the answer had no room for the value that it reads. */
+export const answerFull = "AnswerFull"
+
 const { Boolean, NullOr, String, Struct, TaggedStruct, Union, optional } = Schema
 
 /** An operation of a batch. `expected` is null for an absent key. An invalid key refuses only its own operation. */
@@ -55,7 +61,7 @@ export const batches = HttpApiGroup.make("batches")
     HttpApiEndpoint.post("execute", "/batch").setUrlParams(Deadline).setPayload(Batch)
       .annotate(
         OpenApi.Description,
-        `Executes independent operations, in any order. A string is a get of this key. Each has its own outcome. With \`Accept: ${shortType}\`, the outcome of a get is its value or null, that of a put is true, and that of a delete is whether the key existed.`
+        `Executes independent operations, in any order. A string is a get of this key. Each has its own outcome. With \`Accept: ${shortType}\`, the outcome of a get is its value or null, that of a put is true, and that of a delete is whether the key existed. The values in an answer have at most ${maxAnswerBytes} bytes.`
       )
       .addSuccess(Outcomes).addError(BadRequest).addError(TooLarge).addError(NotExecuted)
   )

@@ -40,7 +40,7 @@ export type ExecuteBatch = (
   body: string,
   headers: Headers,
   timeoutMillis: number | undefined,
-  onDone: (answer: Either.Either<Executed, Api.BadRequest>) => void
+  onDone: (answer: Either.Either<Executed, Api.BadRequest | Api.TooLarge>) => void
 ) => void
 
 export const executing =
@@ -54,13 +54,43 @@ export const executing =
     }
     const isShort = headers["accept"]?.includes(Api.shortType) === true
     const contentType = isShort ? Api.shortType : "application/json"
-    executeAll(
-      store,
-      read.right,
-      { isShort, refusal, timeoutMillis },
-      (outcomes) => onDone(Either.right({ contentType, body: { outcomes } }))
-    )
+    // `synod/client` names this type. It repeats an operation that was unavailable, in 0.2.0 too.
+    const isRepeating = headers["accept"]?.includes("application/json") === true
+    const room = new Room(isRepeating ? askAgain : encode(answerTooLarge))
+    executeAll(store, read.right, { isShort, refusal, room, timeoutMillis }, (outcomes) =>
+      onDone(
+        room.isFull && !isRepeating && read.right.every(({ _tag }) => _tag === "Get")
+          ? Either.left(answerTooLarge)
+          : Either.right({ contentType, body: { outcomes } })
+      ))
   }
+
+/** The room for values in an answer. Once a value does not fit, no further ones are read. */
+class Room {
+  private left = Api.maxAnswerBytes
+  isFull = false
+
+  /** `refusal` is the outcome of an operation whose value does not fit. */
+  constructor(readonly refusal: Outcome) {}
+
+  /** Takes the room for a text. Returns whether it fits. The first value always does. */
+  takes(text = ""): boolean {
+    const isFirst = this.left === Api.maxAnswerBytes
+    // JSON writes a character as six bytes at most, and measuring short texts would take longer than to send them
+    if (!this.isFull) this.left -= text.length <= 256 ? 6 * text.length : Buffer.byteLength(JSON.stringify(text))
+    if (this.left < 0 && !isFirst) this.isFull = true
+    return !this.isFull
+  }
+}
+
+const tooMuch = `the values that a batch reads have at most ${Api.maxAnswerBytes} bytes together`
+const answerTooLarge = tooLarge(Api.maxAnswerBytes, `${tooMuch}: divide it; nothing was executed`)
+const askAgain: Outcome = {
+  _tag: "Unavailable",
+  executed: false,
+  reason: Api.answerFull,
+  message: `${tooMuch}: ask again; nothing was executed`
+}
 
 /** The maximum size of the body of a batch. */
 export const maxBodyBytes = (maxValueBytes: number): number => Api.maxBatchBytes + maxComparisonBytes(maxValueBytes)
@@ -73,12 +103,14 @@ export const batchRoutes = (executeBatch: ExecuteBatch, maxValueBytes: number) =
       handlers.handleRaw("execute", ({ request, urlParams: { timeout } }) =>
         text(request, maxBodyBytes(maxValueBytes), maxValueBytes).pipe(
           Effect.flatMap((body) =>
-            Effect.async<Executed, Api.BadRequest>((resume) =>
+            Effect.async<Executed, Api.BadRequest | Api.TooLarge>((resume) =>
               executeBatch(body, request.headers, timeout, resume)
             )
           ),
           // in the fiber: the callback of a replica must not throw
-          Effect.map(({ body, contentType }) => HttpServerResponse.unsafeJson(body, { contentType }))
+          Effect.map(({ body, contentType }) =>
+            HttpServerResponse.unsafeJson(body, { contentType })
+          )
         ))
   )
 
@@ -106,6 +138,7 @@ interface How {
   readonly isShort: boolean
   /** Refuses a single operation, whatever becomes of the others. */
   readonly refusal: (operation: Operation) => Outcome | undefined
+  readonly room: Room
   readonly timeoutMillis: number | undefined
 }
 
@@ -113,9 +146,10 @@ interface How {
 const executeAll = (
   store: KeyValueService,
   operations: ReadonlyArray<Operation>,
-  { isShort, refusal, timeoutMillis }: How,
+  how: How,
   onDone: (outcomes: ReadonlyArray<Outcome>) => void
 ): void => {
+  const { refusal, timeoutMillis } = how
   const outcomes = operations.map((): Outcome => null)
   let left = operations.length
   if (left === 0) return onDone(outcomes)
@@ -128,7 +162,7 @@ const executeAll = (
     const operation = operations[i]!
     const refused = refusal(operation)
     if (refused !== undefined) tell(i, refused)
-    else if (operation._tag !== "Get") write(store, operation, isShort, (outcome) => tell(i, outcome), timeoutMillis)
+    else if (operation._tag !== "Get") write(store, operation, how, (outcome) => tell(i, outcome))
     else {
       const same = gets.get(operation.level)
       if (same === undefined) gets.set(operation.level, [i])
@@ -137,7 +171,7 @@ const executeAll = (
   }
   for (const [level, places] of gets) {
     store.replica.unsafeRead(
-      (data) => places.map((i) => foundIn(data, operations[i]!.key, isShort)),
+      (data) => places.map((i) => foundIn(data, operations[i]!.key, how)),
       (exit) => {
         const failed = Exit.isFailure(exit) ? refusalBy(exit.cause) : undefined
         for (let at = 0; at < places.length; at++) tell(places[at]!, Exit.isSuccess(exit) ? exit.value[at]! : failed!)
@@ -150,8 +184,15 @@ const executeAll = (
 
 type Level = Extract<Operation, { readonly _tag: "Get" }>["level"]
 
-const foundIn = (store: Parameters<typeof entryOf>[0], key: string, isShort: boolean): Outcome =>
-  isShort ? store.get(key) ?? null : { _tag: "Get", key, entry: entryOf(store, key) }
+const foundIn = (store: Parameters<typeof entryOf>[0], key: string, { isShort, room }: How): Outcome => {
+  if (room.isFull) return room.refusal // a store on disk would copy the value
+  if (isShort) {
+    const value = store.get(key)
+    return room.takes(value) ? value ?? null : room.refusal
+  }
+  const entry = entryOf(store, key)
+  return room.takes(entry && entry.value + (entry.contentType ?? "")) ? { _tag: "Get", key, entry } : room.refusal
+}
 
 /** Returns the refusal of an invalid operation. */
 const refusalOf = (operation: Operation, limit: number): Api.BadRequest | Api.TooLarge | undefined => {
@@ -167,16 +208,15 @@ const refusalOf = (operation: Operation, limit: number): Api.BadRequest | Api.To
 const write = (
   { replica }: KeyValueService,
   operation: Write,
-  isShort: boolean,
-  tell: Tell,
-  timeout: number | undefined
+  { isShort, room, timeoutMillis }: How,
+  tell: Tell
 ): void => {
   const { _tag, key } = operation
   const propose = (command: Command, onResult: (result: Result) => Outcome): void =>
     replica.unsafePropose(
       command,
       (outcome) => tell(Exit.isSuccess(outcome) ? onResult(outcome.value) : refusalBy(outcome.cause)),
-      timeout
+      timeoutMillis
     )
   switch (_tag) {
     case "Put":
@@ -186,7 +226,9 @@ const write = (
     case "CompareAndSet":
       return propose(
         { _tag, key, from: operation.expected ?? undefined, to: operation.value },
-        ({ applied, previous }) => ({ _tag, key, written: applied, found: previous ?? null })
+        // one that has written found what the request holds, and one that has not was only a read
+        ({ applied, previous }) =>
+          applied || room.takes(previous) ? { _tag, key, written: applied, found: previous ?? null } : room.refusal
       )
   }
 }
