@@ -12,10 +12,11 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { identity } from "effect/Function"
 import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
 import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
-import { maxBatch } from "../../contract/batch.js"
-import { OutcomeUnknown, Unavailable } from "../ClientError.js"
+import { answerFull, maxBatch } from "../../contract/batch.js"
+import { OutcomeUnknown, TooLarge, Unavailable } from "../ClientError.js"
 import type { Asked, BatchError, Done, Refusal } from "./batch.js"
 import { execute, outcomeOf } from "./batch.js"
 import { type Caller, currentCaller, park, type Resume, resumeHere } from "./callers.js"
@@ -175,6 +176,7 @@ export class Pipeline {
     const end = this.waiting.findIndex(({ operation }, i) => {
       characters += operation.key.length + ("value" in operation ? operation.value.length : 0)
       if (operation._tag === "Get") reads++
+      else if (operation._tag === "CompareAndSet") characters += operation.expected?.length ?? 0
       return i > 0 && (i >= maxBatch || reads > maxReads || characters > maxCharacters)
     })
     const batch = end < 0 ? this.waiting : this.waiting.slice(0, end)
@@ -242,15 +244,33 @@ export class Pipeline {
     if (flight === undefined) return
     const { batch, checks, free, member } = flight
     if (Exit.isSuccess(exit)) {
+      const rest: Array<Waiting> = []
       for (let i = 0; i < batch.length; i++) {
         const waiting = batch[i]!
-        this.end(waiting, this.settle(exit.value[i], waiting.operation, member))
+        if (hadNoRoom(exit.value[i])) rest.push(waiting)
+        else this.end(waiting, this.settle(exit.value[i], waiting.operation, member))
       }
+      this.repeat(rest, batch.length)
     } else {
       const failure = this.failureOf(exit.cause, member, checks)
-      for (const waiting of batch) this.end(waiting, failure)
+      // a proxy may have a smaller limit than the member, and one large value must not fail its neighbours
+      if (failure instanceof TooLarge && batch.length > 1 && !this.isClosed) {
+        this.send(batch.slice(0, batch.length >> 1))
+        this.send(batch.slice(batch.length >> 1))
+      } else for (const waiting of batch) this.end(waiting, failure)
     }
     free() // last, so that the next request has what these callers ask now
+  }
+
+  /** Asks first for the values that the answer to `asked` operations had no room for. */
+  private repeat(rest: ReadonlyArray<Waiting>, asked: number): void {
+    if (rest.length === 0) return
+    if (this.isClosed || rest.length === asked) {
+      for (const waiting of rest) this.end(waiting, this.isClosed ? closed : noRoom)
+    } else {
+      this.waiting = [...rest, ...this.waiting]
+      this.schedule()
+    }
   }
 
   private failureOf(cause: Cause.Cause<BatchError>, member: Member, checks: number): Failure {
@@ -299,5 +319,8 @@ export class Pipeline {
 /** The first check may come right after the request. */
 const maxChecks = requestMillis / checkMillis + 1
 
+const hadNoRoom = (outcome: unknown): boolean => Predicate.isRecord(outcome) && outcome["reason"] === answerFull
+
+const noRoom = unavailable(answerFull, "the answer had no room for any value")
 const closed = unavailable("Closed", "the client is closed")
 const lost = unknown("Closed", "the client was closed")
