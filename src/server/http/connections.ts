@@ -10,6 +10,7 @@ import { readFileSync } from "node:fs"
 import * as Http from "node:http"
 import * as Https from "node:https"
 import type * as Net from "node:net"
+import { performance } from "node:perf_hooks"
 import process from "node:process"
 import type { Certificates } from "../security/secrets.js"
 
@@ -99,61 +100,153 @@ type AnswerServer =
   | Http.Server<typeof Http.IncomingMessage, typeof Answer>
   | Https.Server<typeof Http.IncomingMessage, typeof Answer>
 
+/** The times after which a connection is closed, in milliseconds. */
+export interface Timeouts {
+  /** From the connection to the end of its TLS handshake. */
+  readonly handshake: number
+  /** For the headers of a request. */
+  readonly headers: number
+  /** For a whole request. */
+  readonly request: number
+  /** Between a response and the next request. */
+  readonly idle: number
+  /** For a response of which the client reads nothing. */
+  readonly stall: number
+}
+
+const defaultTimeouts: Timeouts = { handshake: 10_000, headers: 10_000, request: 60_000, idle: 30_000, stall: 30_000 }
+
 interface Connection {
+  readonly tcp: Net.Socket
   /** The unfinished responses. An array, because a set would keep finished ones until the next major collection. */
   readonly answers: Array<Answer>
+  /** Whether its TLS handshake is incomplete. */
+  isGreeting: boolean
+  /** Whether it has sent something that is no request. */
+  isBroken: boolean
   /** The number of its last use, in the order of all uses. */
   lastUse: number
+  /** What the last check found it waiting for, and since when. */
+  wait: Wait | undefined
+  since: number
+}
+
+/** What a connection waits for. `progress` changes when the client does its part. */
+interface Wait {
+  readonly timeout: keyof Timeouts
+  readonly progress: number
+}
+
+/** The counters of libuv. A socket itself tells only when a write is complete, and one write may have megabytes. */
+interface Counted {
+  readonly _handle?: { readonly bytesWritten: number; readonly writeQueueSize: number } | null
+}
+
+const waitOf = ({ answers, isGreeting, lastUse, tcp }: Connection): Wait | undefined => {
+  if (isGreeting) return { timeout: "handshake", progress: 0 }
+  const { bytesWritten = 0, writeQueueSize = 0 } = (tcp as Counted)._handle ?? {}
+  if (writeQueueSize > 0) return { timeout: "stall", progress: bytesWritten - writeQueueSize }
+  // a response behind a watch would wait for ever
+  const isQueued = answers.some(({ headersSent }, i) => i > 0 && headersSent)
+  return isQueued ? { timeout: "stall", progress: -lastUse } : undefined
+}
+
+/** Closes the connections whose clients are late with a handshake, or with reading. Node checks the other timeouts. */
+const closeLate = (connections: Iterable<Connection>, timeouts: Timeouts): void => {
+  const now = performance.now()
+  for (const connection of connections) {
+    const [before, wait] = [connection.wait, waitOf(connection)]
+    connection.wait = wait
+    if (wait === undefined) continue
+    if (wait.timeout !== before?.timeout || wait.progress !== before.progress) connection.since = now
+    else if (now - connection.since >= timeouts[wait.timeout]) connection.tcp.destroy()
+  }
 }
 
 /** Returns the connection that has had no response for the longest time. There is at least the new one itself. */
-const longestIdle = (connections: ReadonlyMap<Net.Socket, Connection>): Net.Socket => {
-  let oldest: Net.Socket | undefined
-  let lastUse = Infinity
-  for (const [socket, connection] of connections) {
-    if (connection.answers.length > 0 || connection.lastUse > lastUse) continue
-    oldest = socket
-    lastUse = connection.lastUse
+const longestIdle = (connections: Iterable<Connection>): Connection => {
+  let oldest: Connection | undefined
+  for (const connection of connections) {
+    if (connection.answers.length === 0 && connection.lastUse < (oldest?.lastUse ?? Infinity)) oldest = connection
   }
   return oldest!
 }
 
+/** Identifies a connection. Its TCP socket and its TLS socket have the same ends. */
+const endsOf = ({ localAddress, remoteAddress, remotePort }: Net.Socket): string =>
+  `${localAddress} ${remoteAddress} ${remotePort}`
+
+/** Answers data that is no request, and closes the connection. */
+const refuse = (socket: Net.Socket, connection: Connection | undefined, code: string | undefined): void => {
+  if (connection?.isBroken === true) return
+  if (connection === undefined || code === "ECONNRESET" || !socket.writable) return void socket.destroy()
+  connection.isBroken = true
+  if (connection.answers.some(({ headersSent }) => headersSent)) socket.destroy()
+  else socket.end(unreadable(code), () => socket.destroy())
+}
+
 /**
  * Creates a server whose responses report their end. Beyond `maxConnections`, a new connection closes the one that has
- * been idle longest.
+ * been idle longest. A connection counts from the moment it is accepted, also before its TLS handshake.
  */
-export const createServer = (maxConnections: number, certificates?: Certificates): AnswerServer => {
+export const createServer = (
+  maxConnections: number,
+  certificates?: Certificates,
+  timeouts: Timeouts = defaultTimeouts
+): AnswerServer => {
+  const checkMillis = Math.ceil(timeouts.headers / 40)
   const options = {
-    requestTimeout: 60_000,
-    headersTimeout: 10_000,
-    keepAliveTimeout: 30_000,
+    requestTimeout: timeouts.request,
+    headersTimeout: timeouts.headers,
+    keepAliveTimeout: timeouts.idle,
+    connectionsCheckingInterval: checkMillis,
     ServerResponse: Answer
   }
   const server = certificates === undefined
     ? Http.createServer(options)
-    : Https.createServer({
-      ...options,
-      ...certificates,
-      requestCert: certificates.ca !== undefined,
-      handshakeTimeout: 10_000
-    })
-  const connections = new Map<Net.Socket, Connection>()
+    : Https.createServer({ ...options, ...certificates, requestCert: certificates.ca !== undefined })
+  const connections = new Set<Connection>()
+  const greeting = new Map<string, Connection>()
+  /** By the socket that carries HTTP. */
+  const bySocket = new WeakMap<Net.Socket, Connection>()
   let uses = 0
-  server.on(certificates === undefined ? "connection" : "secureConnection", (socket: Net.Socket) => {
-    const answers: Array<Answer> = []
-    connections.set(socket, { answers, lastUse: ++uses })
-    socket.once("close", () => {
-      connections.delete(socket)
-      for (const answer of answers.slice()) answer.over(false)
+  server.prependListener("connection", (tcp: Net.Socket) => {
+    const isGreeting = certificates !== undefined
+    const connection: Connection = {
+      tcp,
+      answers: [],
+      isGreeting,
+      isBroken: false,
+      lastUse: ++uses,
+      wait: undefined,
+      since: 0
+    }
+    const ends = isGreeting ? endsOf(tcp) : ""
+    connections.add(connection)
+    if (isGreeting) greeting.set(ends, connection)
+    else bySocket.set(tcp, connection)
+    tcp.once("close", () => {
+      connections.delete(connection)
+      if (greeting.get(ends) === connection) greeting.delete(ends)
+      for (const answer of connection.answers.slice()) answer.over(false)
     })
+  })
+  server.on("connection", () => {
     if (connections.size <= maxConnections) return
     const oldest = longestIdle(connections)
     connections.delete(oldest)
-    oldest.destroy()
+    oldest.tcp.destroy()
+  })
+  server.prependListener("secureConnection", (socket: Net.Socket) => {
+    const connection = greeting.get(endsOf(socket))
+    if (connection === undefined) return void socket.destroy()
+    connection.isGreeting = false
+    bySocket.set(socket, connection)
   })
   server.on("request", ({ socket }, answer) => {
-    const connection = connections.get(socket)
-    if (connection === undefined) return answer.over(false) // the connection closed before its last request was read
+    const connection = bySocket.get(socket)
+    // the connection may have closed before its last request was read
+    if (connection === undefined || !connections.has(connection)) return answer.over(false)
     const { answers } = connection
     answers.push(answer)
     answer.once("finish", () => answer.over(true))
@@ -163,10 +256,15 @@ export const createServer = (maxConnections: number, certificates?: Certificates
     })
   })
   server.on("error", () => {}) // a connection that cannot be accepted; without a listener it would end the process
-  server.on("clientError", ({ code }: NodeJS.ErrnoException, socket: Net.Socket) => {
-    const isAnswering = [...connections.get(socket)?.answers ?? []].some(({ headersSent }) => headersSent)
-    if (code === "ECONNRESET" || isAnswering || !socket.writable) socket.destroy()
-    else socket.end(unreadable(code), () => socket.destroy())
+  server.on(
+    "clientError",
+    ({ code }: NodeJS.ErrnoException, socket: Net.Socket) => refuse(socket, bySocket.get(socket), code)
+  )
+  server.once("listening", () => {
+    const timer = setInterval(() => closeLate(connections, timeouts), checkMillis).unref()
+    server.once("close", () => clearInterval(timer))
   })
+  // that of Node knows only the connections that have completed their handshake
+  server.closeAllConnections = () => connections.forEach(({ tcp }) => tcp.destroy())
   return server
 }
