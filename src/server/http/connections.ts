@@ -181,8 +181,14 @@ const refuse = (socket: Net.Socket, connection: Connection | undefined, code: st
   if (connection?.isBroken === true) return
   if (connection === undefined || code === "ECONNRESET" || !socket.writable) return void socket.destroy()
   connection.isBroken = true
-  if (connection.answers.some(({ headersSent }) => headersSent)) socket.destroy()
-  else socket.end(unreadable(code), () => socket.destroy())
+  const { answers } = connection
+  const isAnswering = () => answers.some(({ headersSent }) => headersSent)
+  const send = () =>
+    isAnswering() || !socket.writable ? socket.destroy() : socket.end(unreadable(code), () => socket.destroy())
+  // a complete request is executed, and its client must not take this refusal for the response
+  const executing = answers.findLast(({ req }) => req.complete)
+  if (executing === undefined || isAnswering()) send()
+  else executing.whenOver(send)
 }
 
 /**
