@@ -12,7 +12,9 @@ import * as Https from "node:https"
 import type * as Net from "node:net"
 import { performance } from "node:perf_hooks"
 import process from "node:process"
+import type * as Api from "../../contract/api.js"
 import type { Certificates } from "../security/secrets.js"
+import { leaving } from "./budget.js"
 
 // Responds to data that Node cannot read as an HTTP request. Node's own response has a status without a reason.
 
@@ -32,6 +34,26 @@ const reasons: { readonly [code: string]: readonly [number, string] } = {
 
 const toStandardError = Logger.replace(Logger.defaultLogger, Logger.withConsoleError(Logger.stringLogger))
 
+type Headers = Http.OutgoingHttpHeaders | Array<Http.OutgoingHttpHeader>
+
+const unread = "clients have not read too many large answers"
+const unreadRefusal = JSON.stringify(
+  {
+    _tag: "Unavailable",
+    executed: false,
+    reason: "Overloaded",
+    message: `${unread}; nothing was executed`
+  } satisfies typeof Api.NotExecuted.Encoded
+)
+const unreadOutcome = JSON.stringify(
+  {
+    _tag: "OutcomeUnknown",
+    executed: "unknown",
+    reason: "Overloaded",
+    message: `${unread}, so this one was dropped`
+  } satisfies typeof Api.MaybeExecuted.Encoded
+)
+
 /** Called with true if the response was sent, and with false if its connection was lost. */
 type OnOver = (hasLeft: boolean) => void
 
@@ -42,6 +64,10 @@ type OnOver = (hasLeft: boolean) => void
 export class Answer<Request extends Http.IncomingMessage = Http.IncomingMessage> extends Http.ServerResponse<Request> {
   private hasLeft: boolean | undefined
   private readonly waiting: Array<OnOver> = []
+  /** Its share of `leaving`. */
+  private unsent = 0
+  /** The refusal that is sent instead of a body that has no room. */
+  private substitute: string | undefined
 
   /** Sets a callback that is called once. */
   whenOver(onOver: OnOver): void {
@@ -53,7 +79,45 @@ export class Answer<Request extends Http.IncomingMessage = Http.IncomingMessage>
   over(hasLeft: boolean): void {
     if (this.hasLeft !== undefined) return
     this.hasLeft = hasLeft
+    this.hold(-this.unsent)
     for (const onOver of this.waiting) onOver(hasLeft)
+  }
+
+  private hold(bytes: number): void {
+    this.unsent += bytes
+    leaving.take(bytes)
+  }
+
+  /** Refuses a large response while the clients of the process have too much left to read. */
+  override writeHead(status: number, message?: string | Headers, headers?: Headers): this {
+    if (typeof message === "string") return super.writeHead(status, message, headers)
+    const bytes = Array.isArray(message) || this.req.method === "HEAD" ? 0 : Number(message?.["content-length"] ?? 0)
+    if (leaving.admits(bytes)) {
+      if (this.hasLeft === undefined) this.hold(bytes)
+      return super.writeHead(status, message ?? headers)
+    }
+    const isRead = this.req.method === "GET"
+    this.substitute = isRead ? unreadRefusal : unreadOutcome
+    return super.writeHead(isRead ? 503 : 504, {
+      "content-type": "application/json",
+      "content-length": this.substitute.length
+    })
+  }
+
+  /** Breaks a stream off for the same reason. The client of a watch continues after its last event. */
+  override write(chunk: Uint8Array | string, encoding?: unknown, callback?: unknown): boolean {
+    if (this.hasLeft !== undefined || this.destroyed) return false
+    const { length } = chunk
+    if (!leaving.admits(this.unsent + length, length)) {
+      this.destroy()
+      return false
+    }
+    this.hold(length)
+    const done = [encoding, callback].find((given) => typeof given === "function")
+    return super.write(chunk, typeof encoding === "string" ? encoding as BufferEncoding : "utf8", (error) => {
+      if (this.hasLeft === undefined) this.hold(-length)
+      done?.(error)
+    })
   }
 
   /** Returns a function that calls `f`. If `f` throws, only this response fails. */
@@ -81,7 +145,7 @@ export class Answer<Request extends Http.IncomingMessage = Http.IncomingMessage>
   override end(chunk?: unknown, encoding?: unknown, callback?: unknown): this {
     const done = [chunk, encoding, callback].find((given) => typeof given === "function")
     const text = typeof encoding === "string" ? encoding as BufferEncoding : "utf8"
-    super.end(typeof chunk === "function" ? undefined : chunk, text)
+    super.end(this.substitute ?? (typeof chunk === "function" ? undefined : chunk), text)
     if (done !== undefined) this.whenOver(() => done())
     return this
   }

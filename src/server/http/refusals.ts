@@ -17,10 +17,12 @@ export const tooLarge = (
 ): Api.TooLarge => new Api.TooLarge({ executed: false, limit, message })
 
 /** The refusal of a body that is not text. `limit` is the maximum size of a value. */
-export const unreadable = (why: Unreadable, limit: number): Api.BadRequest | Api.TooLarge =>
-  why === "TooLarge"
-    ? tooLarge(limit)
-    : badRequest(why === "NotUtf8" ? "the body is not UTF-8" : "the body ended too soon")
+export const unreadable = (why: Unreadable, limit: number): Api.BadRequest | Api.TooLarge | Api.NotExecuted => {
+  if (why === "TooLarge") return tooLarge(limit)
+  if (why !== "Overloaded") return badRequest(why === "NotUtf8" ? "the body is not UTF-8" : "the body ended too soon")
+  const message = "too many large requests are arriving; nothing was executed"
+  return new Api.NotExecuted({ executed: false, reason: why, message })
+}
 
 export const notExecuted = ({ message, reason }: Unavailable): Api.NotExecuted =>
   new Api.NotExecuted({ executed: false, reason, message })

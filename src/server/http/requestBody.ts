@@ -1,9 +1,10 @@
 /** Reads the body of a request, with a maximum size. */
 import { Buffer, isUtf8 } from "node:buffer"
 import type * as Http from "node:http"
+import { arriving } from "./budget.js"
 
 /** Why a body is not text. */
-export type Unreadable = "TooLarge" | "NotUtf8" | "Incomplete"
+export type Unreadable = "TooLarge" | "NotUtf8" | "Incomplete" | "Overloaded"
 
 /** Reads exact UTF-8. */
 export const readText = (
@@ -32,7 +33,9 @@ export const readBytes = (
   let size = 0
   const take = (chunk: Buffer) => {
     size += chunk.length
+    arriving.take(chunk.length)
     if (size > maxBytes) return refuse("TooLarge")
+    if (!arriving.admits(size, 0)) return refuse("Overloaded")
     chunks.push(chunk)
   }
   const end = () => {
@@ -45,7 +48,10 @@ export const readBytes = (
     incoming.resume()
     onUnreadable(why)
   }
-  const stop = () => incoming.off("data", take).off("end", end).off("close", fail)
+  const stop = () => {
+    arriving.take(-size)
+    incoming.off("data", take).off("end", end).off("close", fail)
+  }
   // an "error" without a listener would end the process; "close" follows it
   incoming.on("error", () => {}).on("data", take).on("end", end).on("close", fail)
 }

@@ -11,7 +11,7 @@ export const text = (
   request: HttpServerRequest.HttpServerRequest,
   maxBytes: number,
   limit: number
-): Effect.Effect<string, Api.BadRequest | Api.TooLarge> =>
+): Effect.Effect<string, Api.BadRequest | Api.TooLarge | Api.NotExecuted> =>
   Effect.async((resume) =>
     readText(
       NodeHttpServerRequest.toIncomingMessage(request),
@@ -25,7 +25,7 @@ export const text = (
 export const bytes = (
   request: HttpServerRequest.HttpServerRequest,
   limit: number
-): Effect.Effect<Uint8Array, Api.BadRequest | Api.TooLarge> =>
+): Effect.Effect<Uint8Array, Api.BadRequest | Api.TooLarge | Api.NotExecuted> =>
   Effect.async((resume) =>
     readBytes(
       NodeHttpServerRequest.toIncomingMessage(request),
