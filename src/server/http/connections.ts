@@ -81,6 +81,8 @@ export class Answer<Request extends Http.IncomingMessage = Http.IncomingMessage>
     this.hasLeft = hasLeft
     this.hold(-this.unsent)
     for (const onOver of this.waiting) onOver(hasLeft)
+    // Effect interrupts a route at this event, and Node omits it for a response that waits behind another one
+    if (!hasLeft && this.socket === null) this.emit("close")
   }
 
   private hold(bytes: number): void {
