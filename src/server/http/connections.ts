@@ -12,9 +12,8 @@ import * as Https from "node:https"
 import type * as Net from "node:net"
 import { performance } from "node:perf_hooks"
 import process from "node:process"
-import type * as Api from "../../contract/api.js"
 import type { Certificates } from "../security/secrets.js"
-import { leaving } from "./budget.js"
+import { leaving, unreadOutcome, unreadRefusal } from "./budget.js"
 
 // Responds to data that Node cannot read as an HTTP request. Node's own response has a status without a reason.
 
@@ -35,24 +34,6 @@ const reasons: { readonly [code: string]: readonly [number, string] } = {
 const toStandardError = Logger.replace(Logger.defaultLogger, Logger.withConsoleError(Logger.stringLogger))
 
 type Headers = Http.OutgoingHttpHeaders | Array<Http.OutgoingHttpHeader>
-
-const unread = "clients have not read too many large answers"
-const unreadRefusal = JSON.stringify(
-  {
-    _tag: "Unavailable",
-    executed: false,
-    reason: "Overloaded",
-    message: `${unread}; nothing was executed`
-  } satisfies typeof Api.NotExecuted.Encoded
-)
-const unreadOutcome = JSON.stringify(
-  {
-    _tag: "OutcomeUnknown",
-    executed: "unknown",
-    reason: "Overloaded",
-    message: `${unread}, so this one was dropped`
-  } satisfies typeof Api.MaybeExecuted.Encoded
-)
 
 /** Called with true if the response was sent, and with false if its connection was lost. */
 type OnOver = (hasLeft: boolean) => void
@@ -99,7 +80,7 @@ export class Answer<Request extends Http.IncomingMessage = Http.IncomingMessage>
       return super.writeHead(status, message ?? headers)
     }
     const isRead = this.req.method === "GET"
-    this.substitute = isRead ? unreadRefusal : unreadOutcome
+    this.substitute = JSON.stringify(isRead ? unreadRefusal : unreadOutcome)
     return super.writeHead(isRead ? 503 : 504, {
       "content-type": "application/json",
       "content-length": this.substitute.length

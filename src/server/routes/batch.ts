@@ -17,6 +17,7 @@ import { entryOf } from "../../protocols/key-value/Entries.js"
 import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
 import type { KeyValueService } from "../../services/KeyValue.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
+import { leaving, unreadRefusal } from "../http/budget.js"
 import { badRequest, bodyOf, failure, maxComparisonBytes, plainList, tooLarge } from "../http/refusals.js"
 import { text } from "../http/requestText.js"
 import type { May } from "../security/access.js"
@@ -56,10 +57,10 @@ export const executing =
     const contentType = isShort ? Api.shortType : "application/json"
     // `synod/client` names this type. It repeats an operation that was unavailable, in 0.2.0 too.
     const isRepeating = headers["accept"]?.includes("application/json") === true
-    const room = new Room(isRepeating ? askAgain : encode(answerTooLarge))
+    const room = new Room(isRepeating ? askAgain : tooLargeOutcome)
     executeAll(store, read.right, { isShort, refusal, room, timeoutMillis }, (outcomes) =>
       onDone(
-        room.isFull && !isRepeating && read.right.every(({ _tag }) => _tag === "Get")
+        room.refusal === tooLargeOutcome && read.right.every(({ _tag }) => _tag === "Get")
           ? Either.left(answerTooLarge)
           : Either.right({ contentType, body: { outcomes } })
       ))
@@ -67,24 +68,27 @@ export const executing =
 
 /** The room for values in an answer. Once a value does not fit, no further ones are read. */
 class Room {
-  private left = Api.maxAnswerBytes
-  isFull = false
+  private used = 0
+  /** The outcome of the operations whose values do not fit, from the first one on. */
+  refusal: Outcome | undefined
 
-  /** `refusal` is the outcome of an operation whose value does not fit. */
-  constructor(readonly refusal: Outcome) {}
+  constructor(private readonly whenFull: Outcome) {}
 
-  /** Takes the room for a text. Returns whether it fits. The first value always does. */
-  takes(text = ""): boolean {
-    const isFirst = this.left === Api.maxAnswerBytes
+  /** Takes the room for a text. Returns the refusal if there is none. */
+  take(text = ""): Outcome | undefined {
+    if (this.refusal !== undefined) return this.refusal
+    const isFirst = this.used === 0
     // JSON writes a character as six bytes at most, and measuring short texts would take longer than to send them
-    if (!this.isFull) this.left -= text.length <= 256 ? 6 * text.length : Buffer.byteLength(JSON.stringify(text))
-    if (this.left < 0 && !isFirst) this.isFull = true
-    return !this.isFull
+    this.used += text.length <= 256 ? 6 * text.length : Buffer.byteLength(JSON.stringify(text))
+    if (this.used > Api.maxAnswerBytes && !isFirst) this.refusal = this.whenFull
+    else if (!leaving.admits(this.used)) this.refusal = unreadRefusal
+    return this.refusal
   }
 }
 
 const tooMuch = `the values that a batch reads have at most ${Api.maxAnswerBytes} bytes together`
 const answerTooLarge = tooLarge(Api.maxAnswerBytes, `${tooMuch}: divide it; nothing was executed`)
+const tooLargeOutcome: Outcome = Schema.encodeSync(Api.TooLarge)(answerTooLarge)
 const askAgain: Outcome = {
   _tag: "Unavailable",
   executed: false,
@@ -185,13 +189,13 @@ const executeAll = (
 type Level = Extract<Operation, { readonly _tag: "Get" }>["level"]
 
 const foundIn = (store: Parameters<typeof entryOf>[0], key: string, { isShort, room }: How): Outcome => {
-  if (room.isFull) return room.refusal // a store on disk would copy the value
+  if (room.refusal !== undefined) return room.refusal // a store on disk would copy the value
   if (isShort) {
     const value = store.get(key)
-    return room.takes(value) ? value ?? null : room.refusal
+    return room.take(value) ?? value ?? null
   }
   const entry = entryOf(store, key)
-  return room.takes(entry && entry.value + (entry.contentType ?? "")) ? { _tag: "Get", key, entry } : room.refusal
+  return room.take(entry && entry.value + (entry.contentType ?? "")) ?? { _tag: "Get", key, entry }
 }
 
 /** Returns the refusal of an invalid operation. */
@@ -228,7 +232,7 @@ const write = (
         { _tag, key, from: operation.expected ?? undefined, to: operation.value },
         // one that has written found what the request holds, and one that has not was only a read
         ({ applied, previous }) =>
-          applied || room.takes(previous) ? { _tag, key, written: applied, found: previous ?? null } : room.refusal
+          (applied ? undefined : room.take(previous)) ?? { _tag, key, written: applied, found: previous ?? null }
       )
   }
 }
