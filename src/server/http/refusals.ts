@@ -122,12 +122,39 @@ export const transactionOf = (
   body: string,
   limit: number
 ): Either.Either<Transaction, Api.BadRequest | Api.TooLarge> =>
-  Either.filterOrLeft(
-    readTransaction(body),
-    ({ failure = [], success = [] }) =>
-      [...success, ...failure].every((one) => one._tag !== "Put" || Buffer.byteLength(one.value) <= limit),
-    () => tooLarge(limit)
+  Either.flatMap(readTransaction(body), (transaction) => {
+    const refusal = refusalOf(transaction.success ?? [], limit) ?? refusalOf(transaction.failure ?? [], limit)
+    return refusal === undefined ? Either.right(transaction) : Either.left(refusal)
+  })
+
+/** A transaction reads at most this many characters of its own writes. The store limits what it reads of others. */
+const maxOwnCharacters = 2_097_152
+
+/** Maximum length of a content type. No header is longer. */
+const maxTypeCharacters = 16_384
+
+/** Returns why a list of a transaction is refused. */
+const refusalOf = (operations: ReadonlyArray<Operation>, limit: number): Api.BadRequest | Api.TooLarge | undefined => {
+  let characters = 0
+  for (const [i, one] of operations.entries()) {
+    if (one._tag === "Get") {
+      const last = operations.findLast(({ _tag, key }, at) => at < i && _tag !== "Get" && key === one.key)
+      if (last?._tag === "Put") characters += last.value.length
+    } else if (one._tag === "Put") {
+      if (Buffer.byteLength(one.value) > limit) return tooLarge(limit)
+      if ((one.contentType?.length ?? 0) > maxTypeCharacters) {
+        return tooLarge(
+          maxTypeCharacters,
+          `a content type has at most ${maxTypeCharacters} characters; nothing was executed`
+        )
+      }
+    }
+  }
+  return characters <= maxOwnCharacters ? undefined : tooLarge(
+    maxOwnCharacters,
+    `a transaction reads at most ${maxOwnCharacters} characters of its own writes; nothing was executed`
   )
+}
 
 /** Reads a claim to a lock. */
 export const claimOf = (body: string): Either.Either<Api.Claim, Api.BadRequest> =>
