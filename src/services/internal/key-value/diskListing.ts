@@ -127,7 +127,7 @@ const partOf = (
     }
     const entry = entryOf(key, text)
     entries.push(entry)
-    characters += key.length + entry.value.length
+    characters += key.length + entry.value.length + (entry.contentType?.length ?? 0)
   }
   return { revision, entries, more }
 }

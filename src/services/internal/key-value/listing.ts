@@ -28,7 +28,7 @@ const maxKept = 256
 
 export const defaultLimit = 1_000
 
-/** A page ends when its keys and values have this many characters. */
+/** A page ends when its keys, values and content types have this many characters. */
 export const pageCharacters = 1_048_576
 
 const sliceMillis = 4
@@ -182,7 +182,7 @@ const pageOf = ({ order, revision, store }: Version, prefix: string, options: Li
     }
     const entry = entryOf(store, key)!
     entries.push(entry)
-    characters += key.length + entry.value.length
+    characters += key.length + entry.value.length + (entry.contentType?.length ?? 0)
   }
   return { revision, count: countOf(order, prefix), entries, more }
 }
