@@ -48,10 +48,9 @@ export const maxComparisonBytes = (limit: number): number => bodyFactor * limit 
 export const bodyOf = <A, I>(
   what: string,
   schema: Schema.Schema<A, I>,
-  plain: (json: unknown) => A | undefined = () => undefined,
-  onExcessProperty: "error" | "ignore" = "error"
+  plain: (json: unknown) => A | undefined = () => undefined
 ) => {
-  const decode = Schema.decodeUnknownEither(schema, { onExcessProperty })
+  const decode = Schema.decodeUnknownEither(schema, { onExcessProperty: "error" })
   return (body: string): Either.Either<A, Api.BadRequest> => {
     const json = parseJson(body)
     if (Either.isLeft(json)) return Either.left(badRequest(`the body is not a ${what}: ${json.left}`))
@@ -66,7 +65,7 @@ export const bodyOf = <A, I>(
 const shortened = (message: string): string =>
   message.length <= 1_000 ? message : `${message.slice(0, 1_000).toWellFormed()}...`
 
-const readComparison = bodyOf("comparison", Api.Comparison, undefined, "ignore")
+const readComparison = bodyOf("comparison", Api.Comparison)
 const readClaim = bodyOf("claim", Api.Claim)
 
 /** Reads the options of a new lease. */
