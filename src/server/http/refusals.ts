@@ -132,6 +132,9 @@ const maxOwnCharacters = 2_097_152
 /** Maximum length of a content type. No header is longer. */
 const maxTypeCharacters = 16_384
 
+/** Node would skip other characters, and all that follows the padding. */
+const isBase64 = (text: string): boolean => /^[\w+/\r\n-]*(?:={1,2}[\r\n]*)?$/.test(text)
+
 /** Returns why a list of a transaction is refused. */
 const refusalOf = (operations: ReadonlyArray<Operation>, limit: number): Api.BadRequest | Api.TooLarge | undefined => {
   let characters = 0
@@ -141,6 +144,9 @@ const refusalOf = (operations: ReadonlyArray<Operation>, limit: number): Api.Bad
       if (last?._tag === "Put") characters += last.value.length
     } else if (one._tag === "Put") {
       if (Buffer.byteLength(one.value) > limit) return tooLarge(limit)
+      if (one.encoding !== undefined && !isBase64(one.value)) {
+        return badRequest(`the value of operation ${i} is not Base64`)
+      }
       if ((one.contentType?.length ?? 0) > maxTypeCharacters) {
         return tooLarge(
           maxTypeCharacters,
