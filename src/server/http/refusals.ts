@@ -11,6 +11,9 @@ import type { Unreadable } from "./requestBody.js"
 
 export const badRequest = (message: string): Api.BadRequest => new Api.BadRequest({ executed: false, message })
 
+/** No URL can name such a key, so no listing could continue after it. One that exists can be read and deleted. */
+export const halfKey = badRequest("a key is UTF-8, and this one has half of a surrogate pair")
+
 export const tooLarge = (
   limit: number,
   message = `a value has at most ${limit} bytes; nothing was executed`
@@ -144,6 +147,7 @@ const refusalOf = (operations: ReadonlyArray<Operation>, limit: number): Api.Bad
       if (last?._tag === "Put") characters += last.value.length
     } else if (one._tag === "Put") {
       if (Buffer.byteLength(one.value) > limit) return tooLarge(limit)
+      if (!one.key.isWellFormed()) return halfKey
       if (one.encoding !== undefined && !isBase64(one.value)) {
         return badRequest(`the value of operation ${i} is not Base64`)
       }

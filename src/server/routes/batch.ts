@@ -18,7 +18,7 @@ import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
 import type { KeyValueService } from "../../services/KeyValue.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
 import { leaving, unreadRefusal } from "../http/budget.js"
-import { badRequest, bodyOf, failure, maxComparisonBytes, plainList, tooLarge } from "../http/refusals.js"
+import { badRequest, bodyOf, failure, halfKey, maxComparisonBytes, plainList, tooLarge } from "../http/refusals.js"
 import { text } from "../http/requestText.js"
 import type { May } from "../security/access.js"
 import { denied } from "./keys.js"
@@ -206,6 +206,7 @@ const refusalOf = (operation: Operation, limit: number): Api.BadRequest | Api.To
     : operation._tag === "Put"
     ? [operation.value]
     : []
+  if (texts.length > 0 && !operation.key.isWellFormed()) return halfKey
   return texts.some((text) => 3 * text.length > limit && Buffer.byteLength(text) > limit) ? tooLarge(limit) : undefined
 }
 
