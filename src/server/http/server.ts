@@ -1,10 +1,8 @@
 /** The HTTP server of a node: the routes of `api.ts` over the store and its replica. */
 import * as NodeHttpServer from "@effect/platform-node/NodeHttpServer"
 import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
-import type * as HttpApp from "@effect/platform/HttpApp"
 import * as HttpRouter from "@effect/platform/HttpRouter"
 import * as HttpServer from "@effect/platform/HttpServer"
-import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -37,7 +35,7 @@ import type { Tokens } from "../security/tokens.js"
 import { createServer, maxDescriptors } from "./connections.js"
 import { comparisonOf, failure, maxComparisonBytes, notExecuted } from "./refusals.js"
 import { RequestGate } from "./requestGate.js"
-import { resolve } from "./requestTarget.js"
+import { exactly } from "./requestTarget.js"
 import { text } from "./requestText.js"
 
 /** The address, the store, the secrets and the limits. */
@@ -181,15 +179,6 @@ const exactRoutes = HttpRouter.setRouterConfig({
   ignoreTrailingSlash: false,
   maxParamLength: 1 << 20
 })
-
-/** Gives the router the target that the client meant. */
-const exactly = (app: HttpApp.Default): HttpApp.Default =>
-  Effect.flatMap(HttpServerRequest.HttpServerRequest, (request) => {
-    const target = resolve(request.method, request.url)
-    return typeof target === "string"
-      ? Effect.provideService(app, HttpServerRequest.HttpServerRequest, request.modify({ url: target }))
-      : Effect.succeed(target)
-  })
 
 const storeRoutes = ({ maxValueBytes, store }: Options) =>
   HttpApiBuilder.group(Api.api, "store", (handlers) =>

@@ -23,6 +23,7 @@ import type { Answer } from "../http/connections.js"
 import { comparisonOf, failure, maxComparisonBytes, unreadable } from "../http/refusals.js"
 import { readText } from "../http/requestBody.js"
 import type { RequestGate } from "../http/requestGate.js"
+import { hasBody, objectionTo } from "../http/requestTerms.js"
 import type { ExecuteBatch } from "./batch.js"
 import { maxBodyBytes } from "./batch.js"
 
@@ -110,6 +111,8 @@ export const make = (
 
   const serve: Serve = (request, answer) => {
     const target = request.url ?? ""
+    if (request.method !== "GET" && objectionTo(request.headers) !== undefined) return false
+    if (request.method === "DELETE" && hasBody(request.headers)) return false
     if (target === batchPath && request.method === "POST" && gate.isOpenTo(request)) {
       gate.enter(request.method, answer)
       batch(request, answer)
@@ -194,9 +197,9 @@ const keyOf = (segment: string): string | undefined => {
   }
 }
 
-/** Returns the query, or undefined if the API refuses it or a name is repeated. */
+/** Returns the query, or undefined if the API refuses it, or a name is unknown or repeated. */
 const queryOf = (schema: Option.Option<Schema.Schema<Query, unknown>>): (text: string) => Query | undefined => {
-  const decode = Schema.decodeUnknownOption(Option.getOrThrow(schema))
+  const decode = Schema.decodeUnknownOption(Option.getOrThrow(schema), { onExcessProperty: "error" })
   return (text) => {
     const pairs = [...new URLSearchParams(text)]
     const record = Object.fromEntries(pairs)
