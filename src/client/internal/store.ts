@@ -110,7 +110,7 @@ export interface Store {
   readonly leases: Leases
 }
 
-const readTransaction = Schema.decode(Transaction)
+const readTransaction = Schema.decode(Transaction, { onExcessProperty: "error" })
 
 /** Each operation with the meaning of its results. */
 const entries = reading((done) => Option.fromNullable(withTag(done, "Get")?.entry), true)
