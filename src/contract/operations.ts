@@ -5,7 +5,7 @@ import * as HttpApiSchema from "@effect/platform/HttpApiSchema"
 import * as OpenApi from "@effect/platform/OpenApi"
 import * as Schema from "effect/Schema"
 import { isNodeId } from "../core/NodeId.js"
-import { Deadline, MaybeExecuted, NotExecuted, Reading, says } from "./terms.js"
+import { Deadline, inPath, MaybeExecuted, NotExecuted, Reading, says } from "./terms.js"
 
 /** A node that does not take part any more. `existed` says whether it was a member before. */
 export class Removed extends Schema.Class<Removed>("Removed")({ node: Schema.String, existed: Schema.Boolean }) {}
@@ -34,7 +34,7 @@ const Member = Schema.String.pipe(
   })
 )
 
-const memberPath = Schema.Struct({ node: Member }).annotations({ title: "path" })
+const memberPath = Schema.Struct({ node: inPath(Member) }).annotations({ title: "path" })
 
 const Adding = Schema.Struct({
   ...Deadline.fields,

@@ -31,6 +31,24 @@ export const Key = Schema.String.pipe(
 )
 
 /**
+ * A name as a segment of a path. The router has decoded it, and a derived client would insert it as it is.
+ *
+ * @internal
+ */
+export const inPath = (name: Schema.Schema<string>): Schema.Schema<string> =>
+  Schema.transform(Schema.String, name, { decode: (text) => text, encode: encodeURIComponent })
+
+/**
+ * Returns why a name cannot be a segment of a path, if it cannot.
+ *
+ * @internal
+ */
+export const pathProblem = (name: string): string | undefined => {
+  if (name === "." || name === "..") return "HTTP clients remove it from a path"
+  return name.isWellFormed() ? undefined : "it has half of a surrogate pair, which a URL cannot hold"
+}
+
+/**
  * An error message of one sentence, instead of those of the inner schemas. `got` is the client's text, because a number
  * might be rounded.
  *

@@ -2,7 +2,8 @@
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import type * as Api from "../../../contract/api.js"
-import { CheckFailed } from "../../Errors.js"
+import { pathProblem } from "../../../contract/terms.js"
+import { BadInput, CheckFailed } from "../../Errors.js"
 import { printJson, printLine } from "../../Output.js"
 import { table } from "../output/table.js"
 import type { Endpoint } from "./connection.js"
@@ -59,6 +60,13 @@ export const members = (endpoints: ReadonlyArray<Endpoint>, json: boolean) =>
     for (const line of table(["NODE", "ROLE", "LEADS", "LAG", "STATE", "PROTOCOL"], rows)) printLine(line)
   })
 
+const pathOf = (node: string): Effect.Effect<{ readonly node: string }, BadInput> => {
+  const problem = pathProblem(node)
+  return problem === undefined
+    ? Effect.succeed({ node })
+    : new BadInput({ message: `${JSON.stringify(node)} cannot be sent as the name of a member, because ${problem}` })
+}
+
 /** Admits a node. */
 export const add = (
   endpoints: ReadonlyArray<Endpoint>,
@@ -66,8 +74,9 @@ export const add = (
   { json, learner }: { readonly json: boolean; readonly learner: boolean }
 ) =>
   Effect.map(
-    askAny(endpoints, ({ api }) =>
-      api.members.add({ path: { node }, urlParams: { role: learner ? "learner" : "voter" } })),
+    Effect.flatMap(pathOf(node), (path) =>
+      askAny(endpoints, ({ api }) =>
+        api.members.add({ path, urlParams: { role: learner ? "learner" : "voter" } }))),
     (added) => {
       if (json) {
         return printJson(added)
@@ -84,10 +93,13 @@ export const add = (
 
 /** Removes a member. */
 export const remove = (endpoints: ReadonlyArray<Endpoint>, node: string, json: boolean) =>
-  Effect.map(askAny(endpoints, ({ api }) => api.members.remove({ path: { node }, urlParams: {} })), (removed) => {
-    if (json) return printJson(removed)
-    printLine(removed.existed ? `${node} was removed; its process can be stopped` : `${node} was not a member`)
-  })
+  Effect.map(
+    Effect.flatMap(pathOf(node), (path) => askAny(endpoints, ({ api }) => api.members.remove({ path, urlParams: {} }))),
+    (removed) => {
+      if (json) return printJson(removed)
+      printLine(removed.existed ? `${node} was removed; its process can be stopped` : `${node} was not a member`)
+    }
+  )
 
 /** Hands the leadership over. */
 export const transfer = (endpoints: ReadonlyArray<Endpoint>, to: string | undefined, json: boolean) =>
