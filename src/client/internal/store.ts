@@ -13,15 +13,8 @@ import type * as Stream from "effect/Stream"
 import type { Change, Leased, Listed, Transacted } from "../../contract/keys.js"
 import { Transaction } from "../../contract/keys.js"
 import type { Level } from "../../contract/terms.js"
-import type {
-  BadRequest,
-  Compacted,
-  Forbidden,
-  LeaseNotFound,
-  ReadError,
-  Unauthorized,
-  WriteError
-} from "../ClientError.js"
+import type { Compacted, Forbidden, LeaseNotFound, ReadError, Unauthorized, WriteError } from "../ClientError.js"
+import { BadRequest } from "../ClientError.js"
 import { withTag } from "./batch.js"
 import { onlyRead } from "./failures.js"
 import { grant, secondsOf } from "./lease.js"
@@ -124,6 +117,14 @@ const comparisons = writing((done): Comparison => {
   return { written, found: Option.fromNullable(found) }
 })
 
+/** A URL would hold U+FFFD instead of half of a surrogate pair, and so name other keys. */
+const queryRefusal = (...names: ReadonlyArray<string | undefined>): Effect.Effect<never, BadRequest> | undefined => {
+  const name = names.find((one) => one?.isWellFormed() === false)
+  return name === undefined
+    ? undefined
+    : Effect.fail(new BadRequest({ executed: false, message: `${JSON.stringify(name)} has half of a surrogate pair` }))
+}
+
 export const make = (members: Members, pipeline: Pipeline): Store => {
   const entry: Store["entry"] = (key, { level } = {}) => pipeline.execute({ _tag: "Get", key, level }, entries)
   const transact: Store["transact"] = (transaction) =>
@@ -150,9 +151,10 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
         ...limit !== undefined && { limit },
         ...revision !== undefined && { revision }
       }
-      return onlyRead(members.ask(({ api }) => api.keys.list({ urlParams }), { isRepeatable: true }))
+      return queryRefusal(prefix, after) ??
+        onlyRead(members.ask(({ api }) => api.keys.list({ urlParams }), { isRepeatable: true }))
     },
-    watch: (options) => watch(members, options),
+    watch: (options) => queryRefusal(options?.key, options?.prefix) ?? watch(members, options),
     leases: {
       grant: (ttl) => grant(members, secondsOf(ttl)),
       keepAlive: (lease) =>
