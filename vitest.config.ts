@@ -48,7 +48,7 @@ export default defineConfig({
     // With isolation, each file would load Effect anew. Live tests also wait, so more of them run together.
     poolOptions: {
       threads: { minThreads: processors, maxThreads: processors, isolate: false },
-      forks: { minForks: processors + 1, maxForks: processors + 1, isolate: false, execArgv: flags }
+      forks: { minForks: processors + 2, maxForks: processors + 2, isolate: false, execArgv: flags }
     },
     projects: [
       {
