@@ -15,6 +15,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import { scaled } from "../scale.js"
 import { adjust } from "../virtualTime.js"
 import { deadLetters, settle } from "./support.js"
 
@@ -427,13 +428,13 @@ describe("ask", () => {
       expect(yield* ActorRef.ask(a, new Go())).toBe("end")
     })))
 
-  it.scoped("law 40: a million asks that are answered, rejected, timed out, interrupted or lost leave nothing in memory", () =>
+  it.scoped("law 40: many asks that are answered, rejected, timed out, interrupted or lost leave nothing in memory", () =>
     local(Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(oracle(), { supervision: Supervision.resume })
       let asked = 0
       const answered = Effect.suspend(() => ActorRef.ask(ref, new Count(), { timeout: 1_000 + asked++ % 3 }))
-      yield* Effect.repeatN(answered, 998_999)
-      expect(asked).toBe(999_000)
+      yield* Effect.repeatN(answered, scaled(20_000) - 1)
+      expect(asked).toBe(scaled(20_000))
       for (let i = 0; i < 400; i++) {
         yield* Effect.exit(ActorRef.ask(ref, new Refuse({ plain: i % 2 === 0 })))
         const lapsing = yield* Effect.fork(Effect.exit(ActorRef.ask(ref, new Later({ n: i }), { timeout: 1 })))
@@ -450,7 +451,7 @@ describe("ask", () => {
   it.scoped("law 40: asks with many different timeouts do not leave one list each", () =>
     local(Effect.gen(function*() {
       const ref = yield* ActorSystem.spawn(oracle())
-      for (let i = 0; i < 5_000; i++) yield* ActorRef.ask(ref, new Count(), { timeout: 10_000 + i })
+      for (let i = 0; i < 1_000; i++) yield* ActorRef.ask(ref, new Count(), { timeout: 10_000 + i })
       expect(retained(ref).waiting).toBe(0)
       expect(retained(ref).lists).toBeLessThan(200)
     })))

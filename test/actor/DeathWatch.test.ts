@@ -7,6 +7,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Terminated } from "synod/actor/DeathWatch"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import { scaled } from "../scale.js"
 import { crash, Do, listen, local, type Ref, Say, scribe, settle, type Words } from "./instances.js"
 
 const { tell, unsafeTell } = ActorRef
@@ -41,7 +42,7 @@ describe("death watch", () => {
         yield* settle
         expect(notifications(journal).length).toBe(orders.filter((order) => order === "watch").length)
       }).pipe(local),
-    { fastCheck: { numRuns: 60 } }
+    { fastCheck: { numRuns: scaled(60) } }
   )
 
   it.effect("law 28: a watcher of a terminated actor is notified immediately", () =>

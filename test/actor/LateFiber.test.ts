@@ -11,6 +11,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import type { Cell } from "synod/actor/internal/Cell"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import { scaled } from "../scale.js"
 import { crash, Do, hold, isDone, listen, local, pass, settle, type Step, type Words } from "./instances.js"
 
 const behaviorOf = (initial: (self: Self<Do>) => void = () => {}) =>
@@ -72,7 +73,7 @@ describe("the fiber of an actor", () => {
     Effect.gen(function*() {
       const told = story(given, { supervision, drain, shutdown: 400 }, first)
       expect(yield* told).toEqual(yield* Effect.supervised(told, yield* Supervisor.track))
-    }), { fastCheck: { numRuns: 60 } })
+    }), { fastCheck: { numRuns: scaled(60) } })
 
   it.effect("starts with the first Effect, or with the actor if a Supervisor observes it", () =>
     Effect.gen(function*() {

@@ -12,6 +12,7 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
 import type { Self } from "synod/actor/Self"
+import { scaled } from "../scale.js"
 import { adjust } from "../virtualTime.js"
 import { deadLetters, settle } from "./support.js"
 
@@ -36,7 +37,7 @@ describe("messaging", () => {
       const plans = FastCheck.sample(
         FastCheck.array(FastCheck.tuple(FastCheck.nat(3), FastCheck.boolean()), { maxLength: 60 }),
         {
-          numRuns: 40,
+          numRuns: scaled(40),
           seed: 7
         }
       )

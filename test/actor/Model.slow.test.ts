@@ -15,6 +15,7 @@ import type { Terminated } from "synod/actor/DeathWatch"
 import * as Mailbox from "synod/actor/Mailbox"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import { isSoak, scaled } from "../scale.js"
 import { adjust } from "../virtualTime.js"
 import { deadLetters, settle } from "./support.js"
 
@@ -361,7 +362,7 @@ const clear = (lines: ReadonlyArray<string>, { unclear }: Model) =>
     return unclear.includes(`${to} ${who}`) ? line.replace(/Ended \d \w+/, `Ended ${who}`) : line
   })
 
-const seeds = [1, 2, 3, 4]
+const seeds = isSoak ? [1, 2, 3, 4] : [1, 2]
 
 describe("the runtime and the reference actor system", () => {
   const coveredBy = seeds.map(() => new Set<string>())
@@ -442,7 +443,7 @@ describe("the runtime and the reference actor system", () => {
             if (word !== undefined) covered.add(word)
           }
         }).pipe(Effect.scoped, Effect.provide(ActorSystem.layerLocal())),
-      { fastCheck: { numRuns: 60, seed, endOnFailure: true } }
+      { fastCheck: { numRuns: scaled(60), seed, endOnFailure: true } }
     )
   }
 

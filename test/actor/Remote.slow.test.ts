@@ -15,6 +15,7 @@ import * as Mailbox from "synod/actor/Mailbox"
 import * as Choice from "synod/core/Choice"
 import * as NodeId from "synod/core/NodeId"
 import * as FaultInjection from "synod/network/FaultInjection"
+import { scaled } from "../scale.js"
 import { Do, listen, local, pass, scribe, settle } from "./instances.js"
 import * as Support from "./remoteSupport.js"
 
@@ -312,7 +313,7 @@ describe("lost nodes", () => {
         expect(order).toEqual([...new Set(order)].toSorted((x, y) => x - y))
         expect(order.length).toBeGreaterThan(0)
       }).pipe(Effect.scoped),
-    { fastCheck: { numRuns: 8 } }
+    { fastCheck: { numRuns: scaled(8) } }
   )
 })
 

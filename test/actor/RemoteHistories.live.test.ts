@@ -14,6 +14,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Supervision from "synod/actor/Supervision"
 import { freePort, serviceOf, tcp } from "../network/support.js"
 import { quick } from "../network/tcpSupport.js"
+import { scaled } from "../scale.js"
 import { settle } from "./instances.js"
 import * as Support from "./remoteSupport.js"
 
@@ -81,7 +82,7 @@ it.scopedLive("law 52: a scenario has the same history in one system, over memor
           const expected = await run(history(script, [local, local]))
           for (const pair of pairs) expect(await run(history(script, pair))).toEqual(expected)
         }),
-        { numRuns: 40 }
+        { numRuns: scaled(40) }
       )
     )
   }).pipe(Logger.withMinimumLogLevel(LogLevel.None)))

@@ -11,6 +11,7 @@ import * as Choice from "synod/core/Choice"
 import * as NodeId from "synod/core/NodeId"
 import * as FaultInjection from "synod/network/FaultInjection"
 import type * as Network from "synod/network/Network"
+import { scaled } from "../scale.js"
 import { pass, settle } from "./instances.js"
 import { diary, memory, Note, sent, type System, system } from "./remoteSupport.js"
 
@@ -124,6 +125,6 @@ describe("the receptionist between nodes", () => {
         for (const node of systems) expect(yield* listed(node)).toEqual(all)
         for (const scope of scopes) yield* Scope.close(scope, Exit.void)
       }).pipe(Effect.scoped),
-    { fastCheck: { numRuns: 5 } }
+    { fastCheck: { numRuns: scaled(5) } }
   )
 })

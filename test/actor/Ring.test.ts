@@ -1,6 +1,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
 import { Ring } from "synod/actor/internal/Ring"
+import { scaled } from "../scale.js"
 
 type Command = { readonly op: "push" | "unshift"; readonly value: number } | { readonly op: "shift" } | {
   readonly op: "take"
@@ -64,7 +65,7 @@ describe("Ring", () => {
       expect(rest).toEqual(array)
       expect(ring.shift()).toBeUndefined()
     },
-    { fastCheck: { numRuns: 300 } }
+    { fastCheck: { numRuns: scaled(300) } }
   )
 
   it("retains no removed element", () => {

@@ -11,6 +11,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import { scaled } from "../scale.js"
 import { deadLetters, settle } from "./support.js"
 
 class Item extends Actor.Message("Item", { n: Schema.Int }) {}
@@ -92,7 +93,7 @@ describe("stash", () => {
         yield* settle
         expect(seen).toEqual(Array.from({ length: n }, (_, i) => i))
       })).pipe(Effect.scoped),
-    { fastCheck: { numRuns: 60 } }
+    { fastCheck: { numRuns: scaled(60) } }
   )
 
   it.scoped("law 43: an unstashed message can be stashed again", () =>

@@ -15,6 +15,7 @@ import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
 import * as Supervision from "synod/actor/Supervision"
+import { scaled } from "../scale.js"
 import { adjust } from "../virtualTime.js"
 import { Count, crash, Do, failureOf, hold, isDone, listen, local, pass, Say, scribe, settle } from "./instances.js"
 
@@ -51,7 +52,7 @@ describe("a crash and the waiting messages", () => {
         expect(letters.map((letter) => letter.reason)).toEqual(sent.filter((m) => m instanceof Do).map(() => "poison"))
         expect(letters.map((letter) => letter.message)).toEqual(sent.filter((m) => m instanceof Do))
       }).pipe(Effect.scoped, local),
-    { fastCheck: { numRuns: 60 } }
+    { fastCheck: { numRuns: scaled(30) } }
   )
 
   it.effect("law 15: a request whose handler crashes fails immediately, with the cause", () =>
@@ -223,7 +224,7 @@ describe("intensity", () => {
           }
         }
       }).pipe(local),
-    { fastCheck: { numRuns: 60 } }
+    { fastCheck: { numRuns: scaled(30) } }
   )
 
   it.effect("law 23: an `initial` that fails at a restart counts as a crash", () =>

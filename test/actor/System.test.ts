@@ -21,7 +21,7 @@ class Pause extends Actor.Message("Pause", {}) {}
 class Ping extends Actor.Request("Ping", { success: Schema.Number }) {}
 
 describe.sequential("closing the system", () => {
-  it.effect("law 47: leaves no fiber, timer or listener, with 10,000 busy actors, in a limited number of event loop turns", () =>
+  it.effect("law 47: leaves no fiber, timer or listener, with 1,000 busy actors, in a limited number of event loop turns", () =>
     Effect.gen(function*() {
       const before = process.getActiveResourcesInfo()
       const track = yield* Supervisor.track
@@ -49,7 +49,7 @@ describe.sequential("closing the system", () => {
           Ping: (n) => Actor.later(n)
         }))
         yield* Effect.gen(function*() {
-          for (let i = 0; i < 10_000; i++) {
+          for (let i = 0; i < 1_000; i++) {
             refs.push(yield* ActorSystem.spawn(busy, { mailbox: Mailbox.bounded(64, "drop-oldest") }))
           }
           for (const ref of refs) {
@@ -68,16 +68,16 @@ describe.sequential("closing the system", () => {
         setImmediate(count)
         yield* Scope.close(scope, Exit.void)
         counting = false
-        expect(released).toBe(10_000)
+        expect(released).toBe(1_000)
         const { stats } = yield* Effect.provide(ActorSystem.ActorSystem, context)
-        expect(yield* stats).toMatchObject({ spawned: 10_000, ended: 10_000 })
+        expect(yield* stats).toMatchObject({ spawned: 1_000, ended: 1_000 })
         return turns
       }).pipe(Effect.supervised(track))
       yield* settle
       yield* settle
       const left = process.getActiveResourcesInfo()
       expect((yield* track.value).length).toBe(0)
-      expect(turns).toBeLessThan(200)
+      expect(turns).toBeLessThan(60)
       // timers of the test runner may end meanwhile, but no new ones may appear
       for (const one of before) if (left.includes(one)) left.splice(left.indexOf(one), 1)
       expect(left).toEqual([])

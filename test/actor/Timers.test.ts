@@ -10,6 +10,7 @@ import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
 import type { Self } from "synod/actor/Self"
 import * as Supervision from "synod/actor/Supervision"
+import { scaled } from "../scale.js"
 import { adjust } from "../virtualTime.js"
 import { deadLetters, settle } from "./support.js"
 
@@ -202,7 +203,7 @@ describe("timers", () => {
           expect(ticks.toSorted()).toEqual(expected.toSorted())
         }
       })).pipe(Effect.scoped),
-    { fastCheck: { numRuns: 25 } }
+    { fastCheck: { numRuns: scaled(25) } }
   )
 
   it.scoped("a timer that its own tick sets again continues, and one that its own tick cancels does not", () =>

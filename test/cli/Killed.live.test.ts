@@ -18,7 +18,7 @@ describe.sequential("three processes under SIGKILL", () => {
     const data = join(folder, "rounds")
     const { status, stderr, stdout: report } = await run(
       process.execPath,
-      [script, "--rounds", "3", "--seed", "4", "--limit", "30000", "--folder", data]
+      [script, "--rounds", "3", "--seed", "4", "--think", "20", "--limit", "30000", "--folder", data]
     )
     assert.strictEqual(status, 0, `${report}${stderr}`)
     const seen = JSON.parse(report)
@@ -40,7 +40,7 @@ describe.sequential("three processes under SIGKILL", () => {
     )
     const { status, stderr, stdout: report } = await run(
       process.execPath,
-      [script, "--members", "--rounds", "0", "--config", config, "--folder", data],
+      [script, "--members", "--rounds", "0", "--think", "20", "--config", config, "--folder", data],
       { timeout: 170_000 }
     )
     assert.strictEqual(status, 0, `${report}${stderr}`)

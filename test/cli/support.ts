@@ -67,10 +67,12 @@ export const run = (program: string, args: ReadonlyArray<string>, options: RunOp
     child.on("close", (status) => resolve({ status, stdout, stderr }))
   })
 
+let build: Promise<Ended> | undefined
+
 /** Builds the command before the tests of a file, so that no test of them pays for it with its own time. */
 export const buildFirst = (): void =>
   beforeAll(async () => {
-    const { status, stderr } = await run(process.execPath, [main, "--version"], { timeout: 280_000 })
+    const { status, stderr } = await (build ??= run(process.execPath, [main, "--version"], { timeout: 280_000 }))
     if (status !== 0) throw new Error(`the command does not run: ${stderr}`)
   }, 300_000)
 

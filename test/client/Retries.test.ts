@@ -2,8 +2,9 @@
 import { HttpClient, HttpClientError, HttpClientResponse } from "@effect/platform"
 import { assert, describe, it } from "@effect/vitest"
 import type { Clock } from "effect"
-import { Config, ConfigProvider, Effect, Fiber, Option, Stream, TestClock } from "effect"
+import { Config, ConfigProvider, Effect, Fiber, Option, Stream } from "effect"
 import { Client } from "synod/client"
+import { adjust } from "../virtualTime.js"
 
 interface Asked {
   /** Whether each get is the string of its key. */
@@ -60,7 +61,7 @@ const each = (outcome: unknown) => ({ operations }: Asked) => json({ outcomes: o
 const passing = <A, E, R>(effect: Effect.Effect<A, E, R>) =>
   Effect.gen(function*() {
     const fiber = yield* Effect.fork(effect)
-    for (let i = 0; i < 200 && Option.isNone(yield* Fiber.poll(fiber)); i++) yield* TestClock.adjust("100 millis")
+    for (let i = 0; i < 200 && Option.isNone(yield* Fiber.poll(fiber)); i++) yield* adjust("100 millis")
     return yield* Fiber.join(fiber)
   })
 
@@ -310,7 +311,7 @@ describe("a lock of a client", () => {
       )
       const lock = yield* client.locks.acquire("k", { ttl: "3 seconds" })
       const lost = yield* Effect.fork(lock.lost)
-      const pass = (steps: number) => Effect.replicateEffect(TestClock.adjust("500 millis"), steps)
+      const pass = (steps: number) => Effect.replicateEffect(adjust("500 millis"), steps)
       yield* pass(24)
       assert.deepEqual(yield* Fiber.poll(lost), Option.none())
       assert.isAtLeast(asked.filter(({ target }) => target.includes("keepalive")).length, 4)

@@ -6,6 +6,7 @@ import * as Schema from "effect/Schema"
 import type { Field } from "../../src/codec/schema/recordCodec.js"
 import * as RecordCodec from "../../src/codec/schema/recordCodec.js"
 import * as Codec from "../../src/network/Codec.js"
+import { scaled } from "../scale.js"
 
 class Put extends Schema.TaggedClass<Put>()("Put", { key: Schema.String, value: Schema.Number }) {}
 class Get extends Schema.TaggedClass<Get>()("Get", { key: Schema.String }) {}
@@ -99,7 +100,7 @@ describe("Codec.fromSchema", () => {
           Arbitrary.make(schema),
           (value) => same(Codec.decodeSync(codec, Codec.encodeSync(codec, value)), value)
         ),
-        { numRuns: 200, seed: 1 }
+        { numRuns: scaled(60), seed: 1 }
       )
     })
 
@@ -114,13 +115,13 @@ describe("Codec.fromSchema", () => {
             assert.instanceOf(error, Codec.CodecError)
           }
         }),
-        { numRuns: 300, seed: 2 }
+        { numRuns: scaled(100), seed: 2 }
       )
     })
 
     it(`every proper prefix and every flipped bit is handled: ${name}`, () => {
       const is = Schema.is(schema)
-      for (const value of FastCheck.sample(Arbitrary.make(schema), { numRuns: 5, seed: 3 })) {
+      for (const value of FastCheck.sample(Arbitrary.make(schema), { numRuns: 2, seed: 3 })) {
         const bytes = Codec.encodeSync(codec, value)
         for (let bit = 0; bit < Math.min(bytes.length, 200) * 8; bit++) {
           const damaged = bytes.slice()
@@ -257,7 +258,7 @@ describe("recordCodec", () => {
           assert.strictEqual(Object.getPrototypeOf(decoded), Object.prototype)
         }
       }),
-      { numRuns: 500, seed: 4 }
+      { numRuns: scaled(500), seed: 4 }
     )
   })
 })

@@ -7,6 +7,7 @@ import { PersistentMap } from "../../src/core/PersistentMap.js"
 import * as Codec from "../../src/network/Codec.js"
 import { shortened, translatorOf } from "../../src/network/internal/channels/declarations.js"
 import * as SchemaChange from "../../src/network/SchemaChange.js"
+import { scaled } from "../scale.js"
 import { expected, leaves, mayFollow, meaningEdit, plain, unit, wrapped, wrappers } from "./meaningEdits.js"
 import type { Edit } from "./schemaEdits.js"
 
@@ -58,7 +59,7 @@ describe("an edit keeps the meaning of a value, or is unsafe and refuses it", ()
   }
 
   it("at any depth", () => {
-    for (let seed = 1; seed <= 150; seed++) {
+    for (let seed = 1; seed <= scaled(150); seed++) {
       const choice = Choice.random(seed)
       const edit = meaningEdit(choice, 4)
       assertLaw(`seed ${seed}: ${edit.name}`, edit, choice)
@@ -68,7 +69,7 @@ describe("an edit keeps the meaning of a value, or is unsafe and refuses it", ()
 
 describe("a description without details", () => {
   it("is no change, in either direction", () => {
-    for (let seed = 1; seed <= 60; seed++) {
+    for (let seed = 1; seed <= scaled(60); seed++) {
       const { after, name } = meaningEdit(Choice.random(seed), 3)
       const codec = Codec.fromSchema(after)
       const old = released(stored(codec))

@@ -11,6 +11,7 @@ import * as SchemaChange from "synod/network/SchemaChange"
 import { conform } from "../../src/codec/conformance/conformance.js"
 import { nothing, Walk } from "../../src/codec/conformance/Walk.js"
 import { hasOverlap } from "../../src/codec/description/composition.js"
+import { scaled } from "../scale.js"
 
 const { Int, Negative, Positive, Struct, TaggedStruct, Union, optional } = Schema
 
@@ -41,7 +42,7 @@ const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value))
 
 describe("members that accept the same value", () => {
   it("law: a value keeps its fields when members are added or reordered, at each restart", () => {
-    for (let seed = 0; seed < 180; seed++) {
+    for (let seed = 0; seed < scaled(180); seed++) {
       const random = Prng.make(seed)
       const [around, wrap] = places[seed % places.length]!
       const [x, y, z] = [memberOf(random), memberOf(random), memberOf(random)]

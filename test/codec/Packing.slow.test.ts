@@ -15,6 +15,7 @@ import { entryOf } from "synod/protocols/key-value/Entries"
 import type { Command } from "synod/protocols/key-value/KeyValue"
 import * as KeyValue from "synod/protocols/key-value/KeyValue"
 import { definition } from "synod/services/internal/key-value/machine"
+import { scaled } from "../scale.js"
 import { MemoryPages } from "./memoryPages.js"
 
 const digestOf = <A>(codec: Codec.Codec<A>, value: A): string => {
@@ -120,7 +121,7 @@ describe("a packed map", () => {
           expect(keysOfDifference(one, packed)).toEqual(keysOfDifference(other, plain))
         }
       }),
-      { seed: 1, numRuns: 25 }
+      { seed: 1, numRuns: scaled(10) }
     )
   })
 

@@ -8,6 +8,7 @@ import { PageLost } from "synod/core/Pages"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Codec from "synod/network/Codec"
 import { fromPages, toPages } from "synod/network/Paging"
+import { scaled } from "../scale.js"
 import { MemoryPages } from "./memoryPages.js"
 
 const texts = Codec.persistentMap(Codec.fromSchema(Schema.String))
@@ -118,7 +119,7 @@ describe("a map in pages", () => {
         }
         expect(JSON.stringify(map)).toBe(JSON.stringify(original))
       }),
-      { numRuns: 30 }
+      { numRuns: scaled(12) }
     )
   })
 

@@ -13,6 +13,7 @@ import { relate } from "../../src/codec/translation/translation.js"
 import * as Choice from "../../src/core/Choice.js"
 import * as Codec from "../../src/network/Codec.js"
 import * as SchemaChange from "../../src/network/SchemaChange.js"
+import { scaled } from "../scale.js"
 import { type Edit, edit, Lost } from "./schemaEdits.js"
 
 const { Array: List, Int, Number, String, Struct, TaggedStruct, Union, optional, optionalWith } = Schema
@@ -375,7 +376,7 @@ describe("SchemaChange: the data types of Effect", () => {
 
 describe("SchemaChange: random Schemas", () => {
   const each = (lossy: number, law: (edit: Edit, values: ReadonlyArray<unknown>, seed: number) => void): void => {
-    for (let seed = 1; seed <= 100; seed++) {
+    for (let seed = 1; seed <= scaled(100); seed++) {
       const choice = Choice.random(seed)
       const one = edit({ choice: choice.fork("schema"), depth: 3, lossy })
       const values = Array.from({ length: 8 }, (_, i) => one.value(choice.fork(`value ${i}`)))

@@ -6,6 +6,7 @@ import * as Choice from "synod/core/Choice"
 import { Gate } from "synod/core/Gate"
 import * as Prng from "synod/core/Prng"
 import * as Utf8 from "synod/core/Utf8"
+import { scaled } from "../scale.js"
 
 const take = (choice: Choice.Choice, n: number): ReadonlyArray<number> =>
   Array.from({ length: n }, () => choice.below(1_000, "draw"))
@@ -92,7 +93,7 @@ describe("Gate", () => {
           assert.strictEqual(gate.size, model.length)
         })
       }),
-      { numRuns: 300, seed: 1 }
+      { numRuns: scaled(300), seed: 1 }
     )
   })
 })

@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
 import { Heap } from "synod/core/Heap"
+import { scaled } from "../scale.js"
 
 interface Timed {
   readonly time: number
@@ -30,7 +31,7 @@ describe("Heap", () => {
           assert.strictEqual(heap.size, model.length)
         })
       }),
-      { numRuns: 300, seed: 1 }
+      { numRuns: scaled(300), seed: 1 }
     )
   })
 

@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
 import { Log } from "synod/core/Log"
+import { scaled } from "../scale.js"
 
 interface Entry {
   readonly term: number
@@ -99,7 +100,7 @@ describe("Log", () => {
           }
         }
       }),
-      { numRuns: 200, seed: 1 }
+      { numRuns: scaled(200), seed: 1 }
     )
   })
 

@@ -3,6 +3,7 @@ import * as FastCheck from "effect/FastCheck"
 import * as Canonical from "synod/core/Canonical"
 import { Branch, unread } from "synod/core/internal/trie"
 import { PersistentMap } from "synod/core/PersistentMap"
+import { scaled } from "../scale.js"
 
 type Step = { readonly _tag: "set"; readonly key: string; readonly value: number } | {
   readonly _tag: "delete"
@@ -112,7 +113,7 @@ describe("PersistentMap", () => {
         for (const [k, v] of map) expect(map.set(k, v)).toBe(map)
         if (!map.has(absent)) expect(map.delete(absent)).toBe(map)
       }),
-      { numRuns: 30 }
+      { numRuns: scaled(30) }
     )
   })
 

@@ -2,6 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
 import { encode, encodeAs } from "synod/core/Canonical"
 import { PersistentMap } from "synod/core/PersistentMap"
+import { scaled } from "../scale.js"
 
 describe("the fast canonical encoding", () => {
   it("law: equals the general one", () => {
@@ -14,7 +15,7 @@ describe("the fast canonical encoding", () => {
       FastCheck.property(FastCheck.anything({ key, ...all }), (value) => {
         expect(encode(value)).toBe(encodeAs(value, JSON.stringify))
       }),
-      { numRuns: 1_000 }
+      { numRuns: scaled(1_000) }
     )
     const map = PersistentMap.empty<unknown>().set("b", { at: 0 }).set("a", new Set([true]))
     const texts = ["\\", "\n", "\u{1f600}", "\ud800", "\u00e9\u2028"]

@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
 import * as NodeId from "synod/core/NodeId"
 import * as Quorum from "synod/core/Quorum"
+import { scaled } from "../scale.js"
 
 const ids = ["a", "b", "c", "d", "e", "f", "g"].map(NodeId.make)
 const voters = FastCheck.subarray(ids)
@@ -14,7 +15,7 @@ const quorum: FastCheck.Arbitrary<Quorum.Quorum> = FastCheck.oneof(
 const ackOf = (values: ReadonlyArray<number>) => (id: NodeId.NodeId) => values[ids.indexOf(id)]!
 const voteOf = (values: ReadonlyArray<boolean | undefined>) => (id: NodeId.NodeId) => values[ids.indexOf(id)]
 const check = <T>(arbitrary: FastCheck.Arbitrary<T>, law: (value: T) => void) =>
-  FastCheck.assert(FastCheck.property(arbitrary, law), { numRuns: 500, seed: 1 })
+  FastCheck.assert(FastCheck.property(arbitrary, law), { numRuns: scaled(500), seed: 1 })
 
 describe("Quorum", () => {
   it("committed is the largest index for which the votes `ack >= index` are won", () =>

@@ -4,6 +4,7 @@ import * as Choice from "synod/core/Choice"
 import { Exhaustive } from "synod/core/Exhaustive"
 import * as Tape from "synod/core/Tape"
 import * as TapeJson from "synod/core/TapeJson"
+import { scaled } from "../scale.js"
 
 /** A program: the choices that it requests, in order, with their streams. */
 type Program = ReadonlyArray<readonly [stream: string, n: number, label: string]>
@@ -62,7 +63,7 @@ describe("a tape", () => {
         assert.deepStrictEqual(run(bent, asked), drawn)
         assert.isUndefined(bent.mismatch)
       }),
-      { numRuns: 300, seed: 1 }
+      { numRuns: scaled(300), seed: 1 }
     )
   })
 
@@ -89,7 +90,7 @@ describe("a tape", () => {
         const shorter = replayOf(tape, asked.toSpliced(asked.findLastIndex(([one]) => one === stream), 1))
         assert.deepInclude({ ...shorter }, { path, index: length - 1, actual: undefined })
       }),
-      { numRuns: 300, seed: 1 }
+      { numRuns: scaled(300), seed: 1 }
     )
   })
 
@@ -135,7 +136,7 @@ describe("a tape", () => {
           assert.strictEqual(value, kept.find((one) => one.path === path && one.index === index)?.value ?? 0)
         })
       }),
-      { numRuns: 200, seed: 1 }
+      { numRuns: scaled(200), seed: 1 }
     )
   })
 

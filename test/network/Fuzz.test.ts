@@ -1,9 +1,10 @@
 /** Random bytes for all parts of the TCP network that read messages. */
 import { assert, it } from "@effect/vitest"
+import { scaled } from "../scale.js"
 import { fuzz } from "./fuzz.js"
 
-// SYNOD_FUZZ=1000000 npx vitest run test/network/Fuzz.test.ts
-const count = Number(process.env["SYNOD_FUZZ"] ?? 4_000)
+// SYNOD_SCALE=250 npx vitest run test/network/Fuzz.test.ts
+const count = scaled(4_000)
 
 it(
   "the frame parser, the handshake and a session handle any bytes as documented",

@@ -15,6 +15,7 @@ import * as Raft from "synod/protocols/raft/Raft"
 import type * as Types from "synod/protocols/raft/Types"
 import type { Host } from "../../src/lab/simulation/internal/Node.js"
 import { SimulatedNode } from "../../src/lab/simulation/internal/Node.js"
+import { scaled } from "../scale.js"
 import { a, b, bench } from "./support.js"
 
 type Input<P extends Protocol.Vocabulary> =
@@ -259,7 +260,7 @@ describe("the production driver and the simulated node", () => {
       f.property(f.array(input, { maxLength: 60, size: "max" }), (inputs) => {
         longest = Math.max(longest, compare(puppet, inputs))
       }),
-      { numRuns: 300 }
+      { numRuns: scaled(300) }
     )
     expect(longest).toBeGreaterThan(30)
   })
@@ -335,7 +336,7 @@ describe("the production driver and the simulated node", () => {
         outcome(() => inputs.forEach((one, i) => alone.input(one, Protocol.requestId(1, i))))
         if (alone.log.some((one) => Canonical.encode(one).includes("LeaderElected"))) leaders++
       }),
-      { numRuns: 200 }
+      { numRuns: scaled(200) }
     )
     expect(longest).toBeGreaterThan(40)
     expect(leaders).toBeGreaterThan(50)

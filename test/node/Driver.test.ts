@@ -2,6 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
 import * as Protocol from "synod/core/Protocol"
 import { TimerQueue } from "../../src/node/internal/TimerQueue.js"
+import { scaled } from "../scale.js"
 import type { Bench } from "./support.js"
 import { a, b, bench } from "./support.js"
 
@@ -373,7 +374,7 @@ describe("TimerQueue", () => {
           }
         }
       }),
-      { numRuns: 500 }
+      { numRuns: scaled(500) }
     )
   })
 })

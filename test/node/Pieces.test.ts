@@ -3,6 +3,7 @@ import * as FastCheck from "effect/FastCheck"
 import type { Codec } from "../../src/network/Codec.js"
 import * as Codecs from "../../src/network/Codec.js"
 import { Pieces } from "../../src/node/internal/Pieces.js"
+import { scaled } from "../scale.js"
 
 const blobs: Codec<ReadonlyArray<Uint8Array>> = {
   encode: (value, writer) => {
@@ -39,7 +40,7 @@ describe("Pieces", () => {
           expect([at, pieces.written]).toEqual([all.length, all.length])
         }
       }),
-      { numRuns: 40, seed: 5 }
+      { numRuns: scaled(40), seed: 5 }
     )
   })
 })

@@ -16,9 +16,10 @@ import * as HirschbergSinclair from "synod/protocols/election/HirschbergSinclair
 import type { Seat, Words as Ring } from "synod/protocols/election/Ring"
 import * as DijkstraScholten from "synod/protocols/termination/DijkstraScholten"
 import type { Words as Working } from "synod/protocols/termination/Working"
+import { seedsTo } from "../scale.js"
 import { Nodes } from "./nodes.js"
 
-const seeds = [1, 2, 3, 4, 5]
+const seeds = seedsTo(5)
 const sizes = [1, 2, 3, 5, 8, 17]
 
 /** Runs every seed on every size. */

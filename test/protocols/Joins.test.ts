@@ -17,10 +17,11 @@ import type { Lattice } from "synod/protocols/crdt/Lattice"
 import * as MultiValue from "synod/protocols/crdt/MultiValue"
 import * as ObservedRemoveSet from "synod/protocols/crdt/ObservedRemoveSet"
 import * as TwoPhaseSet from "synod/protocols/crdt/TwoPhaseSet"
+import { scaled } from "../scale.js"
 
 const [a, b, c] = ["a", "b", "c"].map(NodeIds.make) as [NodeId, NodeId, NodeId] // there are three names and three ids
 const replicas = [a, b, c] as const
-const numbers = { numRuns: 200 }
+const numbers = { numRuns: scaled(200) }
 
 /** A replica makes the change with this number, or merges the data of another replica. */
 const script = FastCheck.array(

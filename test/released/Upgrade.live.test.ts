@@ -69,7 +69,7 @@ describe.sequential("three members of 7ab07b2", () => {
     )
     const { status, stderr, stdout: report } = await run(
       process.execPath,
-      [script, "--with", earlier, "--rounds", "6", "--limit", "30000", "--config", config],
+      [script, "--with", earlier, "--rounds", "6", "--think", "20", "--limit", "30000", "--config", config],
       { timeout: 170_000 }
     )
     assert.strictEqual(status, 0, `${report}${stderr}`)

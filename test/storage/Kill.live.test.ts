@@ -60,6 +60,7 @@ const fighter = `
 import * as fs from "node:fs"
 import { acquire } from "./storage/internal/Lock.js"
 import { nodeFileSystem } from "./storage/internal/FileSystem.js"
+import { scaled } from "../scale.js"
 const [directory, times] = [process.argv[2], Number(process.argv[3])]
 const inside = directory + "/inside"
 for (let held = 0; held < times;) {
@@ -117,9 +118,9 @@ const killAfter = (script: string, directory: string, count: number): Promise<nu
     })
   })
 
-const rounds = Number(process.env["SYNOD_ROUNDS"] ?? 12)
+const rounds = scaled(6)
 
-describe(`real processes (SYNOD_ROUNDS=${rounds})`, () => {
+describe("real processes", () => {
   it.scoped(
     "processes killed at random moments lose no acknowledged frame, and the lock of a dead holder is taken over",
     () =>

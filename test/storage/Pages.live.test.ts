@@ -40,6 +40,7 @@ const writer = `
 import * as Effect from "effect/Effect"
 import { makeFile } from "./storage/internal/FileStorage.js"
 import { nodeFileSystem } from "./storage/internal/FileSystem.js"
+import { scaled } from "../scale.js"
 const storage = makeFile({ directory: process.argv[2] }, nodeFileSystem)
 Effect.runPromise(Effect.scoped(Effect.gen(function*() {
   const journal = yield* storage.open({ node: "a", cluster: "test" })
@@ -80,9 +81,9 @@ const killAfter = (script: string, directory: string, count: number, millis: num
     })
   })
 
-const rounds = Number(process.env["SYNOD_ROUNDS"] ?? 3)
+const rounds = scaled(3)
 
-describe(`pages in files (SYNOD_ROUNDS=${rounds})`, () => {
+describe("pages in files", () => {
   it.scoped(
     "processes killed at random moments leave the last acknowledged image complete",
     () =>

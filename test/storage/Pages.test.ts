@@ -7,6 +7,7 @@ import * as DiskFaults from "../../src/storage/DiskFaults.js"
 import * as MemoryDisk from "../../src/storage/MemoryDisk.js"
 import type { Pages } from "../../src/storage/Pages.js"
 import type { Journal, StorageService } from "../../src/storage/Storage.js"
+import { scaled } from "../scale.js"
 import { PageCache } from "./pageCache.js"
 import { cluster, fileStorage, node, show, text } from "./support.js"
 
@@ -93,7 +94,7 @@ const laws = (name: string, make: (choice: Choice.Choice) => Disk) =>
   it.effect(`${name}: whatever crashes, the last image that the journal names is complete, and so is every other that exists`, () =>
     Effect.gen(function*() {
       const seen = { images: 0, interrupted: 0, deleted: 0 }
-      for (let seed = 1; seed <= 12; seed++) {
+      for (let seed = 1; seed <= scaled(12); seed++) {
         const choice = Choice.random(seed)
         const disk = make(choice)
         const images = new Map<PageName, Value>()

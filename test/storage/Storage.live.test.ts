@@ -10,6 +10,7 @@ import * as NodeId from "../../src/core/NodeId.js"
 import { type FileSystem, fileSystemOf, nodeFileSystem } from "../../src/storage/internal/FileSystem.js"
 import * as MemoryDisk from "../../src/storage/MemoryDisk.js"
 import type { StorageService } from "../../src/storage/Storage.js"
+import { scaled } from "../scale.js"
 import { cluster, fileStorage, life, node, recovered, show, temporary, text } from "./support.js"
 
 const maxCheckpointBytes = 4 << 20
@@ -276,7 +277,7 @@ for (const [name, make] of storages) {
               const end = yield* recovered(storage)
               expect(end.frames.length).toBe(model.frames.length)
             })))),
-          { numRuns: 25, seed: 7 }
+          { numRuns: scaled(25), seed: 7 }
         )
       ))
   })

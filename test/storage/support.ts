@@ -8,7 +8,6 @@ import * as NodeId from "../../src/core/NodeId.js"
 import { makeFile } from "../../src/storage/internal/FileStorage.js"
 import { nodeFileSystem } from "../../src/storage/internal/FileSystem.js"
 import type { FileOptions, Frame, Journal, StorageService } from "../../src/storage/Storage.js"
-import { transpile } from "../transpile.js"
 
 export const node = NodeId.make("a")
 export const cluster = "test"
@@ -34,7 +33,7 @@ const root = fileURLToPath(new URL("../..", import.meta.url))
 
 /** Writes a program for a child process, which imports `./storage/...`. */
 export const writeProgram = (folder: string, name: string, code: string): void => {
-  for (const part of ["core", "storage", "time"]) transpile(`${root}/src/${part}`, `${folder}/${part}`)
+  for (const part of ["core", "storage", "time"]) fs.symlinkSync(`${root}/build/src/${part}`, `${folder}/${part}`)
   fs.writeFileSync(`${folder}/package.json`, `{ "type": "module" }`)
   fs.writeFileSync(`${folder}/${name}`, code)
   fs.symlinkSync(`${root}/node_modules`, `${folder}/node_modules`)

@@ -9,6 +9,8 @@ import { check, checkSystem } from "synod/lab/checker/Checker"
 import type { ActionModel } from "synod/lab/model/ActionModel"
 import { isLiveness, predicates } from "synod/lab/model/Property"
 import { group, permuteState } from "synod/lab/model/Symmetry"
+import { isSoak } from "../../scale.js"
+import { always, asOne } from "../mutants/finding.js"
 import { corpus, countsOf, rows } from "./corpus.js"
 import { exploreActions, exploreSystem } from "./oracle.js"
 
@@ -96,6 +98,7 @@ describe("models after published ones", () => {
     const open = rows()
     it("knows open counts", () => expect(open.length).toBeGreaterThanOrEqual(35))
     for (const { depth, distinct, generated, model, parameters, symmetry } of open) {
+      if (model === "multi-paxos-smr" && !isSoak) continue // as long as all other searches together
       it(`${model} ${JSON.stringify(parameters)}${symmetry ? " under symmetry" : ""} has the published counts`, () => {
         const counts = countsOf(entryOf(model), parameters, symmetry)
         expect(counts).toEqual({
@@ -144,11 +147,14 @@ describe("models after published ones", () => {
       it(`${entry.name} finds its mutant ${mutant}, with a trace`, () => {
         const found = Catalog.build(entry, { mutant }, {
           actions: (model) => {
-            const { properties } = check(model, { symmetry: isReducible(model), maxStates })
+            const options = { symmetry: isReducible(model), exhaustive: false, maxStates }
+            const { properties } = check({ ...model, properties: [asOne(always(model.properties))] }, options)
             for (const { kind, trace } of properties) if (kind === "always" && trace !== undefined) follow(model, trace)
             return properties.map(verdictOf)
           },
-          system: (model) => checkSystem(model, { maxStates }).properties.map(verdictOf)
+          system: (model) =>
+            checkSystem({ ...model, properties: [asOne(always(model.properties))] }, { exhaustive: false, maxStates })
+              .properties.map(verdictOf)
         }).filter(({ kind, verdict }) => kind === "always" && verdict === "violated")
         expect(found.length).toBeGreaterThan(0)
         for (const { steps } of found) expect(steps).toBeGreaterThan(0)

@@ -31,7 +31,7 @@ export interface Finding {
 
 type Always<S> = { readonly name: string; readonly holds: (state: S) => boolean }
 
-const always = <S, R>(properties: ReadonlyArray<Property<S, R>>): ReadonlyArray<Always<S>> =>
+export const always = <S, R>(properties: ReadonlyArray<Property<S, R>>): ReadonlyArray<Always<S>> =>
   properties.flatMap((one) => one.kind === "always" ? [one] : [])
 
 /** All claims that must always hold as one, so that the search ends at the first that does not. */

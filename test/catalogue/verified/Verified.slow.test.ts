@@ -1,7 +1,9 @@
 import { describe, expect, it } from "@effect/vitest"
+import { isDeepStrictEqual } from "node:util"
 import { subjects } from "synod/catalogue/verified/index"
 import { begin } from "synod/lab/checker/Verifier"
 import type { Result, RowReport } from "synod/lab/checker/Verifier"
+import { isSoak } from "../../scale.js"
 
 const subjectOf = (name: string) => subjects.find((subject) => subject.name === name)!
 
@@ -309,9 +311,18 @@ describe("a planted bug is found, with a shortest run", () => {
   for (const [protocol, mutant, faults, found, maxStates = 16_000] of bugs) {
     it(`${protocol}: ${mutant}`, () => {
       const row = begin(subjectOf(protocol), mutant).find((one) => one.faults === faults)!
-      const { results } = row.start().run({ maxStates })
-      const wrong = results.filter(({ isExpected, verdict }) => !isExpected && verdict !== "unknown")
-      expect(Object.fromEntries(wrong.map(told))).toEqual(found)
+      const search = row.start()
+      const wrongWithin = (maxStates: number) =>
+        Object.fromEntries(
+          search.run({ maxStates }).results
+            .filter(({ isExpected, verdict }) => !isExpected && verdict !== "unknown")
+            .map(told)
+        )
+      // most bugs show long before the limit
+      let limit = isSoak ? maxStates : maxStates / 16
+      let wrong = wrongWithin(limit)
+      while (limit < maxStates && !isDeepStrictEqual(wrong, found)) wrong = wrongWithin(limit *= 4)
+      expect(wrong).toEqual(found)
     })
   }
 

@@ -8,6 +8,7 @@ import { Grid } from "synod/lab/checker/internal/tables/Grid"
 import { PairTable } from "synod/lab/checker/internal/tables/PairTable"
 import { StateTable } from "synod/lab/checker/internal/tables/StateTable"
 import * as ActionModel from "synod/lab/model/ActionModel"
+import { scaled } from "../../scale.js"
 import { explore } from "./oracle.js"
 
 const corpus = new URL("../../../../shared/corpora/state-counts/open-counts.json", import.meta.url)
@@ -141,7 +142,7 @@ describe("the tables of the checker", () => {
         expect(left).toEqual(came)
         expect(frontier.size).toBe(0)
       }),
-      { numRuns: 60 }
+      { numRuns: scaled(60) }
     )
   })
 
@@ -172,7 +173,7 @@ describe("the tables of the checker", () => {
             expect(wrong).toBe(0)
           }
         ),
-        { numRuns: 15 }
+        { numRuns: scaled(15) }
       )
     }
     expect(most).toBeGreaterThan(500)
@@ -196,7 +197,7 @@ describe("the tables of the checker", () => {
           expect(wrong).toBe(0)
         }
       ),
-      { numRuns: 20 }
+      { numRuns: scaled(20) }
     )
   })
 })

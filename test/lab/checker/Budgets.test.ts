@@ -6,6 +6,7 @@ import { check } from "synod/lab/checker/Checker"
 import type { ActionModel, Property } from "synod/lab/model/ActionModel"
 import * as Model from "synod/lab/model/ActionModel"
 import * as F from "synod/lab/model/Formula"
+import { scaled } from "../../scale.js"
 import type { Graph, Place } from "./lassos.js"
 import { modelOf } from "./lassos.js"
 
@@ -149,7 +150,7 @@ describe("law: a limit never changes a verdict", () => {
           }
         }
       ),
-      { numRuns: 200, seed: 8 }
+      { numRuns: scaled(200), seed: 8 }
     )
     // each kind had both verdicts and was also undecided
     expect([...seen.values()].filter((count) => count > 10)).toHaveLength(27)

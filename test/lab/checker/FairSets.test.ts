@@ -10,6 +10,7 @@ import { check, start } from "synod/lab/checker/Checker"
 import { Narrow, Wide } from "synod/lab/checker/internal/tables/Columns"
 import type { Property } from "synod/lab/model/ActionModel"
 import type { FairActions, Strength } from "synod/lab/model/Fairness"
+import { scaled } from "../../scale.js"
 import type { Edge, Graph, Place } from "./lassos.js"
 import { falseAlarm, modelOf } from "./lassos.js"
 
@@ -127,7 +128,7 @@ describe("liveness agrees with a search over all sets of places", () => {
           if (verdict === "violated") expect(falseAlarm(example, properties[index]!, found)).toBeUndefined()
         }
       }),
-      { numRuns: 400, seed: 11 }
+      { numRuns: scaled(400), seed: 11 }
     )
     expect(Math.min(seen.holds, seen.violated)).toBeGreaterThan(300)
   })
@@ -180,7 +181,7 @@ describe("memory for liveness", () => {
           expect(wide.get(place)).toBe(-number + 0)
         }
       }),
-      { numRuns: 100, seed: 12 }
+      { numRuns: scaled(100), seed: 12 }
     )
     const small = new Narrow()
     for (let place = 0; place < 1 << 15; place++) small.set(place, place & 0xff)

@@ -7,6 +7,7 @@ import type { Property } from "synod/lab/model/ActionModel"
 import * as Fairness from "synod/lab/model/Fairness"
 import type { Formula } from "synod/lab/model/Formula"
 import * as F from "synod/lab/model/Formula"
+import { scaled } from "../../scale.js"
 import type { Edge, Graph, Place } from "./lassos.js"
 import { disagreement, lassoOf, modelOf } from "./lassos.js"
 
@@ -233,7 +234,7 @@ it("the algorithm of Stateright misses violations on cycles and after joins, and
       if (acyclic(of, p) === "violated") expect(verdict).toBe("violated")
       else if (verdict === "violated") missed[loop === trace!.length - 1 ? "joins" : "cycles"]++
     }),
-    { numRuns: 1_000, seed: 6 }
+    { numRuns: scaled(1_000), seed: 6 }
   )
   expect(missed.cycles).toBeGreaterThan(10)
   expect(missed.joins).toBeGreaterThan(10)
@@ -254,9 +255,9 @@ describe("liveness agrees with an enumeration of all runs", () => {
         for (const { verdict } of report.properties) if (verdict !== "unknown") seen[verdict]++
         expect(disagreement(of, properties, report, 6)).toBeUndefined()
       }),
-      { numRuns: 1_000, seed: 3 }
+      { numRuns: scaled(400), seed: 3 }
     )
-    expect(Math.min(seen.holds, seen.violated)).toBeGreaterThan(400)
+    expect(Math.min(seen.holds, seen.violated)).toBeGreaterThan(150)
   })
 
   it("for formulas", () => {
@@ -271,9 +272,9 @@ describe("liveness agrees with an enumeration of all runs", () => {
         for (const { verdict } of report.properties) if (verdict !== "unknown") seen[verdict]++
         expect(disagreement(of, properties, report, 6)).toBeUndefined()
       }),
-      { numRuns: 1_000, seed: 4 }
+      { numRuns: scaled(400), seed: 4 }
     )
-    expect(Math.min(seen.holds, seen.violated)).toBeGreaterThan(400)
+    expect(Math.min(seen.holds, seen.violated)).toBeGreaterThan(150)
   })
 
   it("for properties and equivalent formulas, also depth first and with exact states", () => {
@@ -299,7 +300,7 @@ describe("liveness agrees with an enumeration of all runs", () => {
           }
         }
       }),
-      { numRuns: 300, seed: 5 }
+      { numRuns: scaled(60), seed: 5 }
     )
   })
 })

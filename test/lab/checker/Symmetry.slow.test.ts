@@ -6,6 +6,7 @@ import { check, start } from "synod/lab/checker/Checker"
 import type { ActionModel, Assignment } from "synod/lab/model/ActionModel"
 import { assign, make } from "synod/lab/model/ActionModel"
 import { group, permuteState } from "synod/lab/model/Symmetry"
+import { scaled } from "../../scale.js"
 
 type Variables = {
   readonly [at: `at.${string}`]: number
@@ -97,7 +98,7 @@ describe("symmetry", () => {
       expect(reduced.distinctStates).toBe(twin.orbits)
       expect(reduced.depth).toBe(plain.depth)
     },
-    { fastCheck: { numRuns: 80, seed: 7 } }
+    { fastCheck: { numRuns: scaled(80), seed: 7 } }
   )
 
   it("law: states that look the same to each name but are not renamings of each other are different orbits", () => {

@@ -7,12 +7,13 @@ import * as Catalog from "synod/catalogue/Catalog"
 import type { Limits, Report } from "synod/lab/checker/Checker"
 import { check, checkSystem } from "synod/lab/checker/Checker"
 import { isLiveness } from "synod/lab/model/Property"
+import { isSoak } from "../../scale.js"
 
 /**
  * Maximum number of states without symmetry. Larger models are searched in both ways up to the depth that this limit
  * reaches.
  */
-const most = 8_000
+const most = isSoak ? 8_000 : 1_500
 
 /**
  * In this model, two votes of one term may wait for one write. A renaming does not keep their order, so 6 of 2,659

@@ -12,6 +12,7 @@ import { explore, serve, WorkerDied } from "synod/lab/checker/Workers"
 import * as Model from "synod/lab/model/ActionModel"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import type { Property } from "synod/lab/model/Property"
+import { scaled } from "../../scale.js"
 
 /** Two connected ports on one thread. A message is copied and arrives later. */
 const line = (): readonly [Port & { readonly end: (code: number) => void }, Port] => {
@@ -308,7 +309,7 @@ describe("the shared table of states", () => {
           tables = next
         }
       }),
-      { numRuns: 100 }
+      { numRuns: scaled(100) }
     )
   })
 

@@ -4,6 +4,7 @@ import { type Event, fromEvents, type History, MalformedHistory } from "synod/la
 import { check, checkWith, type Result } from "synod/lab/consistency/Linearizability"
 import { fencedLock, type LockInput } from "synod/lab/consistency/Locks"
 import type { Value } from "synod/lab/consistency/Specification"
+import { scaled } from "../../scale.js"
 import { historyOf, verify } from "./bruteForce.js"
 
 const lock = fencedLock()
@@ -57,7 +58,7 @@ describe("the check of fenced locks without a search agrees with the search", ()
           }
         }
       }),
-      { numRuns: 6_000, seed: 20261217 }
+      { numRuns: scaled(6_000), seed: 20261217 }
     )
     const consistent = seen.filter((verdict) => verdict === "consistent").length
     expect(consistent).toBeGreaterThan(600)

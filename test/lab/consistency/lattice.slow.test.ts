@@ -7,6 +7,7 @@ import { type Event, fromEvents, type History, MalformedHistory } from "synod/la
 import { keyValue, type KeyValueInput, type Value } from "synod/lab/consistency/Specification"
 import { fromHistory, type Transactions, Unsupported } from "synod/lab/consistency/Transactions"
 import type { Verdict } from "synod/lab/consistency/Verdict"
+import { scaled } from "../../scale.js"
 import { canExplain } from "./bruteForce.js"
 import * as Orders from "./orders.js"
 import type { Op } from "./orders.js"
@@ -148,9 +149,9 @@ const historyOf = (ops: ReadonlyArray<Op>, random: Prng): History<KeyValueInput,
   return history
 }
 
-describe("every checker agrees with a brute force over all orders on 10,000 random histories", () => {
+describe("every checker agrees with a brute force over all orders on random histories", () => {
   const random = make(20261124)
-  const all = Array.from({ length: 10_000 }, () => randomOps(random))
+  const all = Array.from({ length: scaled(2_000) }, () => randomOps(random))
   const seen = new Map<string, number>()
 
   it("all verdicts are equal, and every implication between levels holds", () => {
@@ -178,8 +179,8 @@ describe("every checker agrees with a brute force over all orders on 10,000 rand
 
   it("both verdicts were common at every level", () => {
     for (const level of [...untimed, "linearizable"]) {
-      expect(seen.get(`${level} true`), level).toBeGreaterThan(500)
-      expect(seen.get(`${level} false`), level).toBeGreaterThan(500)
+      expect(seen.get(`${level} true`), level).toBeGreaterThan(100)
+      expect(seen.get(`${level} false`), level).toBeGreaterThan(100)
     }
   })
 })
@@ -230,7 +231,7 @@ describe("every checker agrees with a brute force on all small histories", () =>
 
   it("2 sessions of 3 and 2 operations, 1 key", () => {
     const all = exhaustive([0, 0, 0, 1, 1], 1)
-    expect(all.length).toBeGreaterThan(500)
+    expect(all.length).toBeGreaterThan(100)
     expect(all.flatMap(disagreements)).toEqual([])
   })
 

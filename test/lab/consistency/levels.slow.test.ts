@@ -10,6 +10,7 @@ import * as Sequential from "synod/lab/consistency/Sequential"
 import * as SessionGuarantees from "synod/lab/consistency/SessionGuarantees"
 import { keyValue, type KeyValueInput, type Specification, type Value } from "synod/lab/consistency/Specification"
 import { fromHistory, type ReadOrWrite, type Transactions, Unsupported } from "synod/lab/consistency/Transactions"
+import { scaled } from "../../scale.js"
 import { historyOf } from "./bruteForce.js"
 import { forEachObject, keyValue as keyValueObject, type TestedObject } from "./objects.js"
 
@@ -60,7 +61,7 @@ describe("sequential consistency of any object", () => {
         expect(result.verdict).toBe(isSequential(specification, random) ? "consistent" : "inconsistent")
         if (result.verdict === "consistent") consistent++
       }),
-      { numRuns: 600, seed: 20261124 }
+      { numRuns: scaled(600), seed: 20261124 }
     )
     expect(consistent).toBeGreaterThan(60)
     expect(consistent).toBeLessThan(590)
@@ -338,7 +339,7 @@ describe("levels without real time, on histories with real time", () => {
           expect(Consistency.check("linearizable", keyValue(), random).verdict).toBe("inconsistent")
         }
       }),
-      { numRuns: 3000, seed: 5 }
+      { numRuns: scaled(3000), seed: 5 }
     )
     expect(refused).toBeGreaterThan(300)
   })

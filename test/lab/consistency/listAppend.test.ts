@@ -4,6 +4,7 @@ import * as FastCheck from "effect/FastCheck"
 import { existsSync, readFileSync } from "node:fs"
 import type { ListOperation, ListTransaction, Ordering, Result } from "synod/lab/consistency/ListAppend"
 import { AppendedTwice, check } from "synod/lab/consistency/ListAppend"
+import { scaled } from "../../scale.js"
 
 const corpus = new URL("../../../../shared/corpora/elle/list-append-cases.json", import.meta.url)
 
@@ -158,7 +159,7 @@ describe("list append", () => {
           }
         }
       }),
-      { numRuns: 1_500, seed: 9 }
+      { numRuns: scaled(1_500), seed: 9 }
     )
     for (const name of ["G0", "G1b", "G1c", "G-single-item", "G2-item", "internal"]) {
       expect([name, seen.get(name)! > 5]).toEqual([name, true])

@@ -2,6 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
 import { checkFile } from "synod/lab/consistency/CheckFile"
 import { type Format, ImportError, parse, toSynod } from "synod/lab/consistency/Import"
+import { scaled } from "../../scale.js"
 
 const json = (...events: ReadonlyArray<string>) => events.map((event) => `{${event}}`).join("\n")
 
@@ -72,7 +73,7 @@ describe("numbers in history files are compared exactly", () => {
         const read = written + more
         expect(judge("synod", String(written), String(read))).toBe(more === 0n ? "consistent" : "inconsistent")
       }),
-      { numRuns: 500, seed: 24 }
+      { numRuns: scaled(500), seed: 24 }
     )
   })
 

@@ -4,6 +4,7 @@ import * as FastCheck from "effect/FastCheck"
 import { fromEvents, MalformedHistory } from "synod/lab/consistency/History"
 import { check, checkWith, type Result } from "synod/lab/consistency/Linearizability"
 import { casRegister, type RegisterInput, type Value } from "synod/lab/consistency/Specification"
+import { scaled } from "../../scale.js"
 import { canExplain, historyOf, partOf, verify } from "./bruteForce.js"
 import { forEachObject, registerInput, registerOutputs, type TestedObject } from "./objects.js"
 
@@ -32,7 +33,7 @@ const laws = <S, I>({ input, outputsOf, specification }: TestedObject<S, I>, num
 
 describe("agrees with a brute force over all orders: verdict, witness and longest prefix", () => {
   forEachObject((object) => {
-    it(object.specification.name, () => laws(object, 2000))
+    it(object.specification.name, () => laws(object, scaled(800)))
   })
 
   it("gives the same verdict without the commit rule", () => {
@@ -40,7 +41,7 @@ describe("agrees with a brute force over all orders: verdict, witness and longes
       FastCheck.property(historyOf(registerInput, registerOutputs), (history) => {
         expect(checkWith("never", casRegister(), history, {}).verdict).toBe(check(casRegister(), history).verdict)
       }),
-      { numRuns: 2000, seed: 7 }
+      { numRuns: scaled(2000), seed: 7 }
     )
   })
 
@@ -52,7 +53,7 @@ describe("agrees with a brute force over all orders: verdict, witness and longes
           (checkWith("pure-in-this-state", casRegister(), history, {}).verdict === "consistent")
             === canExplain(casRegister(), history.operations)
       ),
-      { numRuns: 20_000, seed: 7 }
+      { numRuns: scaled(20_000), seed: 7 }
     )
     expect(details.failed).toBe(true)
   })

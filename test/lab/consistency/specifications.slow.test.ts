@@ -4,6 +4,7 @@ import * as FastCheck from "effect/FastCheck"
 import * as Collections from "synod/lab/consistency/Collections"
 import * as Locks from "synod/lab/consistency/Locks"
 import type { Specification, Value } from "synod/lab/consistency/Specification"
+import { scaled } from "../../scale.js"
 import { forEachObject, type TestedObject } from "./objects.js"
 
 /** Steps on one partition. Each has a random output or an unknown one. */
@@ -48,7 +49,7 @@ describe("every specification", () => {
             }
           }
         }),
-        { numRuns: 1000, seed: 3 }
+        { numRuns: scaled(400), seed: 3 }
       )
       expect(pure).toBeGreaterThan(100)
     })
@@ -60,7 +61,7 @@ describe("every specification", () => {
             expect(specification.step(state, operation, undefined)).toBeDefined()
           }
         }),
-        { numRuns: 500, seed: 4 }
+        { numRuns: scaled(200), seed: 4 }
       )
     })
 
@@ -82,7 +83,7 @@ describe("every specification", () => {
             }
           }
         }),
-        { numRuns: 100, seed: 5 }
+        { numRuns: scaled(100), seed: 5 }
       )
     })
   })

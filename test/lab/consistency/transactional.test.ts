@@ -2,6 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
 import { checkFile, type Consistency, type Model } from "synod/lab/consistency/CheckFile"
 import { ImportError, parse, toSynod } from "synod/lab/consistency/Import"
+import { scaled } from "../../scale.js"
 
 type Step = readonly ["r" | "w", string, number | null]
 
@@ -80,7 +81,7 @@ describe("transactions on registers", () => {
           expect(serializable).toBe(isExplained(transactions, false) ? "consistent" : "inconsistent")
         }
       }),
-      { numRuns: 3_000, seed: 26 }
+      { numRuns: scaled(3_000), seed: 26 }
     )
     expect(Math.min(counts.consistent, counts.inconsistent)).toBeGreaterThan(300)
   })

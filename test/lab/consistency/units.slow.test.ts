@@ -12,6 +12,7 @@ import {
   type RegisterInput,
   type Value
 } from "synod/lab/consistency/Specification"
+import { scaled } from "../../scale.js"
 import { forEachObject } from "./objects.js"
 
 const registerHistory = (fill: (recorder: ReturnType<typeof makeRecorder<RegisterInput, Value>>) => void) => {
@@ -249,7 +250,7 @@ describe("import: a malformed line is an error that names the line", () => {
           }
         }
       ),
-      { numRuns: 2000, seed: 1 }
+      { numRuns: scaled(2000), seed: 1 }
     )
   })
 })

@@ -4,6 +4,7 @@ import { toHtml } from "synod/lab/explorer/Html"
 import * as SimulationTrace from "synod/lab/explorer/SimulationTrace"
 import type { Trace } from "synod/lab/explorer/Trace"
 import * as Simulation from "synod/lab/simulation/Simulation"
+import { scaled } from "../../scale.js"
 import { register } from "../simulation/protocols.js"
 
 const raft = RaftKeyValue.make({ nodes: 3 })
@@ -14,20 +15,19 @@ const failing = () => Simulation.run(planted, { ...options, seed: 2, duration: 1
 
 /** Checks that every message goes from a step of its sender to a step of its receiver. */
 const expectArrowsToFit = ({ messages, steps }: Trace): void => {
-  for (const { ended, fate, from, sent, to } of messages) {
-    const origin = steps[sent]!
-    expect(origin.kind === "start" || origin.lane === from).toBe(true)
-    if (ended === undefined) continue
-    expect(ended).toBeGreaterThanOrEqual(sent)
-    if (fate === "delivered") expect([steps[ended]!.kind, steps[ended]!.lane]).toEqual(["deliver", to])
+  const fits = ({ ended, fate, from, sent, to }: Trace["messages"][number]): boolean => {
+    if (steps[sent]!.kind !== "start" && steps[sent]!.lane !== from) return false
+    if (ended === undefined) return true
+    return ended >= sent && (fate !== "delivered" || (steps[ended]!.kind === "deliver" && steps[ended]!.lane === to))
   }
+  expect(messages.filter((message) => !fits(message))).toEqual([])
 }
 
 describe("the trace of a simulated run", () => {
   it("has the same result as the run, and its messages begin and end in the right steps", () => {
     const kinds = new Set<string>()
     const fates = new Set<string>()
-    for (let seed = 1; seed <= 6; seed++) {
+    for (let seed = 1; seed <= scaled(3); seed++) {
       const { recording, traceHash } = Simulation.run(raft, { ...options, seed })
       const { report, trace } = SimulationTrace.make(raft, recording, { steps: 100_000 })
       expect(report.traceHash).toBe(traceHash)

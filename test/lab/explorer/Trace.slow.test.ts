@@ -16,6 +16,7 @@ import * as Partition from "synod/lab/model/Partition"
 import * as SystemModel from "synod/lab/model/SystemModel"
 import * as TimeModel from "synod/lab/model/TimeModel"
 import * as Transitions from "synod/lab/model/Transitions"
+import { seedsTo } from "../../scale.js"
 import { a as x, b as y, c as z, voting } from "../model/models.js"
 import { a, b, pingPong, runOf, story } from "./pingPong.js"
 
@@ -168,14 +169,14 @@ const accountsForMessages = <P extends Vocabulary, H>(model: SystemModel.SystemM
 }
 
 describe("messages of traces match the states", () => {
-  const seeds = [1, 2, 3, 4, 5]
+  const seeds = seedsTo(5)
 
   it("for every system in the catalogue", () => {
     const systems = Catalog.entries.flatMap((entry) =>
       Catalog.build<ReadonlyArray<string>>(entry, {}, {
         actions: () => [],
         system: (model) => {
-          for (const seed of seeds) accountsForMessages(model, seed)
+          for (const seed of seedsTo(2)) accountsForMessages(model, seed)
           return [model.name]
         }
       })

@@ -8,6 +8,7 @@ import { operations } from "synod/catalogue/checked/Operations"
 import { checkSystem } from "synod/lab/checker/Checker"
 import * as NetworkModels from "synod/lab/model/NetworkModel"
 import { asOne } from "../../catalogue/mutants/finding.js"
+import { scaled } from "../../scale.js"
 
 describe("Multi-Paxos, the production code, to exhaustion", () => {
   /** Checks that every claim holds in every state, and that some leader can decide. Returns the number of states. */
@@ -55,7 +56,9 @@ describe("planted bugs of Multi-Paxos", () => {
       actions: () => expect.fail("a system of nodes"),
       system: (model) => {
         const claims = model.properties.flatMap((one) => one.kind === "always" ? [one] : [])
-        const { failure, properties } = checkSystem({ ...model, properties: [asOne(claims)] }, { maxStates: 20_000 })
+        const { failure, properties } = checkSystem({ ...model, properties: [asOne(claims)] }, {
+          maxStates: scaled(20_000)
+        })
         expect(failure).toBeUndefined()
         expect(properties[0]?.verdict).not.toBe("violated")
       }

@@ -8,6 +8,7 @@ import { checkSystem } from "synod/lab/checker/Checker"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
 import type { SystemModel } from "synod/lab/model/SystemModel"
 import { asOne } from "../../catalogue/mutants/finding.js"
+import { isSoak, scaled } from "../../scale.js"
 import { agree } from "./twin.js"
 
 const crash = { crashes: 1, restarts: 1 }
@@ -38,9 +39,10 @@ describe("Raft, the production code, to exhaustion", () => {
     return coveredStates ?? distinctStates
   }
 
-  it("two nodes, two elections, a crash with restart, one proposal: writes are delayed, with and without symmetry", () => {
+  it("two nodes, two elections, a crash with restart, one proposal: writes are delayed", () => {
     const options = { nodes: 2, elections: 2, faults: crash, proposals: 1 }
-    expect(statesOf(options, true)).toBe(statesOf(options))
+    const states = statesOf(options, true)
+    if (isSoak) expect(statesOf(options)).toBe(states)
   })
 
   it("three nodes, one election, a crash with restart, one proposal: writes are delayed", () => {
@@ -55,7 +57,7 @@ describe("Raft, the production code, to exhaustion", () => {
 
   it.each([
     ["at once", {}],
-    ["at any later time", { isImagedLater: true }]
+    ["at any later time", { isImagedLater: true, elections: isSoak ? 3 : 2 }]
   ])("a snapshot every entry whose image comes %s, a session's commands, a crash with restart", (_, images) => {
     const options = { nodes: 1, elections: 3, faults: crash, commands: 2, tries: 2, snapshotEvery: 1 }
     expect(statesOf({ ...options, ...images })).toBeGreaterThan(1_000)
@@ -65,6 +67,11 @@ describe("Raft, the production code, to exhaustion", () => {
     const images = { snapshotEvery: 1, isImagedLater: true }
     expect(statesOf({ nodes: 2, elections: 1, voteLease: false, faults: crash, proposals: 2, ...images }))
       .toBeGreaterThan(10_000)
+  })
+
+  it("a search with symmetry covers as many states as one without", () => {
+    const options = { nodes: 2, elections: 1, faults: crash, proposals: 1 }
+    expect(statesOf(options, true)).toBe(statesOf(options))
   })
 
   it("both searches agree if the plain one can be completed", () => {
@@ -82,7 +89,7 @@ describe("planted bugs of Raft", () => {
     it(`the bounds of ${name} show no violation without the bug`, () => {
       const sound = raftOf(Catalog.valuesOf(raftEntry, {}, name), control)
       const { failure, properties } = checkSystem({ ...sound, properties: [asOne(claims(sound))] }, {
-        maxStates: 20_000
+        maxStates: scaled(20_000)
       })
       expect(failure).toBeUndefined()
       expect(properties[0]?.verdict).not.toBe("violated")

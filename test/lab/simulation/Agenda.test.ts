@@ -2,6 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
 import type { Entry } from "../../../src/lab/simulation/internal/Agenda.js"
 import { Agenda } from "../../../src/lab/simulation/internal/Agenda.js"
+import { scaled } from "../../scale.js"
 
 interface Numbered extends Entry<Numbered> {
   readonly sequence: number
@@ -48,7 +49,7 @@ describe("the agenda", () => {
         })
         take(now + 6_000_000)
       }),
-      { numRuns: 200, seed: 1 }
+      { numRuns: scaled(200), seed: 1 }
     )
   })
 

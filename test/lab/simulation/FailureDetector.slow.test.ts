@@ -11,6 +11,7 @@ import type { Config } from "synod/protocols/failure-detector/Heartbeat"
 import * as Heartbeat from "synod/protocols/failure-detector/Heartbeat"
 import * as Patience from "synod/protocols/failure-detector/Patience"
 import { World } from "../../../benchmarks/suites/detector/World.js"
+import { scaled } from "../../scale.js"
 
 type Bug = keyof typeof bugs
 
@@ -20,8 +21,7 @@ const violated = (bug: Bug, seeds: number): ReadonlyArray<string> =>
   Simulation.runSeeds(FailureDetector.heartbeat({ nodes: 5, bug }), 1, seeds, { ...course, faults: "all" })
     .failures.map(({ violations }) => violations[0]!.property)
 
-/** A small number of seeds; `synod simulate` runs more. */
-const seeds = 5
+const seeds = scaled(3)
 
 describe("after the faults all nodes suspect the crashed ones and no others, and follow one leader", () => {
   const scenarios: { readonly [name: string]: <A>(use: <P extends Vocabulary>(scenario: Scenario<P>) => A) => A } = {

@@ -4,6 +4,7 @@ import * as Catalog from "synod/catalogue/scenarios/Catalog"
 import * as MutualExclusion from "synod/catalogue/scenarios/MutualExclusion"
 import type * as Faults from "synod/lab/simulation/Faults"
 import * as Simulation from "synod/lab/simulation/Simulation"
+import { scaled } from "../../scale.js"
 
 const times = { duration: 1_500, calm: 6_000 }
 
@@ -27,7 +28,7 @@ describe.each(MutualExclusion.names)("%s in the simulator", (name) => {
     const { counters, failures, operations } = MutualExclusion.make(
       name,
       { nodes: 4 },
-      (scenario) => Simulation.runSeeds(scenario, 1, 12, { ...times, faults: "all" })
+      (scenario) => Simulation.runSeeds(scenario, 1, scaled(8), { ...times, faults: "all" })
     )
     expect(failures.map(({ seed, violations }) => ({ seed, violations }))).toEqual([])
     expect(operations).toBeGreaterThan(1_000)

@@ -2,6 +2,7 @@ import { describe, expect, it } from "@effect/vitest"
 import type { Mutant } from "synod/catalogue/checked/PaxosCommitBugs"
 import * as PaxosCommit from "synod/catalogue/scenarios/PaxosCommit"
 import * as Simulation from "synod/lab/simulation/Simulation"
+import { scaled } from "../../scale.js"
 
 const options = { duration: 6_000, calm: 6_000, faults: "all" } as const
 
@@ -9,7 +10,7 @@ describe("Paxos Commit in the simulator", () => {
   it.each([[1, 0], [3, 0], [3, 1], [5, 2]])(
     "%i nodes, f = %i: atomic under all faults, and no transaction stays in doubt",
     (nodes, f) => {
-      const summary = Simulation.runSeeds(PaxosCommit.make({ nodes, f }), 1, 8, options)
+      const summary = Simulation.runSeeds(PaxosCommit.make({ nodes, f }), 1, scaled(5), options)
       expect(summary.failures.map(({ seed, violations }) => ({ seed, violations }))).toEqual([])
       expect(summary.operations).toBeGreaterThan(100)
       expect(summary.counters.crashes).toBeGreaterThan(0)

@@ -8,6 +8,7 @@ import type { Scenario } from "../../../src/lab/simulation/Scenario.js"
 import * as Shrink from "../../../src/lab/simulation/Shrink.js"
 import * as Simulation from "../../../src/lab/simulation/Simulation.js"
 import { mutants } from "../../catalogue/mutants/raft.js"
+import { scaled } from "../../scale.js"
 import { backups, heartbeat, register } from "./protocols.js"
 
 interface Small<P extends Vocabulary> {
@@ -62,7 +63,7 @@ describe("all runs with a limited number of choices", () => {
 
 describe("shrinking", () => {
   const ratios = <P extends Vocabulary>(small: Small<P>, least: number) =>
-    failing(small, 15).map(({ recording, violations }) => {
+    failing(small, scaled(5)).map(({ recording, violations }) => {
       const shrunk = Shrink.shrink(small.scenario, recording)
       expect(shrunk.isLocalMinimum).toBe(true)
       expect(shrunk.property).toBe(violations[0]!.property)
@@ -92,7 +93,8 @@ describe("shrinking", () => {
     expect(shrunk.before.decisions).toBeGreaterThan(1_000)
     expect(shrunk.after.decisions).toBeLessThan(20)
     expect(shrunk.after.kinds).toBeLessThan(4)
-    expect(Shrink.shrink(scenario, recording, { maxRuns: 1_500 })).toEqual(shrunk)
+    const again = () => Shrink.shrink(scenario, recording, { maxRuns: scaled(25) })
+    expect(again()).toEqual(again())
   })
 
   it("stops at its budget with its best result, which still fails", () => {

@@ -14,6 +14,7 @@ import { it } from "synod/testing"
 import { a, b, memory, sent, type System, system } from "../../actor/remoteSupport.js"
 import { freePort, serviceOf, tcp } from "../../network/support.js"
 import { quick } from "../../network/tcpSupport.js"
+import { scaled } from "../../scale.js"
 
 class Buy extends Actor.Request("Buy", { payload: { order: Schema.Int }, success: Schema.Int }) {}
 
@@ -45,7 +46,7 @@ const application = (here: System, there: System) =>
 describe("a box office with buyers on another node", () => {
   it.sim(
     "sells each seat once on virtual time, although the network loses, repeats, delays and reorders messages",
-    { seeds: 1_000, timeout: 300_000 },
+    { seeds: scaled(100), timeout: scaled(300_000) },
     Effect.gen(function*() {
       const seed = yield* Random.nextIntBetween(0, 1_000_000)
       const { decorated } = yield* FaultInjection.make(yield* memory(), {

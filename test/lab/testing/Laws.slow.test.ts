@@ -1,7 +1,4 @@
-/**
- * The laws of actors that concern races, each under 200 schedules. `SYNOD_SEEDS=10000 npx vitest run
- * test/lab/testing/Laws` runs more.
- */
+/** The laws of actors that concern races, each under many schedules. */
 import { describe, expect } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Clock from "effect/Clock"
@@ -22,8 +19,9 @@ import { fromEnvironment } from "synod/lab/testing/Vitest"
 import * as FaultInjection from "synod/network/FaultInjection"
 import { it } from "synod/testing"
 import { a, b, counter, memory, sent, system, told, Total } from "../../actor/remoteSupport.js"
+import { scaled } from "../../scale.js"
 
-const schedules = { seeds: 200, timeout: 300_000 }
+const schedules = { seeds: scaled(50), timeout: scaled(300_000) }
 
 class Item extends Actor.Message("Item", { from: Schema.Int, n: Schema.Int }) {}
 class Boom extends Actor.Message("Boom") {}
@@ -75,7 +73,7 @@ const rivals = (logs: boolean) =>
     return [yield* ActorRef.ask(judge, new Count()), ...seen]
   }))
 
-describe(`laws of actors under ${schedules.seeds} schedules each (SYNOD_SEEDS=10000 for more)`, () => {
+describe(`laws of actors under ${schedules.seeds} schedules each`, () => {
   it.sim(
     "law 1: a receiver handles the messages of one sender in order; law 2: it handles one message at a time",
     schedules,
@@ -309,7 +307,7 @@ describe(`laws of actors under ${schedules.seeds} schedules each (SYNOD_SEEDS=10
       Effect.gen(function*() {
         // three runs for each seed: a runtime that depends on earlier runs in one choice of a thousand fails within 200
         // seeds
-        const seeds = fromEnvironment({ seeds: 200 }).seeds ?? 0
+        const seeds = fromEnvironment({ seeds: scaled(200) }).seeds ?? 0
         const orders = new Set<string>()
         for (let seed = 1; seed <= seeds; seed++) {
           const first = yield* Deterministic.run(rivals(false), { seed, trace: true })

@@ -8,6 +8,7 @@ import * as Generators from "synod/protocols/graph/Generators"
 import type { Graph } from "synod/protocols/graph/Graph"
 import * as Match from "synod/protocols/graph/Match"
 import { isDense } from "../../../src/protocols/graph/Frontier.js"
+import { scaled } from "../../scale.js"
 import * as Slow from "./slow.js"
 import { compute, counts, graphs, valuesOf } from "./support.js"
 
@@ -48,7 +49,7 @@ const shapes = {
 
 describe.each(counts)("in %i parts", (count) => {
   it("all kernels agree with their simple implementations on any graph", () => {
-    FastCheck.assert(FastCheck.property(graphs, (graph) => agree(graph, count)), { numRuns: 100, seed: 1 })
+    FastCheck.assert(FastCheck.property(graphs, (graph) => agree(graph, count)), { numRuns: scaled(100), seed: 1 })
   })
 
   it.each(Object.entries(shapes))("and on %s", (_, graph) => agree(graph, count))

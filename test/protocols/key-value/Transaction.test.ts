@@ -11,6 +11,7 @@ import * as KeyValue from "synod/protocols/key-value/KeyValue"
 import type { LeaseRequest } from "synod/protocols/key-value/Leases"
 import { definition } from "synod/services/internal/key-value/machine"
 import { MemoryPages } from "../../codec/memoryPages.js"
+import { scaled } from "../../scale.js"
 
 /** A store as plainly as possible: a record of each key, and whether it counts. */
 interface Row {
@@ -183,7 +184,7 @@ const finished = <A>(steps: Generator<void, A>): A => {
 
 describe("the machine of the key-value store", () => {
   it("law: it gives the answers of a simple model, keeps equal states, and reports exactly the changes", () => {
-    for (let seed = 1; seed <= 10; seed++) {
+    for (let seed = 1; seed <= scaled(10); seed++) {
       const prng = Prng.make(seed)
       const model = new Model()
       let store = KeyValue.initial

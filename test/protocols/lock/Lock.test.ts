@@ -13,6 +13,7 @@ import {
   successorOf,
   tokenOf
 } from "synod/protocols/lock/index"
+import { scaled } from "../../scale.js"
 import { Script } from "./script.js"
 
 const three = () => {
@@ -288,7 +289,7 @@ describe("the lock machine under any commands", () => {
         }
         expect(Canonical.encode(applyAll(start, commands)[0])).toBe(Canonical.encode(state))
       }),
-      { numRuns: 300, seed: 7 }
+      { numRuns: scaled(300), seed: 7 }
     )
   })
 })

@@ -14,6 +14,7 @@ import * as Raymond from "synod/protocols/mutual-exclusion/Raymond"
 import * as RicartAgrawala from "synod/protocols/mutual-exclusion/RicartAgrawala"
 import * as RoucairolCarvalho from "synod/protocols/mutual-exclusion/RoucairolCarvalho"
 import * as SuzukiKasami from "synod/protocols/mutual-exclusion/SuzukiKasami"
+import { isSoak } from "../../scale.js"
 import { Drive } from "./drive.js"
 
 const sizes = [1, 2, 3, 7, 13, 31]
@@ -143,7 +144,7 @@ suite(Raymond.protocol, {
 
 describe("coterie", () => {
   it("law: any two sets intersect, each node is in its own set, all sets have one size, and each node is in the same number of sets", () => {
-    for (let count = 1; count <= 60; count++) {
+    for (let count = 1; count <= (isSoak ? 60 : 40); count++) {
       const nodes = Array.from({ length: count }, (_, i) => i)
       const sets = nodes.map((node) => new Set(coterie(nodes, node)))
       const load = nodes.map((node) => sets.filter((set) => set.has(node)).length)

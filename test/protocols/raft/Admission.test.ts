@@ -3,6 +3,7 @@ import * as RaftKeyValue from "synod/catalogue/scenarios/RaftKeyValue"
 import * as NodeId from "synod/core/NodeId"
 import type { FaultPlan } from "synod/lab/simulation/Faults"
 import * as Simulation from "synod/lab/simulation/Simulation"
+import { scaled } from "../../scale.js"
 import { Cluster } from "./cluster.js"
 
 const begin = (voters: string, joiners = "", rules: ConstructorParameters<typeof Cluster>[2] = {}) =>
@@ -90,6 +91,6 @@ describe("a disk that is lost under clients and faults", () => {
     ).violations
 
   it("no acknowledged command is lost, and the node becomes a member again", () => {
-    for (let seed = 1; seed <= 12; seed++) expect([seed, run(seed)]).toEqual([seed, []])
+    for (let seed = 1; seed <= scaled(12); seed++) expect([seed, run(seed)]).toEqual([seed, []])
   })
 })

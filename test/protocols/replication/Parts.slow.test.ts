@@ -19,6 +19,7 @@ import * as MultiPaxosConfig from "synod/protocols/multi-paxos/Config"
 import * as MultiPaxos from "synod/protocols/multi-paxos/MultiPaxos"
 import * as Invariants from "synod/protocols/pbft/Invariants"
 import * as Pbft from "synod/protocols/pbft/Pbft"
+import { scaled } from "../../scale.js"
 import * as Pbfts from "../pbft/cluster.js"
 import { Cluster } from "../raft/cluster.js"
 import { Replicas } from "../replicas.js"
@@ -260,7 +261,7 @@ describe("with every fault, every invariant holds after every step, and all node
     ["Multi-Paxos with changes of its members", MultiPaxosKeyValue.make(members)],
     ["PBFT", PbftKeyValue.make({ nodes: 4, ...single })]
   ])("%s", (_, scenario) => {
-    for (let seed = 1; seed <= 3; seed++) {
+    for (let seed = 1; seed <= scaled(2); seed++) {
       const options = { seed, faults: "all", duration: 3_000, calm: 5_000 } as const
       expect(Simulation.run(scenario as never, options).violations, `seed ${seed}`).toEqual([])
     }

@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import * as FastCheck from "effect/FastCheck"
 import * as Canonical from "synod/core/Canonical"
 import * as Sessions from "synod/protocols/replication/Sessions"
+import { scaled } from "../../scale.js"
 
 type Step = { readonly kind: "open" } | {
   readonly kind: "command"
@@ -74,7 +75,7 @@ describe("sessions", () => {
           assert.deepStrictEqual(replay(steps, [100]), replay(steps, [0]))
         }
       ),
-      { numRuns: 300, seed: 1 }
+      { numRuns: scaled(300), seed: 1 }
     ))
 
   it("a command takes effect once: its retry gets the first result, until the client has acknowledged it", () => {

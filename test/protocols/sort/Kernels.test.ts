@@ -10,6 +10,7 @@ import * as Radix from "../../../src/protocols/sort/Radix.js"
 import * as RadixTwin from "../../../src/protocols/sort/RadixTwin.js"
 import * as Records from "../../../src/protocols/sort/Records.js"
 import { ascending, byPlace, choose, partOf } from "../../../src/protocols/sort/Splitters.js"
+import { scaled } from "../../scale.js"
 
 /**
  * Long enough for the kernel: short arrays are left to the engine. Doubles of any bits, NaN of all kinds among them,
@@ -60,7 +61,7 @@ describe("sort kernels", () => {
           assert.deepStrictEqual(one, engine)
           assert.deepStrictEqual(new BigUint64Array(one.buffer), new BigUint64Array(twin.buffer))
         }),
-        { numRuns: 8 }
+        { numRuns: scaled(8) }
       )
     })
   }
@@ -156,7 +157,7 @@ describe("sort kernels", () => {
             ends.map((own) => own.reduce((a, b) => a + b))
           )
         }),
-        { numRuns: 40 }
+        { numRuns: scaled(40) }
       )
     }
   })

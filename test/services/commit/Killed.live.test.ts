@@ -18,13 +18,10 @@ import { member, names, work } from "./members.js"
 
 const root = fileURLToPath(new URL("../../../", import.meta.url))
 
-/** The folders of the package that a node needs. */
-const rooms = ["actor", "core", "codec", "postgres", "network", "node", "protocols", "services", "storage", "time"]
-
 /** The package as plain JavaScript, with this folder next to it. */
 const build = (): string => {
   const folder = mkdtempSync(join(tmpdir(), "synod-member-"))
-  for (const room of rooms) transpile(join(root, "src", room), join(folder, "src", room))
+  symlinkSync(join(root, "build/src"), join(folder, "src"))
   transpile(join(root, "test/services/commit"), join(folder, "test"))
   symlinkSync(join(root, "node_modules"), join(folder, "node_modules"))
   const about = { name: "synod", type: "module", exports: { "./*": "./src/*.js" } }

@@ -10,6 +10,7 @@ import type { Command, Result, State } from "synod/protocols/lock/index"
 import { apply, exclusive, shared } from "synod/protocols/lock/index"
 import { machine } from "synod/services/ReplicatedStateMachine"
 import { definition } from "../../../src/services/internal/lock/machine.js"
+import { scaled } from "../../scale.js"
 
 const { command, initial, result, state } = machine("locks", definition)
 
@@ -34,7 +35,7 @@ const random = (seed: number): ReadonlyArray<Command> => {
 describe("the lock machine on the wire", () => {
   it("law: a replica that starts from a snapshot gives the same answers to later commands", () => {
     const tags = new Set<string>()
-    for (let seed = 1; seed <= 25; seed++) {
+    for (let seed = 1; seed <= scaled(25); seed++) {
       let kept: State = initial
       let restored: State = initial
       for (const one of random(seed)) {

@@ -8,6 +8,7 @@ import * as Schema from "effect/Schema"
 import { PersistentMap } from "synod/core/PersistentMap"
 import * as Codec from "synod/network/Codec"
 import { digestOf } from "synod/services/internal/replica/divergence/digest"
+import { scaled } from "../../scale.js"
 
 const drained = <A>(codec: Codec.Codec<A>, value: A): { readonly digest: string; readonly pauses: number } => {
   const steps = digestOf(codec, value)
@@ -58,7 +59,7 @@ describe("the digest of a state", () => {
           const isSame = Buffer.compare(bytes, Codec.encodeSync(codec, b)) === 0
           expect(text(codec, a) === text(codec, b)).toBe(isSame)
         }),
-        { numRuns: 50 }
+        { numRuns: scaled(50) }
       )
     }
   )

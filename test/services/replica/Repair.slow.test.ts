@@ -25,6 +25,7 @@ import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import type { Pages } from "synod/storage/Pages"
 import * as Storage from "synod/storage/Storage"
+import { scaled } from "../../scale.js"
 import type { Algorithm } from "../support.js"
 
 const secrets = (node: string, nodes: ReadonlyArray<string>) =>
@@ -178,7 +179,7 @@ const simulated = <E>(program: Effect.Effect<void, E, Scope.Scope>, seed = 1) =>
 const isRepaired = ({ repair }: Status) => repair?.isComplete === true
 const isWaiting = ({ problem = "" }: Status) => /waits for a member with a good copy \(.+restore a backup/.test(problem)
 
-const seeds = Number(process.env["SYNOD_REPAIR_SEEDS"] ?? 3)
+const seeds = scaled(2)
 
 describe.each(algorithms)("a damaged member of %s", (_, algorithm, nodes) => {
   it.live(

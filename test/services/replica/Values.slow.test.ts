@@ -28,6 +28,7 @@ import * as SharedLog from "synod/services/SharedLog"
 import * as Storage from "synod/storage/Storage"
 import { kindOf, observed } from "../../codec/values.js"
 import { logged } from "../../network/logged.js"
+import { scaled } from "../../scale.js"
 import { going } from "../support.js"
 
 const keys = Object.fromEntries(["a", "b", "c"].map((name) => [name, Pbft.generateKeys()]))
@@ -260,7 +261,7 @@ describe("values", () => {
 
   it.effect("law: every replica has what the log gives, also after a restart from a snapshot", () =>
     story(Effect.gen(function*() {
-      for (let seed = 0; seed < 12; seed++) {
+      for (let seed = 0; seed < scaled(6); seed++) {
         const random = Prng.make(seed)
         const { next, schema } = kindOf(random, 2)
         const values: Array<unknown> = []

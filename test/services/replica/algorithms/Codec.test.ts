@@ -26,6 +26,7 @@ import {
   Thrown
 } from "../../../../src/services/internal/replica/batch.js"
 import { batched } from "../../../../src/services/internal/replica/batchMachine.js"
+import { scaled } from "../../../scale.js"
 
 const f = FastCheck
 const index = f.oneof(f.nat({ max: 300 }), f.nat({ max: 2 ** 40 }))
@@ -189,7 +190,7 @@ describe("codecs of the services", () => {
         f.property(values, (value) => {
           expect(alike(decodeSync(codec, encodeSync(codec, value)))).toBe(alike(value))
         }),
-        { numRuns: 300 }
+        { numRuns: scaled(300) }
       )
     })
 
@@ -205,7 +206,7 @@ describe("codecs of the services", () => {
             expect(error).toBeInstanceOf(CodecError)
           }
         }),
-        { numRuns: 500 }
+        { numRuns: scaled(500) }
       )
     })
   }
@@ -226,7 +227,7 @@ describe("codecs of the services", () => {
         expect(alike(back.state)).toBe(alike(image.state))
         expect(alike(back.sessions)).toBe(alike(sessions))
       }),
-      { numRuns: 100 }
+      { numRuns: scaled(100) }
     )
   })
 
@@ -236,7 +237,7 @@ describe("codecs of the services", () => {
         const again = PersistentMap.from([...state].toReversed())
         expect(encodeSync(definition.state, again)).toEqual(encodeSync(definition.state, state))
       }),
-      { numRuns: 100 }
+      { numRuns: scaled(100) }
     )
   })
 

@@ -14,6 +14,7 @@ import {
   messageCodec,
   recordCodec
 } from "../../../../src/services/internal/replica/algorithms/multiPaxosCodec.js"
+import { scaled } from "../../../scale.js"
 
 const f = FastCheck
 const index = f.oneof(f.nat({ max: 300 }), f.nat({ max: 2 ** 40 }))
@@ -137,7 +138,7 @@ describe("codecs of Multi-Paxos", () => {
       f.property(values, (value) => {
         expect(Canonical.encode(decodeSync(codec, encodeSync(codec, value)))).toBe(Canonical.encode(value))
       }),
-      { numRuns: 300 }
+      { numRuns: scaled(300) }
     )
   })
 
@@ -154,7 +155,7 @@ describe("codecs of Multi-Paxos", () => {
             expect(error).toBeInstanceOf(CodecError)
           }
         }),
-        { numRuns: 500 }
+        { numRuns: scaled(500) }
       )
     }
   )

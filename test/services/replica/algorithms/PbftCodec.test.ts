@@ -14,6 +14,7 @@ import {
 } from "../../../../src/services/internal/replica/algorithms/pbftCodec.js"
 import type { Sealed } from "../../../../src/services/internal/replica/algorithms/seals.js"
 import { sealedCodec } from "../../../../src/services/internal/replica/algorithms/seals.js"
+import { scaled } from "../../../scale.js"
 
 const number = f.oneof(f.nat({ max: 300 }), f.nat({ max: 2 ** 40 }))
 const text = f.string({ maxLength: 12 })
@@ -149,6 +150,6 @@ describe("codecs of PBFT", () => {
   for (const [tag, values] of Object.entries(records)) {
     holds<Types.Record<string>>(`record ${tag}`, recordCodec(command), values, 50)
   }
-  holds("sealed messages", sealedCodec(all), sealed, 200)
-  holds("durable states", durableCodec(command), durable, 100)
+  holds("sealed messages", sealedCodec(all), sealed, scaled(200))
+  holds("durable states", durableCodec(command), durable, scaled(100))
 })

@@ -22,6 +22,7 @@ import * as MemoryDisk from "synod/storage/MemoryDisk"
 import type { Pages } from "synod/storage/Pages"
 import * as Storage from "synod/storage/Storage"
 import { StorageFailed } from "synod/storage/StorageError"
+import { scaled } from "../../../scale.js"
 import type { Algorithm } from "../../support.js"
 import { going, quiet } from "../../support.js"
 
@@ -157,7 +158,7 @@ describe.each(algorithms)("large images over %s", (name, algorithm) => {
     ([, machine, get]) =>
       quiet(goingOn(Effect.gen(function*() {
         let paged = 0
-        for (let seed = 1; seed <= 2; seed++) {
+        for (let seed = 1; seed <= scaled(2); seed++) {
           const choice = Choice.random(seed)
           const { crash, start } = yield* host(algorithm)
           const model = Array.from({ length: 300 }, () => "")

@@ -6,6 +6,7 @@ import * as SchemaChange from "../../../../src/network/SchemaChange.js"
 import * as MachineChange from "../../../../src/services/MachineChange.js"
 import * as ReplicatedStateMachine from "../../../../src/services/ReplicatedStateMachine.js"
 import { struct } from "../../../codec/schemaEdits.js"
+import { scaled } from "../../../scale.js"
 
 const { Int, String, Struct, TaggedStruct, Union, optional, optionalWith } = Schema
 type Any = Schema.Schema.AnyNoContext
@@ -134,7 +135,7 @@ describe("MachineChange: a release", () => {
 describe("MachineChange: random releases", () => {
   it("that allow a rolling upgrade accept every command of the old release, and the old release reads their states", () => {
     const seen = { Rolling: 0, Stop: 0, Unsafe: 0 }
-    for (let seed = 1; seed <= 100; seed++) {
+    for (let seed = 1; seed <= scaled(100); seed++) {
       const choice = Choice.random(seed)
       const { after, before, move, value } = struct({ choice: choice.fork("schema"), depth: 2, lossy: 8 })
       const shapes = (schema: Any) => machine({ command: schema, state: schema })

@@ -9,6 +9,7 @@ import { PersistentMap } from "synod/core/PersistentMap"
 import * as Codec from "synod/network/Codec"
 import * as MachineChange from "synod/services/MachineChange"
 import { machine } from "synod/services/ReplicatedStateMachine"
+import { isSoak } from "../../../scale.js"
 import { foundation } from "../../foundations.js"
 import { going, id, quiet } from "../../support.js"
 
@@ -88,8 +89,12 @@ const releasesOf = ([before, after, make, convert]: typeof edits[string]) => {
   }
 }
 
-describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("a migration on %s", (kind) => {
-  it.scoped.each(Object.keys(edits).map((name, seed) => ({ name, seed })))(
+const kinds = ["Raft", "Multi-Paxos", "a shared log"] as const
+
+describe.each(kinds)("a migration on %s", (kind) => {
+  // the kinds share the edits, and a soak runs every pair
+  const cases = Object.keys(edits).map((name, seed) => ({ name, seed }))
+  it.scoped.each(cases.filter(({ seed }) => isSoak || kinds[seed % kinds.length] === kind))(
     "keeps every value through a rolling upgrade with crashes: $name",
     ({ name, seed }) =>
       quiet(going(

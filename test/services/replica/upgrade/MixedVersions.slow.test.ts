@@ -3,21 +3,26 @@ import { assert, describe } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Choice from "synod/core/Choice"
 import { it } from "synod/testing"
+import { scaled } from "../../../scale.js"
 import * as Crashing from "../../crashing.js"
 import { story } from "./mixedVersions.js"
 import type { Account, Command } from "./upgrades.js"
 import { deposit, earlier, later } from "./upgrades.js"
 
 describe("replicas in mixed versions, while nodes crash, are upgraded and rolled back", () => {
-  it.sim("over Raft keep each acknowledged command", { seeds: 10, timeout: 300_000 }, story("Raft"))
-  it.sim("over Multi-Paxos keep each acknowledged command", { seeds: 10, timeout: 300_000 }, story("Multi-Paxos"))
+  it.sim("over Raft keep each acknowledged command", { seeds: scaled(2), timeout: scaled(300_000) }, story("Raft"))
+  it.sim(
+    "over Multi-Paxos keep each acknowledged command",
+    { seeds: scaled(2), timeout: scaled(300_000) },
+    story("Multi-Paxos")
+  )
 })
 
 describe("a node that starts with other Schemas and immediately writes a checkpoint", () => {
   for (const algorithm of ["Raft", "Multi-Paxos"] as const) {
     it.sim(
       `over ${algorithm} reads its data at the next start`,
-      { seeds: 3 },
+      { seeds: scaled(2) },
       Effect.gen(function*() {
         const options = { snapshotEvery: 4, checkpointBytes: 1 }
         const nodes = yield* Crashing.make<Account, Command, Account>(algorithm, Choice.random(1), ["a"], options)
