@@ -131,7 +131,7 @@ type Kind<A, Left extends PropertyKey> = readonly [
   test?: (value: A) => boolean
 ]
 
-export type Kinds<A extends Tagged, Left extends PropertyKey = never> = {
+type Kinds<A extends Tagged, Left extends PropertyKey = never> = {
   readonly [Tag in A["_tag"]]: Kind<Member<A, Tag>, Left> | { readonly any: ReadonlyArray<Kind<Member<A, Tag>, Left>> }
 }
 
