@@ -1,5 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
-import { partOfIndex } from "synod/cli/internal/models/userIndex"
+import { partOfIndex } from "../../src/cli/internal/models/userModule.js"
 
 const [a, ab, b] = ["A", "Ab", "B"].map((name) => `export * as ${name} from "./${name}.js";`)
 const index = [ab, a, b, `export { it } from "./it.js";`].join("\n")

@@ -8,10 +8,9 @@ import type { Codec } from "synod/network/Codec"
 import type { Reply, Request } from "synod/protocols/replication/Types"
 import type { Outcome } from "synod/services/ReplicatedStateMachine"
 import { Unavailable } from "synod/services/ReplicatedStateMachine"
-import { type Batch, Results, Thrown } from "../../../src/services/internal/replica/batch.js"
+import { type Batch, Results, Thrown, type Versioned } from "../../../src/services/internal/replica/batch.js"
 import { Client } from "../../../src/services/internal/replica/client/Client.js"
 import type { ClientOptions, Port } from "../../../src/services/internal/replica/client/port.js"
-import type { Versioned } from "../../../src/services/internal/replica/upgrade/versioned.js"
 
 type Asked = {
   readonly request: Request<Batch<string>>

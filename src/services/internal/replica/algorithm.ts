@@ -11,14 +11,13 @@ import type { Execution } from "../../../protocols/replication/Execution.js"
 import type { Sessions } from "../../../protocols/replication/Sessions.js"
 import type { Answered, Applied, Asked } from "../../../protocols/replication/Types.js"
 import type { Status } from "../../ReplicatedStateMachine.js"
-import type { Batch, Results } from "./batch.js"
+import type { Batch, Results, Versioned } from "./batch.js"
 import type { Limit } from "./limits.js"
 import type { Configurations } from "./origin.js"
 import type { Guard } from "./repair/Guard.js"
 import type { PagedImages } from "./snapshot/pagedImages.js"
 import type { Waiting } from "./status/obstacle.js"
 import type { Layout } from "./upgrade/schemaReader.js"
-import type { Versioned } from "./upgrade/versioned.js"
 
 /** The options with their defaults. */
 export interface Settings {

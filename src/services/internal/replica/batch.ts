@@ -6,10 +6,19 @@
  * @internal
  */
 import type { Conform } from "../../../codec/conformance/Walk.js"
-import type { Codec, Writer } from "../../../network/Codec.js"
-import { CodecError, Reader } from "../../../network/Codec.js"
+import { type Codec, CodecError, Reader, type Writer } from "../../../network/Codec.js"
 import { NodeHalted } from "../../../node/NodeError.js"
 import type { Limits } from "./limits.js"
+
+/**
+ * A state, the number of commands that produced it (without those that threw), and the version of the machine that
+ * applies the next one.
+ */
+export interface Versioned<S> {
+  readonly state: S
+  readonly revision: number
+  readonly version: number
+}
 
 /** Reads the commands of a batch. Throws `CodecError` if the bytes are not exactly those commands. */
 export type Decode<C> = (bytes: Uint8Array, size: number) => ReadonlyArray<C>

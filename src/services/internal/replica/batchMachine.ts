@@ -10,7 +10,7 @@ import type { Kept, Session, Sessions } from "../../../protocols/replication/Ses
 import type { Image, StateMachine } from "../../../protocols/replication/Types.js"
 import { StorageCorrupt, StorageFailed } from "../../../storage/StorageError.js"
 import type { Machine } from "../../ReplicatedStateMachine.js"
-import { type Batch, executable, Results, resultsCodec, Thrown } from "./batch.js"
+import { type Batch, executable, Results, resultsCodec, Thrown, type Versioned } from "./batch.js"
 import { type Control, controlOf } from "./controlEntries.js"
 import { costOf, type PagedImages, type ReadUnder } from "./snapshot/pagedImages.js"
 import type { StateSize } from "./snapshot/StateSize.js"
@@ -20,7 +20,6 @@ import { migrated } from "./upgrade/migration.js"
 import { type SchemaHistory, schemaHistoryCodec } from "./upgrade/schemaHistory.js"
 import { imagesOfStages } from "./upgrade/stagedCodecs.js"
 import { machineAt } from "./upgrade/stages.js"
-import type { Versioned } from "./upgrade/versioned.js"
 import { checking, isCheckedAt, Undecided } from "./values/check.js"
 
 /**

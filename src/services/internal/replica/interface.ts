@@ -20,10 +20,10 @@ import {
   Unavailable
 } from "../../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "./algorithm.js"
-import { backoff } from "./client/backoff.js"
 import type { Client } from "./client/Client.js"
 import type { Feed } from "./client/Feed.js"
 import type { BriefOptions } from "./client/Reads.js"
+import { backoff } from "./client/timing.js"
 import type { Changes } from "./status/changes.js"
 
 // Sends the request of an operator through the local node until it is done or refused. A change has an id and is made

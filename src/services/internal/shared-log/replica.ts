@@ -10,10 +10,9 @@ import { CodecError } from "../../../network/Codec.js"
 import * as SharedLog from "../../../protocols/shared-log/SharedLog.js"
 import type { SharedLog as Words, State } from "../../../protocols/shared-log/Types.js"
 import type { Algorithm } from "../replica/algorithm.js"
-import type { Batch, Results } from "../replica/batch.js"
+import type { Batch, Results, Versioned } from "../replica/batch.js"
 import type { Capacity } from "../replica/client/Capacity.js"
 import type { Written } from "../replica/upgrade/schemaReader.js"
-import type { Versioned } from "../replica/upgrade/versioned.js"
 import type { Contact, Received } from "./link.js"
 
 /** The id of the log on the network of a node. Nodes cannot have it. */

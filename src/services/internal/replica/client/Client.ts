@@ -9,24 +9,85 @@
  * @internal
  */
 import * as Exit from "effect/Exit"
-import type { Codec } from "../../../../network/Codec.js"
-import { Reader, Writer } from "../../../../network/Codec.js"
+import { type Codec, Reader, Writer } from "../../../../network/Codec.js"
 import { keptOf } from "../../../../protocols/replication/Sessions.js"
 import type { Reply } from "../../../../protocols/replication/Types.js"
-import type { Outcome } from "../../../ReplicatedStateMachine.js"
-import type { Unavailable } from "../../../ReplicatedStateMachine.js"
-import { Batch, commandsOf, type Results, Thrown } from "../batch.js"
+import {
+  ApplyFailed,
+  type Outcome,
+  OutcomeUnknown,
+  ResultUnreadable,
+  Unavailable
+} from "../../../ReplicatedStateMachine.js"
+import { Batch, commandsOf, type Results, Thrown, Unreadable } from "../batch.js"
+import type { Limit } from "../limits.js"
 import { sequenceAfter } from "../values/check.js"
-import type { Proposal } from "../values/copies.js"
-import { proposals } from "../values/copies.js"
-import { Waiting } from "./Backlog.js"
-import { backoff, Patience } from "./backoff.js"
-import type { Operation } from "./Flight.js"
-import { earliest, Flight } from "./Flight.js"
-import { oncePerTurn } from "./oncePerTurn.js"
-import { defectOf, tooLarge, unavailable, unknown } from "./outcomes.js"
+import { type Proposal, proposals } from "../values/copies.js"
+import { earliest, Flight, type Operation } from "./Flight.js"
 import type { ClientOptions, Port, Refusals } from "./port.js"
 import { Reads } from "./Reads.js"
+import { backoff, oncePerTurn, Patience } from "./timing.js"
+
+// Commands that a client has not sent yet, in their order.
+
+class Waiting<C, R> {
+  /** `operations[i]` waits for `commands[i]`. */
+  commands: Array<C> = []
+  operations: Array<Operation<R>> = []
+
+  get length(): number {
+    return this.operations.length
+  }
+
+  push(command: C, operation: Operation<R>): void {
+    this.commands.push(command)
+    this.operations.push(operation)
+  }
+
+  /** Puts commands before all others. */
+  restore(commands: ReadonlyArray<C>, operations: ReadonlyArray<Operation<R>>): void {
+    this.commands = [...commands, ...this.commands]
+    this.operations = [...operations, ...this.operations]
+  }
+
+  /** Removes the first commands. */
+  drop(count: number): void {
+    this.commands = this.commands.slice(count)
+    this.operations = this.operations.slice(count)
+  }
+
+  /** Removes the commands whose deadline has passed, and returns their operations. */
+  expire(now: number): ReadonlyArray<Operation<R>> {
+    const { commands, operations } = this
+    const expired = operations.filter(({ deadline }) => deadline <= now)
+    if (expired.length > 0) {
+      this.commands = commands.filter((_, i) => operations[i]!.deadline > now)
+      this.operations = operations.filter(({ deadline }) => deadline > now)
+    }
+    return expired
+  }
+}
+
+// How commands end that have no result.
+
+/** The defect of a command whose `apply` or result failed. */
+const defectOf = (thrown: Thrown): ApplyFailed | ResultUnreadable =>
+  thrown instanceof Unreadable
+    ? new ResultUnreadable({ detail: thrown.detail })
+    : new ApplyFailed({ detail: thrown.detail })
+
+/** The command was not executed. */
+const unavailable = (reason: Unavailable["reason"]) => Exit.fail(new Unavailable({ reason }))
+
+/** The command may have been executed. */
+const unknown = (reason: OutcomeUnknown["reason"]) => Exit.fail(new OutcomeUnknown({ reason }))
+
+/** Refuses a command because of its size. */
+const tooLarge = (bytes: number, { bytes: limit, option }: Limit): Unavailable =>
+  new Unavailable({
+    reason: "TooLarge",
+    detail: `the command has ${bytes} bytes, and the limit is ${limit} (${option})`
+  })
 
 /** @internal */
 export class Client<S, C, R> {

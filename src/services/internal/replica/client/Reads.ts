@@ -7,9 +7,8 @@
 import * as Exit from "effect/Exit"
 import type { ReadLevel, ReadOptions } from "../../../ReplicatedStateMachine.js"
 import { Unavailable } from "../../../ReplicatedStateMachine.js"
-import { backoff, Patience } from "./backoff.js"
-import { oncePerTurn } from "./oncePerTurn.js"
 import type { ClientOptions, Port } from "./port.js"
+import { backoff, oncePerTurn, Patience } from "./timing.js"
 
 interface Reader<S> {
   readonly f: (state: S, revision: number) => unknown

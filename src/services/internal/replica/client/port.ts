@@ -7,9 +7,8 @@ import type { Reader } from "../../../../network/Codec.js"
 import type { Sessions } from "../../../../protocols/replication/Sessions.js"
 import type { Reply, Request } from "../../../../protocols/replication/Types.js"
 import type { Unavailable } from "../../../ReplicatedStateMachine.js"
-import type { Batch, Foreign, Results } from "../batch.js"
+import type { Batch, Foreign, Results, Versioned } from "../batch.js"
 import type { Limit } from "../limits.js"
-import type { Versioned } from "../upgrade/versioned.js"
 
 /** The functions of its node that the client uses. */
 export interface Port<S, C, R> {

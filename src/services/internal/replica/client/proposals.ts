@@ -3,12 +3,12 @@
  *
  * @internal
  */
+import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "../algorithm.js"
 import { isAdministered } from "../algorithms/membershipCodec.js"
-import { maxBatchCommands } from "../batch.js"
-import type { Foreign, Results } from "../batch.js"
+import { type Foreign, maxBatchCommands, type Results } from "../batch.js"
 import type { Host } from "../host.js"
 import { growthOf, mayExpand } from "../snapshot/StateSize.js"
 import { declarationsOf, laterRefusalsOf, refusalsOf, remembered } from "../upgrade/refusals.js"
@@ -17,7 +17,45 @@ import { firstChecking, needsCheck } from "../values/check.js"
 import { copier } from "../values/copies.js"
 import type { Capacity } from "./Capacity.js"
 import { Client } from "./Client.js"
-import type { Alarm } from "./deadlines.js"
+
+// Handles the deadlines and retries of a client while a request waits.
+
+/** The interval of the checks, in milliseconds. */
+const tickMillis = 20
+
+/** Wakes the ticker when a request waits. */
+export class Alarm {
+  private isSet = false
+  private onRing: (() => void) | undefined
+
+  ring(): void {
+    if (this.isSet) return
+    this.isSet = true
+    this.onRing?.()
+  }
+
+  readonly wait: Effect.Effect<void> = Effect.async<void>((resume) => {
+    if (this.isSet) return resume(Effect.void)
+    this.onRing = () => {
+      this.onRing = undefined
+      resume(Effect.void)
+    }
+  })
+
+  clear(): void {
+    this.isSet = false
+  }
+}
+
+export const ticking = (alarm: Alarm, client: { readonly size: number; tick(): void }): Effect.Effect<never> => {
+  const round: Effect.Effect<void> = Effect.suspend(() => {
+    client.tick()
+    if (client.size > 0) return Effect.zipRight(Effect.sleep(tickMillis), round)
+    alarm.clear()
+    return Effect.void
+  })
+  return Effect.forever(Effect.zipRight(alarm.wait, Effect.zipRight(Effect.sleep(tickMillis), round)))
+}
 
 /** For this time after the start, a member that has not connected counts as one of Synod 0.2.0 or older. */
 const meetingMillis = 10_000

@@ -11,8 +11,8 @@ import type { Protocol, Vocabulary } from "../../../../core/Protocol.js"
 import * as Sessions from "../../../../protocols/replication/Sessions.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
 import type { StorageCorrupt } from "../../../../storage/StorageError.js"
+import type { Versioned } from "../batch.js"
 import { StateDamaged } from "../disk/damage.js"
-import type { Versioned } from "../upgrade/versioned.js"
 
 export type Damage = PageLost | StorageCorrupt
 

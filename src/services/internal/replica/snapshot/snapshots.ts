@@ -13,10 +13,11 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Kind } from "../../../../protocols/pbft/Digests.js"
+import type { SnapshotDue } from "../../../../protocols/replication/Types.js"
 import type { Status } from "../../../ReplicaStatus.js"
 import type { Algorithm, Replicating } from "../algorithm.js"
 import { CheckpointDigests } from "../algorithms/checkpointDigests.js"
-import type { Batch } from "../batch.js"
+import type { Batch, Results, Versioned } from "../batch.js"
 import { imageCodec } from "../batchMachine.js"
 import type { Capacity } from "../client/Capacity.js"
 import type { Client } from "../client/Client.js"
@@ -28,11 +29,46 @@ import type { StatusLog } from "../status/logMessages.js"
 import { PromptSnapshot } from "../upgrade/PromptSnapshot.js"
 import { stageAt } from "../upgrade/stages.js"
 import * as Snapshots from "./imageRequests.js"
-import { make as makeMeasure } from "./measurement.js"
 import { PagedImages } from "./pagedImages.js"
-import type { Receiver } from "./receiver.js"
 import * as Arriving from "./receiver.js"
+import type { Receiver } from "./receiver.js"
+import type { StateSize } from "./StateSize.js"
+import * as Writer from "./writer.js"
 import type { ImageWriter } from "./writer.js"
+
+// Measures the state of a replica if its size is uncertain. The state is encoded like the image of a snapshot, between
+// other work, and the result is dropped.
+
+/** Starts a measurement, unless one is in progress. */
+const makeMeasure = <S, C, R>(
+  machine: Machine<S, C, R>,
+  size: StateSize,
+  stateOf: () => { readonly applied: number; readonly machine: Versioned<S> } | undefined,
+  now: () => number
+): Effect.Effect<() => void, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    let measured: ((length: number) => void) | undefined
+    const { steps } = imageCodec(machine)
+    const length = (image: SnapshotDue<Versioned<S>, Results<R>>["image"]) =>
+      Writer.lengthOf((writer) => steps(image, writer))
+    const imageWriter = yield* Writer.make(length, {
+      ask: (_, length) => {
+        measured?.(length)
+        measured = undefined
+        return "accepted"
+      },
+      fail: () => {
+        measured = undefined // the next snapshot fails too, and reports the reason
+      },
+      now
+    })
+    return () => {
+      const state = stateOf()
+      if (state === undefined || measured !== undefined) return
+      measured = size.due("State")
+      imageWriter.heard({ _tag: "SnapshotDue", index: state.applied, image: { state: state.machine, sessions: [] } })
+    }
+  })
 
 /** The functions of its replica that it uses, apart from the node. */
 export interface Port {

@@ -10,12 +10,11 @@ import type { Codec } from "../../../../network/Codec.js"
 import { encodeSync } from "../../../../network/Codec.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { StorageCorrupt, StorageFailed } from "../../../../storage/StorageError.js"
-import { Results, resultsCodec } from "../batch.js"
+import { Results, resultsCodec, type Versioned } from "../batch.js"
 import type { Control } from "../controlEntries.js"
 import type { Machine } from "../machine.js"
 import type { Stage } from "./stages.js"
 import { copyOf, stagesOf, stored } from "./stages.js"
-import type { Versioned } from "./versioned.js"
 
 type VersionEntry = Extract<Control, { readonly _tag: "Version" }>
 

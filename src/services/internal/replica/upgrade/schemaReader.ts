@@ -15,7 +15,16 @@ import { CodecError, Reader } from "../../../../network/Codec.js"
 import { shortened } from "../../../../network/internal/channels/declarations.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
-import { type Batch, batchCodec, commandsOf, executable, type Foreign, type Results, resultsCodec } from "../batch.js"
+import {
+  type Batch,
+  batchCodec,
+  commandsOf,
+  executable,
+  type Foreign,
+  type Results,
+  resultsCodec,
+  type Versioned
+} from "../batch.js"
 import { batched, headCodec, imageCodec } from "../batchMachine.js"
 import { schemasIn } from "../divergence/messages.js"
 import type { Logged } from "../recovery.js"
@@ -44,7 +53,6 @@ import { merged } from "./schemaHistory.js"
 import { applyOfStages, commandReaderOf, versionCodec } from "./stagedCodecs.js"
 import { machineAt, minVersionOf, stagesOf } from "./stages.js"
 import { compareStates, markWith, splitMark, type StateTypes } from "./stateTypes.js"
-import type { Versioned } from "./versioned.js"
 
 /** What the journal of a node needs to know about the Schemas of its values. */
 export interface Layout extends SchemaHistory {

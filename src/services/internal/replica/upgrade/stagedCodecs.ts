@@ -7,12 +7,11 @@ import type { Codec } from "../../../../network/Codec.js"
 import { CodecError, Reader } from "../../../../network/Codec.js"
 import { pagedBy } from "../../../../network/Paging.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
-import { Batch, commandsOf, type Decode, Results, Thrown, withoutEncoding } from "../batch.js"
+import { Batch, commandsOf, type Decode, Results, Thrown, type Versioned, withoutEncoding } from "../batch.js"
 import type { Machine } from "../machine.js"
 import { describe, isSameMeaning, readerOf, unsafety } from "./otherSchema.js"
 import type { Stage } from "./stages.js"
 import { stageAt, stagesOf, stored } from "./stages.js"
-import type { Versioned } from "./versioned.js"
 
 type Head = Omit<Versioned<unknown>, "state">
 

@@ -1,4 +1,23 @@
-/** The delay after a refused attempt, in milliseconds. A new leader ends it. @internal */
+/** When a client sends: at the end of a turn, and again after a refusal or without an answer. */
+
+/**
+ * Runs an action once at the end of a turn, however often it was requested, so that commands and reads of one turn are
+ * sent together.
+ */
+export const oncePerTurn = (soon: (run: () => void) => void, action: () => void): () => void => {
+  let isWaiting = false
+  const run = (): void => {
+    isWaiting = false
+    action()
+  }
+  return () => {
+    if (isWaiting) return
+    isWaiting = true
+    soon(run)
+  }
+}
+
+/** The delay after a refused attempt, in milliseconds. A new leader ends it. */
 export const backoff = (attempt: number): number => Math.min(200, 10 * 2 ** Math.min(attempt, 5))
 
 /**
