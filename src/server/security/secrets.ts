@@ -6,7 +6,10 @@
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import type * as Scope from "effect/Scope"
+import * as Crypto from "node:crypto"
 import { createSecureContext } from "node:tls"
+import type { Mistake } from "../../core/internal/certificates.js"
+import { certificatesIn, mistakeIn } from "../../core/internal/certificates.js"
 import { BadInput } from "../../input/BadInput.js"
 import { readText } from "../../input/files.js"
 import type { TlsOptions } from "../../network/Network.js"
@@ -37,10 +40,6 @@ export const read = ({ memberTls, tls, tokens, tokensFile }: Settings): Effect.E
     const text = tokens ?? (tokensFile === undefined ? undefined : yield* readText(tokensFile))
     const certificates = tls && (yield* readCertificates(tls))
     const ofMembers = memberTls && (yield* readMemberCertificates(memberTls))
-    for (const [file, found] of [[tls?.certFile, certificates], [memberTls?.certFile, ofMembers]] as const) {
-      const problem = found && problemOf(found)
-      if (problem !== undefined) return yield* new BadInput({ message: `${file}: ${problem}` })
-    }
     return {
       certificates,
       ofMembers,
@@ -58,21 +57,48 @@ const readCertificates = (
     cert: readText(certFile),
     key: readText(keyFile),
     ca: clientCaFile === undefined ? Effect.succeed(undefined) : readText(clientCaFile)
-  })
+  }).pipe(Effect.tap((texts) => refuse({ cert: certFile, key: keyFile, ca: clientCaFile }, mistakeOf(texts))))
 
 const readMemberCertificates = (
   { caFile, certFile, keyFile }: NonNullable<NodeConfig["memberTls"]>
 ): Effect.Effect<TlsOptions, BadInput> =>
-  Effect.all({ cert: readText(certFile), key: readText(keyFile), ca: readText(caFile) })
+  Effect.all({ cert: readText(certFile), key: readText(keyFile), ca: readText(caFile) }).pipe(
+    Effect.tap((texts) =>
+      refuse({ cert: certFile, key: keyFile, ca: caFile }, mistakeOf(texts) ?? memberMistakeOf(texts, caFile))
+    )
+  )
 
-/** Returns why the certificates cannot be used. */
-const problemOf = (certificates: Certificates): string | undefined => {
+const refuse = (files: Certificates, mistake: Mistake | undefined): Effect.Effect<void, BadInput> =>
+  mistake === undefined ? Effect.void : new BadInput({ message: `${files[mistake.part]}: ${mistake.problem}` })
+
+const mistakeOf = (certificates: Certificates): Mistake | undefined => {
+  const mistake = mistakeIn(Crypto, certificates, Date.now())
+  if (mistake !== undefined) return mistake
   try {
-    createSecureContext(certificates)
+    createSecureContext(certificates) // OpenSSL has rules of its own, such as the size of a key
     return undefined
   } catch (error) {
-    return `the certificate and its key cannot be used: ${error instanceof Error ? error.message : String(error)}`
+    return { part: "cert", problem: `the certificate and its key cannot be used: ${String(error)}` }
   }
+}
+
+/** The extended key usages of a server and of a client. A member is both. */
+const usages = ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"]
+
+const parse = (text: string) => certificatesIn(text).map((block) => new Crypto.X509Certificate(block))
+
+/** Returns why the other members, which have the same authority, would refuse this one. */
+const memberMistakeOf = ({ ca, cert }: TlsOptions, caFile: string): Mistake | undefined => {
+  const [chain, authorities] = [parse(cert), parse(ca)]
+  const isTrusted = (one: Crypto.X509Certificate): boolean =>
+    authorities.some((by) => one.raw.equals(by.raw) || (one.checkIssued(by) && one.verify(by.publicKey)))
+  if (!chain.some(isTrusted)) {
+    return { part: "cert", problem: `has a certificate that no authority in ${caFile} has signed` }
+  }
+  const allowed: ReadonlyArray<string> = chain[0]?.keyUsage ?? usages
+  return usages.every((usage) => allowed.includes(usage))
+    ? undefined
+    : { part: "cert", problem: "has a certificate whose extendedKeyUsage lacks serverAuth or clientAuth" }
 }
 
 /** Follows the files as long as the Scope is open. */
@@ -90,17 +116,11 @@ export const follow = (
       : following(tokensFile, readText(tokensFile), (text) => tokens?.replace(text)),
     tls === undefined || certificates === undefined
       ? Effect.void
-      : following(tls.certFile, readCertificates(tls), ifUsable(onCertificates)),
+      : following(tls.certFile, readCertificates(tls), (next) => void onCertificates(next)),
     memberTls === undefined || onMemberCertificates === undefined
       ? Effect.void
-      : following(memberTls.certFile, readMemberCertificates(memberTls), ifUsable(onMemberCertificates))
+      : following(memberTls.certFile, readMemberCertificates(memberTls), (next) => void onMemberCertificates(next))
   ], { discard: true })
-
-const ifUsable = <A extends Certificates>(use: (certificates: A) => void) => (next: A): string | undefined => {
-  const problem = problemOf(next)
-  if (problem === undefined) use(next)
-  return problem
-}
 
 /** Calls `use` for each new content. It returns what is wrong with it. */
 const following = <A>(
@@ -114,10 +134,11 @@ const following = <A>(
     const isNew = last !== undefined && last !== text
     last = text
     if (!isNew) return Effect.void
-    const problem = Either.isLeft(found) ? found.left.message : use(found.right)
+    const refusal = Either.isLeft(found) ? undefined : use(found.right)
+    const problem = Either.isLeft(found) ? found.left.message : refusal && `${name}: ${refusal}`
     return problem === undefined
       ? Effect.logInfo(`${name} was read again`)
-      : Effect.logError(`${name}: ${problem}; the present secrets stay in use`)
+      : Effect.logError(`${problem}; the present secrets stay in use`)
   })
   return Effect.asVoid(Effect.forkScoped(Effect.forever(Effect.zipRight(look, Effect.sleep(lookMillis)))))
 }
