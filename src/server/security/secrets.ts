@@ -25,6 +25,8 @@ export interface Certificates {
 
 export interface Secrets {
   readonly tokens: Tokens | undefined
+  /** The text from which the tokens were read. */
+  readonly tokensText: string | undefined
   readonly certificates: Certificates | undefined
   /** Those for connections between members. */
   readonly ofMembers: TlsOptions | undefined
@@ -43,6 +45,7 @@ export const read = ({ memberTls, tls, tokens, tokensFile }: Settings): Effect.E
     return {
       certificates,
       ofMembers,
+      tokensText: text,
       tokens: text === undefined ? undefined : yield* Either.mapLeft(
         Tokens.parse(text),
         (problem) => new BadInput({ message: `${tokens === undefined ? tokensFile : "SYNOD_TOKENS"}: ${problem}` })
@@ -101,10 +104,10 @@ const memberMistakeOf = ({ ca, cert }: TlsOptions, caFile: string): Mistake | un
     : { part: "cert", problem: "has a certificate whose extendedKeyUsage lacks serverAuth or clientAuth" }
 }
 
-/** Follows the files as long as the Scope is open. */
+/** Follows the files as long as the Scope is open. It also finds the changes since the secrets were read. */
 export const follow = (
   { memberTls, tls, tokens: fromEnvironment, tokensFile }: Settings,
-  { certificates, tokens }: Secrets,
+  { certificates, ofMembers, tokens, tokensText }: Secrets,
   { onCertificates, onMemberCertificates }: {
     readonly onCertificates: (certificates: Certificates) => void
     readonly onMemberCertificates?: (certificates: TlsOptions) => void
@@ -113,25 +116,27 @@ export const follow = (
   Effect.all([
     tokensFile === undefined || fromEnvironment !== undefined
       ? Effect.void
-      : following(tokensFile, readText(tokensFile), (text) => tokens?.replace(text)),
+      : following(tokensFile, tokensText, readText(tokensFile), (text) => tokens?.replace(text)),
     tls === undefined || certificates === undefined
       ? Effect.void
-      : following(tls.certFile, readCertificates(tls), (next) => void onCertificates(next)),
+      : following(tls.certFile, certificates, readCertificates(tls), (next) => void onCertificates(next)),
     memberTls === undefined || onMemberCertificates === undefined
       ? Effect.void
-      : following(memberTls.certFile, readMemberCertificates(memberTls), (next) => void onMemberCertificates(next))
+      : following(memberTls.certFile, ofMembers, readMemberCertificates(memberTls), (next) =>
+        void onMemberCertificates(next))
   ], { discard: true })
 
 /** Calls `use` for each new content. It returns what is wrong with it. */
 const following = <A>(
   name: string,
+  first: A | undefined,
   content: Effect.Effect<A, BadInput>,
   use: (content: A) => string | undefined
 ): Effect.Effect<void, never, Scope.Scope> => {
-  let last: string | undefined
+  let last = JSON.stringify(first)
   const look = Effect.flatMap(Effect.either(content), (found) => {
     const text = Either.isLeft(found) ? found.left.message : JSON.stringify(found.right)
-    const isNew = last !== undefined && last !== text
+    const isNew = last !== text
     last = text
     if (!isNew) return Effect.void
     const refusal = Either.isLeft(found) ? undefined : use(found.right)
@@ -140,5 +145,9 @@ const following = <A>(
       ? Effect.logInfo(`${name} was read again`)
       : Effect.logError(`${problem}; the present secrets stay in use`)
   })
-  return Effect.asVoid(Effect.forkScoped(Effect.forever(Effect.zipRight(look, Effect.sleep(lookMillis)))))
+  const guarded = Effect.catchAllDefect(
+    look,
+    (defect) => Effect.logError(`${name}: ${String(defect)}; the present secrets stay in use`)
+  )
+  return Effect.zipRight(guarded, Effect.asVoid(Effect.forkScoped(Effect.forever(Effect.delay(guarded, lookMillis)))))
 }

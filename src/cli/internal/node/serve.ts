@@ -50,6 +50,13 @@ const run = (
       Member.make({ ...config, certificates: secrets.ofMembers, newCertificates: Stream.fromQueue(renewed) }),
       (error) => refusal(config, error)
     )
+    let { certificates } = secrets
+    let renew: Server.Server["renew"] = (next) => void (certificates = next)
+    // before the server listens, because the files may have changed during a long start
+    yield* Secrets.follow(config, secrets, {
+      onCertificates: (next) => renew(next),
+      onMemberCertificates: (next) => Queue.unsafeOffer(renewed, next)
+    })
     const server = yield* Server.make({
       listen: config.http,
       cluster: config.cluster,
@@ -59,12 +66,10 @@ const run = (
       maxValueBytes: config.maxValueBytes,
       maxInFlight: config.maxInFlight,
       tokens: secrets.tokens,
-      certificates: secrets.certificates
+      certificates
     })
-    yield* Secrets.follow(config, secrets, {
-      onCertificates: server.renew,
-      onMemberCertificates: (next) => Queue.unsafeOffer(renewed, next)
-    })
+    renew = server.renew
+    if (certificates !== undefined) renew(certificates) // they may have changed again
     if (!config.openHttp) {
       yield* Effect.logWarning(
         `${config.id}: anybody who reaches ${
