@@ -42,6 +42,16 @@ export const read = ({ memberTls, tls, tokens, tokensFile }: Settings): Effect.E
     const text = tokens ?? (tokensFile === undefined ? undefined : yield* readText(tokensFile))
     const certificates = tls && (yield* readCertificates(tls))
     const ofMembers = memberTls && (yield* readMemberCertificates(memberTls))
+    if (tokens !== undefined && tokensFile !== undefined) {
+      yield* Effect.logWarning(`${tokensFile} and its changes have no effect, because SYNOD_TOKENS is set`)
+    }
+    for (const [file, found] of [[tls?.certFile, certificates], [memberTls?.certFile, ofMembers]] as const) {
+      const [own] = parse(found?.cert ?? "")
+      if (own?.ca !== true || own.issuer === own.subject) continue
+      yield* Effect.logWarning(
+        `${file} is the certificate of an authority, so its key can sign further ones: issue it with CA:FALSE`
+      )
+    }
     return {
       certificates,
       ofMembers,
