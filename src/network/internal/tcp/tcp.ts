@@ -7,6 +7,8 @@ import * as FiberMap from "effect/FiberMap"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import * as Crypto from "node:crypto"
+import { mistakeIn } from "../../../core/internal/certificates.js"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import { NetworkJoinError, NetworkListenError } from "../../NetworkError.js"
 import type { Address, TcpLimits, TcpOptions, TlsOptions } from "../../TcpOptions.js"
@@ -44,12 +46,19 @@ export const hasSecret = ({ secret }: Pick<TcpOptions, "secret">): boolean => se
 
 export const emptySecret = "the secret of the cluster is empty"
 
+/** Returns why certificates cannot be used. Programs without types may leave a part out, or give it as bytes. */
+const tlsProblem = ({ ca = "", cert = "", key = "" }: Partial<TlsOptions>): string | undefined => {
+  const mistake = mistakeIn(Crypto, { ca: [ca].flat().join("\n"), cert: String(cert), key: String(key) }, Date.now())
+  return mistake && `tls.${mistake.part} ${mistake.problem}`
+}
+
 export const makeTcp = (
   options: TcpOptions & Identified
 ): Effect.Effect<NetworkService, NetworkListenError, Scope.Scope> =>
-  hasSecret(options)
-    ? makeLinked(options, sockets)
-    : Effect.fail(new NetworkListenError({ ...options.listen, code: emptySecret }))
+  Effect.suspend(() => {
+    const code = hasSecret(options) ? options.tls && tlsProblem(options.tls) : emptySecret
+    return code === undefined ? makeLinked(options, sockets) : new NetworkListenError({ ...options.listen, code })
+  })
 
 export const makeLinked = <E>(
   options: TcpOptions & Identified,
@@ -100,6 +109,8 @@ export const makeLinked = <E>(
     if (options.newTls !== undefined && options.tls !== undefined) {
       const renew = (tls: TlsOptions) =>
         Effect.try(() => {
+          const problem = tlsProblem(tls)
+          if (problem !== undefined) throw new RangeError(problem)
           host.renew(tls)
           host.tls = tls
         }).pipe(
