@@ -8,8 +8,10 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as ParseResult from "effect/ParseResult"
 import type * as Scope from "effect/Scope"
+import * as Crypto from "node:crypto"
 import process from "node:process"
 import * as Api from "../../../contract/api.js"
+import { mistakeIn } from "../../../core/internal/certificates.js"
 import { readText } from "../../../input/files.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import * as Options from "../arguments/inputs.js"
@@ -66,11 +68,13 @@ export const connect = (given: Given): Effect.Effect<ReadonlyArray<Endpoint>, Ba
     if (Option.isSome(cert) !== Option.isSome(key)) {
       return yield* new BadInput({ message: "--cert and --key belong together: give both, or neither" })
     }
-    const agent = yield* NodeHttpClient.makeAgent({
-      ca: Option.getOrUndefined(ca),
-      cert: Option.getOrUndefined(cert),
-      key: Option.getOrUndefined(key)
-    })
+    const texts = { ca: Option.getOrUndefined(ca), cert: Option.getOrUndefined(cert), key: Option.getOrUndefined(key) }
+    const mistake = mistakeIn(Crypto, texts, Date.now())
+    if (mistake !== undefined) {
+      const { part, problem } = mistake
+      return yield* new BadInput({ message: `--${part}: ${Option.getOrElse(given[part], () => "")}: ${problem}` })
+    }
+    const agent = yield* NodeHttpClient.makeAgent(texts)
     const plain = yield* Effect.provideService(NodeHttpClient.make, NodeHttpClient.HttpAgent, agent)
     const http = token === undefined
       ? plain
