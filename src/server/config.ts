@@ -204,7 +204,9 @@ export const complete = (
     if (join && Object.keys(peers).length === 1) {
       yield* refuse(`${origin("peers")} names only ${id}; name the members of the cluster to join`)
     }
-    const keys = algorithm === "pbft" ? yield* keysOf(file?.name ?? "--config", content, Object.keys(peers)) : undefined
+    const keys = algorithm === "pbft"
+      ? yield* keysOf(file?.name ?? "--config", content, id, Object.keys(peers))
+      : undefined
     const secret = yield* secretOf(file, environment, [listen, ...Object.values(peers)])
     const { memberTls, tls } = yield* certificatesOf(file?.name, content)
     const { openHttp = false, tlsClientCaFile, tokensFile } = content
@@ -314,6 +316,7 @@ const certificatesOf = (
 const keysOf = (
   origin: string,
   { privateKey, publicKeys = {} }: ConfigFile,
+  id: string,
   nodes: ReadonlyArray<string>
 ): Effect.Effect<NonNullable<NodeConfig["keys"]>, BadInput> => {
   if (privateKey === undefined) {
@@ -326,8 +329,22 @@ const keysOf = (
       return refuse(`${origin}: ${field} is not an Ed25519 key in PEM format`)
     }
   }
-  return Effect.succeed({ privateKey, publicKeys })
+  const owners = new Map<string, string>()
+  for (const node of nodes) {
+    const pem = publicKeys[node]! // each was checked
+    if (isKey(createPrivateKey, pem)) {
+      return refuse(`${origin}: publicKeys.${node} is a private key; give its public key (openssl pkey -pubout)`)
+    }
+    const owner = owners.get(publicKeyOf(pem))
+    if (owner !== undefined) return refuse(`${origin}: publicKeys gives ${owner} and ${node} the same key`)
+    owners.set(publicKeyOf(pem), node)
+  }
+  return owners.get(publicKeyOf(privateKey)) === id
+    ? Effect.succeed({ privateKey, publicKeys })
+    : refuse(`${origin}: privateKey does not belong to publicKeys.${id}`)
 }
+
+const publicKeyOf = (pem: string): string => String(createPublicKey(pem).export({ type: "spki", format: "pem" }))
 
 const isKey = (read: (pem: string) => KeyObject, pem: string): boolean => {
   try {

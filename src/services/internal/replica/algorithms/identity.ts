@@ -46,8 +46,14 @@ class Identity implements Authenticator {
     { privateKey, publicKeys, secrets }: Keys,
     private readonly domain: string
   ) {
-    this.privateKey = createPrivateKey(privateKey)
-    this.publicKeys = new Map(nodes.map((node) => [node, createPublicKey(keyOf(publicKeys, node, "public key"))]))
+    this.privateKey = parse(createPrivateKey, privateKey, "the private key")
+    this.publicKeys = new Map(nodes.map((node) => [
+      node,
+      parse(createPublicKey, keyOf(publicKeys, node, "public key"), `the public key of ${JSON.stringify(node)}`)
+    ]))
+    if (this.publicKeys.get(self)?.equals(createPublicKey(this.privateKey)) === false) {
+      throw new RangeError(`pbft: the private key does not belong to the public key of ${JSON.stringify(self)}`)
+    }
     this.secrets = secrets === undefined
       ? undefined
       : new Map(
@@ -100,13 +106,23 @@ class Identity implements Authenticator {
 
 /**
  * `domain` names the cluster and the machine: a signature for one domain is invalid in another. Throws a `RangeError`
- * where a key or a secret is missing.
+ * where a key or a secret is missing or unusable.
  */
 export const identify = (self: NodeId, nodes: ReadonlyArray<NodeId>, keys: Keys, domain: string): Identity =>
   new Identity(self, nodes, keys, domain)
 
+const parse = (read: (pem: string) => KeyObject, pem: string, name: string): KeyObject => {
+  try {
+    return read(pem)
+  } catch (cause) {
+    throw new RangeError(`pbft: ${name} is not a key in PEM format`, { cause })
+  }
+}
+
 const keyOf = (keys: { readonly [node: string]: string }, node: string, kind: string): string => {
   const key = Object.hasOwn(keys, node) ? keys[node] : undefined
-  if (key === undefined || key === "") throw new RangeError(`pbft: there is no ${kind} of ${JSON.stringify(node)}`)
+  if (key === undefined || /^[\s\0]*$/.test(key)) {
+    throw new RangeError(`pbft: there is no ${kind} of ${JSON.stringify(node)}`)
+  }
   return key
 }
