@@ -27,11 +27,42 @@ export type Foreign =
 /** The errors of a request after `settle`. */
 export type Settled<E> = Exclude<E, Foreign> | BadRequest | OutcomeUnknown | Unavailable
 
-export const unavailable = (reason: string, message: string): Unavailable =>
-  new Unavailable({ executed: false, reason, message: `${message}; nothing was executed` })
+export const unavailable = (reason: string, message: string, cause?: unknown): Unavailable =>
+  causedBy(
+    new Unavailable({ executed: false, reason, message: `${told(message, cause)}; nothing was executed` }),
+    cause
+  )
 
-export const unknown = (reason: string, message: string): OutcomeUnknown =>
-  new OutcomeUnknown({ executed: "unknown", reason, message: `${message}; the operation may have been executed` })
+export const unknown = (reason: string, message: string, cause?: unknown): OutcomeUnknown =>
+  causedBy(
+    new OutcomeUnknown({
+      executed: "unknown",
+      reason,
+      message: `${told(message, cause)}; the operation may have been executed`
+    }),
+    cause
+  )
+
+/** The errors of the contract have no field for a cause, so they get the property that every `Error` may have. */
+export const causedBy = <E extends Error>(error: E, cause: unknown): E =>
+  cause === undefined
+    ? error
+    : Object.defineProperty(error, "cause", { value: cause, configurable: true, writable: true })
+
+/** The errors at the bottom of a cause. `fetch` wraps them, and a host with several addresses has several. */
+const rootsOf = (cause: unknown, depth = 0): ReadonlyArray<Record<string, unknown>> => {
+  if (!Predicate.isRecord(cause) || depth > 8) return []
+  const inner: ReadonlyArray<unknown> = Array.isArray(cause["errors"]) ? cause["errors"] : [cause["cause"]]
+  const roots = inner.flatMap((one) => rootsOf(one, depth + 1))
+  return roots.length === 0 ? [cause] : roots
+}
+
+/** Adds what the cause says to a message. OpenSSL has its sentence in `reason`, and file names in `message`. */
+const told = (message: string, cause: unknown): string => {
+  const [root = {}] = rootsOf(cause)
+  const text = root["library"] === undefined ? root["message"] ?? root["code"] : root["reason"]
+  return typeof text === "string" && text !== "" ? `${message} (${text.split("\n", 1)[0]!.slice(0, 200)})` : message
+}
 
 const foreign = ["HttpApiDecodeError", "ParseError", "RequestError", "ResponseError", "Unreadable"]
 
@@ -57,19 +88,22 @@ export const settle = <E>(url: string, error: E | Foreign): Settled<E> => {
   switch (error._tag) {
     case "ParseError":
     case "HttpApiDecodeError":
-      return new BadRequest({ executed: false, message: error.message })
+      return causedBy(new BadRequest({ executed: false, message: error.message }), error)
     case "RequestError":
-      if (error.reason !== "Transport") return new BadRequest({ executed: false, message: error.message })
+      // only the inner cause is kept, because the request has the token
+      if (error.reason !== "Transport") {
+        return causedBy(new BadRequest({ executed: false, message: error.message }), error.cause)
+      }
       return wasRefused(error.cause)
-        ? unavailable("Unreachable", `${url} cannot be reached`)
-        : unknown("ConnectionLost", `the connection to ${url} was lost`)
+        ? unavailable("Unreachable", `${url} cannot be reached`, error.cause)
+        : unknown("ConnectionLost", `the connection to ${url} was lost`, error.cause)
     case "Unreadable":
-      return unknown("Unreadable", `the response of ${url} cannot be read`)
+      return unknown("Unreadable", `the response of ${url} cannot be read`, error.cause)
     case "ResponseError": {
       const { status } = error.response
       const message = `${url} answered with status ${status}`
       const isRefusal = status === 503 || (status >= 400 && status < 500)
-      return isRefusal ? unavailable("Refused", message) : unknown("Unreadable", message)
+      return isRefusal ? unavailable("Refused", message, error.cause) : unknown("Unreadable", message, error.cause)
     }
   }
 }
@@ -80,8 +114,11 @@ export const onlyRead = <A, E>(
 ): Effect.Effect<A, Exclude<E, OutcomeUnknown | TooLarge> | Unavailable> =>
   Effect.mapError(read, (error) =>
     error instanceof OutcomeUnknown || error instanceof TooLarge
-      ? unavailable("reason" in error ? error.reason : error._tag, "no member answered the read")
+      ? unavailable("reason" in error ? error.reason : error._tag, "no member answered the read", lastOf(error))
       : error as Exclude<E, OutcomeUnknown | TooLarge>)
+
+/** What the last attempt of a read met, without the remark that it may have been executed. */
+const lastOf = ({ cause, message }: Error): unknown => cause ?? new Error(message.replace(/; [^;]*executed$/, ""))
 
 /** Codes of Node.js and undici for connections that were not established. Browsers do not provide any. */
 const refusals = new Set([
