@@ -19,6 +19,9 @@ import type { SecureContextOptions } from "node:tls"
  */
 export type Options = Pick<SecureContextOptions, "ca" | "cert" | "key">
 
+/** Shorter than the limit of a request, so that the client knows that a request without a connection was not sent. */
+const connectMillis = 4_000
+
 /**
  * Provides an `HttpClient` for `Client.layer`. Its connections close with the layer.
  *
@@ -39,7 +42,7 @@ export const layer = (options: Options = {}): Layer.Layer<HttpClient.HttpClient>
     HttpClient.HttpClient,
     Effect.gen(function*() {
       const agent = yield* Effect.acquireRelease(
-        Effect.sync(() => new Agent({ connect: options })),
+        Effect.sync(() => new Agent({ connect: { ...options, timeout: connectMillis } })),
         (agent) => Effect.promise(() => agent.destroy())
       )
       return NodeHttpClient.makeUndici(agent)

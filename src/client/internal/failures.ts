@@ -94,9 +94,7 @@ export const settle = <E>(url: string, error: E | Foreign): Settled<E> => {
       if (error.reason !== "Transport") {
         return causedBy(new BadRequest({ executed: false, message: error.message }), error.cause)
       }
-      return wasRefused(error.cause)
-        ? unavailable("Unreachable", `${url} cannot be reached`, error.cause)
-        : unknown("ConnectionLost", `the connection to ${url} was lost`, error.cause)
+      return ofTransport(url, error.cause)
     case "Unreadable":
       return unknown("Unreadable", `the response of ${url} cannot be read`, error.cause)
     case "ResponseError": {
@@ -130,10 +128,33 @@ const refusals = new Set([
   "UND_ERR_CONNECT_TIMEOUT"
 ])
 
-const wasRefused = (cause: unknown): boolean => {
-  if (!Predicate.isRecord(cause)) return false
-  if (Array.isArray(cause["errors"]) && cause["errors"].length > 0) return cause["errors"].every(wasRefused)
-  return refusals.has(String(cause["code"])) || wasRefused(cause["cause"])
+/** The codes with which Node.js refuses the certificate of a server, or its own certificates. */
+const untrusted = /CERT|CRL|^UNABLE_TO_|^INVALID_(CA|PURPOSE)$|^PATH_LENGTH_EXCEEDED$|^HOSTNAME_MISMATCH$|^ERR_OSSL_/
+
+/** Errors of TLS that occur only in a handshake. With TLS 1.3 the request may have left, but no server has read it. */
+const noHandshake =
+  /wrong.version.number|packet.length.too.long|unsupported.protocol|key.too.small|alert.(handshake.failure|unknown.ca|protocol.version|access.denied|insufficient.security|unrecognized.name|[a-z]*.?certificate)/i
+
+type Root = Record<string, unknown>
+
+const isTls = ({ code, message }: Root): boolean =>
+  untrusted.test(String(code)) ||
+  (/^(ERR_SSL_|EPROTO$)/.test(String(code)) && noHandshake.test(`${String(code)} ${String(message)}`))
+
+const isUnconnected = ({ code, message, syscall }: Root): boolean =>
+  syscall === undefined
+    ? refusals.has(String(code)) ||
+      /before secure TLS connection was established|^bad port$|includes credentials/.test(String(message))
+    : syscall === "connect" || syscall === "getaddrinfo" // an established connection can become unreachable too
+
+const ofTransport = (url: string, cause: unknown): OutcomeUnknown | Unavailable => {
+  const roots = rootsOf(cause)
+  if (roots.length === 0 || !roots.every((root) => isTls(root) || isUnconnected(root))) {
+    return unknown("ConnectionLost", `the connection to ${url} was lost`, cause)
+  }
+  return roots.some(isTls)
+    ? unavailable("Tls", `the TLS handshake with ${url} failed`, cause)
+    : unavailable("Unreachable", `${url} cannot be reached`, cause)
 }
 
 /** Reasons for which another attempt would fail too. */
