@@ -160,6 +160,14 @@ const ofTransport = (url: string, cause: unknown): OutcomeUnknown | Unavailable 
 /** Reasons for which another attempt would fail too. */
 const final = new Set(["Closed", "Full", "TooLarge", "Unsupported"])
 
+/** The failures of operations whose TLS handshake has failed at every member. */
+export const incurable = new WeakSet<object>()
+
+export const isTlsFailure = (error: unknown): error is Unavailable =>
+  error instanceof Unavailable && error.reason === "Tls"
+
 /** Whether another attempt may succeed, and does not execute twice what must be executed once. */
 export const isRetryable = (error: unknown, isRepeatable: boolean): boolean =>
-  error instanceof Unavailable ? !final.has(error.reason) : isRepeatable && error instanceof OutcomeUnknown
+  error instanceof Unavailable
+    ? !final.has(error.reason) && !incurable.has(error)
+    : isRepeatable && error instanceof OutcomeUnknown

@@ -15,7 +15,7 @@ import { api } from "../../contract/api.js"
 import * as Durations from "../../time/Durations.js"
 import { InvalidEndpoint, OutcomeUnknown, Unavailable } from "../ClientError.js"
 import type { Foreign, Settled } from "./failures.js"
-import { isRetryable, settle, unknown, Unreadable } from "./failures.js"
+import { incurable, isRetryable, isTlsFailure, settle, unknown, Unreadable } from "./failures.js"
 
 /** One request may take this long. By default a member itself answers earlier. */
 export const requestMillis = 6_000
@@ -49,6 +49,8 @@ export const late = ({ url }: Member): OutcomeUnknown => unknown("Timeout", `${u
 
 export class Members {
   private at = 0
+  /** The member at which each TLS handshake has failed. */
+  private readonly origins = new WeakMap<object, Member>()
 
   /**
    * The other members are tried quickly. After that the pauses are longer, because the cluster may be electing a
@@ -89,6 +91,7 @@ export class Members {
   failed<E>(member: Member, error: E | Foreign | OutcomeUnknown): Settled<E> {
     const settled = settle<E | OutcomeUnknown>(member.url, error)
     if (settled instanceof OutcomeUnknown || settled instanceof Unavailable) this.leave(member)
+    if (isTlsFailure(settled)) this.origins.set(settled, member)
     return settled
   }
 
@@ -106,11 +109,16 @@ export class Members {
       () => this.again(operation, isRepeatable)
     )
 
-  /** Repeats an operation that has failed. */
+  /** Repeats an operation that has failed. It gives up early if TLS has failed at every member. */
   readonly again = <A, E>(operation: Effect.Effect<A, E>, isRepeatable: boolean): Effect.Effect<A, E> =>
-    Durations.steadily(
-      Effect.retry(operation, { while: (error) => isRetryable(error, isRepeatable), schedule: this.schedule })
-    )
+    Effect.suspend(() => {
+      const refusing = new Set<Member | undefined>()
+      const mayPass = (error: E): boolean => {
+        if (isTlsFailure(error) && refusing.add(this.origins.get(error)).size >= this.all.length) incurable.add(error)
+        return isRetryable(error, isRepeatable)
+      }
+      return Durations.steadily(Effect.retry(operation, { while: mayPass, schedule: this.schedule }))
+    })
 }
 
 export interface MembersOptions {
