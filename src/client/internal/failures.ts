@@ -25,7 +25,7 @@ export type Foreign =
   | Unreadable
 
 /** The errors of a request after `settle`. */
-export type Settled<E> = Exclude<E, Foreign> | BadRequest | OutcomeUnknown | Unavailable
+export type Settled<E> = Exclude<E, Foreign> | BadRequest | OutcomeUnknown | Unauthorized | Unavailable
 
 export const unavailable = (reason: string, message: string, cause?: unknown): Unavailable =>
   causedBy(
@@ -90,6 +90,7 @@ export const settle = <E>(url: string, error: E | Foreign): Settled<E> => {
     case "HttpApiDecodeError":
       return causedBy(new BadRequest({ executed: false, message: error.message }), error)
     case "RequestError":
+      if (error.cause instanceof Unauthorized) return error.cause
       // only the inner cause is kept, because the request has the token
       if (error.reason !== "Transport") {
         return causedBy(new BadRequest({ executed: false, message: error.message }), error.cause)

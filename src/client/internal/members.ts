@@ -5,15 +5,15 @@
  */
 import * as HttpApiClient from "@effect/platform/HttpApiClient"
 import * as HttpClient from "@effect/platform/HttpClient"
+import * as HttpClientError from "@effect/platform/HttpClientError"
 import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
 import * as Effect from "effect/Effect"
-import { identity } from "effect/Function"
 import * as ParseResult from "effect/ParseResult"
 import * as Redacted from "effect/Redacted"
 import * as Schedule from "effect/Schedule"
 import { api } from "../../contract/api.js"
 import * as Durations from "../../time/Durations.js"
-import { InvalidEndpoint, OutcomeUnknown, Unavailable } from "../ClientError.js"
+import { InvalidEndpoint, OutcomeUnknown, Unauthorized, Unavailable } from "../ClientError.js"
 import type { Foreign, Settled } from "./failures.js"
 import { incurable, isRetryable, isTlsFailure, settle, unknown, Unreadable } from "./failures.js"
 
@@ -127,12 +127,25 @@ export interface MembersOptions {
   readonly timeoutMillis: number
 }
 
+/** A token that cannot be a header fails each request before it is sent. The error does not show the token. */
+const withToken = (http: HttpClient.HttpClient, token: string): HttpClient.HttpClient => {
+  if (/^[\t\x20-\x7e\x80-\xff]*$/.test(token)) return HttpClient.mapRequest(http, HttpClientRequest.bearerToken(token))
+  const cause = new Unauthorized({
+    executed: false,
+    message: "the token is malformed: a token has printable ASCII characters and no spaces; nothing was executed"
+  })
+  return HttpClient.mapRequestEffect(
+    http,
+    (request) => new HttpClientError.RequestError({ request, reason: "Encode", cause })
+  )
+}
+
 export const make = (
   { endpoints, timeoutMillis, token }: MembersOptions
 ): Effect.Effect<Members, InvalidEndpoint, HttpClient.HttpClient> =>
   Effect.gen(function*() {
     const given = yield* HttpClient.HttpClient
-    const http = HttpClient.mapRequest(given, token === undefined ? identity : HttpClientRequest.bearerToken(token))
+    const http = token === undefined ? given : withToken(given, Redacted.value(token).trim())
     const members = yield* Effect.forEach(endpoints.length === 0 ? [""] : endpoints, (endpoint) =>
       Effect.gen(function*() {
         const parsed = URL.canParse(endpoint) ? new URL(endpoint) : undefined
