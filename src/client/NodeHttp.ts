@@ -6,9 +6,12 @@
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { Agent } from "@effect/platform-node/Undici"
 import * as HttpClient from "@effect/platform/HttpClient"
+import * as HttpClientError from "@effect/platform/HttpClientError"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Crypto from "node:crypto"
 import type { SecureContextOptions } from "node:tls"
+import { mistakeIn } from "../core/internal/certificates.js"
 
 /**
  * The certificates for HTTPS, in PEM format. `ca` is the authority of the members. `cert` and `key` are those of the
@@ -22,8 +25,21 @@ export type Options = Pick<SecureContextOptions, "ca" | "cert" | "key">
 /** Shorter than the limit of a request, so that the client knows that a request without a connection was not sent. */
 const connectMillis = 4_000
 
+const textOf = (given: Options["ca"] | null): string | undefined =>
+  given === undefined || given === null
+    ? undefined
+    : [given].flat().map((one) => typeof one === "string" ? one : new TextDecoder().decode(one)).join("\n")
+
+/** Returns why the certificates cannot be used. Node.js itself checks a list of keys, which may have passphrases. */
+const problemOf = ({ ca, cert, key }: Options): string | undefined => {
+  const own = Array.isArray(key) ? {} : { cert: textOf(cert), key: textOf(key) }
+  const mistake = mistakeIn(Crypto, { ca: textOf(ca), ...own }, Date.now())
+  return mistake && `the option ${mistake.part} of NodeHttp.layer ${mistake.problem}`
+}
+
 /**
- * Provides an `HttpClient` for `Client.layer`. Its connections close with the layer.
+ * Provides an `HttpClient` for `Client.layer`. Its connections close with the layer. If a certificate or the key is
+ * unusable, the layer logs why, and each HTTPS request fails with that reason before it is sent.
  *
  * @example
  * ```ts
@@ -45,6 +61,14 @@ export const layer = (options: Options = {}): Layer.Layer<HttpClient.HttpClient>
         Effect.sync(() => new Agent({ connect: { ...options, timeout: connectMillis } })),
         (agent) => Effect.promise(() => agent.destroy())
       )
-      return NodeHttpClient.makeUndici(agent)
+      const http = NodeHttpClient.makeUndici(agent)
+      const problem = problemOf(options)
+      if (problem === undefined) return http
+      yield* Effect.logError(problem)
+      const cause = Object.assign(new Error(problem), { code: "ERR_UNUSABLE_CERTIFICATE" })
+      return HttpClient.transform(http, (response, request) =>
+        /^http:/i.test(request.url)
+          ? response
+          : new HttpClientError.RequestError({ request, reason: "Transport", cause }))
     })
   )
