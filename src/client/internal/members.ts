@@ -58,7 +58,7 @@ export class Members {
    */
   private readonly schedule: Schedule.Schedule<unknown>
 
-  constructor(readonly all: ReadonlyArray<Member>, timeoutMillis: number) {
+  constructor(readonly all: ReadonlyArray<Member>, readonly timeoutMillis: number) {
     this.schedule = Schedule.exponential("10 millis").pipe(
       Schedule.union(Schedule.spaced("500 millis")),
       Schedule.upTo(timeoutMillis)
