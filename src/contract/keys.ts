@@ -169,7 +169,7 @@ export const keys = HttpApiGroup.make("keys")
     HttpApiEndpoint.get("watch", "/watch").setUrlParams(Watching)
       .annotate(
         OpenApi.Description,
-        "Server-sent events: `change` with the revision and its events, `progress` with the revision that was reached, and `compacted`, which ends the stream."
+        "Server-sent events: `change` with the revision and its events, `progress` with the revision that was reached, and `compacted` or `unavailable`, which end the stream."
       )
       .addSuccess(HttpApiSchema.Text({ contentType: "text/event-stream" })).addError(NotExecuted)
   )

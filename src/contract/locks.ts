@@ -129,7 +129,7 @@ export const elections = HttpApiGroup.make("elections")
     HttpApiEndpoint.get("observe", "/elections/:key/watch").setPath(path)
       .annotate(
         OpenApi.Description,
-        "Server-sent events `leader` with the present leader: at the start, at each change, and every 10 seconds."
+        "Server-sent events `leader` with the present leader: at the start, at each change, and every 10 seconds. `unavailable` ends the stream."
       )
       .addSuccess(HttpApiSchema.Text({ contentType: "text/event-stream" })).addError(NotExecuted)
   )

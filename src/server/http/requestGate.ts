@@ -14,12 +14,22 @@ import type { NotExecuted } from "../../contract/api.js"
 import type { Family } from "../monitoring/prometheus.js"
 import type { Answer } from "./connections.js"
 
+/** How long streams may take for their last events. */
+const streamMillis = 1_000
+
 /** The requests in flight, and the number of responses by method and status. */
 export class RequestGate {
   isDraining = false
   private inFlight = 0
   private readonly answered = new Map<string, { readonly method: string; readonly status: string; count: number }>()
-  private whenIdle: (() => void) | undefined
+  /** Called after the end of each response. */
+  private onEnd: (() => void) | undefined
+  /** The responses in flight that have no end of their own. */
+  private readonly streams = new Set<Answer>()
+  private readonly closed = Effect.unsafeMakeLatch()
+
+  /** Ends when the gate has drained everything but its streams. */
+  readonly closing: Effect.Effect<void> = this.closed.await
 
   private readonly watchers = new Set<() => void>()
 
@@ -56,20 +66,38 @@ export class RequestGate {
     answer.whenOver((hasLeft) => {
       this.count(method, hasLeft ? answer.statusCode : 499)
       this.inFlight--
-      if (this.inFlight === 0) this.whenIdle?.()
+      if (this.streams.size > 0) this.streams.delete(answer)
+      this.onEnd?.()
     })
   }
 
-  /** Accepts no more requests, and waits at most `millis` for those in flight. Then it closes every connection. */
+  /** Notes that a response ends only at `closing`. */
+  markStream(answer: Answer): void {
+    this.streams.add(answer)
+    answer.whenOver(() => this.streams.delete(answer)) // it may be over already
+  }
+
+  private until(holds: () => boolean, millis: number): Effect.Effect<void> {
+    const waiting = Effect.async<void>((resume) => {
+      this.onEnd = () => holds() && resume(Effect.void)
+      this.onEnd()
+    })
+    return Effect.asVoid(Effect.timeoutOption(waiting, millis))
+  }
+
+  /**
+   * Accepts no more requests, and waits at most `millis` for those in flight. Then it ends the streams, which so have the
+   * changes of these requests, and closes every connection.
+   */
   drain(millis: number): Effect.Effect<void> {
-    return Effect.async<void>((resume) => {
+    return Effect.sync(() => {
       this.isDraining = true
       for (const end of this.watchers) end()
       this.server.close()
-      this.whenIdle = () => resume(Effect.void)
-      if (this.inFlight === 0) this.whenIdle()
     }).pipe(
-      Effect.timeoutOption(millis),
+      Effect.zipRight(this.until(() => this.inFlight <= this.streams.size, millis)),
+      Effect.zipRight(this.closed.open),
+      Effect.zipRight(this.until(() => this.streams.size === 0, streamMillis)),
       // a response that was just written leaves in the next turns of the event loop
       Effect.zipRight(Effect.sleep(20)),
       Effect.zipRight(Effect.sync(() => this.server.closeAllConnections()))

@@ -17,6 +17,7 @@ import { cannotListen } from "../../input/address.js"
 import { BadInput } from "../../input/BadInput.js"
 import type { Address, NetworkService } from "../../network/Network.js"
 import type { KeyValueService } from "../../services/KeyValue.js"
+import * as Freshness from "../freshness.js"
 import * as DocsPage from "../monitoring/docsPage.js"
 import { EventLog } from "../monitoring/eventLog.js"
 import { nodeFamilies } from "../monitoring/metrics.js"
@@ -88,13 +89,14 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
     const may = mayOf(options.tokens)
     const store = guardClaims(options.store)
     const leases = leaseAccessOf(store, options.tokens)
+    const source = { replica: store.replica, gate, freshness: yield* Freshness.make(store.replica, () => undefined) }
     const executeBatch = executing(store, options.maxValueBytes, may)
     const routes = HttpApiBuilder.api(Api.api).pipe(
       Layer.provide([
         storeRoutes({ ...options, store }),
-        keysRoutes(store, options.maxValueBytes, gate, may, leases),
+        keysRoutes(store, options.maxValueBytes, source, may, leases),
         batchRoutes(executeBatch, options.maxValueBytes),
-        ...lockRoutes({ ...options, gate, leases }),
+        ...lockRoutes({ ...options, source, leases }),
         memberRoutes(options),
         backupRoutes(options),
         probeRoutes(options, gate, log)

@@ -3,27 +3,22 @@ import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Schedule from "effect/Schedule"
-import * as Stream from "effect/Stream"
 import * as Api from "../../contract/api.js"
-import { progressing } from "../../services/internal/key-value/watch.js"
 import type { KeyValueService, Leased, LeaseNotFound } from "../../services/KeyValue.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
 import type { Transaction } from "../http/refusals.js"
 import { failure, leaseOf, maxComparisonBytes, notExecuted, tooLarge, transactionOf } from "../http/refusals.js"
-import type { RequestGate } from "../http/requestGate.js"
 import { bytes, text } from "../http/requestText.js"
 import type { May, Need } from "../security/access.js"
 import { forbidden } from "../security/access.js"
 import type { LeaseAccess } from "../security/leaseAccess.js"
-
-/** How often a watcher is told which revision it has reached. It also keeps proxies from closing the connection. */
-export const progressMillis = 10_000
+import type { Source } from "./streams.js"
+import { watch } from "./streams.js"
 
 export const keysRoutes = (
   store: KeyValueService,
   maxValueBytes: number,
-  gate: RequestGate,
+  source: Source,
   may: May,
   leases: LeaseAccess
 ) =>
@@ -39,19 +34,7 @@ export const keysRoutes = (
             onSuccess: (page) => new Api.Listed(page)
           })
         ))
-      .handleRaw("watch", ({ request, urlParams }) =>
-        Effect.gen(function*() {
-          const last = /^\d{1,15}$/.exec(request.headers["last-event-id"] ?? "")?.[0]
-          const from = last === undefined ? urlParams.from : Number(last) + 1
-          const begin = from ?? 1 + (yield* Effect.mapError(
-                store.replica.read((_, revision) => revision, { level: "stale" }),
-                notExecuted
-              ))
-          return HttpServerResponse.stream(
-            Stream.encodeText(Stream.interruptWhen(events(store, { ...urlParams, from: begin }), gate.draining)),
-            { contentType: "text/event-stream", headers: { "cache-control": "no-store" } }
-          )
-        }))
+      .handleRaw("watch", ({ request, urlParams }) => watch(source, request, urlParams))
       .handleRaw("transact", ({ request, urlParams }) =>
         Effect.gen(function*() {
           const body = yield* text(request, maxComparisonBytes(maxValueBytes), maxValueBytes)
@@ -135,28 +118,3 @@ export const refusal = (error: LeaseNotFound | OutcomeUnknown | Unavailable, lim
 const inert = { "content-security-policy": "sandbox; default-src 'none'", "x-content-type-options": "nosniff" }
 
 const isHeader = (text: string): boolean => /^[\x20-\x7e]+$/.test(text)
-
-const events = (
-  { replica }: KeyValueService,
-  options: { readonly key?: string; readonly prefix?: string; readonly from: number }
-): Stream.Stream<string> => {
-  let reached = options.from - 1
-  const changes = progressing(replica, options).pipe(
-    Stream.catchAll((error) => Stream.make(event("compacted", { ...error, message: error.message })))
-  )
-  const ticks = Stream.concat(Stream.make(undefined), Stream.fromSchedule(Schedule.spaced(progressMillis)))
-  return Stream.merge(changes, Stream.as(ticks, undefined), { haltStrategy: "left" }).pipe(
-    // in the order in which the client gets them: it never hears of a revision before the changes up to it
-    Stream.map((next) => {
-      if (typeof next === "string") return next
-      if (next === undefined) return event("progress", { revision: reached }, reached)
-      reached = next.revision
-      return next.events.length === 0 ? "" : event("change", next, reached)
-    }),
-    Stream.filter((text) => text !== "")
-  )
-}
-
-/** JSON has no line breaks, so the data are one line. */
-export const event = (name: string, data: object, id?: number): string =>
-  `event: ${name}\n${id === undefined ? "" : `id: ${id}\n`}data: ${JSON.stringify(data)}\n\n`

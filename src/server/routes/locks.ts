@@ -2,26 +2,23 @@
 import type { Headers } from "@effect/platform/Headers"
 import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import type * as HttpServerRequest from "@effect/platform/HttpServerRequest"
-import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
-import * as Schedule from "effect/Schedule"
-import * as Stream from "effect/Stream"
 import * as Api from "../../contract/api.js"
-import { progressing } from "../../services/internal/key-value/watch.js"
 import type { KeyValueService, LeaseNotFound } from "../../services/KeyValue.js"
 import type { OutcomeUnknown, ProposeOptions, Unavailable } from "../../services/ReplicatedStateMachine.js"
 import { claimOf, failure, notExecuted } from "../http/refusals.js"
-import type { RequestGate } from "../http/requestGate.js"
 import { text } from "../http/requestText.js"
 import type { LeaseAccess } from "../security/leaseAccess.js"
-import { event, progressMillis, refusal } from "./keys.js"
+import { refusal } from "./keys.js"
 import type { Claim, KeyTaken } from "./lockQueue.js"
 import { LockQueue } from "./lockQueue.js"
+import type { Source } from "./streams.js"
+import { observe } from "./streams.js"
 
 interface Options {
   readonly store: KeyValueService
   readonly maxValueBytes: number
-  readonly gate: RequestGate
+  readonly source: Source
   readonly leases: LeaseAccess
 }
 
@@ -29,7 +26,7 @@ type Failure = Unavailable | OutcomeUnknown | LeaseNotFound
 
 /** The two groups of routes over one queue for each name. */
 export const lockRoutes = (options: Options) => {
-  const { gate, leases, store } = options
+  const { leases, source, store } = options
   const queue = new LockQueue(store)
   const claim = claiming(queue, options)
   const look = (key: string, level: typeof Api.Reading.Type) =>
@@ -65,14 +62,7 @@ export const lockRoutes = (options: Options) => {
     handlers
       .handleRaw("campaign", ({ path: { key }, request, urlParams }) => claim(key, request, urlParams))
       .handle("leader", ({ path: { key }, urlParams }) => look(key, urlParams))
-      .handleRaw("observe", ({ path: { key } }) =>
-        Effect.as(
-          Effect.mapError(store.replica.read(() => {}), notExecuted), // a member without a majority would show the past
-          HttpServerResponse.stream(
-            Stream.encodeText(Stream.interruptWhen(leaders(queue, store, key), gate.draining)),
-            { contentType: "text/event-stream", headers: { "cache-control": "no-store" } }
-          )
-        ))
+      .handleRaw("observe", ({ path: { key }, request }) => observe(source, request, queue, key))
       .handle("resign", ({ path: { key, lease }, urlParams }) => leave(key, lease, urlParams)))
   return [locks, elections] as const
 }
@@ -83,7 +73,7 @@ type Waiting = ProposeOptions & { readonly wait?: number }
  * Claims a lock. What ends the waiting without the lock also ends the claim, unless it keeps its place. A claim whose
  * client never learns its lease is withdrawn too.
  */
-const claiming = (queue: LockQueue, { gate, leases, maxValueBytes, store }: Options) => {
+const claiming = (queue: LockQueue, { leases, maxValueBytes, source: { freshness, gate }, store }: Options) => {
   const refused = (error: Failure) => refusal(error, maxValueBytes)
 
   /** Waits for the turn of a lease. A lease that was made for this request is renewed meanwhile. */
@@ -178,18 +168,3 @@ const stillThere = new Api.MaybeExecuted({
 
 const notHeld = (key: string, lease: number) =>
   new Api.LockNotHeld({ executed: false, message: `lease ${lease} does not hold ${JSON.stringify(key)}` })
-
-/** Tells the holder of a lock: at the start, at each change, and with each progress. Short holds may be missing. */
-const leaders = (queue: LockQueue, { replica }: KeyValueService, key: string): Stream.Stream<string, Unavailable> => {
-  const look = Effect.map(queue.look(key, { level: "stale" }), ([leader = null]): Claim | null => leader)
-  const changes = progressing(replica, { prefix: `${key}/` }).pipe(
-    Stream.filter(({ events }) => events.length > 0),
-    Stream.catchAll(() => Stream.empty), // too slow: the client asks again
-    Stream.mapEffect(() => look),
-    Stream.changesWith((one, other) => one?.token === other?.token)
-  )
-  const ticks = Stream.mapEffect(Stream.fromSchedule(Schedule.spaced(progressMillis)), () => look)
-  return Stream.merge(changes, Stream.concat(Stream.fromEffect(look), ticks), { haltStrategy: "left" }).pipe(
-    Stream.map((leader) => event("leader", { key, leader }))
-  )
-}
