@@ -81,7 +81,8 @@ const claiming = (queue: LockQueue, { leases, maxValueBytes, source: { freshness
     Effect.raceFirst(
       Effect.as(queue.turn(key, lease), "held" as const),
       Effect.raceAll([
-        Effect.as(gate.draining, "stopping" as const),
+        Effect.as(gate.draining, stopping),
+        freshness.lost,
         Effect.as(Effect.sleep(wait), "late" as const),
         ttl === undefined
           ? Effect.never
@@ -107,7 +108,7 @@ const claiming = (queue: LockQueue, { leases, maxValueBytes, source: { freshness
           const end = wait === 0 ? "late" : yield* Effect.mapError(waiting(key, lease, ttl, wait), refused)
           if (end === "held") return holds
           if (keepPlace) return new Api.Queued({ key, lease, ahead: yield* position })
-          return yield* end === "stopping" ? stopping : late(key, wait)
+          return yield* end === "late" ? late(key, wait) : end
         })
       const withdraw = Effect.suspend((): Effect.Effect<unknown, Failure> => {
         if (own === undefined) return store.leases.revoke(lease) // without an answer, the client does not know it
