@@ -86,16 +86,17 @@ export class RequestGate {
   }
 
   /**
-   * Accepts no more requests, and waits at most `millis` for those in flight. Then it ends the streams, which so have the
-   * changes of these requests, and closes every connection.
+   * Accepts no more requests, and waits at most `millis` for those in flight. Then it runs `last`, ends the streams,
+   * which so have all changes until then, and closes every connection.
    */
-  drain(millis: number): Effect.Effect<void> {
+  drain(millis: number, last: Effect.Effect<void> = Effect.void): Effect.Effect<void> {
     return Effect.sync(() => {
       this.isDraining = true
       for (const end of this.watchers) end()
       this.server.close()
     }).pipe(
       Effect.zipRight(this.until(() => this.inFlight <= this.streams.size, millis)),
+      Effect.zipRight(last),
       Effect.zipRight(this.closed.open),
       Effect.zipRight(this.until(() => this.streams.size === 0, streamMillis)),
       // a response that was just written leaves in the next turns of the event loop

@@ -61,6 +61,8 @@ export interface Server {
   readonly address: Address
   /** Completes the requests in flight, refuses further ones, and closes. */
   readonly drain: Effect.Effect<void>
+  /** Like `drain`, and runs an effect after the last request, while the watches are still open. */
+  readonly drainWith: (last: Effect.Effect<void>) => Effect.Effect<void>
   /** Uses other certificates for new connections. */
   readonly renew: (certificates: Certificates) => void
 }
@@ -118,6 +120,7 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
     return {
       address: yield* listen(server, options.listen),
       drain: gate.drain(drainMillis),
+      drainWith: (last) => gate.drain(drainMillis, last),
       renew: (certificates) => {
         if (server instanceof Https.Server) server.setSecureContext(certificates)
       }

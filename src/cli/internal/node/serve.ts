@@ -1,8 +1,10 @@
 /** Runs a member with its HTTP server, from its start to the signal that stops it. */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as ExecutionStrategy from "effect/ExecutionStrategy"
+import * as Exit from "effect/Exit"
 import * as Queue from "effect/Queue"
-import type * as Scope from "effect/Scope"
+import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { cannotListen, formatAddress } from "../../../input/address.js"
 import type { NetworkListenError, TlsOptions } from "../../../network/Network.js"
@@ -46,10 +48,11 @@ const run = (
     yield* Heap.tune
     const secrets = yield* Secrets.read(config)
     const renewed = yield* Queue.unbounded<TlsOptions>()
+    const ofMember = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
     const member = yield* Effect.mapError(
       Member.make({ ...config, certificates: secrets.ofMembers, newCertificates: Stream.fromQueue(renewed) }),
       (error) => refusal(config, error)
-    )
+    ).pipe(Scope.extend(ofMember))
     let { certificates } = secrets
     let renew: Server.Server["renew"] = (next) => void (certificates = next)
     // before the server listens, because the files may have changed during a long start
@@ -87,8 +90,11 @@ const run = (
     )
     const signal = yield* Effect.raceFirst(Deferred.await(asked), stopped(member))
     printNote(`synod: ${signal}: ${config.id} answers the requests in flight, and stops`)
-    yield* server.drain
     const { replica } = member.store
+    // the watches of a single node continue after its last snapshot, so they must see each revision up to it
+    const { members } = yield* replica.status
+    if (members.length === 1) return yield* server.drainWith(Scope.close(ofMember, Exit.void))
+    yield* server.drain
     const { role } = yield* replica.status
     if (role === "leader") yield* Effect.ignore(replica.transferLeadership({ timeout: "1 second" }))
   })
