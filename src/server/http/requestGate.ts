@@ -10,8 +10,9 @@ import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import type * as Http from "node:http"
-import type { NotExecuted } from "../../contract/api.js"
+import { NotExecuted } from "../../contract/api.js"
 import type { Family } from "../monitoring/prometheus.js"
+import type { Removal } from "../removal.js"
 import type { Answer } from "./connections.js"
 
 /** How long streams may take for their last events. */
@@ -41,7 +42,19 @@ export class RequestGate {
     return Effect.sync(() => this.watchers.delete(end))
   })
 
-  constructor(private readonly server: Http.Server, private readonly maxInFlight: number) {}
+  constructor(
+    private readonly server: Http.Server,
+    private readonly maxInFlight: number,
+    private readonly removal: Removal = () => undefined
+  ) {}
+
+  /** Returns the refusal of a member that knows that it was removed. */
+  readonly removed = (): NotExecuted | undefined => {
+    const problem = this.removal()
+    return problem === undefined
+      ? undefined
+      : new NotExecuted({ executed: false, reason: "Removed", message: `${problem}; nothing was executed` })
+  }
 
   /** Middleware around the routes. */
   readonly middleware = (app: HttpApp.Default): HttpApp.Default =>
@@ -52,12 +65,17 @@ export class RequestGate {
       if (isForeign(request.headers)) return Effect.succeed(foreign)
       if (isProbe(request.url)) return app
       if (this.isDraining) return Effect.succeed(refusal("Stopped"))
+      const removed = this.removed()
+      if (removed !== undefined && !isLocal(request.url)) {
+        const { _tag, executed, message, reason } = removed
+        return Effect.succeed(HttpServerResponse.unsafeJson({ _tag, executed, reason, message }, { status: 503 }))
+      }
       return isFull ? Effect.succeed(refusal("Overloaded")) : app
     })
 
   /** Whether the middleware would accept a request to the store. */
   isOpenTo({ headers }: Http.IncomingMessage): boolean {
-    return !this.isDraining && this.inFlight < this.maxInFlight && !isForeign(headers)
+    return !this.isDraining && this.inFlight < this.maxInFlight && !isForeign(headers) && this.removal() === undefined
   }
 
   /** A request is in flight until its response has ended. */
@@ -137,6 +155,9 @@ export class RequestGate {
 
 /** The paths for monitoring. They are answered immediately from what the node knows. */
 const isProbe = (url: string): boolean => /^\/(status|metrics|health)\b/i.test(url)
+
+/** The requests that need no cluster: pages and stale reads. A watch refuses by itself. */
+const isLocal = (url: string): boolean => /^\/(docs|openapi\.json|watch)?(\?|$)|[?&]level=stale(&|$)/.test(url)
 
 /** Whether a page of another site makes the request, through the browser of a person who can reach the node. */
 const isForeign = ({ host, origin }: Http.IncomingHttpHeaders): boolean =>

@@ -23,6 +23,7 @@ import { EventLog } from "../monitoring/eventLog.js"
 import { nodeFamilies } from "../monitoring/metrics.js"
 import * as Prometheus from "../monitoring/prometheus.js"
 import * as StatusPage from "../monitoring/statusPage.js"
+import type { Removal } from "../removal.js"
 import { batchRoutes, executing } from "../routes/batch.js"
 import { guardClaims } from "../routes/claimGuard.js"
 import * as Direct from "../routes/direct.js"
@@ -50,6 +51,8 @@ export interface Options {
   readonly maxValueBytes: number
   /** Without tokens everybody may do everything. */
   readonly tokens?: Tokens | undefined
+  /** Says whether this member was removed. */
+  readonly removal?: Removal | undefined
   /** For HTTPS. */
   readonly certificates?: Certificates | undefined
   /** Maximum number of requests in flight. Further ones are refused immediately with 503. */
@@ -80,7 +83,7 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
     const share = Math.floor(maxDescriptors() / 4)
     const maxInFlight = Math.min(options.maxInFlight, share)
     const server = createServer(maxInFlight + Math.min(idleConnections, share), options.certificates)
-    const gate = new RequestGate(server, maxInFlight)
+    const gate = new RequestGate(server, maxInFlight, options.removal)
     const log = new EventLog()
     yield* Effect.forkScoped(
       Stream.runForEach(
@@ -91,7 +94,7 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
     const may = mayOf(options.tokens)
     const store = guardClaims(options.store)
     const leases = leaseAccessOf(store, options.tokens)
-    const source = { replica: store.replica, gate, freshness: yield* Freshness.make(store.replica, () => undefined) }
+    const source = { replica: store.replica, gate, freshness: yield* Freshness.make(store.replica, gate.removed) }
     const executeBatch = executing(store, options.maxValueBytes, may)
     const routes = HttpApiBuilder.api(Api.api).pipe(
       Layer.provide([
@@ -217,7 +220,7 @@ const storeRoutes = ({ maxValueBytes, store }: Options) =>
           return new Api.Compared({ key, written, found: Option.getOrNull(found) })
         })))
 
-const probeRoutes = ({ algorithm, network, store: { replica } }: Options, gate: RequestGate, log: EventLog) =>
+const probeRoutes = ({ algorithm, network, removal, store: { replica } }: Options, gate: RequestGate, log: EventLog) =>
   HttpApiBuilder.group(Api.api, "probes", (handlers) =>
     handlers
       .handle("status", () =>
@@ -230,7 +233,7 @@ const probeRoutes = ({ algorithm, network, store: { replica } }: Options, gate: 
             ...status,
             algorithm,
             leader: status.leader ?? null,
-            problem: status.problem ?? null,
+            problem: removal?.() ?? status.problem ?? null,
             events: log.events,
             lag: status.commitIndex - status.applied,
             restarts,
@@ -242,14 +245,19 @@ const probeRoutes = ({ algorithm, network, store: { replica } }: Options, gate: 
           const families = nodeFamilies(yield* replica.status, yield* replica.stats, yield* network.stats)
           return Prometheus.render([...families, ...gate.families()])
         }))
-      .handle("health", () => health(replica, gate))
-      .handle("ready", () => health(replica, gate))
+      .handle("health", () => health(replica, gate, removal?.()))
+      .handle("ready", () => health(replica, gate, removal?.()))
       .handle("live", () => Effect.map(replica.status, ({ node }) => new Api.Alive({ status: "alive", node }))))
 
-const health = (replica: KeyValueService["replica"], gate: RequestGate): Effect.Effect<Api.Healthy, Api.Unhealthy> =>
+const health = (
+  replica: KeyValueService["replica"],
+  gate: RequestGate,
+  removal: string | undefined
+): Effect.Effect<Api.Healthy, Api.Unhealthy> =>
   Effect.gen(function*() {
     const { leader, node, problem, repair, role } = yield* replica.status
     if (gate.isDraining) return yield* new Api.Unhealthy({ status: "draining", node })
+    if (removal !== undefined) return yield* new Api.Unhealthy({ status: "no leader", node, problem: removal })
     if (role === "restarting" || role === "stopped") return yield* new Api.Unhealthy({ status: role, node, problem })
     if (repair?.isComplete === false) return yield* new Api.Unhealthy({ status: "restarting", node, problem })
     if (leader === undefined) return yield* new Api.Unhealthy({ status: "no leader", node, problem })

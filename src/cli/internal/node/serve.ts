@@ -11,6 +11,7 @@ import type { NetworkListenError, TlsOptions } from "../../../network/Network.js
 import type { NodeConfig } from "../../../server/config.js"
 import * as Server from "../../../server/http/server.js"
 import * as Member from "../../../server/member.js"
+import * as Removal from "../../../server/removal.js"
 import * as Secrets from "../../../server/security/secrets.js"
 import type { StartError } from "../../../services/ReplicatedStateMachine.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
@@ -53,6 +54,9 @@ const run = (
       Member.make({ ...config, certificates: secrets.ofMembers, newCertificates: Stream.fromQueue(renewed) }),
       (error) => refusal(config, error)
     ).pipe(Scope.extend(ofMember))
+    const removal = config.algorithm === "raft"
+      ? yield* Removal.follow(member.store.replica, member.network)
+      : undefined
     let { certificates } = secrets
     let renew: Server.Server["renew"] = (next) => void (certificates = next)
     // before the server listens, because the files may have changed during a long start
@@ -68,6 +72,7 @@ const run = (
       network: member.network,
       maxValueBytes: config.maxValueBytes,
       maxInFlight: config.maxInFlight,
+      removal,
       tokens: secrets.tokens,
       certificates
     })
