@@ -7,9 +7,10 @@ import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { Agent } from "@effect/platform-node/Undici"
 import * as HttpClient from "@effect/platform/HttpClient"
 import * as HttpClientError from "@effect/platform/HttpClientError"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import * as Crypto from "node:crypto"
+import { createPrivateKey, X509Certificate } from "node:crypto"
 import type { SecureContextOptions } from "node:tls"
 import { mistakeIn } from "../core/internal/certificates.js"
 
@@ -33,7 +34,11 @@ const textOf = (given: Options["ca"] | null): string | undefined =>
 /** Returns why the certificates cannot be used. Node.js itself checks a list of keys, which may have passphrases. */
 const problemOf = ({ ca, cert, key }: Options): string | undefined => {
   const own = Array.isArray(key) ? {} : { cert: textOf(cert), key: textOf(key) }
-  const mistake = mistakeIn(Crypto, { ca: textOf(ca), ...own }, Date.now())
+  const mistake = mistakeIn(
+    { createPrivateKey, X509Certificate },
+    { ca: textOf(ca), ...own },
+    Clock.make().unsafeCurrentTimeMillis()
+  )
   return mistake && `the option ${mistake.part} of NodeHttp.layer ${mistake.problem}`
 }
 

@@ -42,7 +42,7 @@ export const certificatesIn = (text: string): ReadonlyArray<string> =>
     /^-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----/.test(block) || /^-----BEGIN(?![^]*-----END)/.test(block)
   )
 
-/** Returns the first mistake. `now` is the time of day in milliseconds. */
+/** Returns the first mistake. `now` is the real time in milliseconds, because TLS knows no virtual one. */
 export const mistakeIn = <Key>(crypto: Crypto<Key>, { ca, cert, key }: Texts, now: number): Mistake | undefined => {
   const authorities = ca === undefined ? undefined : readAll(crypto, ca)
   const problem = typeof authorities === "object" ? authorityProblem(authorities, now) : authorities

@@ -3,10 +3,11 @@
  * environment. A changed file is read again within a second. If its content is invalid, the present secrets stay in
  * use.
  */
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import type * as Scope from "effect/Scope"
-import * as Crypto from "node:crypto"
+import { createPrivateKey, X509Certificate } from "node:crypto"
 import { createSecureContext } from "node:tls"
 import type { Mistake } from "../../core/internal/certificates.js"
 import { certificatesIn, mistakeIn } from "../../core/internal/certificates.js"
@@ -85,7 +86,7 @@ const refuse = (files: Certificates, mistake: Mistake | undefined): Effect.Effec
   mistake === undefined ? Effect.void : new BadInput({ message: `${files[mistake.part]}: ${mistake.problem}` })
 
 const mistakeOf = (certificates: Certificates): Mistake | undefined => {
-  const mistake = mistakeIn(Crypto, certificates, Date.now())
+  const mistake = mistakeIn({ createPrivateKey, X509Certificate }, certificates, Clock.make().unsafeCurrentTimeMillis())
   if (mistake !== undefined) return mistake
   try {
     createSecureContext(certificates) // OpenSSL has rules of its own, such as the size of a key
@@ -98,12 +99,12 @@ const mistakeOf = (certificates: Certificates): Mistake | undefined => {
 /** The extended key usages of a server and of a client. A member is both. */
 const usages = ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"]
 
-const parse = (text: string) => certificatesIn(text).map((block) => new Crypto.X509Certificate(block))
+const parse = (text: string) => certificatesIn(text).map((block) => new X509Certificate(block))
 
 /** Returns why the other members, which have the same authority, would refuse this one. */
 const memberMistakeOf = ({ ca, cert }: TlsOptions, caFile: string): Mistake | undefined => {
   const [chain, authorities] = [parse(cert), parse(ca)]
-  const isTrusted = (one: Crypto.X509Certificate): boolean =>
+  const isTrusted = (one: X509Certificate): boolean =>
     authorities.some((by) => one.raw.equals(by.raw) || (one.checkIssued(by) && one.verify(by.publicKey)))
   if (!chain.some(isTrusted)) {
     return { part: "cert", problem: `has a certificate that no authority in ${caFile} has signed` }

@@ -4,11 +4,12 @@ import * as HttpApiClient from "@effect/platform/HttpApiClient"
 import * as HttpClient from "@effect/platform/HttpClient"
 import type * as HttpClientError from "@effect/platform/HttpClientError"
 import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import type * as ParseResult from "effect/ParseResult"
 import type * as Scope from "effect/Scope"
-import * as Crypto from "node:crypto"
+import { createPrivateKey, X509Certificate } from "node:crypto"
 import process from "node:process"
 import * as Api from "../../../contract/api.js"
 import { mistakeIn } from "../../../core/internal/certificates.js"
@@ -69,7 +70,7 @@ export const connect = (given: Given): Effect.Effect<ReadonlyArray<Endpoint>, Ba
       return yield* new BadInput({ message: "--cert and --key belong together: give both, or neither" })
     }
     const texts = { ca: Option.getOrUndefined(ca), cert: Option.getOrUndefined(cert), key: Option.getOrUndefined(key) }
-    const mistake = mistakeIn(Crypto, texts, Date.now())
+    const mistake = mistakeIn({ createPrivateKey, X509Certificate }, texts, Clock.make().unsafeCurrentTimeMillis())
     if (mistake !== undefined) {
       const { part, problem } = mistake
       return yield* new BadInput({ message: `--${part}: ${Option.getOrElse(given[part], () => "")}: ${problem}` })

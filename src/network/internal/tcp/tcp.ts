@@ -2,12 +2,13 @@
  * The network of one node over connections: a listener for the frames of its peers, and for each peer a fiber that
  * keeps one connection open. The connections are those of a `Wire`: TCP sockets, or links through a message server.
  */
+import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as FiberMap from "effect/FiberMap"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import * as Crypto from "node:crypto"
+import { createPrivateKey, X509Certificate } from "node:crypto"
 import { mistakeIn } from "../../../core/internal/certificates.js"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import { NetworkJoinError, NetworkListenError } from "../../NetworkError.js"
@@ -48,7 +49,11 @@ export const emptySecret = "the secret of the cluster is empty"
 
 /** Returns why certificates cannot be used. Programs without types may leave a part out, or give it as bytes. */
 const tlsProblem = ({ ca = "", cert = "", key = "" }: Partial<TlsOptions>): string | undefined => {
-  const mistake = mistakeIn(Crypto, { ca: [ca].flat().join("\n"), cert: String(cert), key: String(key) }, Date.now())
+  const mistake = mistakeIn({ createPrivateKey, X509Certificate }, {
+    ca: [ca].flat().join("\n"),
+    cert: String(cert),
+    key: String(key)
+  }, Clock.make().unsafeCurrentTimeMillis())
   return mistake && `tls.${mistake.part} ${mistake.problem}`
 }
 
