@@ -11,7 +11,16 @@
 // usage: node scripts/tarball.mjs, after a build
 import { buildSync } from "esbuild"
 import { spawnSync } from "node:child_process"
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from "node:fs"
+import {
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync
+} from "node:fs"
 import { writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
@@ -251,6 +260,12 @@ try {
     const printed = run(process.execPath, [path, "--version"], temporary).text.trim()
     if (printed !== manifest.version) failures.push(`${name} --version prints ${printed}, not ${manifest.version}`)
   }
+
+  // an application has esbuild only if it has installed it
+  rmSync(join(temporary, "node_modules", "esbuild"))
+  copyFileSync(join(installed, "examples", "models", "queue.ts"), join(temporary, "queue.ts"))
+  const checked = run(process.execPath, [join(installed, manifest.bin.synod), "check", "./queue.ts"], temporary)
+  if (checked.status !== 0) failures.push(`synod check does not read a model without esbuild:\n${checked.text}`)
 
   const consumer = open.map((name, index) =>
     `import * as M${index} from "${specifier(name)}"\nexport const m${index} = M${index}\n`

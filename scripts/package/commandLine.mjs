@@ -50,7 +50,7 @@ export const writeCommandLine = async () => {
     minifySyntax: true,
     metafile: true,
     // two packages load other files from their own folders
-    external: ["esbuild", "lmdb", `./${swagger}`],
+    external: ["esbuild", "esbuild-wasm", "lmdb", `./${swagger}`],
     // CommonJS dependencies call `require`. The modules of a bundle share one scope, so this import has a name that
     // occurs in no source file.
     banner: {

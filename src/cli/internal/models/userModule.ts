@@ -102,9 +102,9 @@ export const run = async (code: string): Promise<Exports> => {
 const compile = async (file: string): Promise<string> => {
   const isFile = (await stat(file)).isFile()
   if (!isFile) throw new Error("is a folder; name a file, such as ./queue.ts")
-  const esbuild = await import("esbuild").catch(() => {
-    throw new Error("needs the package esbuild: npm install --save-dev esbuild")
-  })
+  // the native build is faster, but has an install script, so it is not a dependency
+  const native = await import("esbuild").catch(() => undefined)
+  const esbuild = native ?? await import("esbuild-wasm")
   const { outputFiles } = await esbuild.build({
     entryPoints: [resolve(file)],
     bundle: true,
@@ -120,16 +120,17 @@ const compile = async (file: string): Promise<string> => {
     sourceRoot: pathToFileURL("/").href,
     outfile: "/model.js",
     logLevel: "silent",
-    plugins: [packages]
+    plugins: [packages(native !== undefined)]
   })
   return outputFiles[0]!.text
 }
 
 /**
  * Marks the packages of the module, so that they are imported and not joined. The exception is `synod`: esbuild leaves
- * out what a model does not use, so that it loads in a tenth of the time.
+ * out what a model does not use, so that it loads in a tenth of the time. As WebAssembly it would take longer for that
+ * than it saves.
  */
-const packages: Plugin = {
+const packages = (joinsSynod: boolean): Plugin => ({
   name: "packages",
   setup: (build) => {
     /** The folder with the modules of `synod`, once it is known. */
@@ -141,6 +142,7 @@ const packages: Plugin = {
         const isHere = found.errors.length === 0
         const { errors, path, sideEffects } = isHere ? found : await from(fileURLToPath(new URL(".", import.meta.url)))
         if (errors.length > 0) return found
+        if (!joinsSynod) return { path: pathToFileURL(path).href, external: true }
         const single = singleModule(path)
         ours ??= /^.*[\\/]dist[\\/](modules[\\/])?/.exec(single)?.[0]
         return { path: single, sideEffects }
@@ -169,7 +171,7 @@ const packages: Plugin = {
       return contents === undefined ? undefined : { contents }
     })
   }
-}
+})
 
 /** Returns the file that bundlers take instead of one that Node.js takes. Synod 0.1.0 has only one of each. */
 const singleModule = (path: string): string => {
