@@ -6,7 +6,7 @@ import * as OpenApi from "@effect/platform/OpenApi"
 import * as Schema from "effect/Schema"
 import * as Utf8 from "../core/Utf8.js"
 import { LeaseId, LeaseNotFound, Seconds } from "./keys.js"
-import { BadRequest, Deadline, MaybeExecuted, NotExecuted, Reading, says, TooLarge } from "./terms.js"
+import { BadRequest, Deadline, inPath, MaybeExecuted, NotExecuted, Reading, says, TooLarge } from "./terms.js"
 
 /** The keys of a queue begin with the name of the lock, and a key has at most 1,024 bytes. */
 const maxNameBytes = 1_000
@@ -81,8 +81,8 @@ export class LockNotHeld extends Schema.TaggedError<LockNotHeld>()(
   HttpApiSchema.annotations({ status: 404, description: "the lease does not hold the lock, or no longer holds it" })
 ) {}
 
-const path = Schema.Struct({ key: Name }).annotations({ title: "path" })
-const claimPath = Schema.Struct({ key: Name, lease: LeaseId }).annotations({ title: "path" })
+const path = Schema.Struct({ key: inPath(Name) }).annotations({ title: "path" })
+const claimPath = Schema.Struct({ key: inPath(Name), lease: LeaseId }).annotations({ title: "path" })
 
 /** The route that claims a lock. An election has the same one. */
 const claiming = <const Name extends string>(name: Name, route: `/${string}/:key`) =>

@@ -17,7 +17,7 @@ import { LockLost, Unavailable } from "../ClientError.js"
 import { serverEvents } from "./events.js"
 import { isRetryable } from "./failures.js"
 import type { Lock, LockOptions, Locks } from "./locks.js"
-import { holding, segmentOf } from "./locks.js"
+import { holding, nameOf } from "./locks.js"
 import type { Members } from "./members.js"
 
 /** The leader of an election, as others see it. `token` is its fencing token. */
@@ -87,9 +87,11 @@ export const make = (members: Members, locks: Locks): Elections => ({
   leader: (key) => Effect.map(locks.look(key), ({ holder }) => Option.fromNullable(holder)),
   observe: (key) =>
     Stream.unwrap(
-      Effect.map(segmentOf(key), (name) =>
-        serverEvents(members, () => ({ path: `/elections/${name}/watch` })).pipe(
-          Stream.filter((event) => event.name === "leader"),
+      Effect.map(nameOf(key), (name) =>
+        serverEvents(members, () => ({ path: `/elections/${encodeURIComponent(name)}/watch` })).pipe(
+          Stream.filter((event) =>
+            event.name === "leader"
+          ),
           Stream.mapEffect(({ data }) => Effect.orDie(readLeading(data))), // the contract has these data
           Stream.map(({ leader }) => Option.fromNullable(leader)),
           Stream.changesWith((one, other) => Option.getOrNull(one)?.token === Option.getOrNull(other)?.token)

@@ -13,6 +13,7 @@ import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import type { LockState } from "../../contract/locks.js"
 import { Claim, Held } from "../../contract/locks.js"
+import { pathProblem } from "../../contract/terms.js"
 import * as Durations from "../../time/Durations.js"
 import type { ReadError, WriteError } from "../ClientError.js"
 import { BadRequest, LeaseNotFound, LockLost, LockTimeout } from "../ClientError.js"
@@ -75,10 +76,10 @@ export const make = (members: Members, store: Pick<Store, "entry">): Locks => {
     withLock: (key, body, options) => holding(acquire(key, options), body),
     look: (key) =>
       Effect.flatMap(
-        segmentOf(key),
-        (path) =>
+        nameOf(key),
+        (name) =>
           onlyRead(
-            members.ask(({ api }) => api.locks.look({ path: { key: path }, urlParams: {} }), { isRepeatable: true })
+            members.ask(({ api }) => api.locks.look({ path: { key: name }, urlParams: {} }), { isRepeatable: true })
           )
       )
   }
@@ -116,7 +117,7 @@ const claim = (
   now: () => number
 ) =>
   Effect.gen(function*() {
-    const path = { key: yield* segmentOf(key) }
+    const path = { key: yield* nameOf(key) }
     const limit = timeout === undefined ? Infinity : Duration.toMillis(timeout)
     const { lease, lost } = yield* hold(members, secondsOf(ttl))
     const payload = new Claim({ lease, keepPlace: true, value })
@@ -161,11 +162,13 @@ const removal = (store: Pick<Store, "entry">, { key, lease, token }: Held, milli
     Effect.asVoid
   )
 
-/** Returns a name as a segment of a path. */
-export const segmentOf = (key: string): Effect.Effect<string, BadRequest> =>
-  key === "." || key === ".."
-    ? new BadRequest({
+/** Returns a name that can be a segment of a path. The routes of the contract encode it. */
+export const nameOf = (key: string): Effect.Effect<string, BadRequest> => {
+  const problem = pathProblem(key)
+  return problem === undefined
+    ? Effect.succeed(key)
+    : new BadRequest({
       executed: false,
-      message: `${JSON.stringify(key)} cannot be the name of a lock, because HTTP clients remove it from a path`
+      message: `${JSON.stringify(key)} cannot be the name of a lock, because ${problem}`
     })
-    : Effect.succeed(encodeURIComponent(key))
+}
