@@ -1,19 +1,12 @@
-/**
- * The connections of an HTTP server. Their number is limited, and the end of each response is reported, whatever ends
- * it.
- */
-import * as Cause from "effect/Cause"
-import * as Effect from "effect/Effect"
-import * as Logger from "effect/Logger"
+/** The connections of an HTTP server. Their number is limited, and so is the time that a client may take. */
 import { Buffer } from "node:buffer"
 import { readFileSync } from "node:fs"
 import * as Http from "node:http"
 import * as Https from "node:https"
 import type * as Net from "node:net"
 import { performance } from "node:perf_hooks"
-import process from "node:process"
 import type { Certificates } from "../security/secrets.js"
-import { leaving, unreadOutcome, unreadRefusal } from "./budget.js"
+import { Answer } from "./answer.js"
 
 // Responds to data that Node cannot read as an HTTP request. Node's own response has a status without a reason.
 
@@ -29,109 +22,6 @@ const reasons: { readonly [code: string]: readonly [number, string] } = {
   HPE_HEADER_OVERFLOW: [431, `the path and the headers have at most ${Http.maxHeaderSize} bytes together`],
   HPE_INVALID_URL: [400, "the path has a character that must be percent-encoded"],
   ERR_HTTP_REQUEST_TIMEOUT: [408, "the request did not arrive in time"]
-}
-
-const toStandardError = Logger.replace(Logger.defaultLogger, Logger.withConsoleError(Logger.stringLogger))
-
-type Headers = Http.OutgoingHttpHeaders | Array<Http.OutgoingHttpHeader>
-
-/** Called with true if the response was sent, and with false if its connection was lost. */
-type OnOver = (hasLeft: boolean) => void
-
-/**
- * A response that reports its end. Node does not report it if the connection closed before the response was written, or
- * while it waited behind another one.
- */
-export class Answer<Request extends Http.IncomingMessage = Http.IncomingMessage> extends Http.ServerResponse<Request> {
-  private hasLeft: boolean | undefined
-  private readonly waiting: Array<OnOver> = []
-  /** Its share of `leaving`. */
-  private unsent = 0
-  /** The refusal that is sent instead of a body that has no room. */
-  private substitute: string | undefined
-
-  /** Sets a callback that is called once. */
-  whenOver(onOver: OnOver): void {
-    if (this.hasLeft === undefined) this.waiting.push(onOver)
-    else process.nextTick(onOver, this.hasLeft)
-  }
-
-  /** Reports the end. Only the first call counts. */
-  over(hasLeft: boolean): void {
-    if (this.hasLeft !== undefined) return
-    this.hasLeft = hasLeft
-    this.hold(-this.unsent)
-    for (const onOver of this.waiting) onOver(hasLeft)
-    // Effect interrupts a route at this event, and Node omits it for a response that waits behind another one
-    if (!hasLeft && this.socket === null) this.emit("close")
-  }
-
-  private hold(bytes: number): void {
-    this.unsent += bytes
-    leaving.take(bytes)
-  }
-
-  /** Refuses a large response while the clients of the process have too much left to read. */
-  override writeHead(status: number, message?: string | Headers, headers?: Headers): this {
-    if (typeof message === "string") return super.writeHead(status, message, headers)
-    const bytes = Array.isArray(message) || this.req.method === "HEAD" ? 0 : Number(message?.["content-length"] ?? 0)
-    if (leaving.admits(bytes)) {
-      if (this.hasLeft === undefined) this.hold(bytes)
-      return super.writeHead(status, message ?? headers)
-    }
-    const isRead = this.req.method === "GET"
-    this.substitute = JSON.stringify(isRead ? unreadRefusal : unreadOutcome)
-    return super.writeHead(isRead ? 503 : 504, {
-      "content-type": "application/json",
-      "content-length": this.substitute.length
-    })
-  }
-
-  /** Breaks a stream off for the same reason. The client of a watch continues after its last event. */
-  override write(chunk: Uint8Array | string, encoding?: unknown, callback?: unknown): boolean {
-    if (this.hasLeft !== undefined || this.destroyed) return false
-    const { length } = chunk
-    if (!leaving.admits(this.unsent + length, length)) {
-      this.destroy()
-      return false
-    }
-    this.hold(length)
-    const done = [encoding, callback].find((given) => typeof given === "function")
-    return super.write(chunk, typeof encoding === "string" ? encoding as BufferEncoding : "utf8", (error) => {
-      if (this.hasLeft === undefined) this.hold(-length)
-      done?.(error)
-    })
-  }
-
-  /** Returns a function that calls `f`. If `f` throws, only this response fails. */
-  guard<Arguments extends ReadonlyArray<unknown>>(f: (...given: Arguments) => void): (...given: Arguments) => void {
-    return (...given) => {
-      try {
-        f(...given)
-      } catch (error) {
-        this.fail(Cause.die(error))
-      }
-    }
-  }
-
-  /** Logs a defect, and answers 500. The defect is not shown to the client. */
-  fail(cause: Cause.Cause<unknown>): void {
-    Effect.runFork(Effect.logError("a request failed", cause).pipe(Effect.provide(toStandardError)))
-    if (!this.headersSent) this.writeHead(500).end()
-    else if (!this.writableEnded) this.destroy()
-  }
-
-  /**
-   * Effect waits for the callback of `end` in a fiber that cannot be interrupted, and Node does not call it if the
-   * client has left.
-   */
-  override end(chunk?: unknown, encoding?: unknown, callback?: unknown): this {
-    const done = [chunk, encoding, callback].find((given) => typeof given === "function")
-    const text = typeof encoding === "string" ? encoding as BufferEncoding : "utf8"
-    super.end(this.substitute ?? (typeof chunk === "function" ? undefined : chunk), text)
-    if (done !== undefined) this.whenOver(() => done())
-    return this
-  }
 }
 
 /** Returns the maximum number of file descriptors of this process. Node raises the limit as far as it may. */

@@ -13,7 +13,7 @@ import type * as Http from "node:http"
 import { NotExecuted } from "../../contract/api.js"
 import type { Family } from "../monitoring/prometheus.js"
 import type { Removal } from "../removal.js"
-import type { Answer } from "./connections.js"
+import type { Answer } from "./answer.js"
 
 /** How long streams may take for their last events. */
 const streamMillis = 1_000
