@@ -49,9 +49,18 @@ export interface Timeouts {
   readonly idle: number
   /** For a response of which the client reads nothing. */
   readonly stall: number
+  /** Between two checks of the others. */
+  readonly check: number
 }
 
-const defaultTimeouts: Timeouts = { handshake: 10_000, headers: 10_000, request: 60_000, idle: 30_000, stall: 30_000 }
+const defaultTimeouts: Timeouts = {
+  handshake: 10_000,
+  headers: 10_000,
+  request: 60_000,
+  idle: 30_000,
+  stall: 30_000,
+  check: 250
+}
 
 interface Connection {
   readonly tcp: Net.Socket
@@ -137,12 +146,11 @@ export const createServer = (
   certificates?: Certificates,
   timeouts: Timeouts = defaultTimeouts
 ): AnswerServer => {
-  const checkMillis = Math.ceil(timeouts.headers / 40)
   const options = {
     requestTimeout: timeouts.request,
     headersTimeout: timeouts.headers,
     keepAliveTimeout: timeouts.idle,
-    connectionsCheckingInterval: checkMillis,
+    connectionsCheckingInterval: timeouts.check,
     ServerResponse: Answer
   }
   const server = certificates === undefined
@@ -204,7 +212,7 @@ export const createServer = (
     ({ code }: NodeJS.ErrnoException, socket: Net.Socket) => refuse(socket, bySocket.get(socket), code)
   )
   server.once("listening", () => {
-    const timer = setInterval(() => closeLate(connections, timeouts), checkMillis).unref()
+    const timer = setInterval(() => closeLate(connections, timeouts), timeouts.check).unref()
     server.once("close", () => clearInterval(timer))
   })
   // that of Node knows only the connections that have completed their handshake
