@@ -2,7 +2,7 @@
  * Bytes that a stranger, a damaged peer or an attacker may send, for everything that reads bytes before and after the
  * handshake. An input is a valid conversation with a few random changes, or noise. It arrives in pieces of any size.
  */
-import * as Choice from "../../src/core/Choice.js"
+import type * as Choice from "../../src/core/Choice.js"
 import * as NodeId from "../../src/core/NodeId.js"
 import { CodecError } from "../../src/network/Bytes.js"
 import { PeerSchemas } from "../../src/network/internal/channels/peerSchemas.js"
@@ -10,8 +10,9 @@ import { beat, frame, FrameError, FrameParser, headerBytes } from "../../src/net
 import * as Handshake from "../../src/network/internal/tcp/handshake.js"
 import { inboundSession } from "../../src/network/internal/tcp/inbound.js"
 import { firstVersion } from "../../src/network/internal/version.js"
-import { text } from "./support.js"
-import { messages, naming, said } from "./tcpSupport.js"
+import { text } from "../network/support.js"
+import { messages, naming, said } from "../network/tcpSupport.js"
+import { bent, split } from "./inputs.js"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 const nonce = new Uint8Array(32).fill(7)
@@ -33,7 +34,7 @@ const session = Buffer.concat([messages(naming, said("one")), beat, messages(sai
 const content = messages(naming, said("one"), said("two")).subarray(headerBytes)
 
 /** The result of an input. Any other exception is a bug. */
-export type Verdict =
+type Verdict =
   | "waits"
   | "refused"
   | "malformed"
@@ -97,87 +98,36 @@ const answered = (bytes: Uint8Array): boolean => {
   }
 }
 
-const extremes = [0, 1, 4, 127, 128, 255]
-
-/**
- * Changes bytes once: flips a bit, sets an extreme byte, removes, repeats or replaces a piece, or truncates the end.
- */
-const bend = (bytes: Uint8Array, choice: Choice.Choice): Uint8Array => {
-  const at = choice.below(bytes.length + 1, "at")
-  const size = choice.below(16, "size")
-  const [before, piece, after] = [bytes.subarray(0, at), bytes.subarray(at, at + size), bytes.subarray(at + size)]
-  const noise = Uint8Array.from({ length: size }, () => choice.below(256, "byte"))
-  switch (choice.below(6, "how")) {
-    case 0:
-      return bytes.map((byte, i) => i === at ? byte ^ (1 << (size & 7)) : byte)
-    case 1:
-      return bytes.map((byte, i) => i === at ? extremes[size % extremes.length]! : byte)
-    case 2:
-      return Buffer.concat([before, after])
-    case 3:
-      return Buffer.concat([before, piece, piece, after])
-    case 4:
-      return Buffer.concat([before, noise, after])
-    default:
-      return before
-  }
-}
-
-function* split(bytes: Uint8Array, choice: Choice.Choice): Iterable<Uint8Array> {
-  const largest = 1 + choice.below(bytes.length + 1, "chunk")
-  for (let at = 0; at < bytes.length;) {
-    const end = at + 1 + choice.below(largest, "split")
-    yield bytes.subarray(at, end)
-    at = end
-  }
-}
-
 /** A frame with a correct checksum, so that its content is read. Damage in transit is detected before that. */
 const sealed = (bytes: Uint8Array, choice: Choice.Choice): Uint8Array =>
   bytes.length === 0 ? frame(Uint8Array.of(choice.below(256, "byte"))) : frame(bytes)
 
-/**
- * Runs the inputs `from` to `from + count` of a seed, and counts their results. Each input depends only on its number.
- */
-export const fuzz = (seed: number, from: number, count: number): ReadonlyMap<Verdict, number> => {
-  const verdicts = new Map<Verdict, number>()
-  for (let i = from; i < from + count; i++) {
-    const choice = Choice.random(seed).fork(String(i))
-    let isGreeted = choice.below(2, "greeted") === 1
-    const bent = (bytes: Uint8Array): Uint8Array => {
-      for (let n = choice.below(4, "times"); n >= 0; n--) bytes = bend(bytes, choice)
-      return bytes
-    }
-    let input: Uint8Array
-    switch (choice.below(4, "kind")) {
-      case 0: // on the way
-        input = bent(isGreeted ? session : greeted)
-        break
-      case 1: // changed before it was sent: the frame is complete
-        input = isGreeted
-          ? sealed(bent(content), choice)
-          : Buffer.concat([
-            choice.below(2, "hello") === 0 ? hello : new Uint8Array(0),
-            sealed(bent(dialler.hello), choice)
-          ])
-        break
-      case 2: // without a change
-        input = Buffer.concat([greeted, session])
-        isGreeted = false
-        break
-      default:
-        input = bent(new Uint8Array(choice.below(200, "length")))
-    }
-    try {
-      const verdict = listen(split(input, choice), isGreeted)
-      verdicts.set(verdict, (verdicts.get(verdict) ?? 0) + 1)
-      const forged = bent(challenge.reply)
-      if (answered(forged) && Buffer.compare(forged, challenge.reply) !== 0) {
-        throw new Error("a forged challenge was believed")
-      }
-    } catch (error) {
-      throw new Error(`input ${i} of seed ${seed}`, { cause: error })
-    }
+/** The frame parser, the handshake and a session refuse what they cannot read, and believe no forged challenge. */
+export const frames = (choice: Choice.Choice): Verdict => {
+  let isGreeted = choice.below(2, "greeted") === 1
+  let input: Uint8Array
+  switch (choice.below(4, "kind")) {
+    case 0: // on the way
+      input = bent(isGreeted ? session : greeted, choice)
+      break
+    case 1: // changed before it was sent: the frame is complete
+      input = isGreeted
+        ? sealed(bent(content, choice), choice)
+        : Buffer.concat([
+          choice.below(2, "hello") === 0 ? hello : new Uint8Array(0),
+          sealed(bent(dialler.hello, choice), choice)
+        ])
+      break
+    case 2: // without a change
+      input = Buffer.concat([greeted, session])
+      isGreeted = false
+      break
+    default:
+      input = bent(new Uint8Array(choice.below(200, "length")), choice)
   }
-  return verdicts
+  const forged = bent(challenge.reply, choice)
+  if (answered(forged) && Buffer.compare(forged, challenge.reply) !== 0) {
+    throw new Error("a forged challenge was believed")
+  }
+  return listen(split(input, choice), isGreeted)
 }
