@@ -10,7 +10,7 @@ import * as Storage from "synod/storage/Storage"
 
 export const serveStore = (
   options: Partial<Raft.Options> = {},
-  secrets: Pick<Server.Options, "certificates" | "tokens"> = {}
+  settings: Partial<Server.Options> = {}
 ) =>
   Effect.gen(function*() {
     const context = yield* Layer.build(
@@ -27,7 +27,7 @@ export const serveStore = (
       network: Context.get(context, Network.Network),
       maxValueBytes: 1_000,
       maxInFlight: 64,
-      ...secrets
+      ...settings
     })
     const origin = `http://127.0.0.1:${server.address.port}`
     const ask = (method: string, path: string, body?: RequestInit["body"], headers: Record<string, string> = {}) =>
