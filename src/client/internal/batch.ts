@@ -89,7 +89,7 @@ export const execute = (
   batch: ReadonlyArray<Waiting>
 ): Effect.Effect<ReadonlyArray<unknown>, BatchError> => {
   if (!modern.has(member)) return send(member, batch, false)
-  // an earlier release may run at this address by now, which refuses the whole batch
+  // Synod 0.2.0 may run at this address by now, which refuses the whole batch
   return Effect.catchIf(send(member, batch, true), (error) => error instanceof BadRequest, () => {
     modern.delete(member)
     return send(member, batch, false)
