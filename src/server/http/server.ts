@@ -30,6 +30,7 @@ import * as Direct from "../routes/direct.js"
 import { keysRoutes } from "../routes/keys.js"
 import { lockRoutes } from "../routes/locks.js"
 import { backupRoutes, memberRoutes } from "../routes/operations.js"
+import { guardResults } from "../routes/resultGuard.js"
 import { mayOf, refuseBy, whilePermitted } from "../security/access.js"
 import { leaseAccessOf } from "../security/leaseAccess.js"
 import type { Certificates } from "../security/secrets.js"
@@ -92,7 +93,7 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
       )
     )
     const may = mayOf(options.tokens)
-    const store = guardClaims(options.store)
+    const store = guardClaims(guardResults(options.store))
     const leases = leaseAccessOf(store, options.tokens)
     const source = { replica: store.replica, gate, freshness: yield* Freshness.make(store.replica, gate.removed) }
     const executeBatch = executing(store, options.maxValueBytes, may)
