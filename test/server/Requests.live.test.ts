@@ -87,7 +87,7 @@ describe("an answer", () => {
       expect([whole.status, whole.json().limit]).toEqual([413, maxAnswerBytes])
       const compared = { _tag: "CompareAndSet", key: "k", expected: null, value: "" }
       const mixed = yield* post("/batch", {
-        operations: [...Array(20).fill(compared), { _tag: "Put", key: "p", value: "" }]
+        operations: [...Array.from({ length: 20 }, () => compared), { _tag: "Put", key: "p", value: "" }]
       })
       expect(mixed.json().outcomes.map(({ _tag }: { _tag: string }) => _tag))
         .toEqual([...Array(16).fill("CompareAndSet"), ...Array(4).fill("TooLarge"), "Put"])
@@ -102,11 +102,28 @@ describe("an answer", () => {
       expect(values.every((value) => Option.getOrNull(value) === megabyte)).toBe(true)
     })))
 
+  it.scopedLive("to a comparison has its room before the command is proposed", () =>
+    quiet(Effect.gen(function*() {
+      const { post } = yield* large
+      const comparisons = Array.from(
+        { length: 40 },
+        () => ({ _tag: "CompareAndSet", key: "k", expected: null, value: "" })
+      )
+      // first the value is in flight, and then it is stored
+      for (const operations of [[{ _tag: "Put", key: "k", value: megabyte }, ...comparisons], comparisons]) {
+        const { outcomes } = (yield* post("/batch", { operations })).json()
+        expect(outcomes.filter(({ reason }: { reason?: string }) => reason === "Overloaded").length).toBe(7)
+      }
+    })))
+
   it.scopedLive("to a transaction or a listing is limited", () =>
     quiet(Effect.gen(function*() {
       const { ask, post, store } = yield* large
       const put = { _tag: "Put", key: "k", value: megabyte }
-      expect((yield* post("/txn", { success: [put, ...Array(3).fill({ _tag: "Get", key: "k" })] })).status).toBe(413)
+      expect(
+        (yield* post("/txn", { success: [put, ...Array.from({ length: 3 }, () => ({ _tag: "Get", key: "k" }))] }))
+          .status
+      ).toBe(413)
       expect((yield* post("/txn", { success: [{ ...put, value: "", contentType: megabyte }] })).status).toBe(413)
       expect(yield* store.get("k")).toEqual(Option.none())
       for (const key of "abc") yield* store.putBytes(key, { bytes: new Uint8Array(), contentType: "t".repeat(600_000) })
