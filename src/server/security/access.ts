@@ -2,6 +2,7 @@
  * Decides which HTTP requests a token permits. The target of a request says what it needs. A route that is not named
  * here needs the role `admin`, so a new route is closed until somebody opens it.
  */
+import * as NodeHttpServerRequest from "@effect/platform-node/NodeHttpServerRequest"
 import type * as HttpApp from "@effect/platform/HttpApp"
 import * as HttpBody from "@effect/platform/HttpBody"
 import * as HttpServerRequest from "@effect/platform/HttpServerRequest"
@@ -74,7 +75,8 @@ export const refuseBy = (tokens: Tokens, gate: RequestGate): Refuse => ({ header
  * a deadline, and are completed.
  */
 export const whilePermitted = (tokens: Tokens | undefined) => (app: HttpApp.Default): HttpApp.Default =>
-  tokens === undefined ? app : Effect.flatMap(HttpServerRequest.HttpServerRequest, ({ headers, method, url }) => {
+  tokens === undefined ? app : Effect.flatMap(HttpServerRequest.HttpServerRequest, (request) => {
+    const { headers, method, url } = request
     const revoked = Effect.async<Refusal>((resume) => {
       const check = (): void => {
         const refusal = refusalOf(tokens, method, url, headers["authorization"])
@@ -93,7 +95,10 @@ export const whilePermitted = (tokens: Tokens | undefined) => (app: HttpApp.Defa
     return Effect.map(app, (response) => {
       const { body } = response
       if (body._tag !== "Stream") return response
-      const stream = Stream.interruptWhen(body.stream, revoked)
+      // a backup that ends in order would look complete
+      const breakOff = () =>
+        body.contentType === "text/event-stream" || NodeHttpServerRequest.toServerResponse(request).destroy()
+      const stream = Stream.interruptWhen(body.stream, Effect.map(revoked, breakOff))
       return HttpServerResponse.setBody(response, HttpBody.stream(stream, body.contentType, body.contentLength))
     })
   })
