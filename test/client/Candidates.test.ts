@@ -72,7 +72,9 @@ describe("a candidate", () => {
       const { client, member } = yield* connect
       member.isDown = true
       const candidate = yield* Effect.fork(Effect.flip(client.elections.campaign("boss", "me", { timeout: 3_000 })))
-      yield* pass(8)
+      yield* pass(2)
+      assert.isNull(candidate.unsafePoll())
+      yield* pass(6)
       assert.instanceOf(yield* Fiber.join(candidate), ClientError.Unavailable)
     })))
 

@@ -178,4 +178,16 @@ describe("leases and tokens", () => {
         text += value
       }
     })))
+
+  it.scopedLive("the backup of a revoked token does not look complete", () =>
+    quiet(Effect.gen(function*() {
+      const { origin, store, tokens } = yield* serve
+      const value = "x".repeat(500_000)
+      for (let i = 0; i < 32; i++) yield* store.put(`key ${i}`, value) // more than the buffers of a connection hold
+      const headers = { authorization: `Bearer ${secretOf("operator")}` }
+      const backup = yield* Effect.promise(() => fetch(`${origin}/backup`, { headers }))
+      assert.strictEqual(backup.status, 200)
+      tokens.replace(fileOf({ probe: [] }))
+      assert.isTrue(yield* Effect.isFailure(Effect.tryPromise(() => backup.text())))
+    })))
 })
