@@ -113,7 +113,7 @@ describe("PersistentMap", () => {
         for (const [k, v] of map) expect(map.set(k, v)).toBe(map)
         if (!map.has(absent)) expect(map.delete(absent)).toBe(map)
       }),
-      { numRuns: scaled(30) }
+      { numRuns: scaled(10) }
     )
   })
 

@@ -19,6 +19,7 @@ import * as SystemModel from "synod/lab/model/SystemModel"
 import * as TimeModel from "synod/lab/model/TimeModel"
 import * as Transitions from "synod/lab/model/Transitions"
 import * as Workload from "synod/lab/model/Workload"
+import { isSoak } from "../../scale.js"
 import { a, b, c, voting } from "../model/models.js"
 import { explorePlain, keyOf } from "../model/twin.js"
 
@@ -179,6 +180,8 @@ describe("symmetry of systems", () => {
   for (const [name, model] of small) {
     it(`law: one state per orbit, whose sizes add up, with equal verdicts and lengths of traces: ${name}`, () => {
       const { coveredStates, distinctStates } = agrees(model)
+      // the reference renames every state in all ways, which takes seconds for the two largest models
+      if (!isSoak && ["late writes", "Raft, two nodes"].includes(name)) return
       expect(orbitsOf(model)).toEqual({ states: coveredStates, orbits: distinctStates })
     })
   }

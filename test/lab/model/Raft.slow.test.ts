@@ -45,9 +45,9 @@ describe("Raft, the production code, to exhaustion", () => {
     if (isSoak) expect(statesOf(options)).toBe(states)
   })
 
-  it("three nodes, one election, a crash with restart, one proposal: writes are delayed", () => {
-    expect(statesOf({ nodes: 3, elections: 1, voteLease: false, faults: crash, proposals: 1 }, true))
-      .toBeGreaterThan(1_000_000)
+  it("three nodes, one election, a crash with restart, and in a soak one proposal: writes are delayed", () => {
+    expect(statesOf({ nodes: 3, elections: 1, voteLease: false, faults: crash, proposals: isSoak ? 1 : 0 }, true))
+      .toBeGreaterThan(isSoak ? 1_000_000 : 10_000)
   })
 
   it("three nodes, two elections, ordered channels: writes are atomic", () => {

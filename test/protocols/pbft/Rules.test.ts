@@ -1,6 +1,6 @@
 /**
  * The rules of PBFT. Each has a story that ends differently with the planted bug. The simulator finds the other bugs of
- * `PbftBugs` (`test/lab/simulation/PbftKeyValue.test.ts`).
+ * `PbftBugs` (`test/lab/simulation/PbftKeyValue.slow.test.ts`).
  */
 import { describe, expect, it } from "@effect/vitest"
 import { planted } from "synod/catalogue/checked/PbftBugs"

@@ -9,7 +9,7 @@
  * state. The smallest fingerprint then represents the orbit.
  *
  * Keys depend only on content, so all runs agree. The tests compare this with the smallest fingerprint of all
- * permutations (test/lab/checker/Symmetry.test.ts).
+ * permutations (test/lab/checker/Symmetry.slow.test.ts).
  */
 import { Refusal } from "../Refusal.js"
 import type { Parts } from "../space/Space.js"

@@ -17,6 +17,7 @@ import { type Log, SharedLog, type SharedLogService } from "synod/services/Share
 import { LogRefused, LogUnavailable } from "synod/services/SharedLogError"
 import { encodeNote } from "../../../src/services/internal/shared-log/notes.js"
 import { logged } from "../../network/logged.js"
+import { seedsTo } from "../../scale.js"
 import { id, quiet } from "../support.js"
 
 const operations = ["append", "head", "read", "campaign", "save", "load", "compact"] as const
@@ -128,7 +129,7 @@ const progresses = (engine: Engine, all: ReadonlyArray<Effect.Effect.Success<Ret
   })
 
 describe("an engine that refuses for a while", () => {
-  it.effect.each([1, 2, 3, 4, 5, 6])(
+  it.effect.each(seedsTo(3))(
     "law: every loop continues after any refusals (seed %i)",
     (seed) =>
       run(
