@@ -40,7 +40,7 @@ describe("the transitions of a system, as plain values and interned", () => {
           for (const blocked of ["delay", "drop"] as const) {
             if (faults.partitions === undefined && blocked === "drop") continue
             const partitions = { cuts: [...Partition.halves([a, b, c]), new Map([[a, new Set([b])]])], blocked }
-            states += agree(voting({ candidates, network, faults, partitions }), scaled(500)).distinct
+            states += agree(voting({ candidates, network, faults, partitions }), scaled(1_000)).distinct
           }
         }
       }
