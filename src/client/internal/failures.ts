@@ -126,7 +126,8 @@ const refusals = new Set([
   "EAI_AGAIN",
   "EHOSTUNREACH",
   "ENETUNREACH",
-  "UND_ERR_CONNECT_TIMEOUT"
+  "UND_ERR_CONNECT_TIMEOUT",
+  "ERR_NO_GREETING"
 ])
 
 /** The codes with which Node.js refuses the certificate of a server, or its own certificates. */
@@ -147,6 +148,10 @@ const isUnconnected = ({ code, message, syscall }: Root): boolean =>
     ? refusals.has(String(code)) ||
       /before secure TLS connection was established|^bad port$|includes credentials/.test(String(message))
     : syscall === "connect" || syscall === "getaddrinfo" // an established connection can become unreachable too
+
+/** Whether the other side has closed a connection. */
+export const wasClosed = (cause: unknown): boolean =>
+  rootsOf(cause).some(({ code }) => code === "UND_ERR_SOCKET" || code === "ECONNRESET" || code === "EPIPE")
 
 const ofTransport = (url: string, cause: unknown): OutcomeUnknown | Unavailable => {
   const roots = rootsOf(cause)

@@ -15,7 +15,7 @@ import { api } from "../../contract/api.js"
 import * as Durations from "../../time/Durations.js"
 import { InvalidEndpoint, OutcomeUnknown, Unauthorized, Unavailable } from "../ClientError.js"
 import type { Foreign, Settled } from "./failures.js"
-import { incurable, isRetryable, isTlsFailure, settle, unknown, Unreadable } from "./failures.js"
+import { incurable, isRetryable, isTlsFailure, settle, unknown, Unreadable, wasClosed } from "./failures.js"
 
 /** One request may take this long. By default a member itself answers earlier. */
 export const requestMillis = 6_000
@@ -140,6 +140,39 @@ const withToken = (http: HttpClient.HttpClient, token: string): HttpClient.HttpC
   )
 }
 
+/**
+ * Sends nothing else before a member has answered one harmless request. A member that refuses the certificate of a
+ * client only closes the connection, and the outcome of a write would be unknown.
+ */
+const afterGreeting = (http: HttpClient.HttpClient, url: string): HttpClient.HttpClient => {
+  let hasAnswered = false
+  const isLost = (error: HttpClientError.HttpClientError): boolean =>
+    settle<never>(url, error) instanceof OutcomeUnknown
+  const greeting = http.get(`${url}/health/live`).pipe(
+    Effect.flatMap((response) => Effect.ignore(response.text)),
+    Effect.catchTag("ResponseError", () => Effect.void), // a client of the application may filter by status
+    Effect.retry({ while: isLost, times: 2 }), // a member that has just died refuses the next connection
+    Effect.tap(() => void (hasAnswered = true)),
+    Effect.mapError((error) => {
+      if (!isLost(error)) return error
+      // browsers name no cause, not even for a member that is down
+      const cause = wasClosed(error.cause)
+        ? {
+          code: "ERR_CLIENT_CERTIFICATE",
+          message: "it closes each connection, as it does without a valid client certificate"
+        }
+        : { code: "ERR_NO_GREETING", message: "the network or a certificate has failed" }
+      const { request } = error
+      return new HttpClientError.RequestError({
+        request,
+        reason: "Transport",
+        cause: Object.assign(new Error(), cause)
+      })
+    })
+  )
+  return HttpClient.transform(http, (response) => hasAnswered ? response : Effect.zipRight(greeting, response))
+}
+
 export const make = (
   { endpoints, timeoutMillis, token }: MembersOptions
 ): Effect.Effect<Members, InvalidEndpoint, HttpClient.HttpClient> =>
@@ -153,8 +186,9 @@ export const make = (
           return yield* new InvalidEndpoint({ endpoint })
         }
         const url = endpoint.replace(/\/+$/, "")
-        const own = HttpClient.mapRequest(http, HttpClientRequest.prependUrl(url))
-        return { url, api: yield* apiOf(url, http), http: own }
+        const checked = parsed.protocol === "https:" ? afterGreeting(http, url) : http
+        const own = HttpClient.mapRequest(checked, HttpClientRequest.prependUrl(url))
+        return { url, api: yield* apiOf(url, checked), http: own }
       }))
     return new Members(members, timeoutMillis)
   })
