@@ -5,6 +5,7 @@ import { execFileSync, spawn } from "node:child_process"
 import * as fs from "node:fs"
 import process from "node:process"
 import * as Prng from "../../src/core/Prng.js"
+import { scaled } from "../scale.js"
 import { fileStorage, life, recovered, temporary, text, writeProgram } from "./support.js"
 
 /** Appends forever, prints each number after it is acknowledged, and creates checkpoints regularly. */
@@ -60,7 +61,6 @@ const fighter = `
 import * as fs from "node:fs"
 import { acquire } from "./storage/internal/Lock.js"
 import { nodeFileSystem } from "./storage/internal/FileSystem.js"
-import { scaled } from "../scale.js"
 const [directory, times] = [process.argv[2], Number(process.argv[3])]
 const inside = directory + "/inside"
 for (let held = 0; held < times;) {

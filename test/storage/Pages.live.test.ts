@@ -8,6 +8,7 @@ import * as Prng from "../../src/core/Prng.js"
 import { type FileSystem, nodeFileSystem } from "../../src/storage/internal/FileSystem.js"
 import type { Pages } from "../../src/storage/Pages.js"
 import type { Journal, StorageService } from "../../src/storage/Storage.js"
+import { scaled } from "../scale.js"
 import { cluster, fileStorage, node, show, temporary, writeProgram } from "./support.js"
 
 const use = <A, E>(storage: StorageService, f: (pages: Pages, journal: Journal) => Effect.Effect<A, E>) =>
@@ -40,7 +41,6 @@ const writer = `
 import * as Effect from "effect/Effect"
 import { makeFile } from "./storage/internal/FileStorage.js"
 import { nodeFileSystem } from "./storage/internal/FileSystem.js"
-import { scaled } from "../scale.js"
 const storage = makeFile({ directory: process.argv[2] }, nodeFileSystem)
 Effect.runPromise(Effect.scoped(Effect.gen(function*() {
   const journal = yield* storage.open({ node: "a", cluster: "test" })
