@@ -67,7 +67,7 @@ export interface Options<in P> {
   /** The name of the participant. It must be unique at its node, and the same after a restart. */
   readonly id: string
   /**
-   * The node that hosts the participant. No other node may use the same name and id in this database, because each node
+   * The node that hosts the participant. No other node may use the same name and id on this server, because each node
    * rolls back unfinished work with its own name.
    */
   readonly owner: string

@@ -20,6 +20,7 @@ import { reasonOf } from "../../../../postgres/sql.js"
 import { VoteNo } from "../../../AtomicCommit.js"
 import type { Command } from "./commands.js"
 import { commandsOf } from "./commands.js"
+import { Savepoints } from "./savepoints.js"
 
 /** A column that is equal for all connections to one database of a running server. */
 export const database = "extract(epoch FROM pg_postmaster_start_time()) || ' ' || current_database() AS database"
@@ -46,6 +47,9 @@ export class Work {
   private hasWritten = false
   /** Whether a statement has succeeded since PostgreSQL was asked for writes. */
   private isUnchecked = false
+  /** Whether an inner transaction has undone statements of other fibers. */
+  private isOverlapped = false
+  private readonly savepoints = new Savepoints()
   private readonly connection: Connection
 
   /** `reached` is the column `database` of the connection. */
@@ -78,7 +82,10 @@ export class Work {
           Option.isSome(outer) ? outer.value(statement, sql, ...rest) : Effect.succeed(statement)
         )
     return work.pipe(
-      Effect.tap(() => this.refusal === undefined ? Effect.void : new VoteNo({ reason: this.refusal })),
+      Effect.tap(() => {
+        const reason = this.refusal ?? (this.isOverlapped && this.mayHaveWritten ? overlapped : undefined)
+        return reason === undefined ? Effect.void : new VoteNo({ reason })
+      }),
       // a fiber that outlives the work would write in the transaction of the next user of the connection
       Effect.ensuring(Effect.sync(() => this.refusal = "the work of the participant has ended")),
       Effect.provideService(SqlClient.TransactionConnection, [this.connection, 0]),
@@ -92,10 +99,17 @@ export class Work {
       const ending = commands.find(({ words }) => ends.test(words))
       if (ending !== undefined) this.refusal ??= endsItself(ending)
       if (this.refusal !== undefined) return new SqlError({ cause: new Error(this.refusal), message: this.refusal })
-      return Effect.tap(Effect.zipRight(this.checkWrites(), execute(local(text, commands))), () => {
+      const checks = Effect.zipRight(this.checkWrites(), this.checkSavepoints(commands[0]))
+      return Effect.tap(Effect.zipRight(checks, execute(local(text, commands))), () => {
         this.hasWritten ||= commands.some(({ words }) => writes.test(words))
         this.isUnchecked ||= commands.some(({ words }) => !controls.test(words))
       })
+    })
+  }
+
+  private checkSavepoints(first: Command | undefined): Effect.Effect<void> {
+    return Effect.map(this.savepoints.see(first?.words ?? ""), (undoesOthers) => {
+      this.isOverlapped ||= undoesOthers
     })
   }
 
@@ -148,6 +162,9 @@ const local = (text: string, commands: ReadonlyArray<Command>): string =>
 const endsItself = ({ words }: Command): string =>
   `the participant rolled the transaction back, because its work tried to end it with ${words.split(" ", 1)[0]}. ` +
   "The work already runs in a transaction. For an inner one, use sql.withTransaction"
+
+const overlapped = "an inner transaction failed while other fibers of the work sent statements, and has undone those " +
+  "too. Run calls of sql.withTransaction one after the other"
 
 const otherClient = "the work used a client of another database, whose statements would run in the database of the " +
   "participant. Give that database a participant of its own"
