@@ -19,14 +19,17 @@ const mostWords = 4
 const token =
   /--[^\n\r]*|\/\*|[eE]'(?:[^'\\]+|\\[^]|'')*'?|'[^']*'?|"[^"]*"?|\$(?:[A-Za-z_\x80-\uffff][\w\x80-\uffff]*)?\$|[\w\x80-\uffff][\w$\x80-\uffff]*|[^ \t\n\r\f\v]/g
 
-/** Assumes `standard_conforming_strings`, which is on by default. */
-export const commandsOf = (text: string): ReadonlyArray<Command> => {
+/** With `standard_conforming_strings` off, every string has escapes. */
+const tokenWithEscapes = new RegExp(token.source.replace("[eE]'", "[eE]?'"), "g")
+
+/** `isConforming` is the setting `standard_conforming_strings`. */
+export const commandsOf = (text: string, isConforming = true): ReadonlyArray<Command> => {
   const commands: Array<{ words: string; afterVerb: number }> = []
   let count = 0
   let previous = ""
   /** The statements between BEGIN ATOMIC and END are the body of a function. */
   let isInBody = false
-  for (const [word, end] of tokensOf(text)) {
+  for (const [word, end] of tokensOf(text, isConforming ? token : tokenWithEscapes)) {
     if (word === "ATOMIC" && previous === "BEGIN") isInBody = commands.at(-1)!.words.startsWith("CREATE ")
     else if (word === "END" && (previous === ";" || previous === "ATOMIC")) isInBody = false
     previous = word
@@ -38,7 +41,7 @@ export const commandsOf = (text: string): ReadonlyArray<Command> => {
 }
 
 /** A literal or a quoted name is only its quote. */
-function* tokensOf(text: string): Generator<readonly [word: string, end: number]> {
+function* tokensOf(text: string, token: RegExp): Generator<readonly [word: string, end: number]> {
   for (let at = 0;;) {
     token.lastIndex = at
     const [found] = token.exec(text) ?? []

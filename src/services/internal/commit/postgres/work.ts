@@ -96,7 +96,10 @@ export class Work {
   private send<A>(text: string, execute: (text: string) => Effect.Effect<A, SqlError>): Effect.Effect<A, SqlError> {
     return Effect.suspend(() => {
       const commands = commandsOf(text)
-      const ending = commands.find(({ words }) => ends.test(words))
+      // the setting of the server is not known here
+      const ending = [...commands, ...text.includes("\\'") ? commandsOf(text, false) : []].find(({ words }) =>
+        ends.test(words)
+      )
       if (ending !== undefined) this.refusal ??= endsItself(ending)
       if (this.refusal !== undefined) return new SqlError({ cause: new Error(this.refusal), message: this.refusal })
       const checks = Effect.zipRight(this.checkWrites(), this.checkSavepoints(commands[0]))
