@@ -78,6 +78,47 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
       }
     }))
 
+  it.scopedLive("an inner transaction that fails undoes its own writes and no others, or the vote is no", () =>
+    Effect.gen(function*() {
+      const { make, sql, take } = yield* fresh()
+      const participant = yield* make
+      const write = sql.unsafe(insert)
+      const failing = (body) => Effect.ignore(sql.withTransaction(Effect.zipRight(body, Effect.fail("no"))))
+      /** Runs `inner` in another fiber while the body of `outer` is open. */
+      const within = (outer, inner) =>
+        Effect.gen(function*() {
+          const [begun, done] = [yield* Effect.makeLatch(), yield* Effect.makeLatch()]
+          const other = yield* Effect.fork(begun.await.pipe(Effect.zipRight(inner), Effect.zipRight(done.open)))
+          yield* outer(Effect.zipRight(begun.open, done.await))
+          yield* Fiber.join(other)
+        })
+      const outcomes = []
+      for (
+        const work of [
+          within(failing, sql.withTransaction(write)),
+          within(failing, write),
+          within((wait) => failing(Effect.zipRight(write, wait)), sql.withTransaction(Effect.void)),
+          within(failing, sql`SELECT 1`),
+          within((wait) => sql.withTransaction(Effect.zipRight(write, wait)), failing(write)),
+          Effect.zipRight(write, failing(Effect.all([write, sql.withTransaction(write)], { concurrency: 2 }))),
+          Effect.all([sql.withTransaction(write), failing(write), Effect.timeout(failing(write), "1 minute"), write])
+        ]
+      ) {
+        const vote = yield* voteOf(participant.prepare(tx, Effect.asVoid(work)))
+        yield* participant.commit(tx)
+        outcomes.push(vote.includes("one after the other") ? `no, ${yield* take}` : `${vote}, ${yield* take}`)
+      }
+      expect(outcomes).toEqual(["no, 0", "no, 0", "no, 0", "Prepared, 0", "Prepared, 1", "Prepared, 1", "Prepared, 2"])
+    }))
+
+  it.scopedLive("a COMMIT is found also where a backslash escapes a quote", () =>
+    Effect.gen(function*() {
+      const { careless, make, take } = yield* fresh()
+      const work = careless("SET standard_conforming_strings = off", insert, "SELECT 'it\\'s'; COMMIT; --'")
+      expect(yield* voteOf((yield* make).prepare(tx, work))).toContain("tried to end it with COMMIT")
+      expect(yield* take).toBe(0)
+    }))
+
   it.scopedLive("a write counts if it is streamed, or sent together with a statement that fails", () =>
     Effect.gen(function*() {
       const { careless, make, sql } = yield* fresh()
@@ -139,7 +180,12 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
   it.scopedLive("if work has ended its transaction nevertheless, the vote says that it may be committed", () =>
     Effect.gen(function*() {
       const { careless, make } = yield* fresh()
-      const work = careless("SET standard_conforming_strings = off", insert, "SELECT '\\''; COMMIT; --'")
+      // `pg` sends the field `text` of a query, and the participant reads the query as a string
+      const unseen = Object.assign(Object("SELECT 1"), { text: "COMMIT" })
+      const work = Effect.zipRight(
+        careless(insert),
+        Effect.flatMap(SqlClient.TransactionConnection, ([connection]) => connection.executeRaw(unseen, []))
+      )
       for (const answer of ["ReadOnly", undefined]) {
         expect(yield* voteOf((yield* make).prepare(tx, Effect.as(work, answer)))).toContain("may be committed")
       }
