@@ -80,6 +80,8 @@ export interface Algorithm<P extends Vocabulary> {
   readonly leadership: (state: P["state"]) => Leadership
   /** The members that a leader needs. Set if `leadership` also names a leader that cannot decide anything. */
   readonly quorum?: Quorum
+  /** Whether the options list the members. Defaults to true. */
+  readonly hasNodeList?: boolean
   readonly progress: (state: P["state"]) => Pick<Status, "commitIndex" | "members" | "peers">
   /** Returns what the node waits for before it takes part. */
   readonly waiting?: (state: P["state"]) => Waiting | undefined

@@ -60,6 +60,7 @@ export const sharedLog = <S, C, R>(
       members: contact.members().map((node) => ({ node, role: "voter" as const })),
       peers: []
     }),
+    hasNodeList: false,
     waiting: ({ isConnected }) =>
       isConnected ? undefined : { _tag: "Log", problem: contact.problem ?? "the log has not answered yet" }
   }

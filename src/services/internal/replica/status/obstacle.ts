@@ -44,7 +44,8 @@ export const obstacleOf = (
   { leader, members, node, role }: Omit<Status, "problem">,
   waiting: Waiting | undefined,
   links: Links | undefined,
-  quorum?: Quorum.Quorum
+  quorum?: Quorum.Quorum,
+  hasNodeList = true
 ): string | undefined => {
   if (role === "stopped") return "the node has stopped"
   if (role === "restarting" || links === undefined) return "the node restarts from its storage"
@@ -65,7 +66,7 @@ export const obstacleOf = (
   const voters = members.filter((member) => member.role !== "learner").map((member) => member.node)
   const isCut = Quorum.vote(quorum ?? Quorum.majority(voters), isConnected) === "Lost"
   const others = voters.filter((id) => id !== node && isConnected(id))
-  if (!isCut && others.length === 0) return "no leader is elected yet"
+  if (!isCut && (others.length === 0 || !hasNodeList)) return "no leader is elected yet"
   return isCut
     ? `no ${quorum === undefined ? "majority" : "quorum"}: ${names(voters.filter((id) => !isConnected(id)))}`
     : `no leader is elected, although ${names(others)} can be reached; ${compare}`

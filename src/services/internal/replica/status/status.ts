@@ -48,7 +48,8 @@ export class StatusSource<P extends Vocabulary & { readonly state: { readonly ap
       ...known,
       ...(repair !== undefined && { repair }),
       members: introduced(known.members, settings.node, algorithm.layout, links),
-      problem: halt ?? (this.isStopped ? undefined : problem) ?? obstacleOf(known, waiting, links, algorithm.quorum) ??
+      problem: halt ?? (this.isStopped ? undefined : problem) ??
+        obstacleOf(known, waiting, links, algorithm.quorum, algorithm.hasNodeList) ??
         this.readiness.problem(known, detailed?.catchUp),
       ...detailed
     }
