@@ -175,7 +175,9 @@ const describe = ({ body, headers, method, target }: Request, response: Response
  */
 export const requests = Effect.map(serveStore({ timeout: 200 }), ({ port, store }): Judge => {
   const content = async () =>
-    (await Effect.runPromise(store.list("", { limit: 10_000 }))).entries.filter(({ lease }) => lease === undefined)
+    (await Effect.runPromise(store.list("", { limit: 10_000, timeout: 60_000 }))).entries.filter(({ lease }) =>
+      lease === undefined
+    )
   return async (choice) => {
     const request = requestOf(choice)
     const before = await content()
