@@ -1,4 +1,4 @@
-/** No connection stays open for ever or exceeds the limit, with or without TLS. */
+/** No connection stays open forever or exceeds the limit, with or without TLS. */
 import { afterEach, describe, expect, it } from "@effect/vitest"
 import { once } from "node:events"
 import type * as Http from "node:http"

@@ -92,7 +92,7 @@ const waitOf = ({ answers, isGreeting, lastUse, tcp }: Connection): Wait | undef
   if (isGreeting) return { timeout: "handshake", progress: 0 }
   const { bytesWritten = 0, writeQueueSize = 0 } = (tcp as Counted)._handle ?? {}
   if (writeQueueSize > 0) return { timeout: "stall", progress: bytesWritten - writeQueueSize }
-  // a response behind a watch would wait for ever
+  // a response behind a watch would wait forever
   const isQueued = answers.some(({ headersSent }, i) => i > 0 && headersSent)
   return isQueued ? { timeout: "stall", progress: -lastUse } : undefined
 }

@@ -74,7 +74,7 @@ class Room {
 
   constructor(private readonly whenFull: Outcome) {}
 
-  /** Takes the room for a text. Returns the refusal if there is none. */
+  /** Takes the room for a text. Returns the refusal if it does not fit. */
   take(text = ""): Outcome | undefined {
     if (this.refusal !== undefined) return this.refusal
     const isFirst = this.used === 0

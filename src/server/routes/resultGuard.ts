@@ -29,7 +29,7 @@ export const guardResults = (store: KeyValueService): KeyValueService => {
   /** The keys with long values in flight: their number, and the greatest length. */
   const writing = new Map<string, { count: number; length: number }>()
 
-  /** Reserves room for the values of keys. Returns its size, or `undefined` if there is none. */
+  /** Reserves room for the values of keys. Returns its size, or `undefined` if they do not fit. */
   const reserve = (keys: ReadonlyArray<string>): number | undefined => {
     let size = 0
     replica.unsafeRead(
