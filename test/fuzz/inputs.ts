@@ -16,7 +16,7 @@ const extremes = [0, 1, 4, 127, 128, 255]
 /**
  * Changes bytes once: flips a bit, sets an extreme byte, removes, repeats or replaces a piece, or truncates the end.
  */
-export const bend = (bytes: Uint8Array, choice: Choice.Choice): Uint8Array => {
+const bend = (bytes: Uint8Array, choice: Choice.Choice): Uint8Array => {
   const at = choice.below(bytes.length + 1, "at")
   const size = choice.below(16, "size")
   const [before, piece, after] = [bytes.subarray(0, at), bytes.subarray(at, at + size), bytes.subarray(at + size)]
