@@ -85,7 +85,7 @@ const features = {
 const shared = {
   "core/internal/": [""],
   "actor/internal/": ["lab/testing/", "services/internal/(cluster|detector|lock)/"],
-  "network/internal/(channels/|config|version)": ["actor/", "services/"],
+  "network/internal/(channels/|config|tls|version)": ["actor/", "services/"],
   "node/internal/": ["services/internal/(replica|key-value)/"],
   "storage/internal/": ["services/internal/(replica|key-value|sort)/", "cli/internal/admin/"],
   "services/internal/(replica|key-value)/": ["server/", "cli/internal/admin/"],

@@ -40,9 +40,8 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
-import { X509Certificate } from "node:crypto"
-import { createSecureContext } from "node:tls"
 import { configured } from "../network/internal/config.js"
+import { tlsProblem } from "../network/internal/tls.js"
 import { makeStopwatch } from "../time/Durations.js"
 import { engine, makeClient, refusal, unavailable } from "./internal/shared-log/etcd/client.js"
 import { overClient, overUndici } from "./internal/shared-log/etcd/gateway.js"
@@ -142,17 +141,11 @@ export const layer = (
   )
 
 /** Node would find these mistakes only when it connects, and it skips an authority that it cannot read. */
-const checkTls = ({ ca, cert, key }: Tls = {}): Effect.Effect<void, LogRefused> => {
-  const check = (problem: string, read: () => unknown) =>
-    Effect.try({ try: read, catch: (cause) => refusal("Configuration", `${problem}: ${String(cause)}`, cause) })
-  const notPem = (option: string) => `tls.${option} cannot be read; it must be the content of a PEM file`
-  return Effect.all([
-    check(notPem("ca"), () => [ca].flat().map((one) => one && new X509Certificate(one))),
-    check(notPem("cert"), () => createSecureContext({ cert })),
-    check(notPem("key"), () => createSecureContext({ key })),
-    check("tls.key is not the key of tls.cert", () => createSecureContext({ cert, key }))
-  ], { discard: true })
-}
+const checkTls = (tls: Tls | undefined): Effect.Effect<void, LogRefused> =>
+  Effect.suspend(() => {
+    const problem = tlsProblem(tls)
+    return problem === undefined ? Effect.void : Effect.fail(refusal("Configuration", problem))
+  })
 
 /**
  * `layer` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.

@@ -15,6 +15,7 @@ import { Buffer } from "node:buffer"
 import { createHash, randomBytes } from "node:crypto"
 import { makeStopwatch } from "../../../time/Durations.js"
 import { BrokerError } from "../../NetworkError.js"
+import { tlsProblem } from "../tls.js"
 import type { Identified, NatsOptions, NetworkService } from "../types.js"
 import { checkOptions, makeBrokered } from "./network.js"
 import { leastPacketBytes, Packets } from "./packets.js"
@@ -61,6 +62,8 @@ export const makeNats = (
     const fail = (reason: BrokerError["reason"], detail: string) => new BrokerError({ server: name, reason, detail })
     if (servers.length === 0) return yield* fail("options", "`servers` is empty")
     if (!isPrefix(prefix)) return yield* fail("options", `${JSON.stringify(prefix)} cannot begin a subject`)
+    const unusable = tlsProblem(options.tls)
+    if (unusable !== undefined) return yield* fail("options", unusable)
     yield* checkOptions(options, name)
 
     const client = yield* Effect.tryPromise({

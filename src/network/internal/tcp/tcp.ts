@@ -2,14 +2,11 @@
  * The network of one node over connections: a listener for the frames of its peers, and for each peer a fiber that
  * keeps one connection open. The connections are those of a `Wire`: TCP sockets, or links through a message server.
  */
-import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as FiberMap from "effect/FiberMap"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
-import { createPrivateKey, X509Certificate } from "node:crypto"
-import { mistakeIn } from "../../../core/internal/certificates.js"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import { NetworkJoinError, NetworkListenError } from "../../NetworkError.js"
 import type { Address, TcpLimits, TcpOptions, TlsOptions } from "../../TcpOptions.js"
@@ -17,6 +14,7 @@ import * as Ledger from "../channels/counters.js"
 import { declarationOf } from "../channels/declarations.js"
 import { Deliveries, type Inbox, makeInbox } from "../channels/inbox.js"
 import { PeerSchemas } from "../channels/peerSchemas.js"
+import { tlsProblem } from "../tls.js"
 import type { Endpoint, Identified, JoinOptions, NetworkService } from "../types.js"
 import { ownVersion } from "../version.js"
 import { AddressBook } from "./addressBook.js"
@@ -47,21 +45,14 @@ export const hasSecret = ({ secret }: Pick<TcpOptions, "secret">): boolean => se
 
 export const emptySecret = "the secret of the cluster is empty"
 
-/** Returns why certificates cannot be used. Programs without types may leave a part out, or give it as bytes. */
-const tlsProblem = ({ ca = "", cert = "", key = "" }: Partial<TlsOptions>): string | undefined => {
-  const mistake = mistakeIn({ createPrivateKey, X509Certificate }, {
-    ca: [ca].flat().join("\n"),
-    cert: String(cert),
-    key: String(key)
-  }, Clock.make().unsafeCurrentTimeMillis())
-  return mistake && `tls.${mistake.part} ${mistake.problem}`
-}
+/** A member needs all three parts. Programs without types may leave one out. */
+const memberProblem = ({ ca = "", cert = "", key = "" }: Partial<TlsOptions>) => tlsProblem({ ca, cert, key })
 
 export const makeTcp = (
   options: TcpOptions & Identified
 ): Effect.Effect<NetworkService, NetworkListenError, Scope.Scope> =>
   Effect.suspend(() => {
-    const code = hasSecret(options) ? options.tls && tlsProblem(options.tls) : emptySecret
+    const code = hasSecret(options) ? options.tls && memberProblem(options.tls) : emptySecret
     return code === undefined ? makeLinked(options, sockets) : new NetworkListenError({ ...options.listen, code })
   })
 
@@ -114,7 +105,7 @@ export const makeLinked = <E>(
     if (options.newTls !== undefined && options.tls !== undefined) {
       const renew = (tls: TlsOptions) =>
         Effect.try(() => {
-          const problem = tlsProblem(tls)
+          const problem = memberProblem(tls)
           if (problem !== undefined) throw new RangeError(problem)
           host.renew(tls)
           host.tls = tls
