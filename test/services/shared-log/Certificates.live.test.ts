@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Net from "node:net"
 import * as Tls from "node:tls"
+import * as NatsNetwork from "synod/network/NatsNetwork"
 import * as EtcdLog from "synod/services/EtcdLog"
 import * as PostgresLog from "synod/services/PostgresLog"
 import { authority, loopback, member, stranger } from "../../network/certificates.js"
@@ -25,10 +26,10 @@ const listening = Effect.map(
 )
 
 it.scopedLive.each([
-  { tls: { ca: "ca.pem" }, says: "tls.ca cannot be read" },
-  { tls: { ca: authority, cert: "a.pem", key: member.key }, says: "tls.cert cannot be read" },
-  { tls: { ca: authority, cert: member.cert, key: member.key.slice(0, 80) }, says: "tls.key cannot be read" },
-  { tls: { ca: authority, cert: member.cert, key: stranger.key }, says: "tls.key is not the key of tls.cert" }
+  { tls: { ca: "ca.pem" }, says: "tls.ca has no certificate" },
+  { tls: { ca: authority, cert: "a.pem", key: member.key }, says: "tls.cert has no certificate" },
+  { tls: { ca: authority, cert: member.cert, key: member.key.slice(0, 80) }, says: "tls.key has no private key" },
+  { tls: { ca: authority, cert: member.cert, key: stranger.key }, says: "tls.key is not the key of the certificate" }
 ])("a log is refused if $says", ({ says, tls }) =>
   Effect.gen(function*() {
     const port = yield* listening
@@ -42,4 +43,13 @@ it.scopedLive.each([
     }
     const postgres = PostgresLog.layerConnect({ host: "127.0.0.1", port, username: "app", ssl: tls })
     expect(yield* Effect.flip(Layer.build(postgres))).toMatchObject(refused)
+  }))
+
+it.scopedLive("an empty authority is refused, and does not stand for those of the machine", () =>
+  Effect.gen(function*() {
+    const [port, tls] = [yield* listening, { ca: "" }]
+    const etcd = EtcdLog.layer({ endpoints: `https://127.0.0.1:${port}`, tls })
+    expect((yield* Effect.flip(Layer.build(etcd))).message).toContain("tls.ca has no certificate")
+    const nats = NatsNetwork.layer({ node: "a", peers: ["a"], cluster: "c", servers: `nats://127.0.0.1:${port}`, tls })
+    expect((yield* Effect.flip(Layer.build(nats))).message).toContain("tls.ca has no certificate")
   }))
