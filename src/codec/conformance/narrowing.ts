@@ -12,6 +12,7 @@ import * as Option from "effect/Option"
 import { bytesOf, Reader } from "../bytes.js"
 import { type Constant, constantOf, type Described, type Rule, type Struct, type Tuple } from "../description/shape.js"
 import { bare, isImplied, say, tagsOf } from "../description/typeNames.js"
+import { hasField } from "../schema/fields.js"
 import * as Collections from "./collections.js"
 import { type Conform, Misfit, nothing, Walk } from "./Walk.js"
 
@@ -283,9 +284,9 @@ const ofStructs = (narrow: Struct<Described>, own: Struct<Described>, go: Go): B
     run: (value, before, walk) => {
       if (!isObject(value)) return
       const visit = (key: string, run: Conform) =>
-        walk.part(key, run, value[key], isObject(before) && key in before ? before[key] : nothing)
+        walk.part(key, run, value[key], isObject(before) && hasField(before, key) ? before[key] : nothing)
       for (const { isNeeded, name, test, type } of fields) {
-        if (name in value) visit(name, test.run)
+        if (hasField(value, name)) visit(name, test.run)
         else if (isNeeded) walk.part(name, () => refuse(say(type), walk), undefined, nothing)
       }
       if (entries === undefined || (!entries.mayFail && keyTests.length === 0)) return

@@ -4,6 +4,7 @@
  * @internal
  */
 import { setKey } from "../schema/dynamicCodec.js"
+import { fieldIn, hasField } from "../schema/fields.js"
 import type { Conform, Walk } from "./Walk.js"
 import { nothing } from "./Walk.js"
 
@@ -37,19 +38,19 @@ export const struct = (fields: ReadonlyArray<Field>, entries: Entries | undefine
     let changes: Map<string, unknown> | undefined
     let count = 0
     for (const { conform, isOptional, name } of sorted) {
-      const one = value[name]
-      if (isOptional && one === undefined && !(name in value)) continue
+      const one = fieldIn(value, name)
+      if (isOptional && one === undefined && !hasField(value, name)) continue
       isSame &&= keys[count++] === name
-      const known = earlier?.[name]
-      const isKnown = known !== undefined || (earlier !== undefined && name in earlier)
+      const known = earlier && fieldIn(earlier, name)
+      const isKnown = known !== undefined || (earlier !== undefined && hasField(earlier, name))
       const conformed = walk.part(name, conform, one, isKnown ? known : nothing)
       if (!Object.is(conformed, one)) (changes ??= new Map()).set(name, conformed)
     }
     if (entries !== undefined) changes = withEntries(value, earlier, keys, names, entries, changes, walk)
     if (isSame && changes === undefined && (entries !== undefined || count === keys.length)) return value
     const copy: Record<string, unknown> = {}
-    const take = (key: string) => setKey(copy, key, changes?.has(key) === true ? changes.get(key) : value[key])
-    for (const { isOptional, name } of sorted) if (!isOptional || name in value) take(name)
+    const take = (key: string) => setKey(copy, key, changes?.has(key) === true ? changes.get(key) : fieldIn(value, key))
+    for (const { isOptional, name } of sorted) if (!isOptional || hasField(value, name)) take(name)
     for (const key of keys) {
       if (names.has(key)) continue
       if (entries !== undefined) take(key)

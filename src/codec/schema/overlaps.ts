@@ -13,6 +13,7 @@ import * as AST from "effect/SchemaAST"
 import { maxDepth, Writer } from "../bytes.js"
 import * as dynamic from "./dynamicCodec.js"
 import { constructorOf } from "./effectTypes.js"
+import { fieldIn, hasField } from "./fields.js"
 import { encodedSide } from "./sides.js"
 
 /** The Type side of a Schema, without its filters. */
@@ -136,7 +137,7 @@ class LossCount {
   ): number {
     let loss = 0
     for (const { isOptional, name, type } of propertySignatures) {
-      if (!isOptional || name in value) loss += this.of(type, value[name])
+      if (!isOptional || hasField(value, name)) loss += this.of(type, fieldIn(value, name))
       if (loss === Infinity) return loss
     }
     for (const key of Object.keys(value)) {

@@ -13,6 +13,7 @@ import { branded, type Described, nameOf, ruleOf } from "../description/shape.js
 import { OmittingWriter } from "../OmittingWriter.js"
 import * as declared from "./declaredCodec.js"
 import * as dynamic from "./dynamicCodec.js"
+import { fieldIn, hasField } from "./fields.js"
 import { anything, checked, compileEnums, constant, defect, leaf, refused, symbol } from "./leafCodec.js"
 import { type Compile, type Node, padded } from "./node.js"
 import { type Field, recordOf } from "./recordCodec.js"
@@ -238,7 +239,7 @@ const compileStruct = (ast: AST.TypeLiteral, go: Compile): Node => {
         for (let i = 0; i < mask; i++) reader.u8()
         for (let i = 0; i < optional.length; i++) {
           if ((reader.bytes[at + (i >> 3)]! & (1 << (i & 7))) !== 0) {
-            out[optional[i]![0]] = optional[i]![1].decode(reader)
+            dynamic.setKey(out, optional[i]![0], optional[i]![1].decode(reader))
           }
         }
       }
@@ -276,9 +277,10 @@ const encodeOptional = (
   for (let i = 0; i < mask; i++) writer.u8(0)
   for (let i = 0; i < optional.length; i++) {
     const [name, node] = optional[i]!
-    if (record[name] === undefined && (!(name in record) || writer instanceof OmittingWriter)) continue
+    const value = fieldIn(record, name)
+    if (value === undefined && (!hasField(record, name) || writer instanceof OmittingWriter)) continue
     writer.bytes[at + (i >> 3)]! |= 1 << (i & 7)
-    node.encode(record[name], writer)
+    node.encode(value, writer)
   }
 }
 

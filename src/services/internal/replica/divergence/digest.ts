@@ -15,6 +15,7 @@ import * as HashSet from "effect/HashSet"
 import { combinations, compositions, derivations, originalOf } from "../../../../codec/derivations.js"
 import type { Described, Struct } from "../../../../codec/description/shape.js"
 import { OmittingWriter } from "../../../../codec/OmittingWriter.js"
+import { fieldIn, hasField } from "../../../../codec/schema/fields.js"
 import { Digest } from "../../../../core/Canonical.js"
 import type { PersistentMap } from "../../../../core/PersistentMap.js"
 import type { Codec } from "../../../../network/Codec.js"
@@ -190,7 +191,7 @@ function* fieldsOf(
   isLenient: boolean
 ): Iterable<Part> {
   for (const { name, of, optional } of fields) {
-    const isPresent = !optional || (isLenient ? record[name] !== undefined : name in record)
+    const isPresent = !optional || (isLenient ? fieldIn(record, name) !== undefined : hasField(record, name))
     if (optional) yield number(isPresent ? 1 : 0)
     if (isPresent) yield { of, value: record[name] }
   }
