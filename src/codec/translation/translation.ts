@@ -8,10 +8,12 @@ import {
   type Constant,
   type Described,
   type Encoded,
+  type Field,
   follow,
   isComposed,
   isContainer,
   type Leaf,
+  type Struct,
   valueOf
 } from "../description/shape.js"
 import { bare, memberName, say, tagNames, tagsOf } from "../description/typeNames.js"
@@ -276,7 +278,10 @@ const relateUnion = (out: Relation, members: ReadonlyArray<Described>, r: Descri
   }
 }
 
-/** Whether the reader could not tell a member from another one, because it lacks their tag or has the other's class. */
+/**
+ * Whether the reader could not tell a member from another one, because it lacks their tag or the fields in which they
+ * differ, or has the other's class.
+ */
 const isMerged = (member: Described, r: Described, { members, tags }: Choices): boolean => {
   const [from, to] = [bare(member).base.shape, bare(r).base.shape]
   if (from.kind !== "struct" || to.kind !== "struct") return false
@@ -284,15 +289,18 @@ const isMerged = (member: Described, r: Described, { members, tags }: Choices): 
   const own = from.fields.filter(({ name }) =>
     tags.has(name) && tagsOf(member).has(name) && others.some((other) => tagsOf(other).has(name))
   )
-  const isKept = own.some(({ name, alias = name }) =>
-    to.fields.some((field) => field.name === name || (field.alias ?? field.name) === alias)
-  )
-  if (own.length > 0) return !isKept
-  return to.class !== undefined && to.class !== from.class && others.some((other) => {
+  if (own.length > 0) return !own.some(isIn(to))
+  const lost = to.entries === undefined ? from.fields.filter((field) => !isIn(to)(field)) : []
+  return others.some((other) => {
     const { shape } = bare(other).base
-    return shape.kind === "struct" && shape.class === to.class
+    if (shape.kind !== "struct") return false
+    if (to.class !== undefined && to.class !== from.class && shape.class === to.class) return true
+    return !lost.every(isIn(shape)) && from.fields.filter(isIn(to)).every(isIn(shape))
   })
 }
+
+const isIn = ({ fields }: Struct<Described>) => ({ name, alias = name }: Field<Described>): boolean =>
+  fields.some((field) => field.name === name || (field.alias ?? field.name) === alias)
 
 const unknownMember: Run = (reader) => reader.fail("an unknown member of a union")
 
