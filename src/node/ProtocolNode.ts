@@ -19,7 +19,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import * as Schedule from "effect/Schedule"
-import type * as Scope from "effect/Scope"
+import * as Scope from "effect/Scope"
 import * as Actor from "../actor/Actor.js"
 import type { SpawnError } from "../actor/ActorError.js"
 import { unsafeTell } from "../actor/ActorRef.js"
@@ -181,9 +181,10 @@ export const make = <P extends Vocabulary>(
 
 const behavior = <P extends Vocabulary>(shared: Shared<P>, seed: number) => {
   const { onBatch } = shared.options
+  const inTurn = oneAtATime()
   return Actor.make(shared.options.protocol.name, {
     messages: [Deliver<P>, Question<P>, Durable<P>, Tick<P>, Crash],
-    initial: (self) => open(shared, self, seed),
+    initial: (self) => inTurn(open(shared, self, seed)),
     afterBatch: (incarnation) => {
       incarnation.settle()
       onBatch?.(incarnation.driver.state)
@@ -218,6 +219,20 @@ const behavior = <P extends Vocabulary>(shared: Shared<P>, seed: number) => {
       throw defect
     }
   })
+}
+
+/**
+ * Returns a function that gives each lifetime a Scope, after that of the previous one has closed. An actor interrupts
+ * finalizers that are late. After a slow disk, the journal would then keep its lock for as long as the process runs.
+ */
+const oneAtATime = () => {
+  const closed = Effect.unsafeMakeLatch(true)
+  const scoped = Effect.acquireRelease(
+    Effect.zipRight(closed.close, Scope.make()),
+    (scope, exit) => Effect.uninterruptible(Effect.ensuring(Scope.close(scope, exit), closed.open))
+  )
+  return <A, E, R>(lifetime: Effect.Effect<A, E, R>) =>
+    closed.whenOpen(Effect.flatMap(scoped, (scope) => Scope.extend(lifetime, scope)))
 }
 
 /**
