@@ -77,9 +77,10 @@ const compare = "if this lasts, compare the lists of nodes that the members were
 /** Returns why a node has stopped without a request, if it did: for example, its disk is full. */
 export const haltOf = (reason: Reason): string | undefined => {
   if (reason._tag !== "Failed") return undefined
-  const defects = [...Cause.defects(reason.cause)]
-  const halted = defects.find((defect) => defect instanceof NodeHalted)
+  // a restart that cannot open the data ends with a failure
+  const errors = [...Cause.defects(reason.cause), ...Cause.failures(reason.cause)]
+  const halted = errors.find((error) => error instanceof NodeHalted)
   if (halted !== undefined) return halted.message
-  const error = defects.find((defect) => defect instanceof Error)
-  return error && `the node has stopped: ${error.message}`
+  const error = errors.find((error) => error instanceof Error)
+  return `the node has stopped: ${error?.message ?? Cause.pretty(reason.cause)}`
 }
