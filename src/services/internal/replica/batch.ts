@@ -18,6 +18,8 @@ export interface Versioned<S> {
   readonly state: S
   readonly revision: number
   readonly version: number
+  /** Set until the log has confirmed the version of a new cluster (`upgrade/firstVersion.ts`). */
+  readonly isAssumed?: true | undefined
 }
 
 /** Reads the commands of a batch. Throws `CodecError` if the bytes are not exactly those commands. */
@@ -37,6 +39,8 @@ export interface Foreign<C> {
   readonly decode: Decode<C>
   /** The Schema of the state in a version (`upgrade/stateTypes.ts`), if it differs. */
   readonly stateAt?: (version: number) => OtherState | undefined
+  /** The `minVersion` of the release that wrote them, if it may differ. */
+  readonly minVersion?: number
 }
 
 /**

@@ -100,7 +100,7 @@ const textOf = (error: unknown): string => {
 }
 
 /** Throws if the code does not know the version, because it would produce another state than the other replicas. */
-const known = <S, C, R>({ name, version: highest = 1 }: Machine<S, C, R>, version: number): number => {
+export const known = <S, C, R>({ name, version: highest = 1 }: Machine<S, C, R>, version: number): number => {
   if (version <= highest) return version
   throw new NodeHalted({
     detail: `version ${version} of the machine ${JSON.stringify(name)} is in force, and this node knows version ` +
@@ -127,9 +127,10 @@ const control = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, entry
 const versionHead = [130, 0] as const
 
 export const headCodec = <S, C, R>(machine: Machine<S, C, R>): Codec<Omit<Versioned<S>, "state">> => ({
-  encode: ({ revision, version }, writer) => {
+  encode: ({ isAssumed, revision, version }, writer) => {
     if (version > 1) {
       for (const byte of versionHead) writer.u8(byte)
+      if (isAssumed === true) writer.u8(0) // no version is zero
       writer.varint(version)
     }
     writer.varint(revision)
@@ -137,8 +138,10 @@ export const headCodec = <S, C, R>(machine: Machine<S, C, R>): Codec<Omit<Versio
   decode: (reader) => {
     const hasVersion = versionHead.every((byte, i) => reader.bytes[reader.offset + i] === byte)
     if (hasVersion) reader.raw(versionHead.length)
+    const isAssumed = hasVersion && reader.bytes[reader.offset] === 0
+    if (isAssumed) reader.u8()
     const version = hasVersion ? known(machine, reader.varint()) : 1
-    return { version, revision: reader.varint() }
+    return { version, revision: reader.varint(), ...(isAssumed && { isAssumed }) }
   }
 })
 
@@ -201,7 +204,7 @@ const imageOfStage = <S, C, R>(machine: Machine<S, C, R>, schemaHistory: SchemaH
       schemaHistoryCodec(schemaHistory)
     ],
     ({ sessions, state }) => [state, state.state, sessions, schemaHistory],
-    ({ revision, version }, state, sessions) => ({ state: { state, revision, version }, sessions })
+    (head, state, sessions) => ({ state: { state, ...head }, sessions })
   )
 
 /** Images that may be in pages: the location of the pages, and how to read them under the Schemas that wrote them. */

@@ -103,10 +103,10 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
         return members.length > 0 && members.every(({ node }) => checks(node))
       },
       foreign: () => {
-        if (!isCheckNeeded) return undefined
-        const declared = declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
-        const version = host.state()?.machine.version ?? 1
-        return layout.narrowest(declared, version) as Foreign<C> | undefined // the layout of this machine
+        const declared = isCheckNeeded
+          ? declarationsOf(layout, settings.node, recentMembers(), host.links(), now() - host.begun)
+          : []
+        return layout.narrowest(declared, host.state()?.machine) as Foreign<C> | undefined // the layout of this machine
       },
       copyOf: copier(machine.result),
       reservationOf: !mayExpand(machine) ? undefined : (command, bytes) => {

@@ -26,10 +26,10 @@ import type { Machine } from "../../../ReplicatedStateMachine.js"
 import type { Batch, Results, Versioned } from "../batch.js"
 import { Marked } from "../batchMachine.js"
 import { controlBatch } from "../controlEntries.js"
-import { rehearse, versionEntry } from "../upgrade/migration.js"
+import { isNew, rehearse, versionEntry } from "../upgrade/migration.js"
 import { describe } from "../upgrade/otherSchema.js"
-import { migrationsIn } from "../upgrade/schemaReader.js"
-import { stageAt } from "../upgrade/stages.js"
+import { versionsIn } from "../upgrade/schemaReader.js"
+import { minVersionOf, stageAt } from "../upgrade/stages.js"
 import { digestOf, hasOptionalFields, lenientDigestOf } from "./digest.js"
 import { Report, versionIn } from "./messages.js"
 
@@ -327,7 +327,8 @@ export class DivergenceCheck<S, C, R> {
   /** Handles what is due. */
   readonly looking: Effect.Effect<never> = Effect.forever(
     Effect.suspend(() => {
-      const isMigrating = stageAt(this.machine, this.port.state()?.version ?? 1) !== undefined
+      const { isAssumed, version } = this.port.state() ?? { isAssumed: minVersionOf(this.machine) > 1, version: 1 }
+      const isMigrating = isAssumed === true || stageAt(this.machine, version) !== undefined
       return Effect.delay(Effect.sync(() => this.look()), isMigrating ? migratingMillis : lookMillis)
     })
   )
@@ -338,7 +339,8 @@ export class DivergenceCheck<S, C, R> {
     const at = state()
     if (at === undefined || !isLeader()) return
     const next = Math.min(...this.port.members().map(({ node }) => this.versionOf(node)))
-    if (next > at.version) this.raise(at, next)
+    if (at.isAssumed === true) order(controlBatch({ _tag: "Version", version: at.version }))
+    else if (next > at.version) this.raise(at, next)
     if (this.isDue(at.revision) && order(controlBatch({ _tag: "Mark" }))) this.ordered = now()
   }
 
@@ -347,7 +349,7 @@ export class DivergenceCheck<S, C, R> {
     const { alarm, now, order } = this.port
     const begun = now()
     if (begun < this.rehearsalAt) return
-    const problem = this.disagreement(at.version, next) ??
+    const problem = this.disagreement(at, next) ??
       (stageAt(this.machine, at.version) && rehearse(this.machine, at, next))
     if (problem !== undefined && problem !== this.migrationProblem) alarm(problem)
     this.migrationProblem = problem
@@ -357,13 +359,18 @@ export class DivergenceCheck<S, C, R> {
   }
 
   /** A member with other migrations than the leader would stop at the entry. */
-  private disagreement(inForce: number, next: number): string | undefined {
+  private disagreement(at: Versioned<S>, next: number): string | undefined {
     const { links, members, node } = this.port
-    const due = (versions: ReadonlyArray<number>) => versions.filter((one) => inForce < one && one <= next).join()
-    const own = due(versionEntry(this.machine, next).migrations ?? [])
+    const inForce = at.version
+    const own = versionEntry(this.machine, next).migrations ?? []
+    // a new cluster has nothing to convert, so a member may begin after a migration
+    const maySkip = this.machine.disk === undefined && own.length > 0 && isNew(this.machine, at)
     const others = members().map((member) => member.node).filter((member) => {
-      const declared = migrationsIn(links()?.peer?.(member)?.declaration ?? "")
-      return member !== node && declared !== undefined && due(declared) !== own
+      const declared = versionsIn(links()?.peer?.(member)?.declaration ?? "")
+      if (member === node || declared === undefined) return false
+      const first = maySkip ? Math.max(inForce, declared.minVersion) : inForce
+      const due = (versions: ReadonlyArray<number>) => versions.filter((one) => first < one && one <= next).join()
+      return due(declared.migrations) !== due(own)
     })
     if (others.length === 0) return undefined
     return `version ${inForce} stays in force, because ${node} and ${others.join(", ")} have different migrations ` +

@@ -14,7 +14,7 @@ import { Results, resultsCodec, type Versioned } from "../batch.js"
 import type { Control } from "../controlEntries.js"
 import type { Machine } from "../machine.js"
 import type { Stage } from "./stages.js"
-import { copyOf, stagesOf, stored } from "./stages.js"
+import { copyOf, machineAt, stagesOf, stored } from "./stages.js"
 
 type VersionEntry = Extract<Control, { readonly _tag: "Version" }>
 
@@ -32,6 +32,12 @@ export const versionEntry = <S, C, R>(machine: Machine<S, C, R>, version: number
 /** The latest conversion of each machine. A rehearsal, a read and the entry share it while no command intervenes. */
 const latest = new WeakMap<object, { readonly before: unknown; readonly to: number; readonly after: unknown }>()
 
+/** Whether a state is still that of a new cluster. */
+export const isNew = <S, C, R>(machine: Machine<S, C, R>, { revision, state, version }: Versioned<S>): boolean => {
+  const stage = machineAt(machine, version)
+  return revision === 0 && (machine.disk !== undefined || areEqual(stage.state, state, stage.initial))
+}
+
 /** Returns a state in memory as it is after the migrations up to a version. Throws if one of them fails. */
 export const converted = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, to: number): S => {
   const known = latest.get(machine)
@@ -39,9 +45,7 @@ export const converted = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<
   const stages = between(machine, before.version, to)
   const from = stages[0]?.step.from
   if (from === undefined) return before.state
-  if (before.revision === 0 && areEqual(from.state, before.state, from.initial)) {
-    return stages.at(-1)!.next.initial as S // a new cluster
-  }
+  if (isNew(machine, before)) return stages.at(-1)!.next.initial as S
   const { copy, hasBreach } = copyOf(from.state, before.state) // a function that changes its argument does no harm
   let state = copy
   for (const { next, step } of stages) {

@@ -13,6 +13,7 @@ import * as Either from "effect/Either"
 import type { Codec } from "../../../../network/Codec.js"
 import { CodecError, Reader } from "../../../../network/Codec.js"
 import { shortened } from "../../../../network/internal/channels/declarations.js"
+import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
 import {
@@ -32,6 +33,7 @@ import { advising, lastForeign, withReadableLog } from "../recovery.js"
 import type { Decode, PagedImages, ReadUnder, Reference } from "../snapshot/pagedImages.js"
 import { isReference } from "../snapshot/pagedImages.js"
 import type { StateSize } from "../snapshot/StateSize.js"
+import { beginning, belowMinimum } from "./firstVersion.js"
 import { InitialState } from "./InitialState.js"
 import {
   describe,
@@ -70,10 +72,13 @@ export interface Layout extends SchemaHistory {
    * lost.
    */
   readonly lossAt: (declaration: string) => Loss | undefined
-  /** The mark for the batches of this node while members with these declarations have a narrower Schema of the state. */
+  /**
+   * The mark for the batches of this node while members with these declarations have a narrower Schema of the state, or
+   * while its version is assumed.
+   */
   readonly narrowest: (
     declared: ReadonlyArray<readonly [node: unknown, declaration: string]>,
-    version: number
+    at: Omit<Versioned<unknown>, "state"> | undefined
   ) => Foreign<unknown> | undefined
   /** Reads an image from its pages. */
   readonly imageOf: (images: PagedImages, reference: Reference) => unknown
@@ -144,7 +149,7 @@ const cached = <A>(known: Map<string, A>, key: string, make: () => A): A => {
 
 export class Written<S, C, R> implements Layout {
   readonly text: string
-  readonly initial: InitialState<S>
+  readonly initial: InitialState<Versioned<S>>
   private readonly own: Descriptions
   private unsaved: Unsaved | undefined
   /** The Schemas that these data have had, the oldest first. */
@@ -164,7 +169,7 @@ export class Written<S, C, R> implements Layout {
 
   /** `isSigned` means that signatures and digests cover the bytes, so they must not change. */
   constructor(private readonly machine: Machine<S, C, R>, private readonly isSigned = false) {
-    const { initial, state } = machineAt(machine, 1)
+    const { state } = machineAt(machine, 1)
     this.own = {
       command: describe(machine.command),
       result: describe(machine.result),
@@ -173,14 +178,23 @@ export class Written<S, C, R> implements Layout {
       minVersion: minVersionOf(machine)
     }
     this.text = textOf(this.own)
-    const first = { state: { state: initial, revision: 0, version: 1 }, sessions: [] }
+    const version = this.own.minVersion
+    const first = { state: machineAt(machine, version).initial, revision: 0, version }
     this.initial = new InitialState({
-      state: initial,
+      state: first,
       text: this.text,
-      encode: () => batched(machine).encode(first),
-      read: (data, text) => this.readUnder(text, (codec) => codec.decode(new Reader(data))).state.state,
+      encode: () => batched(machine).encode({ state: first, sessions: [] }),
+      read: (data, text) => this.recordedInitial(data, text),
       hasLayout: (text) => isSameDescription(this.completed(text, 1), this.own.state)
     }, machine.isInitialFixed === true)
+  }
+
+  private recordedInitial(data: Uint8Array, text: string): Versioned<S> {
+    try {
+      return this.readUnder(text, (codec) => codec.decode(new Reader(data))).state
+    } catch (error) {
+      throw error instanceof NodeHalted ? new CodecError({ reason: error.detail, offset: -1 }) : error // a later version
+    }
   }
 
   takeUnsaved(): Unsaved | undefined {
@@ -209,14 +223,16 @@ export class Written<S, C, R> implements Layout {
     const own = batched(machine, size, isSigned || images === undefined ? undefined : this, paging)
     const apply = machine.migration ? applyOfStages(machine, own, (stage) => batched(stage, size)) : own.apply
     const { minVersion } = this.own
+    const first = () => this.first()
     return {
       ...own,
-      apply: minVersion === 1 ? apply : (before, ...others) => {
+      apply: (given, batch, index, series, sequence) => {
+        const before = beginning(machine, given, batch)
         // a shared log may have no snapshot
         if (before.version < minVersion) {
           executable(machine.name, "the log", () => this.assertMigrations(before.version))
         }
-        return apply(before, ...others)
+        return apply(before, batch, index, series, sequence)
       },
       decode: (bytes) => {
         const image = own.decode(bytes)
@@ -226,14 +242,26 @@ export class Written<S, C, R> implements Layout {
       ...(!isSigned && { renewed: this.renewed }),
       mayInitialChange: !initial.isFixed,
       get initial() {
-        return { state: initial.state, revision: 0, version: 1 }
+        return first()
       }
     }
   }
 
+  /** The state before the first entry of the log. */
+  private first(): Versioned<S> {
+    const { history, initial, isSigned, machine, own: { minVersion } } = this
+    if (isSigned) return initial.state
+    let first = initial.state
+    // a release that a shared log has refused may have recorded its own version
+    if (first.version > Math.max(minVersion, history[0]?.minVersion ?? 1)) {
+      first = { state: machineAt(machine, minVersion).initial, revision: 0, version: minVersion }
+    }
+    return first.version === 1 ? first : { ...first, isAssumed: true }
+  }
+
   /**
    * Throws if a state of this version needs code that this release lacks. `writers` are the releases that have had the
-   * state. A new cluster begins with version 1 too, but has only had releases with the same `minVersion`.
+   * state.
    */
   private assertMigrations(inForce: number, writers = this.history): void {
     const { version: highest = 1 } = this.machine
@@ -250,12 +278,7 @@ export class Written<S, C, R> implements Layout {
           "start this node with a release that has it"
       )
     }
-    if (inForce < minVersion && writers.some((one) => one.minVersion < minVersion)) {
-      refuse(
-        `these data have version ${inForce}, and this release has \`minVersion: ${minVersion}\`; first run a release ` +
-          `that takes them to version ${minVersion}, and stop it cleanly`
-      )
-    }
+    if (inForce < minVersion) refuse(belowMinimum(inForce, minVersion))
     const latest = Math.max(...removed)
     if (latest > minVersion) {
       refuse(
@@ -306,14 +329,20 @@ export class Written<S, C, R> implements Layout {
     }
   }
 
-  narrowest(declared: ReadonlyArray<readonly [unknown, string]>, version: number): Foreign<C> | undefined {
+  narrowest(
+    declared: ReadonlyArray<readonly [unknown, string]>,
+    at: Omit<Versioned<unknown>, "state"> | undefined
+  ): Foreign<C> | undefined {
+    const version = at?.version ?? 1
     let found: StateTypes | undefined
     for (const [, declaration] of this.isSigned ? [] : declared) {
       const types = this.statesUnder(declaration)
       if (types?.at(version)?._tag !== "Narrower") continue
       if (found === undefined || this.isNarrower(types.text, found.text, version)) found = types
     }
-    return this.checkedBy(undefined, found)
+    if (at?.isAssumed !== true) return this.checkedBy(undefined, found)
+    const text = textOf({ ...parse(found?.text ?? this.text), minVersion: version })
+    return this.checkedBy(undefined, this.statesUnder(text))
   }
 
   private isNarrower(one: string, other: string, version: number): boolean {
@@ -340,7 +369,9 @@ export class Written<S, C, R> implements Layout {
           other: isOwn ? undefined : compareStates(description, machineAt(this.machine, version).state)
         }
       })
-      return stages.every(({ other }) => other === undefined) ? undefined : {
+      const { minVersion } = theirs
+      return minVersion === this.own.minVersion && stages.every(({ other }) => other === undefined) ? undefined : {
+        minVersion,
         text: textOf({ ...theirs, command: null, result: null }),
         at: (inForce) => stages.findLast(({ version }) => version <= inForce)?.other
       }
@@ -353,7 +384,8 @@ export class Written<S, C, R> implements Layout {
       decode: commandsOf(this.machine.command),
       ...commands,
       mark: markWith(commands?.mark ?? this.own.command, types.text),
-      stateAt: types.at
+      stateAt: types.at,
+      minVersion: types.minVersion
     }
   }
 
@@ -498,8 +530,10 @@ export class Written<S, C, R> implements Layout {
     const { initial } = this
     const { log, snapshot } = durable
     // Synod 0.1.0 recorded no Schemas, and has only version 1
-    if (log.last > 0 && this.history.length === 0) this.assertMigrations(1, [{ ...this.own, minVersion: 1 }])
-    if (log.last > 0 && snapshot === undefined) this.assertMigrations(1)
+    if (log.last > 0 && this.history.length === 0) this.assertMigrations(1)
+    if (log.last > 0 && snapshot === undefined) {
+      this.assertMigrations(initial.isFixed ? this.history[0]?.minVersion ?? 1 : initial.state.version)
+    }
     if (log.last === 0 || snapshot !== undefined) initial.reset()
     if (snapshot === undefined && !initial.isFixed) this.unsaved = { reason: "Entries", index: 1 }
     const foreign = lastForeign(durable)
@@ -647,8 +681,13 @@ const signed = (part: Name): string =>
   "signed those bytes. Start this node with the earlier Schemas, or begin a new cluster with the new ones"
 
 /** The versions that begin with a migration, in the text of a machine's Schemas. `undefined` if it is cut short. */
-export const migrationsIn = (text: string): ReadonlyArray<number> | undefined =>
-  Either.getOrUndefined(Either.try(() => parse(text).migrations.map(([version]) => version)))
+export const versionsIn = (
+  text: string
+): { readonly migrations: ReadonlyArray<number>; readonly minVersion: number } | undefined =>
+  Either.getOrUndefined(Either.try(() => {
+    const { migrations, minVersion } = parse(text)
+    return { migrations: migrations.map(([version]) => version), minVersion }
+  }))
 
 /** Whether two texts describe the same Schemas. One may say more about them than the other. */
 export const isSameSchemas = (a: string, b: string): boolean =>

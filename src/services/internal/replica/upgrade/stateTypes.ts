@@ -24,6 +24,7 @@ import type { OtherState } from "../batch.js"
 export interface StateTypes {
   /** Their descriptions. */
   readonly text: string
+  readonly minVersion: number
   readonly at: (version: number) => OtherState | undefined
 }
 
