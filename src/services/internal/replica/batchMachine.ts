@@ -141,7 +141,7 @@ export const headCodec = <S, C, R>(machine: Machine<S, C, R>): Codec<Omit<Versio
     const isAssumed = hasVersion && reader.bytes[reader.offset] === 0
     if (isAssumed) reader.u8()
     const version = hasVersion ? known(machine, reader.varint()) : 1
-    return { version, revision: reader.varint(), ...(isAssumed && { isAssumed }) }
+    return { revision: reader.varint(), version, ...(isAssumed && { isAssumed }) }
   }
 })
 
