@@ -70,7 +70,7 @@ describe("the options of a client", () => {
     Effect.gen(function*() {
       const authorized: Array<string | undefined> = []
       const http = HttpClient.make((request, url) => {
-        authorized.push(`${url.host} ${request.headers["authorization"]}`)
+        if (url.pathname !== "/health/live") authorized.push(`${url.host} ${request.headers["authorization"]}`)
         return Effect.succeed(HttpClientResponse.fromWeb(request, json({ outcomes: [{ _tag: "Get", key: "k" }] })))
       })
       const layer = Client.layerConfig({
