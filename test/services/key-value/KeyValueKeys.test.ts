@@ -148,11 +148,13 @@ describe("leases of a KeyValue store", () => {
         yield* Effect.sleep("2 seconds")
         yield* stores.b.leases.keepAlive(lease)
       }
+      // counts from the renewal, because virtual time passes while a node stops
+      const almostOver = yield* Effect.fork(Effect.sleep("2900 millis"))
       const leader = yield* cluster.leader
       yield* cluster.stop(leader)
       const name = leader === "a" ? "b" : "a"
       const ended = yield* Effect.fork(Stream.runHead(stores[name].watch({ prefix: "session/" })))
-      yield* Effect.sleep("2900 millis")
+      yield* Fiber.join(almostOver)
       expect(keysOf(yield* stores[name].list(""))).toEqual(["other", "session/1"])
       yield* Effect.sleep("5 seconds")
       expect(keysOf(yield* stores[name].list(""))).toEqual(["other"])
