@@ -8,7 +8,7 @@
  * | what happens | the sender of the request |
  * |---|---|
  * | the handler fails with the declared failure | receives it |
- * | the handler crashes | receives the defect `ActorTerminated`. The request is not handled again, also if it is persisted |
+ * | the handler crashes, or ends in an interruption | receives the defect `ActorTerminated`. The request is not handled again, also if it is persisted |
  * | the supervision ends the actor | so do the senders of the requests in the mailbox and the stash. Persisted ones are handled by a new actor |
  * | the mailbox is full | receives `MailboxFull`; a persisted request waits in the storage |
  * | the sender is interrupted | a waiting request leaves the mailbox. A running handler completes, unless it uses `Actor.interruptible` |

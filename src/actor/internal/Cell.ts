@@ -121,6 +121,8 @@ export interface System {
   readonly pace: Pace
   readonly noHandlers: Table
   readonly FiberClass: FiberClass
+  /** Whether the system has begun to stop all its actors. */
+  readonly closing: boolean
   /** Returns the list of asks with this timeout, and the current time. */
   deadlinesOf(millis: number): { readonly deadlines: Deadlines<Ask>; readonly now: number }
   spawn<M, E, R>(

@@ -97,7 +97,7 @@ export class SystemImpl implements RemoteSystem {
    * not use the same numbers.
    */
   incarnations = 0
-  private closing = false
+  closing = false
 
   constructor(
     readonly node: NodeId,

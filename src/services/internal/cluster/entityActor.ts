@@ -2,7 +2,7 @@
  * The actor of one active entity. If the actor ends before the entity, the next message starts another one.
  *
  * The cluster stores every outcome of a persisted message, and never delivers the message again. So such a message has
- * an outcome only when its handler has returned or crashed. Until then it waits for room in the mailbox, and passes from
+ * an outcome only when its handler has ended by itself. Until then it waits for room in the mailbox, and passes from
  * an actor that ends to the next one, in the order of arrival.
  *
  * @internal
@@ -22,6 +22,7 @@ import { isRequest } from "../../../actor/internal/DeclaredFailures.js"
 import { Delivery } from "../../../actor/internal/Envelope.js"
 import { RemoteAsker } from "../../../actor/internal/fiber.js"
 import { enter } from "../../../actor/internal/MailboxSlowPath.js"
+import { CLOSED } from "../../../actor/internal/Status.js"
 import * as Durations from "../../../time/Durations.js"
 import { isByServer } from "./departure.js"
 
@@ -37,12 +38,17 @@ interface Pending {
   readonly message: Tagged
   readonly asker: RemoteAsker
   readonly end: (outcome: Exit.Exit<unknown, unknown>) => void
+  /** How many actors have stopped while they owed its answer. */
+  debtors: number
 }
 
 type Ref = ActorRef.ActorRef<never>
 
 /** The pause before a start, if the last one failed or its actor finished no persisted message. */
 const pauseMillis = 1_000
+
+/** A request fails when this many actors have stopped without its answer. Its own handler may be what stops them. */
+const maxDebtors = 3
 
 /** Starts the first actor. The last one stops with the Scope. */
 export const make = <E>(spawn: Effect.Effect<Ref, E>): Effect.Effect<EntityActor, never, Scope.Scope | ActorSystem> =>
@@ -99,6 +105,7 @@ export const make = <E>(spawn: Effect.Effect<Ref, E>): Effect.Effect<EntityActor
         const one: Pending = {
           message,
           asker: new RemoteAsker(),
+          debtors: 0,
           end: (outcome) => {
             pending.delete(one)
             isProgressing = true
@@ -114,8 +121,18 @@ export const make = <E>(spawn: Effect.Effect<Ref, E>): Effect.Effect<EntityActor
         })
       })
 
-    return { send: (message) => untilStop(send(message)), deliver: (message) => untilStop(deliver(message)) }
+    return {
+      send: (message) => untilStop(send(message)),
+      deliver: (message) => untilStop(reportStop(message, deliver(message)))
+    }
   })
+
+/** The supervision logs crashes, but no stops, and the sender of the message may not wait for its outcome. */
+const reportStop = ({ _tag }: Tagged, delivery: Effect.Effect<unknown, unknown>): Effect.Effect<unknown, unknown> =>
+  Effect.tapError(delivery, (error) =>
+    error instanceof ActorTerminated && error.reason._tag === "Stopped"
+      ? Effect.logWarning(`ActorEntity: ${_tag} is not handled again: ${error.message}`)
+      : Effect.void)
 
 /** `spawn` returns cells. */
 const cellOf = (ref: Ref): Cell => ref as unknown as Cell
@@ -130,12 +147,16 @@ const persistently = <E>(spawn: Effect.Effect<Ref, E>): Effect.Effect<Ref, Spawn
         Effect.zipRight(persistently(spawn))
       ))
 
-const offer = (cell: Cell, { asker, end, message }: Pending): void => {
+const offer = (cell: Cell, one: Pending): void => {
+  const { asker, end, message } = one
   const onOutcome = (outcome: Exit.Exit<unknown, unknown>): void => {
     const error = Exit.isFailure(outcome) && outcome.cause._tag === "Fail" ? outcome.cause.error : undefined
     const isOwnEnd = error instanceof ActorTerminated && error.address.incarnation === cell.incarnation &&
       error.address.node === cell.system.node
-    if (!isOwnEnd || (delivery.isStarted && error.reason._tag === "Failed")) end(outcome)
+    if (!isOwnEnd || (delivery.isStarted && error.reason._tag === "Failed")) return end(outcome)
+    if (!delivery.isStarted || cell.system.closing) return
+    // the message of an interrupted handler is disposed of before its actor closes
+    if (cell.status !== CLOSED || ++one.debtors === maxDebtors) end(outcome)
   }
   const delivery = new Delivery(cell, message, onOutcome, asker, cell.system.deadlinesOf(Infinity).deadlines, Infinity)
   enter(cell, { message: delivery, resume: constVoid, waiting: true })
