@@ -9,10 +9,10 @@
  * |---|---|
  * | the handler fails with the declared failure | receives it |
  * | the handler crashes, or ends in an interruption | receives the defect `ActorTerminated`. The request is not handled again, also if it is persisted |
- * | the supervision ends the actor | so do the senders of the requests in the mailbox and the stash. Persisted ones are handled by a new actor |
+ * | the supervision ends the actor | so do the senders of the requests in the mailbox and the stash. Persisted and acknowledged ones are handled by a new actor |
  * | the mailbox is full | receives `MailboxFull`; a persisted request waits in the storage |
  * | the sender is interrupted | a waiting request leaves the mailbox. A running handler completes, unless it uses `Actor.interruptible` |
- * | the entity is idle, or its shard moves | nothing. The actor stops with its `stopping`; persisted requests without a reply are handled by the next one |
+ * | the entity is idle, or its shard moves | nothing. The actor empties its mailbox, and stops with its `stopping`; persisted requests without a reply are handled by the next one |
  * | a handler outlasts `entityTerminationTimeout` | keeps waiting if its request is persisted. The handler is interrupted, and the next actor handles the request |
  *
  * The state of an actor lasts as long as the actor: load it in `initial` and save it in the handlers if it must outlive
@@ -40,7 +40,7 @@
  * @since 0.2.0
  */
 import { Persisted } from "@effect/cluster/ClusterSchema"
-import type * as Entity from "@effect/cluster/Entity"
+import * as Entity from "@effect/cluster/Entity"
 import { Sharding } from "@effect/cluster/Sharding"
 import * as Context from "effect/Context"
 import type * as Duration from "effect/Duration"
@@ -53,6 +53,7 @@ import { ActorSystem } from "../actor/ActorSystem.js"
 import * as Mailbox from "../actor/Mailbox.js"
 import * as Supervision from "../actor/Supervision.js"
 import * as EntityActor from "./internal/cluster/entityActor.js"
+import { Occupy } from "./internal/cluster/occupancy.js"
 import type { AnyRpc } from "./internal/cluster/rpc.js"
 import { annotationsOf } from "./internal/cluster/rpc.js"
 
@@ -124,7 +125,7 @@ export interface Options {
   readonly supervision?: Supervision.Supervision | undefined
   /** Maximum number of requests that one entity handles or that wait for it. Defaults to 1,024. */
   readonly mailboxCapacity?: number | undefined
-  /** An entity without requests stops after this time. Defaults to `entityMaxIdleTime` of the `ShardingConfig`. */
+  /** An entity without work stops after this time. Defaults to `entityMaxIdleTime` of the `ShardingConfig`. */
   readonly maxIdleTime?: Duration.DurationInput | undefined
 }
 
@@ -173,12 +174,15 @@ export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged
     const system = yield* ActorSystem
     const context = yield* Effect.context<R>()
     const spawn = Effect.provide(system.spawn(behavior, { mailbox, supervision }), context)
-    const handlers = handlersOf(messages, persisted, yield* EntityActor.make(spawn))
+    const actor = yield* EntityActor.make(spawn)
+    const handlers = { ...handlersOf(messages, persisted, actor), [Occupy._tag]: actor.stayActive }
     return handlers as unknown as Entity.HandlersFrom<Rpcs> // `Serves` has compared the types
   })
+  // no sender knows the further request
+  const served = Entity.fromRpcGroup(entity.type, entity.protocol.add(Occupy)) as unknown as typeof entity
   return Layer.scopedDiscard(
     Effect.flatMap(Sharding, (sharding) =>
-      sharding.registerEntity(entity, build, {
+      sharding.registerEntity(served, build, {
         mailboxCapacity,
         maxIdleTime,
         // the mailbox of the actor keeps the order

@@ -1,0 +1,63 @@
+/**
+ * Keeps an entity active while its actor has work for which no sender waits.
+ *
+ * @effect/cluster knows only the requests without a reply. So a busy entity sends itself a request, which ends with the
+ * work. Meanwhile the entity is not idle, and a stop waits for it up to `entityTerminationTimeout`. `Entity.keepAlive`
+ * would need a message storage, and would not delay a stop.
+ *
+ * @internal
+ */
+import { CurrentAddress } from "@effect/cluster/Entity"
+import { IncomingRequest } from "@effect/cluster/Message"
+import { Sharding } from "@effect/cluster/Sharding"
+import * as Headers from "@effect/platform/Headers"
+import * as Rpc from "@effect/rpc/Rpc"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+
+/** The request that a busy entity sends to itself. It never leaves its runner. */
+export const Occupy = Rpc.make("synod/ActorEntity/Occupy")
+
+export interface Occupancy {
+  /** Returns whether the entity stays active until its work is done. It does not if it is full, or already stops. */
+  readonly occupy: Effect.Effect<boolean>
+  /** The handler of `Occupy`. */
+  readonly handler: () => Effect.Effect<void>
+}
+
+/** `progress` returns when some of the work has ended. */
+export const make = (
+  isBusy: () => boolean,
+  progress: Effect.Effect<void>
+): Effect.Effect<Occupancy, never, Sharding | CurrentAddress> =>
+  Effect.gen(function*() {
+    const [sharding, address] = [yield* Sharding, yield* CurrentAddress]
+    let isOccupied = false
+    const request = Effect.flatMap(sharding.getSnowflake, (requestId) =>
+      sharding.send(
+        new IncomingRequest({
+          envelope: {
+            _tag: "Request",
+            requestId,
+            address,
+            tag: Occupy._tag,
+            payload: undefined,
+            headers: Headers.empty
+          },
+          lastSentReply: Option.none(),
+          respond: () => Effect.void
+        })
+      ))
+    const untilIdle: Effect.Effect<void> = Effect.suspend(() => {
+      isOccupied = isBusy()
+      return isOccupied ? Effect.zipRight(progress, untilIdle) : Effect.void
+    })
+    const alone = Effect.unsafeMakeSemaphore(1).withPermits(1)
+    return {
+      occupy: alone(Effect.map(Effect.unless(Effect.exit(request), () => isOccupied), () => isOccupied)),
+      handler: () => {
+        isOccupied = true
+        return untilIdle
+      }
+    }
+  })
