@@ -170,19 +170,29 @@ export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged
       { _tag }
     ) => _tag)
   )
-  const build = Effect.gen(function*() {
-    const system = yield* ActorSystem
-    const context = yield* Effect.context<R>()
-    const spawn = Effect.provide(system.spawn(behavior, { mailbox, supervision }), context)
-    const actor = yield* EntityActor.make(spawn)
-    const handlers = { ...handlersOf(messages, persisted, actor), [Occupy._tag]: actor.stayActive }
-    return handlers as unknown as Entity.HandlersFrom<Rpcs> // `Serves` has compared the types
-  })
+  const build = (stops: Map<string, Effect.Latch>) =>
+    Effect.gen(function*() {
+      // the package starts an idle entity again while it still stops, and `stopping` may save what `initial` loads
+      const { entityId } = yield* Entity.CurrentAddress
+      yield* stops.get(entityId)?.await ?? Effect.void
+      const stopped = Effect.unsafeMakeLatch()
+      yield* Effect.addFinalizer(() => {
+        if (stops.get(entityId) === stopped) stops.delete(entityId)
+        return stopped.open
+      })
+      const system = yield* ActorSystem
+      const context = yield* Effect.context<R>()
+      const spawn = Effect.provide(system.spawn(behavior, { mailbox, supervision }), context)
+      const actor = yield* EntityActor.make(spawn)
+      stops.set(entityId, stopped)
+      const handlers = { ...handlersOf(messages, persisted, actor), [Occupy._tag]: actor.stayActive }
+      return handlers as unknown as Entity.HandlersFrom<Rpcs> // `Serves` has compared the types
+    })
   // no sender knows the further request
   const served = Entity.fromRpcGroup(entity.type, entity.protocol.add(Occupy)) as unknown as typeof entity
   return Layer.scopedDiscard(
     Effect.flatMap(Sharding, (sharding) =>
-      sharding.registerEntity(served, build, {
+      sharding.registerEntity(served, build(new Map()), {
         mailboxCapacity,
         maxIdleTime,
         // the mailbox of the actor keeps the order
