@@ -168,6 +168,14 @@ const refail = <A, E>(operation: Effect.Effect<A, E>): Effect.Effect<A, Persiste
       ? PersistenceError.refail(operation)
       : whileRefused(`ClusterStorage: workflow ${instance.value.workflow.name}`, PersistenceError.refail(operation)))
 
+/** A signal resumes its workflow with a reset. The engine ignores an error of it, and the workflow stays suspended. */
+const waitInEntity = (reset: Effect.Effect<void, PersistenceError>): Effect.Effect<void, PersistenceError> =>
+  Effect.flatMap(
+    Effect.serviceOption(CurrentAddress),
+    (entity) =>
+      Option.isNone(entity) ? reset : whileRefused(`ClusterStorage: a reset by ${entity.value.entityType}`, reset)
+  )
+
 export const make = (
   name: string,
   wishedBytes: number
@@ -252,7 +260,7 @@ const encodedOf = (
             ? new PersistenceError({ cause: new AlreadyReplied(reply.requestId) })
             : Effect.void
       ).pipe((saving) => reply._tag === "Chunk" ? saving : deliveries.answer(reply.requestId, saving)),
-    clearReplies: (id) => Effect.asVoid(propose(() => ({ _tag: "Reset", id: String(id) }))),
+    clearReplies: (id) => waitInEntity(Effect.asVoid(propose(() => ({ _tag: "Reset", id: String(id) })))),
     requestIdForPrimaryKey: (key) =>
       Effect.map(read(({ keys }) => keys.get(key)), (id) => Option.map(Option.fromNullable(id), Snowflake)),
     repliesFor: (ids) =>
