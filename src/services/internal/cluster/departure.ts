@@ -11,10 +11,15 @@
  */
 import { EntityNotAssignedToRunner } from "@effect/cluster/ClusterError"
 import { CurrentAddress } from "@effect/cluster/Entity"
+import type { EntityAddress } from "@effect/cluster/EntityAddress"
+import { makeRequest } from "@effect/cluster/Envelope"
 import type { IncomingRequest } from "@effect/cluster/Message"
+import { OutgoingRequest } from "@effect/cluster/Message"
 import type { MessageStorage } from "@effect/cluster/MessageStorage"
 import { Sharding } from "@effect/cluster/Sharding"
-import type { Snowflake } from "@effect/cluster/Snowflake"
+import type { Generator, Snowflake } from "@effect/cluster/Snowflake"
+import * as Headers from "@effect/platform/Headers"
+import * as Rpc from "@effect/rpc/Rpc"
 import { fiberIdTransientInterrupt } from "@effect/rpc/RpcServer"
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
@@ -24,6 +29,7 @@ import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
 import type { ConsensusService } from "../../ReplicatedStateMachine.js"
 import type { AnyRpc } from "./rpc.js"
+import { workflowOf } from "./workflows.js"
 
 type Storage = MessageStorage["Type"]
 
@@ -142,6 +148,46 @@ export const withoutFalseInterrupts = (
         if (_tag !== "Interrupt") return save
         if (interrupted.has(requestId)) return Effect.void
         return hasLostShard(services) ? Effect.asVoid(Effect.unlessEffect(save, isRepeatable(requestId))) : save
+      })
+  }
+}
+
+/** The request of `ClusterWorkflowEngine` by which a child workflow resumes its parent. */
+const Resume = Rpc.make("resume", { payload: {}, primaryKey: () => "" })
+
+/**
+ * Returns a storage that stores the request to resume a parent for a child whose runner has given up its shard.
+ *
+ * A child that ends or is interrupted looks for that request, and sends it if there is none. It cannot be interrupted
+ * meanwhile, and waits until the shard of the parent is held. After an outage its runner acquires no shard before all
+ * its entities have stopped, so each would wait for the other.
+ */
+export const withResumptions = (storage: Storage, ids: Generator["Type"]): Storage => {
+  const resume = (address: EntityAddress) => {
+    const requestId = ids.unsafeNext()
+    const payload = Resume.payloadSchema.make({})
+    const request = new OutgoingRequest({
+      envelope: makeRequest<typeof Resume>({ requestId, address, tag: Resume._tag, payload, headers: Headers.empty }),
+      context: Context.empty(),
+      rpc: Resume,
+      lastReceivedReply: Option.none(),
+      respond: () => Effect.void
+    })
+    return storage.saveRequest(request).pipe(
+      Effect.catchTag("MalformedMessage", Effect.die),
+      Effect.map((result) => Option.some(result._tag === "Duplicate" ? result.originalId : requestId))
+    )
+  }
+  return {
+    ...storage,
+    requestIdForPrimaryKey: (key) =>
+      Effect.contextWithEffect((services: Context.Context<never>) => {
+        const { address, tag } = key
+        const isResume = tag === Resume._tag && workflowOf({ address, payload: undefined }) !== undefined
+        return Effect.flatMap(
+          storage.requestIdForPrimaryKey(key),
+          (id) => isResume && Option.isNone(id) && hasLostShard(services) ? resume(address) : Effect.succeed(id)
+        )
       })
   }
 }

@@ -21,7 +21,7 @@ import * as Durations from "../../../time/Durations.js"
 import type { StartError } from "../../ReplicatedStateMachine.js"
 import { Consensus } from "../../ReplicatedStateMachine.js"
 import { messagesMachine } from "./codecs.js"
-import { remoteCallsOf, withoutFalseInterrupts, withRemoteCalls } from "./departure.js"
+import { remoteCallsOf, withoutFalseInterrupts, withRemoteCalls, withResumptions } from "./departure.js"
 import type { Command, CommandOf, Origin, State, Waiting } from "./messages.js"
 import { waitingOf } from "./messages.js"
 import * as Proposals from "./proposals.js"
@@ -196,7 +196,7 @@ export const make = (
         () => true
       )
     const guarded = withRemoteCalls(withRefusals(storage, generator), remoteCallsOf(consensus))
-    return withoutFalseInterrupts(guarded, isRepeatable, now)
+    return withoutFalseInterrupts(withResumptions(guarded, generator), isRepeatable, now)
   })
 
 const encodedOf = (
