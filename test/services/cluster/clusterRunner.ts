@@ -66,6 +66,7 @@ export const start = <A, E>(
     return {
       run: <B, F>(effect: Effect.Effect<B, F, A | Services>) => Effect.provide(effect, context),
       leave,
+      disconnect: die,
       crash: Effect.zipRight(die, Effect.forkDaemon(leave))
     }
   })
