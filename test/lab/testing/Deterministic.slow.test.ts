@@ -206,7 +206,7 @@ describe("the deterministic runtime", () => {
       })
       const escape = failureOf((yield* Deterministic.run(woken)).exit)
       expect(escape).toMatchObject({ _tag: "Escape" })
-      expect((escape as Error).message).toContain("Deterministic.test.ts")
+      expect((escape as Error).message).toContain("Deterministic.slow.test.ts")
     }))
 
   it.effect("a program without an end stops at its turn limit; one that spins until a timer fires does not reach it", () =>
