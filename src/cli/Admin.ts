@@ -62,6 +62,10 @@ const remote = <A extends Given>(
     (given, argument) => Effect.scoped(Effect.flatMap(connect(given), (endpoints) => run(endpoints, given, argument)))
   )
 
+const force = Options.boolean("force").pipe(
+  Options.withDescription("make the change even if no majority of the voters would be running afterwards")
+)
+
 const nothing = Options.none
 const node = Options.argument("NODE")
 const maybeNode = node.pipe(Options.optional, Options.map(Option.getOrUndefined))
@@ -87,6 +91,7 @@ const actions = {
     node,
     Options.all({
       ...common,
+      force,
       learner: Options.boolean("learner").pipe(Options.withDescription("it receives the log and never votes"))
     }),
     (endpoints, given, name = "") => Cluster.add(endpoints, name, given)
@@ -94,8 +99,8 @@ const actions = {
   remove: remote(
     "remove a member",
     node,
-    Options.all(common),
-    (endpoints, { json }, name = "") => Cluster.remove(endpoints, name, json)
+    Options.all({ ...common, force }),
+    (endpoints, given, name = "") => Cluster.remove(endpoints, name, given)
   ),
   transfer: remote(
     "give the leadership to NODE, or to the voter with the longest log",

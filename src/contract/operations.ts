@@ -36,8 +36,14 @@ const Member = Schema.String.pipe(
 
 const memberPath = Schema.Struct({ node: inPath(Member) }).annotations({ title: "path" })
 
-const Adding = Schema.Struct({
+const Changing = Schema.Struct({
   ...Deadline.fields,
+  force: Schema.optionalWith(Schema.BooleanFromString.annotations(says("force is true or false")), { exact: true })
+    .annotations({ description: "makes the change even if no majority of the voters would be running afterwards" })
+}).annotations({ title: "query" })
+
+const Adding = Schema.Struct({
+  ...Changing.fields,
   role: Schema.optionalWith(Schema.Literal("voter", "learner").annotations(says("a role is voter or learner")), {
     exact: true
   }).annotations({ description: "defaults to voter: the node votes as soon as it has caught up" })
@@ -61,7 +67,7 @@ export const members = HttpApiGroup.make("members")
       .addSuccess(Added).addError(AdministrationRefused).addError(NotExecuted).addError(MaybeExecuted)
   )
   .add(
-    HttpApiEndpoint.del("remove", "/members/:node").setPath(memberPath).setUrlParams(Deadline)
+    HttpApiEndpoint.del("remove", "/members/:node").setPath(memberPath).setUrlParams(Changing)
       .annotate(
         OpenApi.Description,
         "Returns when the other members decide without it. Then its process can be stopped."

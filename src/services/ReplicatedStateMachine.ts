@@ -156,6 +156,7 @@ export class ResultUnreadable extends Data.TaggedError("ResultUnreadable")<{ rea
  *
  * - `Busy`: another change or transfer is in progress.
  * - `NoVoters`: the cluster would have no voter left.
+ * - `NoMajority`: too few of the voters after the change are running. `silent` names those that did not answer.
  * - `NotAVoter`: only a voter can lead.
  * - `Abandoned`: the successor was not elected in time.
  * - `TooMany`: the algorithm does not support this number of members.
@@ -165,16 +166,21 @@ export class ResultUnreadable extends Data.TaggedError("ResultUnreadable")<{ rea
  * @category errors
  */
 export class AdministrationRefused extends Data.TaggedError("AdministrationRefused")<{
-  readonly reason: Exclude<Refusal, "NotReady"> | "Unsupported"
+  readonly reason: Exclude<Refusal, "NotReady"> | "NoMajority" | "Unsupported"
+  /** @since 0.3.0 */
+  readonly silent?: ReadonlyArray<NodeId> | undefined
 }> {
   override get message(): string {
-    return `the members and the leader have not changed: ${refusals[this.reason]}`
+    const advice = this.silent === undefined ? "" : `, because ${this.silent.join(", ")} did not answer; start or ` +
+      "remove these first, or force the change (--force, or the option force)"
+    return `the members and the leader have not changed: ${refusals[this.reason]}${advice}`
   }
 }
 
 const refusals = {
   Busy: "another change or transfer is in progress",
   NoVoters: "no voter would be left",
+  NoMajority: "no majority of the voters would be running",
   NotAVoter: "only a voter can lead",
   Abandoned: "the successor was not elected in time",
   TooMany: "the algorithm does not support this number of members",
@@ -311,10 +317,13 @@ export interface Replica<S, C, R> {
    * Applies all changes of the membership together, and returns when they are in force. A new member must be running.
    * Add it as a learner with `promote` to keep the cluster available while it catches up. A change with an `id` is made
    * only once, also if it is requested again.
+   *
+   * A change after which no majority of the voters would be running is refused with `NoMajority`. `force` skips this
+   * check, and the cluster then serves nothing until the missing voters run.
    */
   readonly changeMembership: (
     changes: ReadonlyArray<Change>,
-    options?: ProposeOptions & { readonly id?: string | undefined }
+    options?: ProposeOptions & { readonly id?: string | undefined; readonly force?: boolean | undefined }
   ) => Effect.Effect<void, AdministrationRefused | Unavailable | OutcomeUnknown>
   /** Transfers the leadership to the given voter. Defaults to the voter with the longest log. */
   readonly transferLeadership: (

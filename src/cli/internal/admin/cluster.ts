@@ -67,16 +67,21 @@ const pathOf = (node: string): Effect.Effect<{ readonly node: string }, BadInput
     : new BadInput({ message: `${JSON.stringify(node)} cannot be sent as the name of a member, because ${problem}` })
 }
 
+interface Changing {
+  readonly force: boolean
+  readonly json: boolean
+}
+
 /** Admits a node. */
 export const add = (
   endpoints: ReadonlyArray<Endpoint>,
   node: string,
-  { json, learner }: { readonly json: boolean; readonly learner: boolean }
+  { force, json, learner }: Changing & { readonly learner: boolean }
 ) =>
   Effect.map(
     Effect.flatMap(pathOf(node), (path) =>
       askAny(endpoints, ({ api }) =>
-        api.members.add({ path, urlParams: { role: learner ? "learner" : "voter" } }))),
+        api.members.add({ path, urlParams: { role: learner ? "learner" : "voter", ...force && { force } } }))),
     (added) => {
       if (json) {
         return printJson(added)
@@ -92,11 +97,14 @@ export const add = (
   )
 
 /** Removes a member. */
-export const remove = (endpoints: ReadonlyArray<Endpoint>, node: string, json: boolean) =>
+export const remove = (endpoints: ReadonlyArray<Endpoint>, node: string, { force, json }: Changing) =>
   Effect.map(
-    Effect.flatMap(pathOf(node), (path) => askAny(endpoints, ({ api }) => api.members.remove({ path, urlParams: {} }))),
+    Effect.flatMap(pathOf(node), (path) =>
+      askAny(endpoints, ({ api }) => api.members.remove({ path, urlParams: force ? { force } : {} }))),
     (removed) => {
-      if (json) return printJson(removed)
+      if (json) {
+        return printJson(removed)
+      }
       printLine(removed.existed ? `${node} was removed; its process can be stopped` : `${node} was not a member`)
     }
   )

@@ -82,6 +82,8 @@ export interface Algorithm<P extends Vocabulary> {
   readonly quorum?: Quorum
   /** Whether the options list the members. Defaults to true. */
   readonly hasNodeList?: boolean
+  /** The quorums that these voters need to elect a leader and to commit. Defaults to their majority. */
+  readonly quorumsOf?: ((voters: ReadonlyArray<NodeId>) => ReadonlyArray<Quorum>) | undefined
   readonly progress: (state: P["state"]) => Pick<Status, "commitIndex" | "members" | "peers">
   /** Returns what the node waits for before it takes part. */
   readonly waiting?: (state: P["state"]) => Waiting | undefined

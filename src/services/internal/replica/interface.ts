@@ -24,6 +24,7 @@ import type { Client } from "./client/Client.js"
 import type { Feed } from "./client/Feed.js"
 import type { BriefOptions } from "./client/Reads.js"
 import { backoff } from "./client/timing.js"
+import type { LiveMajority } from "./liveMajority.js"
 import type { Changes } from "./status/changes.js"
 
 // Sends the request of an operator through the local node until it is done or refused. A change has an id and is made
@@ -79,6 +80,7 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly client: Client<S, C, R>
   readonly feed: Feed<C, R>
   readonly changes: Changes
+  readonly liveMajority: LiveMajority
   readonly status: () => Status
 }
 
@@ -88,7 +90,7 @@ const millisOf = (timeout: Duration.DurationInput | undefined) =>
 export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
   { attemptMillis, timeout: patience }: Pick<Settings, "attemptMillis" | "timeout">,
   { isAdministrable }: Pick<Algorithm<P>, "isAdministrable">,
-  { changes, client, feed, node, status }: Parts<S, C, R, P>
+  { changes, client, feed, liveMajority, node, status }: Parts<S, C, R, P>
 ): Replica<S, C, R> => {
   const operate = (request: Administration, timeout: Duration.DurationInput | undefined) =>
     isAdministrable
@@ -111,10 +113,12 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
     watch: (options) => feed.watch(options?.from),
     unsafeWatch: (from, onApplied, onEnd) => feed.listen(from, onApplied, onEnd),
     changeMembership: (changes, options) =>
-      Effect.flatMap(
-        options?.id === undefined ? Effect.map(Random.next, String) : Effect.succeed(options.id),
-        (id) => operate({ _tag: "ChangeMembership", id, changes }, options?.timeout)
-      ),
+      Effect.gen(function*() {
+        const id = options?.id ?? String(yield* Random.next)
+        const timeout = millisOf(options?.timeout) ?? patience
+        const left = isAdministrable && options?.force !== true ? yield* liveMajority.check(changes, timeout) : timeout
+        yield* operate({ _tag: "ChangeMembership", id, changes }, left)
+      }),
     transferLeadership: (options) => operate({ _tag: "TransferLeadership", to: options?.to }, options?.timeout),
     status: Effect.sync(status),
     statusChanges: changes.stream,

@@ -17,6 +17,8 @@ import { withPieces } from "./disk/messages.js"
 import type { DivergenceCheck } from "./divergence/divergenceCheck.js"
 import { Report, withReports } from "./divergence/messages.js"
 import { refuseCondemned } from "./divergence/verdict.js"
+import type { LiveMajority } from "./liveMajority.js"
+import { withProbes } from "./liveMajority.js"
 import { withOrigin } from "./origin.js"
 import { withRepairs } from "./repair/messages.js"
 import type { Repair } from "./repair/Repair.js"
@@ -29,6 +31,7 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly keeper: SnapshotKeeper
   /** `undefined` if the protocol compares the states itself. */
   readonly divergence: DivergenceCheck<S, C, R> | undefined
+  readonly liveMajority: LiveMajority
   readonly readiness: Pick<Readiness, "heard">
   readonly repair: Repair<S, C, R, P> | undefined
   readonly onBatch: (state: P["state"]) => void
@@ -39,7 +42,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   settings: Settings,
   machine: Machine<S, C, R>,
   algorithm: Algorithm<P>,
-  { feed, keeper, onBatch, onIncarnationEnd, divergence, readiness, repair }: Parts<S, C, R, P>
+  { feed, keeper, liveMajority, onBatch, onIncarnationEnd, divergence, readiness, repair }: Parts<S, C, R, P>
 ): NodeOptions<Remembering<P>> => {
   const { images, onEvent } = algorithm
   const hosted = withOrigin(algorithm, settings)
@@ -55,13 +58,16 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
     ...(divergence !== undefined && {
       codecs: {
         ...codecs,
-        message: withRepairs(withPieces(withPages(withReports(codecs.message, machine.version ?? 1, hasPages)))),
+        message: withProbes(
+          withRepairs(withPieces(withPages(withReports(codecs.message, machine.version ?? 1, hasPages))))
+        ),
         onRecovery: (frames) => {
           refuseCondemned(frames)
           codecs.onRecovery?.(frames)
         }
       },
       aside: (from, message) => {
+        if (liveMajority.received(from, message)) return true
         if (!(message instanceof Report)) {
           readiness.heard(message)
           return repair?.received(from, message) === true || keeper.received(from, message)

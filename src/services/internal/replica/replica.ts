@@ -33,6 +33,7 @@ import { oversee } from "./divergence/divergenceCheck.js"
 import { condemn } from "./divergence/verdict.js"
 import { Host } from "./host.js"
 import { replicaOf } from "./interface.js"
+import { liveMajorityOf } from "./liveMajority.js"
 import { clusterOf, nodeOptionsOf } from "./nodeOptions.js"
 import type { Repair } from "./repair/Repair.js"
 import { make as makeRepair, refusingJournal } from "./repair/Repair.js"
@@ -102,11 +103,13 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       now
     })
     const keeper: SnapshotKeeper = yield* makeKeeper(machine, algorithm, capacity, host, { ...port, status, client })
+    const liveMajority = liveMajorityOf(algorithm, host, status, now)
     const node = yield* Effect.provideService(
       Node.make(nodeOptionsOf(settings, machine, algorithm, {
         feed,
         keeper,
         divergence,
+        liveMajority,
         readiness,
         repair,
         onBatch: (state) => {
@@ -143,7 +146,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     // a stop waits until the data have the verdict
     yield* afterEnd(node.await, statusSource, () => Effect.zipRight(condemned(settings, machine, divergence), stop))
     yield* Effect.forkScoped(ticking(alarm, client))
-    const replica = replicaOf(settings, algorithm, { changes, client, feed, node, status })
+    const replica = replicaOf(settings, algorithm, { changes, client, feed, liveMajority, node, status })
     return yield* guarded(replica, machine, settings, { isSaving: keeper.isSaving, host, status, now })
   })
 

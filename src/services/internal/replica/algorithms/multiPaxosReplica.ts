@@ -6,7 +6,7 @@
 import { Log } from "../../../../core/Log.js"
 import { admitting } from "../../../../protocols/multi-paxos/Admission.js"
 import * as Config from "../../../../protocols/multi-paxos/Config.js"
-import { knownTo } from "../../../../protocols/multi-paxos/Epochs.js"
+import { knownTo, taking } from "../../../../protocols/multi-paxos/Epochs.js"
 import * as Protocol from "../../../../protocols/multi-paxos/MultiPaxos.js"
 import type { Entry, Message, MultiPaxos, State } from "../../../../protocols/multi-paxos/Types.js"
 import * as Ballots from "../../../../protocols/paxos/Ballot.js"
@@ -87,6 +87,10 @@ export const multiPaxos = <S, C, R>(
     images,
     guard,
     leadership,
+    quorumsOf: (voters) => {
+      const { commit, elect } = taking(config, { configuration: Configuration.make(voters) })
+      return [elect, commit]
+    },
     progress: (state) => ({
       commitIndex: Math.max(state.decided, state.arrived?.snapshot.index ?? 0),
       members: membersOf(state.epoch.configuration),
