@@ -29,6 +29,13 @@ export const memberRoutes = ({ algorithm, store: { replica } }: Options) =>
           if (algorithm !== "raft") return yield* refusal(new AdministrationRefused({ reason: "Unsupported" }))
           const existed = yield* isMember(replica, node)
           const promote = role !== "learner"
+          // a voter would lose its vote until it is promoted again
+          const { members } = yield* replica.status
+          if (promote && members.some((one) => one.node === node && one.role === "voter")) {
+            // this member may not have heard of its removal yet
+            yield* Effect.mapError(replica.read(() => undefined, options), notExecuted)
+            if (yield* isMember(replica, node)) return new Api.Added({ node, existed })
+          }
           const change = { _tag: "AddLearner", id: NodeId.make(node), promote } as const
           yield* Effect.mapError(replica.changeMembership([change], options), refusal)
           return new Api.Added({ node, existed })
