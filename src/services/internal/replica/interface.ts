@@ -7,6 +7,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Random from "effect/Random"
+import type { NodeId } from "../../../core/NodeId.js"
 import type { ProtocolNode } from "../../../node/ProtocolNode.js"
 import type { Remembering } from "../../../protocols/replication/Origin.js"
 import type { Administration, Answered } from "../../../protocols/replication/Types.js"
@@ -116,7 +117,12 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
       Effect.gen(function*() {
         const id = options?.id ?? String(yield* Random.next)
         const timeout = millisOf(options?.timeout) ?? patience
-        const left = isAdministrable && options?.force !== true ? yield* liveMajority.check(changes, timeout) : timeout
+        const invite = (nodes: ReadonlyArray<NodeId>, millis: number) => {
+          const learners = nodes.map((node) => ({ _tag: "AddLearner", id: node }) as const)
+          return operate({ _tag: "ChangeMembership", id: `${id} invites ${nodes.join()}`, changes: learners }, millis)
+        }
+        const isChecked = isAdministrable && options?.force !== true
+        const left = isChecked ? yield* liveMajority.check(changes, timeout, invite) : timeout
         yield* operate({ _tag: "ChangeMembership", id, changes }, left)
       }),
     transferLeadership: (options) => operate({ _tag: "TransferLeadership", to: options?.to }, options?.timeout),

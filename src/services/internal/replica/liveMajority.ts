@@ -63,6 +63,15 @@ interface Port {
 
 type Answers = Map<NodeId, ProbeAnswer>
 
+type Verdict =
+  /** A quorum of the next voters runs, or the voters stay the same. */
+  | { readonly _tag: "Live" }
+  | { readonly _tag: "NoLeader" }
+  /** A quorum runs, but needs these new nodes, which are not admitted yet. */
+  | { readonly _tag: "Blank"; readonly nodes: ReadonlyArray<NodeId> }
+  /** There is no quorum without these nodes. */
+  | { readonly _tag: "Silent"; readonly nodes: ReadonlyArray<NodeId> }
+
 const votersAfter = (voters: ReadonlyArray<NodeId>, changes: ReadonlyArray<Change>): ReadonlyArray<NodeId> =>
   changes.reduce(
     (before, { _tag, id }) => [...before.filter((voter) => voter !== id), ..._tag === "AddVoter" ? [id] : []],
@@ -83,58 +92,68 @@ export class LiveMajority {
     return true
   }
 
-  /** Succeeds with the time that is left, as soon as the voters after the changes are known to have a live quorum. */
-  check(
+  /**
+   * Succeeds with the time that is left, as soon as the voters after the changes are known to have a live quorum. A node
+   * with a new disk acknowledges nothing before its admission. If the quorum needs such nodes, `invite` makes them
+   * learners first.
+   */
+  check<E>(
     changes: ReadonlyArray<Change>,
-    timeoutMillis: number
-  ): Effect.Effect<number, AdministrationRefused | Unavailable> {
+    timeoutMillis: number,
+    invite: (nodes: ReadonlyArray<NodeId>, timeoutMillis: number) => Effect.Effect<void, E>
+  ): Effect.Effect<number, AdministrationRefused | Unavailable | E> {
     const { now, status } = this.port
     return Effect.suspend(() => {
       const [id, begun] = [++this.lastId, now()]
       const answers: Answers = new Map()
       this.checks.set(id, answers)
-      /** Since when a leader is known. A silence before that says nothing about the change. */
-      let since: number | undefined
-      const look = (count: number): Effect.Effect<number, AdministrationRefused | Unavailable> =>
-        Effect.suspend(() => {
-          if (status().role === "stopped") return new Unavailable({ reason: "Stopped" })
+      const invited = new Set<NodeId>()
+      const waiting = Effect.gen(this, function*() {
+        /** Since when the leader has answered and too few of the others have. */
+        let since: number | undefined
+        for (let count = 0;; count++) {
+          if (status().role === "stopped") return yield* new Unavailable({ reason: "Stopped" })
           answers.set(status().node, this.answer(id))
-          const silent = this.lacking(changes, answers)
+          const verdict = this.judge(changes, answers, invited)
           const left = timeoutMillis - (now() - begun)
-          if (silent?.length === 0) return Effect.succeed(Math.max(1, left))
-          since = silent === undefined ? undefined : since ?? now()
-          if (since !== undefined && now() - since >= Math.min(patienceMillis, timeoutMillis / 2)) {
-            return new AdministrationRefused({ reason: "NoMajority", silent })
+          if (verdict._tag === "Live") return Math.max(1, left)
+          since = verdict._tag === "Silent" ? since ?? now() : undefined
+          if (verdict._tag === "Silent" && now() - (since ?? 0) >= Math.min(patienceMillis, timeoutMillis / 2)) {
+            return yield* new AdministrationRefused({ reason: "NoMajority", silent: verdict.nodes })
           }
-          if (left <= 0) return new Unavailable({ reason: "NoLeader" })
+          if (left <= 0) return yield* new Unavailable({ reason: "NoLeader" })
           if (count % looksPerProbe === 0) this.probe(id, changes, answers)
-          return Effect.zipRight(Effect.sleep(lookMillis), look(count + 1))
-        })
-      return Effect.ensuring(look(0), Effect.sync(() => this.checks.delete(id)))
+          // voters that answer a moment later may make the invitation unnecessary
+          const fresh = verdict._tag === "Blank" && count >= looksPerProbe
+            ? verdict.nodes.filter((node) => !invited.has(node))
+            : []
+          for (const node of fresh) invited.add(node)
+          yield* fresh.length > 0 ? invite(fresh, left) : Effect.sleep(lookMillis)
+        }
+      })
+      return Effect.ensuring(waiting, Effect.sync(() => this.checks.delete(id)))
     })
   }
 
-  /**
-   * The next voters that are not known to run, or none if the change is harmless. `undefined` until the leader has
-   * answered.
-   */
-  private lacking(changes: ReadonlyArray<Change>, answers: Answers): ReadonlyArray<NodeId> | undefined {
+  private judge(changes: ReadonlyArray<Change>, answers: Answers, invited: ReadonlySet<NodeId>): Verdict {
     const { leader } = this.port.status()
-    if (leader === undefined) return undefined
+    if (leader === undefined) return { _tag: "NoLeader" }
     // this node may not have heard of the last change yet
     const voters = this.isOld(leader) ? this.voters() : answers.get(leader)?.voters
-    if (voters === undefined) return undefined
+    if (voters === undefined) return { _tag: "NoLeader" }
     const next = votersAfter(voters, changes)
     const isSame = next.length === voters.length && next.every((voter) => voters.includes(voter))
-    if (isSame || next.length === 0) return [] // the leader refuses a cluster without voters
-    const runs = (node: NodeId): boolean => {
-      const answer = answers.get(node)
-      // a new voter is admitted by the change itself
-      return answer === undefined ? this.isOld(node) : !answer.isBlank || !voters.includes(node)
-    }
+    if (isSame || next.length === 0) return { _tag: "Live" } // the leader refuses a cluster without voters
     const quorums = this.port.quorumsOf?.(next) ?? [Quorum.majority(next)]
-    if (quorums.every((quorum) => Quorum.vote(quorum, runs) === "Won")) return []
-    return next.filter((node) => !runs(node))
+    const suffice = (nodes: ReadonlyArray<NodeId>): boolean =>
+      quorums.every((quorum) => Quorum.vote(quorum, (node) => nodes.includes(node)) === "Won")
+    const live = next.filter((node) => answers.get(node)?.isBlank === false || this.isOld(node))
+    const blank = next.filter((node) => answers.get(node)?.isBlank === true && !voters.includes(node))
+    // the leader is busy until it has admitted all invited nodes
+    if (suffice(live) && !blank.some((node) => invited.has(node))) return { _tag: "Live" }
+    return suffice([...live, ...blank])
+      ? { _tag: "Blank", nodes: blank }
+      : { _tag: "Silent", nodes: next.filter((node) => !live.includes(node) && !blank.includes(node)) }
   }
 
   private probe(id: number, changes: ReadonlyArray<Change>, answers: Answers): void {
