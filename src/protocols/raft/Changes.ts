@@ -196,11 +196,16 @@ const nobody = (term: number): Pending => ({ term, from: undefined, id: undefine
 
 /**
  * Runs when a leader has heard its quorum, which it checks once per election timeout. It promotes a learner that has
- * all entries of the previous check.
+ * all entries of the previous check, and has answered since then.
  *
  * @internal
  */
-export const onQuorumHeard = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, out: Out<S, C, R>): void => {
+export const onQuorumHeard = <S, C, R>(
+  config: Config<S, C, R>,
+  draft: Draft<S, C, R>,
+  heard: ReadonlyMap<NodeId, boolean>,
+  out: Out<S, C, R>
+): void => {
   const { applied: commit, durable: { log, term }, membership, role } = draft
   if (role._tag !== "Leader") return
   const { changes, configuration, index } = newest(membership)
@@ -210,7 +215,7 @@ export const onQuorumHeard = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, 
   draft.role = next
   if (goal === 0 || transfer !== undefined || Configuration.isJoint(configuration)) return
   if (!config.rules.mayChange(commit, role.noOp, index)) return
-  const ready = configuration.promotable.find((id) => (progressOf(role, id)?.match ?? 0) >= goal)
+  const ready = configuration.promotable.find((id) => heard.has(id) && (progressOf(role, id)?.match ?? 0) >= goal)
   if (ready === undefined) return
   const promoted = Configuration.simple(configuration, [{ _tag: "AddVoter", id: ready }])
   if (promoted._tag === "Refused") return

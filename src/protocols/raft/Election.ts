@@ -79,7 +79,7 @@ const checkQuorum = <S, C, R>(
   next.progress = progress
   draft.role = next
   out.setTimer("election", config.electionTimeout)
-  onQuorumHeard(config, draft, out)
+  onQuorumHeard(config, draft, heard, out)
 }
 
 const ask = <S, C, R>(
