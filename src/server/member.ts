@@ -1,5 +1,6 @@
 /** One member of a replicated key-value store: the store with its algorithm, TCP network and files. */
 import * as Context from "effect/Context"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
@@ -18,6 +19,7 @@ import * as Raft from "../services/Raft.js"
 import type { StartError } from "../services/ReplicatedStateMachine.js"
 import * as Storage from "../storage/Storage.js"
 import type { NodeConfig } from "./config.js"
+import * as Identity from "./identity.js"
 import * as WatchedStorage from "./watchedStorage.js"
 import { Failure } from "./watchedStorage.js"
 
@@ -27,6 +29,8 @@ export interface Member {
   readonly network: NetworkService
   /** Why its storage failed, if it did. The member has then ended. */
   readonly failure: Failure
+  /** Ends with the reason if the majority has another algorithm, kind of store or backup. */
+  readonly outvoted: Effect.Effect<string>
 }
 
 /** The configuration of a member without its HTTP server. */
@@ -39,28 +43,40 @@ export interface MemberConfig extends Omit<NodeConfig, "http" | "maxInFlight" | 
 
 /** Starts a member. When the Scope closes, it leaves the cluster and flushes its journal. */
 export const make = (config: MemberConfig): Effect.Effect<Member, StartError | NetworkListenError, Scope.Scope> =>
-  Effect.gen(function*() {
-    const failure = new Failure()
-    const context = yield* Layer.build(store(config, failure).pipe(Layer.provideMerge(network(config))))
-    return member(context, failure)
-  })
+  Effect.flatMap(Layer.build(network(config)), (context) => start(config, Context.get(context, Network.Network)))
 
 /** Starts a member whose network can have faults. It has none until they are requested. */
 export const makeFaulty = (
   config: MemberConfig
 ): Effect.Effect<Member & { readonly faults: FaultControl }, StartError | NetworkListenError, Scope.Scope> =>
   Effect.gen(function*() {
-    const failure = new Failure()
-    const faulty = FaultInjection.layer().pipe(Layer.provide(network(config)))
-    const context = yield* Layer.build(store(config, failure).pipe(Layer.provideMerge(faulty)))
-    return { ...member(context, failure), faults: Context.get(context, FaultInjection.FaultInjection) }
+    const context = yield* Layer.build(FaultInjection.layer().pipe(Layer.provide(network(config))))
+    const member = yield* start(config, Context.get(context, Network.Network))
+    return { ...member, faults: Context.get(context, FaultInjection.FaultInjection) }
   })
 
-const member = (context: Context.Context<KeyValue | Network.Network>, failure: Failure): Member => ({
-  store: Context.get(context, KeyValue),
-  network: Context.get(context, Network.Network),
-  failure
-})
+const start = (config: MemberConfig, whole: NetworkService): Effect.Effect<Member, StartError, Scope.Scope> =>
+  Effect.gen(function*() {
+    const failure = new Failure()
+    const identity = yield* Identity.make(config, whole)
+    const network = identity.filter(whole)
+    const context = yield* Layer.build(store(config, failure)).pipe(
+      Effect.provideService(Network.Network, network)
+    )
+    const service = Context.get(context, KeyValue)
+    const { status } = service.replica
+    const outvoted = yield* Deferred.make<string>()
+    yield* Effect.forkScoped(Effect.intoDeferred(identity.outvoted(status), outvoted))
+    return {
+      store: {
+        ...service,
+        replica: { ...service.replica, status: Effect.map(status, (one) => identity.explain(one)) }
+      },
+      network,
+      failure,
+      outvoted: Deferred.await(outvoted)
+    }
+  })
 
 const store = (config: MemberConfig, failure: Failure) =>
   (config.store === "disk" ? DiskKeyValue.layer : KeyValue.layer).pipe(

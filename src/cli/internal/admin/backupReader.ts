@@ -17,7 +17,7 @@ const maxLineBytes = 16 * 1024 * 1024
 export const ignored: Sink = { begin: () => {}, lease: () => {}, entry: () => {} }
 
 /** Hands the content to a sink. It fails at the first line that is not that of a whole backup. */
-export const readBackup = (file: string, sink: Sink): Effect.Effect<Head, BadInput> =>
+export const readBackup = (file: string, sink: Sink): Effect.Effect<Head & { readonly sha256: string }, BadInput> =>
   Effect.gen(function*() {
     const refuse = (reason: string) => new BadInput({ message: `${nameOf(file)}: ${reason}` })
     const reader = new Reader(sink)
@@ -26,12 +26,14 @@ export const readBackup = (file: string, sink: Sink): Effect.Effect<Head, BadInp
       return problem === undefined ? Effect.void : refuse(problem)
     })
     const problem = reader.finish()
-    return problem === undefined ? reader.head! : yield* refuse(problem) // a whole backup has a head
+    return problem === undefined ? { ...reader.head!, sha256: reader.sha256 } : yield* refuse(problem) // a whole backup has a head
   })
 
 /** Checks a backup that arrives in pieces. */
 export class Reader {
   head: Head | undefined
+  /** From the last line. */
+  sha256 = ""
   private count = 0
   private keys = 0
   private isOver = false
@@ -97,6 +99,7 @@ export class Reader {
     if (line === undefined) return this.damaged(this.count)
     if (line._tag === "End") {
       this.isOver = true
+      this.sha256 = line.sha256
       return line.sha256 === this.hash.digest("hex") && line.keys === this.keys
         ? undefined
         : "is damaged: its content does not match the hash in its last line"

@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import { join } from "node:path"
 import { reasonOf } from "../../../input/systemErrors.js"
+import { journal, readIdentity } from "../../../services/internal/key-value/identityFile.js"
 import type { Inspected } from "../../../services/internal/key-value/inspection.js"
 import { inspect } from "../../../services/internal/key-value/inspection.js"
 import { fileIn } from "../../../services/internal/replica/disk/lmdb/check.js"
@@ -15,7 +16,7 @@ import { getFolderHeader } from "../../../storage/internal/Format.js"
 import { readIfThere } from "../../../storage/internal/Recovery.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { printJson, printLine } from "../../Output.js"
-import { journal, refuseUnfinished } from "./folder.js"
+import { refuseUnfinished } from "./folder.js"
 
 /** How often a folder is read again that has changed meanwhile. */
 const attempts = 8
@@ -41,6 +42,7 @@ export const check = (folder: string, json: boolean): Effect.Effect<void, BadInp
     const header = bytes && getFolderHeader(bytes)
     if (header === undefined) return yield* failed(`${join(files, "HEADER")} is missing or damaged`)
     const owner = { node: header.node, cluster: header.cluster.replace(/\/key-value$/, "") }
+    yield* Effect.catchAll(readIdentity(folder), (error) => failed(error.message, owner))
     /** The problem of the last attempt, during which the folder has changed. */
     let earlier: string | undefined
     /** Damage stays the same while a member writes. */

@@ -4,9 +4,6 @@ import { existsSync } from "node:fs"
 import { join } from "node:path"
 import { BadInput } from "../../Errors.js"
 
-/** The journal of the store. */
-export const journal = "journal-key-value"
-
 /** A restore writes the data here first. It removes this folder when the data are complete. */
 export const unfinished = "restore.tmp"
 

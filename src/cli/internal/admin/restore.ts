@@ -12,6 +12,7 @@ import { reasonOf } from "../../../input/systemErrors.js"
 import { checkCluster } from "../../../server/config.js"
 import type { Bootstrap } from "../../../services/internal/key-value/bootstrap.js"
 import { bootstrapStore } from "../../../services/internal/key-value/bootstrap.js"
+import { journal, writeIdentity } from "../../../services/internal/key-value/identityFile.js"
 import { nodeFileSystem, removeAll, removeEmpty, syncDirectory } from "../../../storage/internal/FileSystem.js"
 import * as Storage from "../../../storage/Storage.js"
 import type { StorageError } from "../../../storage/StorageError.js"
@@ -19,7 +20,7 @@ import { BadInput, CheckFailed } from "../../Errors.js"
 import { printJson, printLine } from "../../Output.js"
 import { stopSignal } from "../process/signals.js"
 import { ignored, readBackup } from "./backupReader.js"
-import { journal, unfinished } from "./folder.js"
+import { unfinished } from "./folder.js"
 
 interface Options extends Bootstrap {
   readonly data: string
@@ -44,8 +45,14 @@ export const restore = (file: string, options: Options): Effect.Effect<void, Bad
           "their members cannot meet"
       )
     }
-    yield* fillFolder(data, bootstrapStore(options, (sink) => readBackup(file, sink)))
-    const { keys, revision } = head
+    const { keys, revision, sha256 } = head
+    const changed = refuse(`${file} has changed during the restore`)
+    const write = bootstrapStore(
+      options,
+      (sink) => Effect.filterOrFail(readBackup(file, sink), (again) => again.sha256 === sha256, () => changed)
+    )
+    const backup = { sha256, revision, members: nodes.toSorted() }
+    yield* fillFolder(data, Effect.zipRight(write, writeIdentity(join(data, unfinished), { backup })))
     if (json) return printJson({ data, node, cluster, nodes, keys, revision })
     printLine(`${data}: ${keys} keys at revision ${revision}, for ${node} of the new cluster ${cluster}`)
     if (nodes.length > 1) printLine(`Restore the same file for ${nodes.filter((id) => id !== node).join(", ")}.`)

@@ -93,7 +93,7 @@ const run = (
           formatAddress(server.address)
         }; data in ${config.data}`
     )
-    const signal = yield* Effect.raceFirst(Deferred.await(asked), stopped(member))
+    const signal = yield* Effect.raceFirst(Deferred.await(asked), Effect.raceFirst(stopped(member), outvoted(member)))
     printNote(`synod: ${signal}: ${config.id} answers the requests in flight, and stops`)
     const { replica } = member.store
     // the watches of a single node continue after its last snapshot, so they must see each revision up to it
@@ -103,6 +103,9 @@ const run = (
     const { role } = yield* replica.status
     if (role === "leader") yield* Effect.ignore(replica.transferLeadership({ timeout: "1 second" }))
   })
+
+const outvoted = (member: Member.Member): Effect.Effect<never, BadInput> =>
+  Effect.flatMap(member.outvoted, (message) => new BadInput({ message }))
 
 /** A node whose disk failed stops serving. */
 const stopped = ({ failure, store }: Member.Member): Effect.Effect<never, BadInput | CheckFailed> =>
