@@ -11,6 +11,7 @@ import * as FaultInjection from "../network/FaultInjection.js"
 import type { NetworkListenError, NetworkService } from "../network/Network.js"
 import * as Network from "../network/Network.js"
 import * as DiskKeyValue from "../services/DiskKeyValue.js"
+import { Restore } from "../services/internal/replica/revisionSkip.js"
 import type { KeyValueService } from "../services/KeyValue.js"
 import { KeyValue } from "../services/KeyValue.js"
 import * as MultiPaxos from "../services/MultiPaxos.js"
@@ -61,7 +62,11 @@ const start = (config: MemberConfig, whole: NetworkService): Effect.Effect<Membe
     const identity = yield* Identity.make(config, whole)
     const network = identity.filter(whole)
     const context = yield* Layer.build(store(config, failure)).pipe(
-      Effect.provideService(Network.Network, network)
+      Effect.provideService(Network.Network, network),
+      Effect.provideService(Restore, {
+        revision: () => identity.backup?.revision,
+        onSkip: (to) => identity.skipped(to)
+      })
     )
     const service = Context.get(context, KeyValue)
     const { status } = service.replica

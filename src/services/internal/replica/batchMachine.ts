@@ -115,9 +115,17 @@ const markOf = <S, C, R>({ disk }: Machine<S, C, R>, before: Versioned<S>, index
   return new Marked(state === undefined ? undefined : { ...before, state })
 }
 
+/** The result of a skip that takes effect has the next revision. */
+const skipped = <S>(before: Versioned<S>, { from, to }: Extract<Control, { readonly _tag: "Skip" }>) =>
+  before.revision === from
+    ? { state: { ...before, revision: to }, result: new Results<never>(to + 1, 0, []) }
+    : { state: before, result: new Results<never>(0, 0, []) }
+
 const control = <S, C, R>(machine: Machine<S, C, R>, before: Versioned<S>, entry: Control, index: number) =>
   entry._tag === "Mark"
     ? { state: before, result: markOf(machine, before, index) }
+    : entry._tag === "Skip"
+    ? skipped(before, entry)
     : {
       state: migrated(machine, before, { ...entry, version: known(machine, entry.version) }, index),
       result: new Results<never>(0, 0, [])

@@ -18,10 +18,13 @@ export type Control =
    * that begin with a migration.
    */
   | { readonly _tag: "Version"; readonly version: number; readonly migrations?: ReadonlyArray<number> }
+  /** If the revision is `from`, it becomes `to` (`revisionSkip.ts`). */
+  | { readonly _tag: "Skip"; readonly from: number; readonly to: number }
 
-/** Synod 0.1.0 and 0.2.0 refuse the second kind. */
+/** Synod 0.1.0 and 0.2.0 refuse all but the first kind. */
 const VERSION = 1
 const MIGRATIONS = 2
+const SKIP = 3
 
 /** The batch with a control entry. */
 export const controlBatch = (control: Control): Batch<never> => {
@@ -30,6 +33,9 @@ export const controlBatch = (control: Control): Batch<never> => {
     const { migrations = [], version } = control
     writer.u8(migrations.length === 0 ? VERSION : MIGRATIONS)
     for (const number of [version, ...migrations]) writer.varint(number)
+  } else if (control._tag === "Skip") {
+    writer.u8(SKIP)
+    for (const number of [control.from, control.to]) writer.varint(number)
   }
   return new Batch<never>([], writer.finish(), () => [])
 }
@@ -39,6 +45,7 @@ export const controlOf = (bytes: Uint8Array): Control => {
   if (bytes.length === 0) return { _tag: "Mark" }
   const reader = new Reader(bytes)
   const kind = reader.u8()
+  if (kind === SKIP) return { _tag: "Skip", from: reader.varint(), to: reader.varint() }
   if (kind !== VERSION && kind !== MIGRATIONS) {
     throw new CodecError({ reason: `a control entry of kind ${kind}, which a later release wrote`, offset: -1 })
   }

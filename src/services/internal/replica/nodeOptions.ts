@@ -22,6 +22,7 @@ import { withProbes } from "./liveMajority.js"
 import { withOrigin } from "./origin.js"
 import { withRepairs } from "./repair/messages.js"
 import type { Repair } from "./repair/Repair.js"
+import type { RevisionSkip } from "./revisionSkip.js"
 import { withPages } from "./snapshot/pageMessages.js"
 import type { SnapshotKeeper } from "./snapshot/snapshots.js"
 import type { Readiness } from "./status/Readiness.js"
@@ -34,6 +35,7 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly liveMajority: LiveMajority
   readonly readiness: Pick<Readiness, "heard">
   readonly repair: Repair<S, C, R, P> | undefined
+  readonly skip: RevisionSkip | undefined
   readonly onBatch: (state: P["state"]) => void
   readonly onIncarnationEnd: () => void
 }
@@ -42,7 +44,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   settings: Settings,
   machine: Machine<S, C, R>,
   algorithm: Algorithm<P>,
-  { feed, keeper, liveMajority, onBatch, onIncarnationEnd, divergence, readiness, repair }: Parts<S, C, R, P>
+  { feed, keeper, liveMajority, onBatch, onIncarnationEnd, divergence, readiness, repair, skip }: Parts<S, C, R, P>
 ): NodeOptions<Remembering<P>> => {
   const { images, onEvent } = algorithm
   const hosted = withOrigin(algorithm, settings)
@@ -95,6 +97,9 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
       } else if (event.command.size > 0) {
         keeper.applied(event.index, event.command)
         feed.push(event)
+      } else if (event.result.revision > 0) {
+        feed.skip(event.result.revision - 1)
+        skip?.onSkip(event.result.revision - 1)
       } else divergence?.applied(event.index, event.result)
     },
     onBatch,

@@ -9,6 +9,8 @@
  * | `SnapshotKeeper` | the images of the state |
  * | `DivergenceCheck` | compares the states of the members |
  * | `Repair` | replaces a damaged state by that of another member |
+ * | `LiveMajority` | checks a change of the members |
+ * | `RevisionSkip` | the first revision of a restored cluster |
  * | `StatusSource`, `StatusLog`, `Changes` | the status, also as log messages and as a stream |
  *
  * @internal
@@ -37,6 +39,7 @@ import { liveMajorityOf } from "./liveMajority.js"
 import { clusterOf, nodeOptionsOf } from "./nodeOptions.js"
 import type { Repair } from "./repair/Repair.js"
 import { make as makeRepair, refusingJournal } from "./repair/Repair.js"
+import { make as makeSkip } from "./revisionSkip.js"
 import { leave } from "./shutdown.js"
 import type { SnapshotKeeper } from "./snapshot/snapshots.js"
 import { make as makeKeeper } from "./snapshot/snapshots.js"
@@ -63,12 +66,10 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const host = new Host<P>(algorithm)
     const feed = new Feed<C, R>(settings.watchCapacity).copying(machine)
     const alarm = new Alarm()
-    const client = clientOf(settings, machine, algorithm, capacity, host, {
-      alarm,
-      now,
-      onDoubt: () => keeper.measure()
-    })
-    const readiness = new Readiness(algorithm.isAdministrable === true)
+    const onDoubt = (): void => keeper.measure()
+    const client = clientOf(settings, machine, algorithm, capacity, host, { alarm, now, onDoubt })
+    const skip = yield* makeSkip(host, (entry) => client.order(entry))
+    const readiness = new Readiness(algorithm.isAdministrable === true, skip)
     const statusSource = new StatusSource(
       settings,
       algorithm,
@@ -112,6 +113,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
         liveMajority,
         readiness,
         repair,
+        skip,
         onBatch: (state) => {
           repair?.see()
           if (repair?.isDamaged() !== true) client.reads.advanced(state.applied)
@@ -147,7 +149,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     yield* afterEnd(node.await, statusSource, () => Effect.zipRight(condemned(settings, machine, divergence), stop))
     yield* Effect.forkScoped(ticking(alarm, client))
     const replica = replicaOf(settings, algorithm, { changes, client, feed, liveMajority, node, status })
-    return yield* guarded(replica, machine, settings, { isSaving: keeper.isSaving, host, status, now })
+    return yield* guarded(replica, machine, settings, { isSaving: keeper.isSaving, host, skip, status, now })
   })
 
 /** When the node has ended, notes why, and runs `finish` without interruption. */

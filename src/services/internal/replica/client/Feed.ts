@@ -57,6 +57,15 @@ export class Feed<C, R> {
     if (this.batches.length === 0 && revision > this.last) this.floor = this.last = revision
   }
 
+  /** No command has the revisions up to this one. A watcher that waits for one of them fails. */
+  skip(revision: number): void {
+    if (revision <= this.last) return
+    this.batches = []
+    this.bytes = 0
+    this.floor = this.last = revision
+    this.wake()
+  }
+
   push({ command, index, result }: Executed<C, R>): void {
     const first = result.revision
     const last = first + result.executed - 1

@@ -5,6 +5,7 @@
  * @internal
  */
 import type { CatchUp, Status } from "../../../ReplicaStatus.js"
+import type { RevisionSkip } from "../revisionSkip.js"
 import type { Waiting } from "./obstacle.js"
 
 /** The fields of the messages of Raft and Multi-Paxos that say how far the sender is. */
@@ -23,7 +24,7 @@ export class Readiness {
   private isLate = false
 
   /** `isLed` says that the algorithm is Raft or Multi-Paxos: members tell the truth, and each leader logs an entry. */
-  constructor(private readonly isLed: boolean) {}
+  constructor(private readonly isLed: boolean, private readonly skip?: Pick<RevisionSkip, "isDue">) {}
 
   /** Called for each message of another member. */
   heard(message: unknown): void {
@@ -44,7 +45,7 @@ export class Readiness {
 
   problem({ applied, incarnation, role }: Status, catchUp: CatchUp | undefined): string | undefined {
     const isBlank = this.isLed && applied === 0 && role === "follower" && (this.isLate || incarnation > 1)
-    if (!isBlank && applied >= this.target) return undefined
+    if (!isBlank && applied >= this.target && this.skip?.isDue() !== true) return undefined
     const goal = this.target > applied ? ` up to log index ${this.target}` : ""
     return catchUp?.problem === undefined
       ? `this node is still receiving the state of the cluster${goal}`

@@ -1,6 +1,7 @@
 /**
  * The calls of a replica whose program may have changed. They wait while converted values have no snapshot, because a
- * crash could still take these back. Before a migration, they see only the types of the running code.
+ * crash could still take these back. Before a migration, they see only the types of the running code. In a restored
+ * cluster, they wait for the skip of revisions.
  *
  * @internal
  */
@@ -22,6 +23,7 @@ import {
 import type { Settings } from "../algorithm.js"
 import type { Versioned } from "../batch.js"
 import type { Machine } from "../machine.js"
+import type { RevisionSkip } from "../revisionSkip.js"
 import { copier } from "../values/copies.js"
 import { converted } from "./migration.js"
 import { describe, lossOf } from "./otherSchema.js"
@@ -86,6 +88,7 @@ class HeldCalls {
 export interface Port<S> {
   /** Whether converted values wait for their snapshot. */
   readonly isSaving: () => boolean
+  readonly skip: Pick<RevisionSkip, "isDue"> | undefined
   readonly host: { readonly state: () => { readonly machine: Versioned<S> } | undefined }
   readonly status: () => Status
   readonly now: () => number
@@ -110,7 +113,8 @@ export const guarded = <S, C, R>(
 ): Effect.Effect<Replica<S, C, R>, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { migration } = machine
-    if (machine.isInitialFixed === true && migration === undefined) return replica // Synod or a disk has its state
+    const isFixed = machine.isInitialFixed === true && migration === undefined // Synod or a disk has its state
+    if (isFixed && port.skip === undefined) return replica
     const held = new HeldCalls(yield* Effect.runtime<never>(), port.now, settings.maxPending)
     yield* Effect.addFinalizer(() => Effect.sync(() => held.stop()))
     const unsaved = new Unavailable({
@@ -118,7 +122,8 @@ export const guarded = <S, C, R>(
       detail: "no leader was reached, or the snapshot of the values that this node has converted is not complete"
     })
     const migrating = migration && obstaclesOfMigration(machine, port)
-    const saving = () => port.isSaving() ? unsaved : undefined
+    const unskipped = new Unavailable({ reason: "NoLeader" })
+    const saving = () => port.skip?.isDue() === true ? unskipped : !isFixed && port.isSaving() ? unsaved : undefined
     return holding(migration === undefined ? replica : converting(replica, machine, port), held, settings.timeout, {
       copyOf: copier(machine.command),
       ofCommand: (command) => saving() ?? migrating?.ofCommand(command),
