@@ -89,11 +89,11 @@ describe("a backup", () => {
 
           const [restored, other] = yield* Effect.forEach("abc", (id) => next.start(id), { concurrency: "unbounded" })
           const { entries, revision } = yield* contentOf(restored!.store)
-          assert.strictEqual(revision, report.revision)
+          assert.isAbove(revision, report.revision + 1e9)
           const sorted = lines.filter((line) => line.key !== undefined).toSorted((a, b) => a.key < b.key ? -1 : 1)
           assert.deepEqual(JSON.parse(JSON.stringify(entries)), sorted)
           yield* other!.store.put("after", "1")
-          assert.strictEqual((yield* contentOf(restored!.store)).revision, report.revision + 1)
+          assert.strictEqual((yield* contentOf(restored!.store)).revision, revision + 1)
           // a lease has its whole time again, and then ends with its keys
           yield* eventually(Effect.map(restored!.store.get("worker"), Option.isNone))
         }))
