@@ -50,7 +50,7 @@ const ticks = Stream.fromSchedule(Schedule.spaced(progressMillis))
 
 /** Answers `GET /watch`. */
 export const watch = (source: Source, request: Request, options: WatchOptions) => {
-  const last = /^\d{1,15}$/.exec(request.headers["last-event-id"] ?? "")?.[0]
+  const last = /^\d{1,16}$/.exec(request.headers["last-event-id"] ?? "")?.[0]
   const from = last === undefined ? options.from : Number(last) + 1
   return Effect.matchEffect(source.freshness.confirm, {
     onSuccess: (revision) =>
