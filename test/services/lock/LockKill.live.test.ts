@@ -70,7 +70,7 @@ describe("a holder whose process is killed", () => {
       )
       yield* Effect.repeat(locks.inspect("x"), { until: ({ queue }) => queue.length === 1 })
       expect(yield* kill).toBe("SIGKILL")
-      // LockFaults.test.ts checks on virtual time how soon
+      // LockFaults.slow.test.ts checks on virtual time how soon
       expect(yield* Fiber.join(next)).toBeGreaterThan(old.token)
 
       expect(yield* Effect.flip(fenced.run(old.token)(() => old.value))).toMatchObject({ _tag: "StaleToken" })
