@@ -7,7 +7,7 @@ import * as Duration from "effect/Duration"
 import type { Backoff } from "../actor/Supervision.js"
 import * as NodeId from "../core/NodeId.js"
 import type { Settings } from "./internal/replica/algorithm.js"
-import { defaults } from "./internal/replica/limits.js"
+import { defaults, type Portions } from "./internal/replica/limits.js"
 
 /**
  * All options except `node` and `seed` should be the same at all nodes.
@@ -66,6 +66,8 @@ export interface ReplicaOptions {
   readonly pagedImageBytes?: number | undefined
   /** @internal */
   readonly loadedStateBytes?: number | undefined
+  /** @internal */
+  readonly portions?: Portions | undefined
   /**
    * The number of executed commands that are kept for watchers. Up to twice as many may be kept. Defaults to 16,384.
    */
@@ -116,6 +118,7 @@ export const decide = (
     maxPending: options.maxPending ?? 65_536,
     maxCommandBytes: options.maxCommandBytes ?? defaults.maxCommandBytes,
     maxStateBytes: options.maxStateBytes ?? defaults.maxStateBytes,
+    portions: options.portions,
     snapshotEvery: options.snapshotEvery ?? 4_096,
     checkpointBytes: options.checkpointBytes,
     pagedImageBytes: options.pagedImageBytes ?? 4_194_304,

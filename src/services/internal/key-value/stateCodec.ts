@@ -111,11 +111,14 @@ const counting = combine<Store, readonly [number, PersistentMap<string>, Ledger[
 /** The objects of fewer keys stay in the caches of the processor, and are faster than bytes. */
 const packedKeys = 32_768
 
+/** Returns packers for stores with at least this number of keys. */
+export const packersFrom = (keys: number): Packers => ({
+  values: new MapPacker(plain.values, keys),
+  details: new MapPacker(detailed.values, keys)
+})
+
 /** @internal */
-export const packers: Packers = {
-  values: new MapPacker(plain.values, packedKeys),
-  details: new MapPacker(detailed.values, packedKeys)
-}
+export const packers: Packers = packersFrom(packedKeys)
 
 const codecOf = (store: Store) => ledgerOf(store) === undefined ? plain : counting
 

@@ -12,7 +12,7 @@ import type { Sessions } from "../../../protocols/replication/Sessions.js"
 import type { Answered, Applied, Asked } from "../../../protocols/replication/Types.js"
 import type { Status } from "../../ReplicatedStateMachine.js"
 import type { Batch, Results, Versioned } from "./batch.js"
-import type { Limit } from "./limits.js"
+import type { Limit, Portions } from "./limits.js"
 import type { Configurations } from "./origin.js"
 import type { Guard } from "./repair/Guard.js"
 import type { PagedImages } from "./snapshot/pagedImages.js"
@@ -34,6 +34,7 @@ export interface Settings {
   readonly maxStateBytes: number
   /** The largest entry that the log of another engine accepts. */
   readonly largestEntry?: Limit | undefined
+  readonly portions?: Portions | undefined
   readonly checkpointBytes: number | undefined
   readonly watchCapacity: number
   readonly restarts: Node.NodeOptions<never>["restarts"]

@@ -51,12 +51,29 @@ export interface Limits {
   readonly heldBytes: number
 }
 
+/** The sizes in which work is divided. Only simulations change them, so that short runs cross them. */
+export type Portions = Pick<
+  Limits,
+  "batchBytes" | "chunkBytes" | "heldBytes" | "logBytes" | "messageBytes" | "stepBytes" | "tailBytes"
+>
+
+const usualPortions: Portions = {
+  batchBytes: 131_072,
+  messageBytes: 262_144,
+  stepBytes: 16_384,
+  chunkBytes: 65_536,
+  logBytes: 8_388_608,
+  tailBytes: 2_097_152,
+  heldBytes: 67_108_864
+}
+
 /** The values in the options. */
 export interface LimitOptions {
   readonly maxCommandBytes: number
   readonly maxStateBytes: number
   /** What a log of another engine accepts. */
   readonly largestEntry?: Limit | undefined
+  readonly portions?: Portions | undefined
 }
 
 const least = (one: Limit, other: Limit): Limit => other.bytes < one.bytes ? other : one
@@ -76,7 +93,7 @@ export const contentLimitOf = (
 export const defaults: LimitOptions = { maxCommandBytes: 1_048_576, maxStateBytes: 1_073_741_824 }
 
 export const limitsOf = (
-  { largestEntry, maxCommandBytes, maxStateBytes }: LimitOptions = defaults,
+  { largestEntry, maxCommandBytes, maxStateBytes, portions = usualPortions }: LimitOptions = defaults,
   network: Pick<NetworkService, "maxMessageBytes"> = {},
   { limits: disk = diskLimitsOf({}) }: Pick<StorageService, "limits"> = {}
 ): Limits => {
@@ -92,14 +109,14 @@ export const limitsOf = (
       { bytes: maxStateBytes, option: "maxStateBytes" },
       { bytes: third, option: "maxCheckpointBytes of the storage" }
     ),
-    batchBytes: Math.min(131_072, room),
-    messageBytes: Math.min(262_144, room),
-    stepBytes: 16_384,
+    batchBytes: Math.min(portions.batchBytes, room),
+    messageBytes: Math.min(portions.messageBytes, room),
+    stepBytes: portions.stepBytes,
     resultBytes: room,
-    chunkBytes: Math.min(65_536, room),
+    chunkBytes: Math.min(portions.chunkBytes, room),
     snapshotBytes: 2 * third,
-    logBytes: Math.min(8_388_608, third),
-    tailBytes: Math.min(2_097_152, third),
-    heldBytes: Math.min(67_108_864, third)
+    logBytes: Math.min(portions.logBytes, third),
+    tailBytes: Math.min(portions.tailBytes, third),
+    heldBytes: Math.min(portions.heldBytes, third)
   }
 }
