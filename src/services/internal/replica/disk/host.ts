@@ -19,7 +19,7 @@ import type { NodeId } from "../../../../core/NodeId.js"
 import { PageLost } from "../../../../core/Pages.js"
 import type { Codec, Reader } from "../../../../network/Codec.js"
 import { statesName } from "../../../../storage/internal/FileStorage.js"
-import { codeOf, nodeFileSystem, removeAll, setAside, syncDirectory } from "../../../../storage/internal/FileSystem.js"
+import { codeOf } from "../../../../storage/internal/FileSystem.js"
 import type { Journal } from "../../../../storage/Storage.js"
 import { type OpenError, StorageClosed, StorageCorrupt, StorageFailed } from "../../../../storage/StorageError.js"
 import type { CatchUp, Sizes } from "../../../ReplicaStatus.js"
@@ -30,7 +30,9 @@ import { asDamage, StateDamaged } from "./damage.js"
 import type { Engine, OpenState } from "./engine.js"
 import { DiskExchange } from "./exchange.js"
 import { DiskLedger } from "./ledger.js"
-import { checkStamp, JournalOutdated, type Stamp, stampOf } from "./stamp.js"
+import { OtherDevice } from "./lmdb/device.js"
+import { fileMedium, mediumOf } from "./medium.js"
+import { checkStamp, JournalOutdated, type Stamp } from "./stamp.js"
 
 /** A reference to a state on disk. */
 export class Held<out T> {
@@ -95,6 +97,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
   })
   /** What the present lifetime has created for a state that is still empty. A start that is refused leaves nothing. */
   private unused: string | undefined
+  private medium = fileMedium
   private root = ""
   private node = ""
   private stamp: (() => Stamp) | undefined
@@ -136,11 +139,12 @@ export class DiskHost<T> implements Disk<Held<T>> {
       }
       this.root = `${folder}/${statesName}`
       this.node = node
-      this.stamp = yield* this.files(() => stampOf(folder, journal))
-      const created = nodeFileSystem.exists(this.root) ? `${this.root}/0` : this.root
+      const medium = this.medium = mediumOf(journal)
+      this.stamp = yield* this.files(() => medium.stampOf(folder, journal))
+      const created = medium.exists(this.root) ? `${this.root}/0` : this.root
       this.found = yield* this.files(async () => {
-        await nodeFileSystem.mkdir(this.root)
-        return (await nodeFileSystem.readdir(this.root)).filter((name) => /^\d+$/.test(name)).map(Number)
+        await medium.mkdir(this.root)
+        return (await medium.readdir(this.root)).filter((name) => /^\d+$/.test(name)).map(Number)
       })
       this.unused = this.found.length === 0 ? created : undefined
       yield* Effect.acquireRelease(
@@ -152,8 +156,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
             this.scope = undefined
             this.opened.clear()
             const { unused } = this
-            const removal = unused === undefined ? Effect.void : Effect.ignore(this.files(() => removeAll(unused)))
-            return this.deleting.withPermits(1)(removal)
+            const removal = unused === undefined ? Effect.void : this.files(() => medium.removeAll(unused))
+            return this.deleting.withPermits(1)(Effect.ignore(removal))
           })
       )
       yield* Effect.forkScoped(Effect.interruptible(this.exchange.expiring))
@@ -195,8 +199,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
       this.lacksFirst ||= folder === 0
       if (state !== undefined) yield* Scope.close(state.scope, Exit.void)
       const path = `${this.root}/${folder}`
-      if (!nodeFileSystem.exists(path)) return undefined
-      return yield* this.files(() => setAside(nodeFileSystem, path, `${this.root}-${folder}`))
+      if (!this.medium.exists(path)) return undefined
+      return yield* this.files(() => this.medium.setAside(path, `${this.root}-${folder}`))
     }).pipe(Effect.uninterruptible, this.deleting.withPermits(1))
   }
 
@@ -211,16 +215,18 @@ export class DiskHost<T> implements Disk<Held<T>> {
     return Effect.gen(this, function*() {
       if (this.scope === undefined) return yield* Effect.interrupt // the node has ended
       const path = `${this.root}/${folder}`
-      yield* this.files(() => nodeFileSystem.mkdir(path))
+      yield* this.files(() => this.medium.mkdir(path))
       const scope = yield* Scope.fork(this.scope, ExecutionStrategy.sequential)
+      const { device } = this.medium
       const ledger = yield* Scope.extend(this.engine.open(path), scope).pipe(
+        (opening) => device === undefined ? opening : Effect.provideService(opening, OtherDevice, device),
         Effect.flatMap((state) => undamaged(() => this.ledgerOf(state, path, folder > 0))),
         Effect.onError(() => Scope.close(scope, Exit.void))
       )
       this.opened.set(folder, { ledger, scope })
       ledger.state.onDamage?.((error) => void this.condemn(folder, error))
       // also for folders that exist: a crash may have come between their creation and their sync
-      for (const one of [path, this.root]) yield* this.files(() => syncDirectory(nodeFileSystem, one))
+      for (const one of [path, this.root]) yield* this.files(() => this.medium.syncDirectory(one))
       return ledger
     })
   }
@@ -374,7 +380,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       this.dropped = Math.max(this.dropped, folder)
       return Effect.zipRight(
         Scope.close(state.scope, Exit.void),
-        this.damaged.has(folder) ? Effect.void : this.files(() => removeAll(`${this.root}/${folder}`))
+        this.damaged.has(folder) ? Effect.void : this.files(() => this.medium.removeAll(`${this.root}/${folder}`))
       )
     }).pipe(Effect.uninterruptible, this.deleting.withPermits(1))
   }

@@ -17,7 +17,7 @@ export class Group {
   weight = 0
 }
 
-/** A group is closed at this weight. */
+/** By default, a group is closed at this weight. */
 export const groupWeight = 4_096
 
 /** Each part of a value with this length adds 1 to its weight. */
@@ -44,6 +44,8 @@ export class Backlog {
   private open = new Group()
   /** How to undo the current transaction. `undefined` outside of one. */
   private undo: Array<() => void> | undefined
+
+  constructor(private readonly fullWeight = groupWeight) {}
 
   get isWriting(): boolean {
     return this.undo !== undefined
@@ -102,7 +104,7 @@ export class Backlog {
     const start = undo.length
     try {
       const result = change()
-      if (outer === undefined && this.open.weight >= groupWeight) this.close()
+      if (outer === undefined && this.open.weight >= this.fullWeight) this.close()
       return result
     } catch (error) {
       for (const one of undo.splice(start).toReversed()) one()

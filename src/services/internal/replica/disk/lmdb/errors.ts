@@ -5,9 +5,9 @@
  */
 import * as Effect from "effect/Effect"
 import { dirname } from "node:path"
-import { freeBytes } from "../../../../../storage/internal/FileSystem.js"
 import { StorageFailed } from "../../../../../storage/StorageError.js"
 import { StateDamaged } from "../damage.js"
+import type { Device } from "./device.js"
 import { Mismatch } from "./tree.js"
 
 const lookMillis = 1_000
@@ -39,17 +39,17 @@ export const errorOf = (operation: string, file: string, cause: unknown): StateD
   return new StorageFailed({ operation, file, code: codeOf(cause), cause })
 }
 
-const isFull = (file: string): Effect.Effect<boolean> =>
+const isFull = ({ freeBytes }: Device, file: string): Effect.Effect<boolean> =>
   Effect.promise(() => freeBytes(dirname(file)).then((bytes) => bytes < leastBytes, () => false))
 
 const full = (cause?: unknown): Error => Object.assign(new Error("the disk is full", { cause }), { code: 28 })
 
 /** Fails when a commit has taken too long. */
-const watching = (file: string): Effect.Effect<never, Error> =>
+const watching = (device: Device, file: string): Effect.Effect<never, Error> =>
   Effect.gen(function*() {
     for (let i = 0; i < looks; i++) {
       yield* Effect.sleep(lookMillis)
-      if (yield* isFull(file)) return yield* Effect.fail(full())
+      if (yield* isFull(device, file)) return yield* Effect.fail(full())
     }
     return yield* Effect.fail(Object.assign(new Error("the disk does not answer"), { code: 5 }))
   })
@@ -68,12 +68,15 @@ const reasonOf = (error: unknown): Effect.Effect<unknown> => {
 /**
  * Waits for LMDB, and returns the error if there is one. LMDB does not always answer if the disk is full or fails.
  */
-export const failureOf = (file: string, work: PromiseLike<unknown>): Promise<unknown> =>
+export const failureOf = (device: Device, file: string, work: PromiseLike<unknown>): Promise<unknown> =>
   Effect.tryPromise({ try: () => work, catch: (error) => error }).pipe(
-    Effect.raceFirst(watching(file)),
+    Effect.raceFirst(watching(device, file)),
     Effect.as(undefined),
     Effect.catchAll((error) =>
-      Effect.flatMap(reasonOf(error), (reason) => Effect.map(isFull(file), (isFull) => isFull ? full(reason) : reason))
+      Effect.flatMap(
+        reasonOf(error),
+        (reason) => Effect.map(isFull(device, file), (isFull) => isFull ? full(reason) : reason)
+      )
     ),
     Effect.runPromise
   )

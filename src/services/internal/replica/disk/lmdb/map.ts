@@ -7,6 +7,7 @@
  *
  * @internal
  */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
@@ -23,14 +24,12 @@ import type { Group } from "./backlog.js"
 import { Backlog, groupWeight, latestOf, unchanged } from "./backlog.js"
 import { fileIn } from "./check.js"
 import { Total } from "./checksums.js"
+import { OtherDevice } from "./device.js"
 import { errorOf, failureOf } from "./errors.js"
 import type { Trees } from "./open.js"
-import { openTrees } from "./open.js"
+import { fileDevice, openTrees } from "./open.js"
 import type { Source } from "./version.js"
 import { LmdbVersion } from "./version.js"
-
-/** Changes are committed after this time, or when their group is full. */
-const collectMillis = 50
 
 /**
  * If LMDB is slower than the commands, a commit takes all groups from half of this weight on. Each log entry beyond it
@@ -44,10 +43,8 @@ const never = new Int32Array(new SharedArrayBuffer(4))
 /** Maximum number of unfinished iterators that keep a version. Each version has a copy of the backlog. */
 const maxLent = 16
 
-const pieceBytes = 262_144
-
 export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
-  private readonly backlog = new Backlog()
+  private readonly backlog: Backlog
   private readonly versions = new Set<LmdbVersion>()
   /** The versions that iterators of the map are reading, the oldest first. */
   private readonly lent = new Set<LmdbVersion>()
@@ -60,7 +57,8 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
   private readonly source: Source
   private isClosed = false
 
-  constructor(private readonly file: string, private readonly trees: Trees) {
+  constructor(private readonly file: string, private readonly trees: Trees, private readonly device = fileDevice) {
+    this.backlog = new Backlog(device.groupWeight)
     this.source = { trees, versions: this.versions, reading: (read) => this.reading(read) }
   }
 
@@ -153,7 +151,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
   private collected(): void {
     const { closed, weight } = this.backlog
     if (this.commit === undefined && closed.length > 0) this.begin()
-    else if (this.commit === undefined) this.timer ??= setTimeout(() => this.begin(), collectMillis)
+    else if (this.commit === undefined) this.timer ??= setTimeout(() => this.begin(), this.device.collectMillis)
     else if (weight >= maxWeight) Atomics.wait(never, 0, 0, Math.min(maxPauseMillis, pauseMillis * weight / maxWeight))
   }
 
@@ -169,7 +167,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     const { root } = this.trees
     const written = this.hand(groups)
     if (written === undefined) return
-    this.commit = failureOf(this.file, written).then((error) => {
+    this.commit = failureOf(this.device, this.file, written).then((error) => {
       this.commit = undefined
       if (error !== undefined) return void this.failed("the writing", error)
       for (const version of this.lent) this.takeBack(version)
@@ -236,14 +234,15 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
         this.begin()
         await this.commit
       }
-      const error = await failureOf(this.file, this.trees.root.flushed)
+      const error = await failureOf(this.device, this.file, this.trees.root.flushed)
       if (error !== undefined) throw error
     },
     catch: (error) => this.failedAs("the sync", error)
   })
 
   /** A piece is a list of entries, or a list of notes. */
-  readonly copy = (): IterableIterator<Uint8Array> => pieces(this.version(), this.backlog.notes())
+  readonly copy = (): IterableIterator<Uint8Array> =>
+    pieces(this.version(), this.backlog.notes(), this.device.pieceBytes)
 
   readonly add = (piece: Uint8Array): Effect.Effect<void, StorageFailed> =>
     Effect.zipRight(
@@ -279,6 +278,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
 /** Each piece of a list begins with whether it has notes. There is at least one. */
 function* piecesOf<A>(
   isNotes: boolean,
+  pieceBytes: number,
   rows: Iterable<readonly [string, A]>,
   write: (value: A, writer: Writer) => void
 ): Generator<Uint8Array> {
@@ -296,16 +296,20 @@ function* piecesOf<A>(
 }
 
 /** A copy ends only if it has all rows that were written. Otherwise it throws. */
-function* pieces(version: LmdbVersion, changed: ReadonlyMap<string, Uint8Array | undefined>): Generator<Uint8Array> {
+function* pieces(
+  version: LmdbVersion,
+  changed: ReadonlyMap<string, Uint8Array | undefined>,
+  pieceBytes: number
+): Generator<Uint8Array> {
   const seen = { entries: new Total(), notes: new Total() }
   function* notes(): Generator<readonly [string, Uint8Array]> {
     for (const note of version.notes(seen.notes)) if (!changed.has(note[0])) yield note
     for (const [name, value] of changed) if (value !== undefined) yield [name, value]
   }
   try {
-    yield* piecesOf(false, version.entries({}, seen.entries), (value, writer) => writer.string(value))
+    yield* piecesOf(false, pieceBytes, version.entries({}, seen.entries), (value, writer) => writer.string(value))
     version.verify("entries", seen.entries)
-    yield* piecesOf(true, notes(), (value, writer) => writer.blob(value))
+    yield* piecesOf(true, pieceBytes, notes(), (value, writer) => writer.blob(value))
     version.verify("notes", seen.notes)
   } finally {
     version.close()
@@ -316,10 +320,11 @@ export const openLmdb = (folder: string): Effect.Effect<LmdbMap, OpenError, Scop
   Effect.acquireRelease(
     Effect.flatMap(Effect.runtime<never>(), (runtime) => {
       const file = fileIn(folder)
+      const device = Context.getOrElse(runtime.context, OtherDevice, () => fileDevice)
       const onAdding = () =>
         Runtime.runSync(runtime)(Effect.logInfo(`${file}: adds checksums, and reads all rows once`))
       return Effect.tryPromise({
-        try: async () => new LmdbMap(file, await openTrees(file, onAdding)),
+        try: async () => new LmdbMap(file, await openTrees(device, file, onAdding), device),
         catch: (error) => errorOf("the opening", file, error)
       })
     }),

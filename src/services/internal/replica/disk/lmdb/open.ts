@@ -3,9 +3,11 @@
  *
  * @internal
  */
-import type { RootDatabase, Transaction } from "lmdb"
+import type { Transaction } from "lmdb"
 import type { Buffer } from "node:buffer"
+import { freeBytes } from "../../../../../storage/internal/FileSystem.js"
 import { StateDamaged } from "../damage.js"
+import { groupWeight } from "./backlog.js"
 import { checkAll, checkTop, withLmdbFile } from "./check.js"
 import type { Summary } from "./checksums.js"
 import {
@@ -18,6 +20,7 @@ import {
   Total,
   treeNames
 } from "./checksums.js"
+import type { Device, Root } from "./device.js"
 import { failureOf } from "./errors.js"
 import type { LmdbFile } from "./file.js"
 import type { Tree } from "./tree.js"
@@ -28,8 +31,6 @@ const wholeBytes = 64 * 1024 * 1024
 
 /** The number of checksums that one commit adds. */
 const rowsInCommit = 16_384
-
-type Root = RootDatabase<Buffer, Uint8Array>
 
 /** The trees of an open file. */
 export class Trees {
@@ -92,16 +93,26 @@ export const openRoot = async (path: string, readOnly = false): Promise<Root> =>
   })
 }
 
+/** The package `lmdb` with its files. */
+export const fileDevice: Device = {
+  collectMillis: 50,
+  groupWeight,
+  pieceBytes: 262_144,
+  open: openRoot,
+  check: (path, transaction) => withLmdbFile(path, (file) => checkAtStart(file, transaction)),
+  freeBytes
+}
+
 /** `onAdding` is called before the checksums of existing rows are added, which takes long for a large map. */
-export const openTrees = async (path: string, onAdding: () => void): Promise<Trees> => {
-  const root = await openRoot(path)
+export const openTrees = async (device: Device, path: string, onAdding: () => void): Promise<Trees> => {
+  const root = await device.open(path)
   try {
     const transaction = lastTransaction(root) // after a crash of the machine, LMDB has chosen among the commits
-    await withLmdbFile(path, (file) => checkAtStart(file, transaction))
+    await device.check(path, transaction)
     const trees = new Trees(root)
     if (lacksChecksums(trees, transaction)) {
       if (trees.bytes() > 0) onAdding()
-      await addChecksums(path, trees)
+      await addChecksums(device, path, trees)
     }
     const summary = trees.summary()
     for (const kind of ["entries", "notes"] as const) {
@@ -133,10 +144,10 @@ const lacksChecksums = (trees: Trees, transaction: number): boolean => {
 }
 
 /** The first commit marks the checksums as unfinished, so the work begins again after a crash. */
-const addChecksums = async (path: string, trees: Trees): Promise<void> => {
+const addChecksums = async (device: Device, path: string, trees: Trees): Promise<void> => {
   const { root } = trees
   const committed = async (work: PromiseLike<unknown>): Promise<void> => {
-    const error = await failureOf(path, work)
+    const error = await failureOf(device, path, work)
     if (error !== undefined) throw error
     root.resetReadTxn()
   }

@@ -1,0 +1,30 @@
+/**
+ * What a map in LMDB takes from its machine. A simulation provides another device, and runs the same map on it.
+ *
+ * @internal
+ */
+import * as Context from "effect/Context"
+import type { RootDatabase } from "lmdb"
+import type { Buffer } from "node:buffer"
+
+export type Root = RootDatabase<Buffer, Uint8Array>
+
+export interface Thresholds {
+  /** Changes are committed after this time, or when their group is full. */
+  readonly collectMillis: number
+  /** A group of changes is closed at this weight. */
+  readonly groupWeight: number
+  /** A piece of a copy ends at this size. */
+  readonly pieceBytes: number
+}
+
+export interface Device extends Thresholds {
+  readonly open: (file: string) => Promise<Root>
+  /** Rejects if the commit that LMDB has chosen is damaged. It need not read all rows. */
+  readonly check: (file: string, transaction: number) => Promise<void>
+  /** Returns the free space of the disk that has this folder. */
+  readonly freeBytes: (folder: string) => Promise<number>
+}
+
+/** Replaces the package `lmdb` and its files. */
+export class OtherDevice extends Context.Tag("synod/LmdbDevice")<OtherDevice, Device>() {}

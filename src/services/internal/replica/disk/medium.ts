@@ -1,0 +1,46 @@
+/**
+ * The folders in which a replica keeps its states on disk. They are those of the machine, unless the journal comes from
+ * a simulated disk.
+ *
+ * @internal
+ */
+import { nodeFileSystem, removeAll, setAside, syncDirectory } from "../../../../storage/internal/FileSystem.js"
+import type { Journal } from "../../../../storage/Storage.js"
+import type { Device } from "./lmdb/device.js"
+import { type Stamp, stampOf } from "./stamp.js"
+
+/** The operations are those of `storage/internal/FileSystem`. */
+export interface Medium {
+  readonly exists: (path: string) => boolean
+  readonly mkdir: (path: string) => Promise<void>
+  readonly readdir: (path: string) => Promise<ReadonlyArray<string>>
+  readonly syncDirectory: (path: string) => Promise<void>
+  readonly removeAll: (path: string) => Promise<void>
+  readonly setAside: (path: string, stem: string) => Promise<string>
+  readonly stampOf: (folder: string, journal: Journal) => Promise<(() => Stamp) | undefined>
+  /** Absent if LMDB uses its own files. */
+  readonly device?: Device
+}
+
+export const fileMedium: Medium = {
+  exists: (path) => nodeFileSystem.exists(path),
+  mkdir: (path) => nodeFileSystem.mkdir(path),
+  readdir: (path) => nodeFileSystem.readdir(path),
+  syncDirectory: (path) => syncDirectory(nodeFileSystem, path),
+  removeAll,
+  setAside: (path, stem) => setAside(nodeFileSystem, path, stem),
+  stampOf
+}
+
+const key = Symbol("medium")
+
+type Placed = Journal & { readonly [key]?: Medium }
+
+/** Returns the journal with a folder on another medium. */
+export const onMedium = (journal: Journal, folder: string, medium: Medium): Placed => ({
+  ...journal,
+  folder,
+  [key]: medium
+})
+
+export const mediumOf = (journal: Placed): Medium => journal[key] ?? fileMedium
