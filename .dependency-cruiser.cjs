@@ -88,7 +88,7 @@ const shared = {
   "network/internal/(channels/|config|tls|version)": ["actor/", "services/"],
   "node/internal/": ["services/internal/(replica|key-value)/"],
   "storage/internal/": ["services/internal/(replica|key-value|sort)/", "cli/internal/admin/"],
-  "services/internal/(replica|key-value)/": ["server/", "cli/internal/admin/"],
+  "services/internal/(replica|key-value)/": ["server/", "cli/internal/admin/", "lab/testing/internal/states/"],
   "services/internal/sort/replaceFile": ["cli/internal/output/"],
   "lab/model/internal/": ["lab/checker/"]
 }

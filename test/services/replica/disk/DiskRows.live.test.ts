@@ -140,30 +140,6 @@ it.scopedLive("when a state closes, its listings are compacted and its versions 
     version.close()
   }))
 
-it.scopedLive.each(["k", "é"])(
-  "a key that is too long to be stored is absent, and the map continues: %s",
-  (letter) =>
-    Effect.gen(function*() {
-      const { data, flush, write } = yield* opened
-      const stored = letter.repeat(Math.floor(1_899 / Buffer.byteLength(letter)))
-      write(() => ["a", stored, "ü"].forEach((key) => data.set(key, "")))
-      yield* flush
-      const version = data.version()
-      for (const key of [1_900, 2_500, 9_000].map((length) => letter.repeat(length))) {
-        for (const map of [data, version]) {
-          expect([map.get(key), map.count(key), [...map.entries({ prefix: key })]]).toEqual([undefined, 0, []])
-          expect([...map.entries({ after: key })]).toEqual([["ü", ""]])
-        }
-        expect(write(() => data.delete(key))).toBe(false)
-        const compare = [{ key, target: "version", value: 0 }] as const
-        expect(write(() => new DiskStore(data).execute({ _tag: "Transact", key: "", compare }, 1)))
-          .toMatchObject({ transacted: { succeeded: true } })
-      }
-      expect([data.get(stored), data.count(stored)]).toEqual(["", 1])
-      version.close()
-    })
-)
-
 it.live("a commit takes one group, or all of them if LMDB is far behind", () =>
   Effect.gen(function*() {
     for (const [groups, expected] of [[3, [1, 1, 1]], [40, [1, 39]]] as const) {

@@ -1,4 +1,4 @@
-/** A store on disk: its values and copies, and the cost of its listings and leases. */
+/** A store on disk: the cost of its listings and leases. */
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { statSync } from "node:fs"
@@ -49,22 +49,6 @@ const listingOf = (map: DiskMap.DiskMap, onStep: () => void) => {
   )
 }
 
-it.scopedLive("law: a count is the number of keys with the prefix, with changes that are not on disk", () =>
-  Effect.gen(function*() {
-    const { data, write } = yield* filled
-    const check = () => {
-      for (const prefix of ["", "k", "k0", "k1", "k081", "k2", "l", "m"]) {
-        expect(data.count(prefix), prefix).toBe([...data.entries({ prefix })].length)
-      }
-    }
-    check()
-    write(() => {
-      for (let i = 0; i < 22_000; i += 20) data.set(keyOf(i), "new")
-      for (let i = 8_190; i < 8_200; i++) data.delete(keyOf(i))
-    })
-    check()
-  }))
-
 it.scopedLive("the keys are counted in several steps, once for all pages", () =>
   Effect.gen(function*() {
     let steps = 0
@@ -97,35 +81,6 @@ it.scopedLive("a count stops when its version is closed", () =>
     expect(yield* Effect.flip(listing.list("k", { limit: 2 }))).toMatchObject({ _tag: "Compacted", wanted: 7 })
   }))
 
-it.scopedLive("a version that is closed in the middle of its entries keeps nothing of the disk", () =>
-  Effect.gen(function*() {
-    const { data, flush, write } = yield* filled
-    // LMDB has room for 126 readers
-    for (let i = 0; i < 150; i++) {
-      const version = data.version()
-      const entries = version.entries()
-      expect(entries.next().value).toEqual(["a", i === 0 ? "" : `${i - 1}`])
-      version.close()
-      if (i === 0) expect(() => entries.next()).toThrow("this version of the map on disk is closed")
-      write(() => data.set("a", `${i}`))
-      yield* flush
-    }
-  }))
-
-it.scopedLive("an iterator of a map need not be finished, and continues after any number of commits and others", () =>
-  Effect.gen(function*() {
-    const { data, flush, write } = yield* filled
-    const slow = data.entries({ prefix: "k0" })
-    for (let i = 0; i < 150; i++) {
-      expect(slow.next().value).toEqual([keyOf(2 * i), ""])
-      for (let j = 0; j < 20; j++) expect(data.entries().next().value).toEqual(["a", i === 0 ? "" : `${i - 1}`])
-      expect(slow.next().value).toEqual([keyOf(2 * i + 1), ""])
-      write(() => data.set("a", `${i}`))
-      yield* flush
-    }
-    expect([...slow].length).toBe(10_000 - 300)
-  }))
-
 it.scopedLive("an iterator that is not finished does not keep the disk from reclaiming space", () =>
   Effect.gen(function*() {
     const folder = yield* temporary
@@ -136,25 +91,6 @@ it.scopedLive("an iterator that is not finished does not keep the disk from recl
       if (i === 0) data.entries().next()
     }
     expect(statSync(`${folder}/data.mdb`).size).toBeLessThan(10_000_000)
-  }))
-
-it.scopedLive("a value that is not a string fails its command, and not the disk", () =>
-  Effect.gen(function*() {
-    const { data, flush, write } = yield* DiskMap.engine.open(yield* temporary)
-    write(() => data.set("a", "kept"))
-    for (const value of [5, undefined, null, {}]) {
-      expect(() => write(() => data.set("a", value as string))).toThrow("the values of a map on disk are strings")
-    }
-    yield* flush
-    expect(data.get("a")).toBe("kept")
-  }))
-
-it.scopedLive("no name of a table leads to the keys of another one", () =>
-  Effect.gen(function*() {
-    const { data, write } = yield* DiskMap.engine.open(yield* temporary)
-    write(() => data.table("a").set("b\u0000c", "secret"))
-    const version = data.version()
-    for (const map of [data, version]) expect(() => map.table("a\u0000b")).toThrow(RangeError)
   }))
 
 it.scopedLive("a transaction writes the keys of a lease once", () =>
@@ -193,45 +129,6 @@ it.scopedLive("with its last result, `leases` returns only the leases that have 
     expect(renewalsIn(second)).toEqual({ 1: 1, 4: 0 })
     expect(renewalsIn(store.leases(second))).toEqual({})
     expect(renewalsIn(store.leases(first))).toEqual({ 1: 1, 3: 0, 4: 0 })
-  }))
-
-const odd = ["\ud800", "a\udc00b", "\ud83d\ude00", "\uffff", "\uffff\"a\"", "\ufeffa", "\ufffd", "\u0000", ""]
-
-it.scopedLive("law: a value keeps every code unit when it reaches the disk", () =>
-  Effect.gen(function*() {
-    const { data, flush, write } = yield* DiskMap.engine.open(yield* temporary)
-    const entries = odd.map((value, i) => [keyOf(i), value] as const)
-    write(() => entries.forEach(([key, value]) => data.set(key, value)))
-    yield* flush
-    const version = data.version()
-    expect([...data.entries()]).toEqual(entries)
-    expect(entries.map(([key]) => [data.get(key), version.get(key)])).toEqual(odd.map((value) => [value, value]))
-    version.close()
-  }))
-
-it.scopedLive("law: a copy has the rows, the changes that are not on disk and the notes, as they were at its start", () =>
-  Effect.gen(function*() {
-    const { copy, data, flush, setNote, write } = yield* filled
-    write(() => {
-      for (const text of odd) data.set(text, text)
-      data.set("long", "x".repeat(700_000))
-      setNote("early", Uint8Array.of(1))
-    })
-    yield* flush
-    write(() => {
-      for (let i = 0; i < 22_000; i += 7) data.set(keyOf(i), odd[i % odd.length]!.repeat(60))
-      for (let i = 0; i < 22_000; i += 11) data.delete(keyOf(i))
-      setNote("late", Uint8Array.of(2))
-    })
-    const contentOf = (map: DiskMap.DiskMap) => JSON.stringify([[...map.entries()], [...map.table("other").entries()]])
-    const expected = contentOf(data)
-    const pieces = copy()
-    write(() => data.set("later", ""))
-    const other = yield* DiskMap.engine.open(yield* temporary)
-    for (const piece of pieces) yield* other.add(piece)
-    yield* other.flush
-    expect(contentOf(other.data) === expected).toBe(true)
-    expect([...other.note("early")!, ...other.note("late")!]).toEqual([1, 2])
   }))
 
 it.scopedLive("`leases` returns all leases if more than 65,536 have changed", () =>
