@@ -80,6 +80,17 @@ const idleConnections = 1_024
 
 /** Listens until the Scope closes. */
 export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Scope> =>
+  Effect.flatMap(
+    makeUnbound(options),
+    ({ http, ...server }) => Effect.map(listen(http, options.listen), (address) => ({ ...server, address }))
+  )
+
+/** A server that does not listen. It serves the connections that `http` is given. */
+export interface Unbound extends Omit<Server, "address"> {
+  readonly http: ReturnType<typeof createServer>
+}
+
+export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unbound, never, Scope.Scope> =>
   Effect.gen(function*() {
     const share = Math.floor(maxDescriptors() / 4)
     const maxInFlight = Math.min(options.maxInFlight, share)
@@ -122,7 +133,7 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
       )
     )
     return {
-      address: yield* listen(server, options.listen),
+      http: server,
       drain: gate.drain(drainMillis),
       drainWith: (last) => gate.drain(drainMillis, last),
       renew: (certificates) => {
@@ -189,7 +200,7 @@ const exactRoutes = HttpRouter.setRouterConfig({
   maxParamLength: 1 << 20
 })
 
-const storeRoutes = ({ maxValueBytes, store }: Options) =>
+const storeRoutes = ({ maxValueBytes, store }: Pick<Options, "maxValueBytes" | "store">) =>
   HttpApiBuilder.group(Api.api, "store", (handlers) =>
     handlers
       .handle("get", ({ path: { key }, urlParams }) =>
@@ -221,7 +232,11 @@ const storeRoutes = ({ maxValueBytes, store }: Options) =>
           return new Api.Compared({ key, written, found: Option.getOrNull(found) })
         })))
 
-const probeRoutes = ({ algorithm, network, removal, store: { replica } }: Options, gate: RequestGate, log: EventLog) =>
+const probeRoutes = (
+  { algorithm, network, removal, store: { replica } }: Omit<Options, "listen">,
+  gate: RequestGate,
+  log: EventLog
+) =>
   HttpApiBuilder.group(Api.api, "probes", (handlers) =>
     handlers
       .handle("status", () =>

@@ -13,6 +13,7 @@ import * as Server from "../../../server/http/server.js"
 import * as Member from "../../../server/member.js"
 import * as Removal from "../../../server/removal.js"
 import * as Secrets from "../../../server/security/secrets.js"
+import { shutDown } from "../../../server/shutdown.js"
 import type { StartError } from "../../../services/ReplicatedStateMachine.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { printNote } from "../../Output.js"
@@ -95,13 +96,7 @@ const run = (
     )
     const signal = yield* Effect.raceFirst(Deferred.await(asked), Effect.raceFirst(stopped(member), outvoted(member)))
     printNote(`synod: ${signal}: ${config.id} answers the requests in flight, and stops`)
-    const { replica } = member.store
-    // the watches of a single node continue after its last snapshot, so they must see each revision up to it
-    const { members } = yield* replica.status
-    if (members.length === 1) return yield* server.drainWith(Scope.close(ofMember, Exit.void))
-    yield* server.drain
-    const { role } = yield* replica.status
-    if (role === "leader") yield* Effect.ignore(replica.transferLeadership({ timeout: "1 second" }))
+    yield* shutDown(server, member.store.replica, Scope.close(ofMember, Exit.void))
   })
 
 const outvoted = (member: Member.Member): Effect.Effect<never, BadInput> =>
