@@ -5,6 +5,8 @@
  * @since 0.1.0
  */
 import * as Effect from "effect/Effect"
+import { Buffer } from "node:buffer"
+import type { Choice } from "../core/Choice.js"
 import type { NodeId } from "../core/NodeId.js"
 import { bounded, joined } from "./internal/Checkpoint.js"
 import { frameBytes } from "./internal/Format.js"
@@ -17,6 +19,7 @@ import {
   type CheckpointError,
   type OpenError,
   StorageClosed,
+  StorageCorrupt,
   StorageForeign,
   StorageLocked,
   StorageOverloaded,
@@ -31,10 +34,10 @@ import {
  */
 export interface Options {
   /**
-   * When frames become durable: `auto` at the end of the current microtasks, `manual` when `sync` is called. Defaults
-   * to `auto`.
+   * When frames become durable: `auto` at the end of the current microtasks, `manual` when `sync` is called. A
+   * function is called when a write waits, and decides when to call its argument. Defaults to `auto`.
    */
-  readonly sync?: "auto" | "manual"
+  readonly sync?: "auto" | "manual" | ((sync: () => void) => void)
   /** Maximum frame size in bytes. Defaults to 8 MiB. */
   readonly maxFrameBytes?: number
   /** Maximum number of bytes that may wait for a sync. Defaults to 64 MiB. */
@@ -59,6 +62,13 @@ export interface MemoryDisk {
    * `keepsPage` returns true. It gets their numbers in the order in which they were written. Defaults to none.
    */
   readonly crash: (node: NodeId, keep?: number, keepsPage?: (page: number) => boolean) => void
+  /**
+   * Damages one page of a node whose journals are closed, or one journal if it has no pages. A read of that page throws
+   * `PageLost`, and that journal fails to open with `StorageCorrupt`. Returns undefined if the node has no data.
+   *
+   * @since 0.3.0
+   */
+  readonly damage: (node: NodeId, choice: Choice) => "page" | "journal" | undefined
 }
 
 interface Pending {
@@ -75,6 +85,7 @@ interface Disk {
   frames: Array<{ readonly frame: Frame; readonly bytes: number }>
   readonly pages: DurablePages
   open: OpenDisk | undefined
+  isDamaged: boolean
 }
 
 interface OpenDisk {
@@ -126,10 +137,12 @@ export const make = (options: Options = {}): MemoryDisk => {
                   upTo: 0,
                   frames: [],
                   pages: new Map(),
-                  open: undefined
+                  open: undefined,
+                  isDamaged: false
                 }
               const file = journal === undefined ? `memory:${node}` : `memory:${node}/${journal}`
               if (disk.open !== undefined) return Effect.fail(new StorageLocked({ file, pid: 0 }))
+              if (disk.isDamaged) return Effect.fail(new StorageCorrupt({ file, offset: 0, detail: "injected damage" }))
               if (disk.cluster !== cluster) {
                 return Effect.fail(
                   new StorageForeign({
@@ -149,8 +162,25 @@ export const make = (options: Options = {}): MemoryDisk => {
         )
     },
     sync: (node) => openOf(node).forEach((journal) => journal.sync()),
-    crash: (node, keep = 0, keepsPage = () => false) => openOf(node).forEach((journal) => journal.stop(keep, keepsPage))
+    crash: (node, keep = 0, keepsPage = () => false) =>
+      openOf(node).forEach((journal) => journal.stop(keep, keepsPage)),
+    damage: (node, choice) => damage([...disks.get(node)?.values() ?? []], choice)
   }
+}
+
+const damage = (disks: ReadonlyArray<Disk>, choice: Choice): ReturnType<MemoryDisk["damage"]> => {
+  const all = disks.flatMap(({ pages }) => [...pages].map(([name, page]) => ({ name, page, pages })))
+  if (all.length > 0) {
+    const { name, page, pages } = all[choice.below(all.length, "page")]!
+    const content = Buffer.from(page.content)
+    content[content.length - 1]!++
+    pages.set(name, { ...page, content })
+    return "page"
+  }
+  const disk = disks[choice.below(disks.length, "journal")]
+  if (disk === undefined) return undefined
+  disk.isDamaged = true
+  return "journal"
 }
 
 const openDisk = (
@@ -185,7 +215,12 @@ class MemoryJournal implements OpenDisk {
   constructor(private readonly disk: Disk, node: NodeId, private readonly options: Options) {
     this.closed = new StorageClosed({ node })
     this.limits = limitsOf(options)
-    this.pages = new MemoryPages(disk.pages, node, options.sync === "manual")
+    const { sync } = options
+    this.pages = new MemoryPages(
+      disk.pages,
+      node,
+      sync === "manual" ? () => {} : typeof sync === "function" ? sync : undefined
+    )
   }
 
   get journal(): Journal {
@@ -277,9 +312,11 @@ class MemoryJournal implements OpenDisk {
     }
     this.pending.push({ frame: frame.map((record) => record.slice()), bytes, done })
     this.queuedBytes += bytes
-    if (this.options.sync !== "manual" && !this.isScheduled) {
+    const { sync } = this.options
+    if (sync !== "manual" && !this.isScheduled) {
       this.isScheduled = true
-      queueMicrotask(() => {
+      const schedule = typeof sync === "function" ? sync : queueMicrotask
+      schedule(() => {
         this.isScheduled = false
         this.syncFrames()
       })

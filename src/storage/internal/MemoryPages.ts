@@ -25,11 +25,11 @@ export class MemoryPages implements PageStore {
   private waiting: Array<(error?: StorageClosed) => void> = []
   private closed: StorageClosed | undefined
 
-  /** `isManual`: a flush waits until `sync` is called. */
+  /** `schedule` decides when a flush syncs. Defaults to the next microtask. */
   constructor(
     private readonly disk: DurablePages,
     private readonly node: string,
-    private readonly isManual: boolean
+    private readonly schedule?: (sync: () => void) => void
   ) {
     for (const [name, { children, content, total }] of disk) {
       this.bytes += content.length
@@ -85,7 +85,8 @@ export class MemoryPages implements PageStore {
   readonly flush = (): Promise<void> =>
     new Promise((resolve, reject) => {
       this.waiting.push((error) => error === undefined ? resolve() : reject(error))
-      if (!this.isManual || this.closed !== undefined) queueMicrotask(() => this.sync())
+      const schedule = (this.closed === undefined ? this.schedule : undefined) ?? queueMicrotask
+      schedule(() => this.sync())
     })
 
   readonly retain = async (roots: () => ReadonlyArray<PageName>): Promise<void> => {
