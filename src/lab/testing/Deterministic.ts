@@ -70,7 +70,7 @@ export interface Schedule {
    * fiber is delayed, and timers are exact.
    */
   readonly stall?: { readonly chance: number; readonly upTo: Duration.DurationInput }
-  /** The maximum number of turns. A longer run fails with `TurnLimit`. Defaults to 200,000. */
+  /** The maximum number of turns. A longer run fails with `TurnLimit`. Defaults to 200,000, or 5,000,000 with `Nodes`. */
   readonly maxTurns?: number
 }
 
@@ -126,7 +126,7 @@ const perform = <A, E>(
         choice,
         order: orderOf(options, choice),
         stallMillis: options.stall === undefined ? 0 : Math.ceil(Duration.toMillis(options.stall.upTo)),
-        maxTurns: options.maxTurns ?? 200_000,
+        maxTurns: options.maxTurns,
         isTold: options.trace === true
       }, (exit) => {
         giveBack()

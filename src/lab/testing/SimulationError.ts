@@ -3,6 +3,7 @@
  *
  * @since 0.1.0
  */
+import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 
 /**
@@ -74,6 +75,48 @@ export class NonDeterminism extends Data.TaggedError("NonDeterminism")<{
     return `seed ${this.seed} gave two different runs (${
       this.hashes.join(", ")
     }): does the program keep state between runs?`
+  }
+}
+
+const summary = (cause: Cause.Cause<unknown>): string =>
+  Cause.prettyErrors(cause).map(({ message }) => message).join("; ")
+
+/**
+ * A simulated node was down when an effect should run in it, or went down before the effect ended. The effect may have
+ * taken effect.
+ *
+ * @since 0.3.0
+ * @category errors
+ */
+export class NodeDown extends Data.TaggedError("NodeDown")<{
+  readonly node: string
+  readonly reason: "killed" | "stopped" | "failed"
+  /** For `failed`: the failure of the layer. */
+  readonly failure?: Cause.Cause<unknown> | undefined
+}> {
+  override get message(): string {
+    const { failure, node, reason } = this
+    return failure === undefined ? `node ${node} was ${reason}` : `node ${node} failed to start: ${summary(failure)}`
+  }
+}
+
+/**
+ * The effect of `Nodes.eventually` did not succeed in time.
+ *
+ * @since 0.3.0
+ * @category errors
+ */
+export class NoProgress extends Data.TaggedError("NoProgress")<{
+  readonly withinMillis: number
+  /** The number of attempts that have ended. */
+  readonly attempts: number
+  /** The failure of the last of them. */
+  readonly last: Cause.Cause<unknown> | undefined
+}> {
+  override get message(): string {
+    const { attempts, last, withinMillis } = this
+    const detail = last === undefined ? "the first attempt did not end" : `attempt ${attempts}: ${summary(last)}`
+    return `no success within ${withinMillis} ms; ${detail}`
   }
 }
 

@@ -6,6 +6,8 @@ import type * as Fiber from "effect/Fiber"
 import * as FiberId from "effect/FiberId"
 import { actorOf } from "../../../actor/internal/actorFiber.js"
 import { BUSY } from "../../../actor/internal/Status.js"
+import { currentProcess } from "./Process.js"
+import { release } from "./roots.js"
 
 type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
 
@@ -30,9 +32,15 @@ export class Fibers {
     this.numbers.delete(fiber)
   }
 
+  /** Called at the end of the run. Fibers that still wait will never continue. */
+  releaseAll(): void {
+    for (const fiber of this.numbers.keys()) release(fiber)
+  }
+
+  /** Returns the node of a fiber, its number, and its actor or span. */
   nameOf(fiber: AnyFiber): string {
-    const name = actorOf(fiber)?.path ?? spanOf(fiber)
-    return name === undefined ? `#${this.numberOf(fiber)}` : `#${this.numberOf(fiber)} ${name}`
+    const node = fiber.getFiberRef(currentProcess)?.name
+    return [node, `#${this.numberOf(fiber)}`, actorOf(fiber)?.path ?? spanOf(fiber)].filter(Boolean).join(" ")
   }
 
   /**
@@ -43,14 +51,18 @@ export class Fibers {
     for (const fiber of this.numbers.keys()) {
       const actor = actorOf(fiber)
       if (fiber.unsafePoll() !== null || (actor !== undefined && actor.status !== BUSY)) continue
-      const asked = actor?.asking?.target
-      lines.push(
-        `${this.nameOf(fiber)} waits for ${
-          asked === undefined ? this.reasonOf(fiber) : `the answer of ${asked.address.path}`
-        }`
-      )
+      const process = fiber.getFiberRef(currentProcess)
+      if (process?.state === "ended") continue
+      lines.push(process?.state === "paused" ? `${this.nameOf(fiber)} is paused with its node` : this.describe(fiber))
     }
     return lines
+  }
+
+  /** Describes a fiber and what it waits for. */
+  describe(fiber: AnyFiber): string {
+    const asked = actorOf(fiber)?.asking?.target
+    const reason = asked === undefined ? this.reasonOf(fiber) : `the answer of ${asked.address.path}`
+    return `${this.nameOf(fiber)} waits for ${reason}`
   }
 
   private reasonOf(fiber: AnyFiber): string {

@@ -8,15 +8,23 @@
 import { syncBuiltinESMExports } from "node:module"
 import { promiseHooks } from "node:v8"
 import { replaceTimers } from "./nodeTimers.js"
-import type { Timer } from "./Timers.js"
+import type { Cancellable } from "./Timers.js"
 
 /** The functions that a simulation provides instead of the process's own. */
 export interface World {
-  /** Returns the virtual time in milliseconds. */
+  /** Returns the virtual time of day in milliseconds. */
   readonly now: () => number
+  /** Returns the milliseconds of a clock that is never set. */
+  readonly monotonic: () => number
   /** Returns an integer in [0, 2^32). */
   readonly random: () => number
-  readonly after: (millis: number, run: () => void) => Timer
+  /** `origin` is the callback of the program. */
+  readonly after: (millis: number, run: () => void, origin: unknown) => Cancellable
+  /** Returns a microtask that belongs to the process that creates it. */
+  readonly own: (run: () => void) => () => void
+  /** Called when a promise is created, and before and after its reactions. */
+  readonly onPromise: (promise: object) => void
+  readonly onReaction: (promise: object | undefined) => void
   /** Called when microtasks may be waiting. */
   readonly stir: () => void
 }
@@ -36,9 +44,9 @@ export const current = (): World | undefined => world
 
 /** The result of `setTimeout` and similar functions. */
 class Handle {
-  private timer: Timer | undefined
+  private timer: Cancellable | undefined
 
-  constructor(private readonly set: () => Timer | undefined) {
+  constructor(private readonly set: () => Cancellable | undefined) {
     this.timer = set()
   }
 
@@ -79,7 +87,7 @@ const delay = (millis: number | undefined): number =>
 const timeout = (real: Start): Start => (run, millis, ...args) => {
   const here = world
   if (here === undefined) return real(run, millis, ...args)
-  return new Handle(() => here.after(delay(millis), () => run(...args)))
+  return new Handle(() => here.after(delay(millis), () => run(...args), run))
 }
 
 const interval = (real: Start): Start => (run, millis, ...args) => {
@@ -89,7 +97,7 @@ const interval = (real: Start): Start => (run, millis, ...args) => {
     delay(millis) === never ? undefined : here.after(delay(millis), () => {
       handle.refresh()
       run(...args)
-    })
+    }, run)
   )
   return handle
 }
@@ -98,7 +106,7 @@ type Soon = (run: Callback, ...args: ReadonlyArray<unknown>) => unknown
 
 const immediate = (real: Soon): Soon => (run, ...args) => {
   const here = world
-  return here === undefined ? real(run, ...args) : new Handle(() => here.after(0, () => run(...args)))
+  return here === undefined ? real(run, ...args) : new Handle(() => here.after(0, () => run(...args), run))
 }
 
 const clear = (real: Stop): Stop => (handle) => {
@@ -121,11 +129,11 @@ const dates = (Real: DateConstructor): DateConstructor =>
 const hrtime = (real: typeof process.hrtime): typeof process.hrtime => {
   const since = (before?: [number, number]): [number, number] => {
     if (world === undefined) return real(before)
-    const nanos = (world.now() - Math.trunc((before?.[0] ?? 0) * 1_000)) * 1e6 - (before?.[1] ?? 0)
+    const nanos = (world.monotonic() - Math.trunc((before?.[0] ?? 0) * 1_000)) * 1e6 - (before?.[1] ?? 0)
     return [Math.floor(nanos / 1e9), nanos - Math.floor(nanos / 1e9) * 1e9]
   }
   return Object.assign(since, {
-    bigint: () => world === undefined ? real.bigint() : BigInt(world.now()) * 1_000_000n
+    bigint: () => world === undefined ? real.bigint() : BigInt(world.monotonic()) * 1_000_000n
   })
 }
 
@@ -150,18 +158,15 @@ const uuid = (crypto: object) => (real: () => string) => (): string => {
 }
 
 /** Notifies the current simulation of a microtask. */
-const stirring = (real: typeof queueMicrotask): typeof queueMicrotask => (run) => {
-  world?.stir()
-  real(run)
-}
+const stirring = (real: typeof queueMicrotask): typeof queueMicrotask => (run) =>
+  real(world === undefined ? run : world.own(run))
 
 /**
  * Converts Node's ticks to microtasks. Node runs ticks only after all microtasks, which would be after the whole run.
  */
 const tick = (soon: typeof queueMicrotask) => (real: Soon): Soon => (run, ...args) => {
   if (world === undefined) return real(run, ...args)
-  world.stir()
-  soon(() => run(...args))
+  soon(world.own(() => run(...args)))
 }
 
 /** Replaces a function by the result of `make`, and returns a function that restores it. */
@@ -185,17 +190,22 @@ const replace = <F extends object>(target: object, key: string, make: (real: F) 
   }
 }
 
-const millis = (target: object) => (real: () => number) => () => world === undefined ? real.call(target) : world.now()
+const millis = (target: object, clock: "now" | "monotonic") => (real: () => number) => () =>
+  world === undefined ? real.call(target) : world[clock]()
 
 const replaceAll = (): ReadonlyArray<() => void> => {
   const { crypto, performance, queueMicrotask } = globalThis
-  const stir = () => world?.stir()
-  const stopHooks = promiseHooks.createHook({ init: stir, before: stir, after: stir, settled: stir })
+  const stopHooks = promiseHooks.createHook({
+    init: (promise) => world?.onPromise(promise),
+    before: (promise) => world?.onReaction(promise),
+    after: () => world?.onReaction(undefined),
+    settled: () => world?.stir()
+  })
   return [
     () => stopHooks(),
-    replace(Date, "now", millis(Date)),
+    replace(Date, "now", millis(Date, "now")),
     replace(globalThis, "Date", dates),
-    replace(performance, "now", millis(performance)),
+    replace(performance, "now", millis(performance, "monotonic")),
     replace(process, "hrtime", hrtime),
     replace(process, "nextTick", tick(queueMicrotask)),
     replace(Math, "random", (real: () => number) => () => world === undefined ? real() : world.random() / 0x100000000),

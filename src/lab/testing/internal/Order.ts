@@ -5,11 +5,13 @@
 import type * as Fiber from "effect/Fiber"
 import type { Ring } from "../../../actor/internal/Ring.js"
 import type { Choice } from "../../../core/Choice.js"
+import type { Process } from "./Process.js"
 
 /** A ready task: a fiber, or the dispatcher of an actor system. */
 export interface Task {
   readonly run: () => void
   readonly fiber: Fiber.RuntimeFiber<unknown, unknown> | undefined
+  readonly process: Process | undefined
 }
 
 export interface Order {

@@ -29,7 +29,8 @@ import { Deadlock, Escape, type SimulationError, TurnLimit } from "../Simulation
 import { Fibers } from "./Fibers.js"
 import * as Globals from "./Globals.js"
 import type { Order, Task } from "./Order.js"
-import { Timers } from "./Timers.js"
+import { currentProcess, type MachineClock, Process } from "./Process.js"
+import { type Cancellable, Timers } from "./Timers.js"
 import { type Entry, Transcript } from "./Transcript.js"
 
 export interface Setup {
@@ -39,7 +40,8 @@ export interface Setup {
   readonly order: Order
   /** The longest delay of a ready fiber, in milliseconds. */
   readonly stallMillis: number
-  readonly maxTurns: number
+  /** The default depends on whether the program has nodes. */
+  readonly maxTurns: number | undefined
   /** Whether to record a trace. */
   readonly isTold: boolean
 }
@@ -71,6 +73,20 @@ const noPriority = undefined as unknown as number
 
 const runs = () => "runs"
 
+/** The default for the maximum number of turns, and the default for a program with nodes. */
+const maxTurns = 200_000
+const maxTurnsOfNodes = 5_000_000
+
+/** The key under which a promise knows the process that created it. */
+const creator = Symbol("process")
+
+interface Owned {
+  [creator]?: Process
+}
+
+/** The simulator of a program with any result. */
+export type Simulation = Omit<Simulator<never, never>, "start">
+
 /** Resources that belong to output and to timers of other code. They are not a sign of I/O by the program. */
 const harmless = new Set(["Timeout", "Immediate", "TTYWrap", "WriteWrap", "PipeWrap", "MessagePort"])
 
@@ -90,6 +106,13 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
   private exit: Exit.Exit<A, E> | undefined = undefined
   private isOver = false
   private wokenBy: string | undefined = undefined
+  private maxTurns: number
+  private clusters = 0
+  private readonly processes = new Set<Process>()
+  /** The process whose code runs now. Undefined for the test. */
+  private process: Process | undefined = undefined
+  /** The last fiber that was found to be allowed to run in `process`. */
+  private admitted: Fiber.RuntimeFiber<unknown, unknown> | undefined = undefined
 
   /** `onEnd` is called once, on its own stack. */
   constructor(
@@ -98,6 +121,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
   ) {
     this.prng = Prng.make(setup.seed, "program")
     this.stalls = setup.choice.fork("stalls")
+    this.maxTurns = setup.maxTurns ?? maxTurns
   }
 
   /** Starts immediately. The caller must provide a separate turn of the event loop. */
@@ -105,7 +129,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
     Globals.enter(this)
     const fiber = Runtime.runFork(Runtime.defaultRuntime)(this.inside(program), { scheduler: this, immediate: false })
     fiber.addObserver((exit) => {
-      this.exit = exit
+      this.exit ??= exit
     })
     this.drive()
   }
@@ -113,12 +137,14 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
   /** Stops the run without a result. */
   abandon(): void {
     this.isOver = true
+    for (const process of this.processes) process.end()
+    this.fibers.releaseAll()
   }
 
   private inside(program: Effect.Effect<A, E, Scope.Scope>): Effect.Effect<A, E> {
     return Effect.scoped(program).pipe(
-      Effect.provideService(Dispatcher, turns(this.setup.choice, this.soon)),
-      Effect.withClock(clock(this.timers)),
+      Effect.provideService(Dispatcher, this.turnsOf(undefined)),
+      Effect.withClock(clock(this)),
       Effect.withRandom(Random.make(this.prng.next())),
       Effect.locally(FiberRef.currentLoggers, HashSet.make(this.logger)),
       Effect.locally(FiberRef.currentMinimumLogLevel, LogLevel.All)
@@ -136,26 +162,130 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
   // ---- Scheduler: called by Effect
 
   shouldYield(fiber: Fiber.RuntimeFiber<unknown, unknown>): number | false {
+    if (fiber !== this.admitted && !this.admit(fiber)) return noPriority
     if (fiber.currentOpCount <= this.quota) return false
     this.tell(fiber, "cut", () => `is put aside after ${fiber.currentOpCount - 1} operations`)
     return noPriority
   }
 
-  scheduleTask(run: () => void, _priority: number, fiber?: Fiber.RuntimeFiber<unknown, unknown>): void {
-    if (this.isOver) return
-    if (Globals.current() !== this) return this.escape()
-    this.ready.push({ run, fiber })
+  /** A fiber can start on the stack of other code. It must yield if that code belongs to another process. */
+  private admit(fiber: Fiber.RuntimeFiber<unknown, unknown>): boolean {
+    const process = this.clusters === 0 ? undefined : fiber.getFiberRef(currentProcess)
+    process?.adopt(fiber)
+    if (process !== this.process || (process !== undefined && process.state !== "running")) return false
+    this.admitted = fiber
+    return true
   }
 
-  private readonly soon = (run: () => void): void => this.scheduleTask(run, 0)
+  scheduleTask(run: () => void, _priority: number, fiber?: Fiber.RuntimeFiber<unknown, unknown>): void {
+    if (fiber === undefined || this.clusters === 0) return this.schedule({ run, fiber, process: this.process })
+    const process = fiber.getFiberRef(currentProcess)
+    process?.adopt(fiber)
+    this.schedule({ run, fiber, process })
+  }
+
+  private schedule(task: Task): void {
+    if (this.isOver) return
+    if (Globals.current() !== this) return this.escape()
+    this.ready.push(task)
+  }
+
+  // ---- processes: called by nodes
+
+  /** Returns the choices of a new cluster. */
+  addCluster(): Choice {
+    this.maxTurns = this.setup.maxTurns ?? maxTurnsOfNodes
+    return this.setup.choice.fork("nodes").fork(`${this.clusters++}`)
+  }
+
+  spawn(name: string, clock: MachineClock): Process {
+    const process = new Process(this, name, clock)
+    this.processes.add(process)
+    return process
+  }
+
+  /** Pauses a process. If one of its own fibers calls this, that fiber yields at once. */
+  suspend(process: Process): void {
+    process.pause()
+    this.admitted = undefined
+  }
+
+  terminate(process: Process): void {
+    for (const fiber of process.liveFibers()) this.fibers.forget(fiber)
+    process.end()
+    this.processes.delete(process)
+    this.admitted = undefined
+  }
+
+  turnsOf(process: Process | undefined): Turns {
+    return turns(this.setup.choice, (run) => this.schedule({ run, fiber: undefined, process }))
+  }
+
+  leaksOf(process: Process): { readonly fibers: ReadonlyArray<string>; readonly timers: ReadonlyArray<string> } {
+    return {
+      fibers: process.liveFibers().map((fiber) => this.fibers.describe(fiber)),
+      timers: process.describeTimers()
+    }
+  }
+
+  within(process: Process | undefined, run: () => void): void {
+    const before = this.process
+    this.switchTo(process)
+    try {
+      run()
+    } finally {
+      this.switchTo(before)
+    }
+  }
+
+  private switchTo(process: Process | undefined): void {
+    this.process = process
+    this.admitted = undefined
+  }
+
+  /** Records an event of a node in the hash and in the trace. Returns the index of its entry. */
+  note(node: string, what: Entry["what"], text: () => string, sent?: number): number {
+    const { timers: { now: millis }, transcript } = this
+    if (what !== "log") transcript.mix(millis * 31 + what.length * 7 + node.charCodeAt(node.length - 1))
+    if (!this.setup.isTold) return 0
+    return transcript.entries.push({
+      millis,
+      who: node,
+      what,
+      text: text(),
+      node,
+      ...(sent !== undefined && { sent })
+    }) - 1
+  }
 
   // ---- World: called by plain JavaScript
 
-  readonly now = (): number => this.timers.now
+  readonly now = (): number => this.process?.clock.timeOfDay ?? this.timers.now
+  readonly monotonic = (): number => this.process?.monotonic ?? this.timers.now
   readonly random = (): number => this.prng.next()
-  readonly after = (millis: number, run: () => void) => this.timers.after(millis, run)
+  readonly after = (millis: number, run: () => void, origin: unknown): Cancellable =>
+    this.process?.after(millis, run, origin) ?? this.timers.after(millis, run)
   readonly stir = (): void => {
     this.stirs = true
+  }
+  readonly own = (run: () => void): () => void => {
+    const { process } = this
+    this.stirs = true
+    return process === undefined ? run : () => {
+      try {
+        process.enter(run)
+      } catch (defect) {
+        this.exit ??= Exit.die(defect)
+      }
+    }
+  }
+  readonly onPromise = (promise: Owned): void => {
+    this.stirs = true
+    if (this.process !== undefined) promise[creator] = this.process
+  }
+  readonly onReaction = (promise: Owned | undefined): void => {
+    this.stirs = true
+    this.switchTo(promise?.[creator])
   }
 
   // ---- the loop
@@ -164,7 +294,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
     try {
       for (;;) {
         if (this.isOver) return Globals.enter(undefined)
-        if (++this.turns > this.setup.maxTurns) return this.end(Exit.fail(this.limit()))
+        if (++this.turns > this.maxTurns) return this.end(Exit.fail(this.limit()))
         if (this.stirs) {
           this.stirs = false
           return Globals.microtask(this.drive)
@@ -182,19 +312,23 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
   }
 
   private limit(): TurnLimit {
-    return new TurnLimit({ turns: this.setup.maxTurns, millis: this.timers.now })
+    return new TurnLimit({ turns: this.maxTurns, millis: this.timers.now })
   }
 
   private turn(): void {
     this.instant++
     const task = this.setup.order.next(this.ready)
     if (task === undefined || this.stall(task)) return
+    const { fiber, process } = task
+    if (process?.isRunning === false) return process.enter(() => this.ready.push(task))
     this.quota = this.setup.order.quota()
     this.transcript.mix(this.timers.now)
     this.transcript.mix(this.quota)
-    const { fiber } = task
+    this.process = process
+    this.admitted = fiber
     this.tell(fiber, "turn", runs)
     task.run()
+    this.switchTo(undefined)
     if (fiber !== undefined && fiber.unsafePoll() !== null) this.fibers.forget(fiber)
   }
 
@@ -210,8 +344,15 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
   private tell(fiber: Fiber.RuntimeFiber<unknown, unknown> | undefined, what: Entry["what"], text: () => string): void {
     this.transcript.mix(fiber === undefined ? 0 : this.fibers.numberOf(fiber))
     if (!this.setup.isTold) return
-    const who = fiber === undefined ? "actors" : this.fibers.nameOf(fiber)
-    this.transcript.entries.push({ millis: this.timers.now, who, what, text: text() })
+    const node = (fiber === undefined ? this.process : fiber.getFiberRef(currentProcess))?.name
+    const who = fiber !== undefined ? this.fibers.nameOf(fiber) : node === undefined ? "actors" : `${node} actors`
+    this.transcript.entries.push({
+      millis: this.timers.now,
+      who,
+      what,
+      text: text(),
+      ...(node !== undefined && { node })
+    })
   }
 
   // ---- ends
@@ -246,7 +387,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
 
   private finish(exit: Exit.Exit<A, E | SimulationError>): void {
     if (this.isOver) return
-    this.isOver = true
+    this.abandon()
     this.onEnd(exit)
   }
 }
@@ -263,17 +404,17 @@ const opened = (before: ReadonlyArray<string>): ReadonlyArray<string> => {
 
 // Effect's default services and the dispatcher settings of actors inside a simulation.
 
-const clock = (timers: Timers): Clock.Clock => {
-  const nanos = () => BigInt(timers.now) * 1_000_000n
+const clock = ({ after, monotonic, now }: Globals.World): Clock.Clock => {
+  const nanos = () => BigInt(monotonic()) * 1_000_000n
   return {
     [Clock.ClockTypeId]: Clock.ClockTypeId,
-    unsafeCurrentTimeMillis: () => timers.now,
+    unsafeCurrentTimeMillis: now,
     unsafeCurrentTimeNanos: nanos,
-    currentTimeMillis: Effect.sync(() => timers.now),
+    currentTimeMillis: Effect.sync(now),
     currentTimeNanos: Effect.sync(nanos),
     sleep: (duration) =>
       Effect.async<void>((resume) => {
-        const timer = timers.after(Duration.toMillis(duration), () => resume(Effect.void))
+        const timer = after(Duration.toMillis(duration), () => resume(Effect.void), undefined)
         return Effect.sync(() => void timer.cancel())
       })
   }

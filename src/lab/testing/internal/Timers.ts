@@ -4,7 +4,12 @@
  */
 import { Heap } from "../../../core/Heap.js"
 
-export class Timer {
+export interface Cancellable {
+  /** Returns whether the timer was still pending. */
+  readonly cancel: () => boolean
+}
+
+export class Timer implements Cancellable {
   constructor(
     private readonly owner: Timers,
     readonly at: number,
@@ -12,7 +17,6 @@ export class Timer {
     public run: (() => void) | undefined
   ) {}
 
-  /** Returns whether the timer was still pending. */
   cancel(): boolean {
     if (this.run === undefined) return false
     this.run = undefined

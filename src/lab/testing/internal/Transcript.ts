@@ -1,8 +1,24 @@
 /** The record of a run: always a hash, and optionally a trace. */
 
+/** The kinds of changes of a node. */
+export type Change =
+  | "start"
+  | "ready"
+  | "fail"
+  | "stop"
+  | "kill"
+  | "pause"
+  | "resume"
+  | "wipe"
+  | "damage"
+  | "skew"
+  | "disk"
+  | "link"
+
 /**
  * One entry of a trace: a fiber had its turn (`turn`), was interrupted between two operations (`cut`), was delayed
- * (`stall`), or logged a line (`log`).
+ * (`stall`), or logged a line (`log`). With `Nodes`, it can also be the `send`, `receive` or `loss` of a message, or
+ * the kind of an event of a node.
  *
  * @since 0.1.0
  * @category models
@@ -15,8 +31,12 @@ export interface Entry {
    * transfer`.
    */
   readonly who: string
-  readonly what: "turn" | "cut" | "stall" | "log"
+  readonly what: "turn" | "cut" | "stall" | "log" | "send" | "receive" | "loss" | Change
   readonly text: string
+  /** The node at which it happened. Absent for the test itself. */
+  readonly node?: string | undefined
+  /** For `receive` and `loss`: the index of the entry `send`. */
+  readonly sent?: number | undefined
 }
 
 export class Transcript {

@@ -1,0 +1,179 @@
+/**
+ * A simulated process: the owner of fibers, timers and callbacks. While it is paused they wait, and after its end they
+ * never run. Code without a process belongs to the test.
+ */
+import type * as Effect from "effect/Effect"
+import type * as Fiber from "effect/Fiber"
+import * as FiberRef from "effect/FiberRef"
+import * as FiberRefs from "effect/FiberRefs"
+import * as Runtime from "effect/Runtime"
+import { release } from "./roots.js"
+import type { Cancellable, Timer, Timers } from "./Timers.js"
+
+type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
+
+/** The process of a fiber. Children inherit it, and a fiber that joins another one keeps its own. */
+export const currentProcess = FiberRef.unsafeMake<Process | undefined>(undefined, { join: (own) => own })
+
+/** The clock of a machine. It outlives its processes. */
+export class MachineClock {
+  rate = 1
+  private offset = 0
+  /** The virtual time of the last change, and the reading of `elapsed` at that time. */
+  private since = 0
+  private base = 0
+
+  constructor(private readonly timers: Timers) {}
+
+  private get run(): number {
+    return Math.floor((this.timers.now - this.since) * this.rate)
+  }
+
+  /** Milliseconds on a clock that is never set. */
+  get elapsed(): number {
+    return this.base + this.run
+  }
+
+  get timeOfDay(): number {
+    return Math.max(0, this.since + this.offset + this.run)
+  }
+
+  set(offset: number, rate: number): void {
+    this.base = this.elapsed
+    this.since = this.timers.now
+    this.offset = Math.round(offset)
+    this.rate = rate
+  }
+}
+
+/** The parts of a simulation that a process uses. */
+export interface Host {
+  readonly timers: Timers
+  /** Runs a function as code of a process, or of the test. */
+  readonly within: (process: Process | undefined, run: () => void) => void
+}
+
+/** A timer on the clock of a process. */
+class ProcessTimer implements Cancellable {
+  private timer: Timer | undefined
+
+  constructor(
+    private readonly process: Process,
+    readonly at: number,
+    private readonly run: () => void,
+    readonly origin: unknown
+  ) {}
+
+  arm(): void {
+    const { clock, host } = this.process
+    this.timer?.cancel()
+    this.timer = host.timers.after((this.at - clock.elapsed) / clock.rate, this.onTime)
+  }
+
+  cancel(): boolean {
+    this.timer?.cancel()
+    return this.process.timers.delete(this)
+  }
+
+  private readonly onTime = (): void => {
+    if (this.process.clock.elapsed < this.at) this.arm()
+    else this.process.enter(() => this.process.timers.delete(this) && this.run())
+  }
+}
+
+/** Fibers that have ended are removed from a process only when it has more than this number. */
+const tolerated = 256
+
+export class Process {
+  state: "running" | "paused" | "ended" = "running"
+  readonly timers = new Set<ProcessTimer>()
+  private readonly fibers = new Set<AnyFiber>()
+  private sweepAt = tolerated
+  private held: Array<() => void> = []
+  private readonly origin: number
+
+  constructor(readonly host: Host, readonly name: string, readonly clock: MachineClock) {
+    this.origin = clock.timeOfDay - clock.elapsed
+  }
+
+  /** The monotonic clock. It agrees with the time of day when the process starts. */
+  get monotonic(): number {
+    return this.origin + this.clock.elapsed
+  }
+
+  /** Whether code of the process may run now. After a pause, everything that has waited comes first. */
+  get isRunning(): boolean {
+    return this.state === "running" && this.held.length === 0
+  }
+
+  /** Runs a callback of the process: now, after the pause, or never. */
+  enter(run: () => void): void {
+    if (this.isRunning) this.host.within(this, run)
+    else if (this.state !== "ended") this.held.push(run)
+  }
+
+  /** Starts a fiber of the process. It is interruptible, even if its creator is not. */
+  fork<A, E, R>(runtime: Runtime.Runtime<R>, effect: Effect.Effect<A, E, R>): Fiber.RuntimeFiber<A, E> {
+    return Runtime.runFork(Runtime.make({ ...runtime, runtimeFlags: Runtime.defaultRuntimeFlags }))(effect, {
+      immediate: false,
+      updateRefs: (refs, fiberId) => FiberRefs.updateAs(refs, { fiberId, fiberRef: currentProcess, value: this })
+    })
+  }
+
+  /** `origin` is the callback of the program, which describes the timer if it leaks. */
+  after(millis: number, run: () => void, origin?: unknown): Cancellable {
+    const timer = new ProcessTimer(this, this.clock.elapsed + Math.max(0, Math.ceil(millis)), run, origin)
+    if (this.state === "ended") return timer
+    this.timers.add(timer)
+    timer.arm()
+    return timer
+  }
+
+  /** Called after the speed of the clock has changed. */
+  rearm(): void {
+    for (const timer of this.timers) timer.arm()
+  }
+
+  describeTimers(): ReadonlyArray<string> {
+    return [...this.timers].map(({ at, origin }) => {
+      const what = origin === undefined
+        ? "a sleep"
+        : `a timer for ${String(origin).replaceAll(/\s+/g, " ").slice(0, 100)}`
+      return `${what}, due in ${at - this.clock.elapsed} ms`
+    })
+  }
+
+  adopt(fiber: AnyFiber): void {
+    if (this.state === "ended") return release(fiber)
+    if (this.fibers.add(fiber).size < this.sweepAt) return
+    this.sweepAt = tolerated + 2 * this.liveFibers().length
+  }
+
+  /** Returns the fibers that have not ended. */
+  liveFibers(): ReadonlyArray<AnyFiber> {
+    for (const fiber of this.fibers) if (fiber.unsafePoll() !== null) this.fibers.delete(fiber)
+    return [...this.fibers]
+  }
+
+  pause(): void {
+    if (this.state === "running") this.state = "paused"
+  }
+
+  resume(): void {
+    if (this.state !== "paused") return
+    this.state = "running"
+    this.host.timers.after(0, () => {
+      const { held } = this
+      this.held = []
+      for (const run of held) this.enter(run)
+    })
+  }
+
+  end(): void {
+    this.state = "ended"
+    this.held = []
+    for (const timer of this.timers) timer.cancel()
+    for (const fiber of this.fibers) release(fiber)
+    this.fibers.clear()
+  }
+}

@@ -1,0 +1,257 @@
+/** A simulated node: its disk, its clock, and the lifetimes of its processes. */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as FiberId from "effect/FiberId"
+import * as Layer from "effect/Layer"
+import * as Runtime from "effect/Runtime"
+import { Dispatcher } from "../../../../actor/Dispatcher.js"
+import type { NodeId } from "../../../../core/NodeId.js"
+import { Network } from "../../../../network/Network.js"
+import type * as DiskFaults from "../../../../storage/DiskFaults.js"
+import { Storage } from "../../../../storage/Storage.js"
+import { NodeDown } from "../../SimulationError.js"
+import { MachineClock, type Process } from "../Process.js"
+import type { Simulation } from "../Simulator.js"
+import type { Disk } from "./Disk.js"
+import type { Event, Leaks, RestartOptions, Skew, Status } from "./types.js"
+import type { Wires } from "./Wires.js"
+
+/** A layer, and the services that the test gives to it. */
+export interface Program {
+  readonly layer: Layer.Layer<never, unknown, never>
+  readonly runtime: Runtime.Runtime<never>
+}
+
+/** What all nodes of a cluster share. */
+export interface Surroundings {
+  readonly simulation: Simulation
+  readonly wires: Wires
+  readonly report: (event: Event) => void
+}
+
+type Down = NodeDown["reason"]
+
+/** A call of `run`. */
+interface Call {
+  readonly begin: (runtime: Runtime.Runtime<never>) => void
+  readonly fail: (error: NodeDown) => void
+  fiber: Fiber.RuntimeFiber<unknown, unknown> | undefined
+}
+
+/** One process of a node, from its start to its end. */
+interface Incarnation {
+  readonly process: Process
+  readonly main: Fiber.RuntimeFiber<never, unknown>
+  readonly calls: Set<Call>
+  readonly stoppers: Array<(result: Effect.Effect<Leaks>) => void>
+  /** The services of the node, after its layer is built. */
+  runtime: Runtime.Runtime<never> | undefined
+  isStopping: boolean
+}
+
+const noLeaks: Leaks = { fibers: [], timers: [] }
+
+export class Machine {
+  /** Counts the commands that start, end or pause a process. */
+  commands = 0
+  /** The number of processes that it has started. */
+  starts = 0
+  /** What was last damaged on the present disk. */
+  damage: "page" | "journal" | undefined
+  private hasDiskFaults = false
+  private readonly clock: MachineClock
+  private present: Incarnation | undefined
+  private down: NodeDown
+
+  constructor(
+    readonly name: NodeId,
+    private readonly surroundings: Surroundings,
+    readonly disk: Disk,
+    private program: Program
+  ) {
+    this.clock = new MachineClock(surroundings.simulation.timers)
+    this.down = new NodeDown({ node: name, reason: "stopped" })
+  }
+
+  get status(): Status {
+    const { present } = this
+    if (present === undefined) return this.down.reason
+    if (present.process.state === "paused") return "paused"
+    return present.isStopping ? "stopping" : present.runtime === undefined ? "starting" : "running"
+  }
+
+  /** The services of the present process, after its layer is built. */
+  get services(): Context.Context<never> | undefined {
+    return this.present?.runtime?.context
+  }
+
+  private report(kind: Event["kind"], text: string, leaks?: Leaks): void {
+    this.surroundings.report({ node: this.name, kind, text, ...(leaks && { leaks }) })
+  }
+
+  restart(disk: RestartOptions<never, never>["disk"] = "same", program: Program = this.program): void {
+    this.kill()
+    this.program = program
+    if (disk === "blank") {
+      this.disk.wipe()
+      this.damage = undefined
+      this.report("wipe", "gets a blank disk")
+    } else if (disk === "damaged") {
+      const what = this.disk.damage()
+      if (this.damage !== "journal") this.damage = what
+      this.report("damage", what === undefined ? "has nothing on its disk to damage" : `has a damaged ${what}`)
+    }
+    this.start()
+  }
+
+  private start(): void {
+    const { simulation, wires } = this.surroundings
+    this.starts++
+    const process = this.disk.user = simulation.spawn(this.name, this.clock)
+    const own = Context.make(Network, wires.networkOf(process)).pipe(
+      Context.add(Storage, this.disk.storage),
+      Context.add(Dispatcher, simulation.turnsOf(process))
+    )
+    const { layer, runtime } = this.program
+    const serve = Effect.scoped(Effect.gen(this, function*() {
+      const services = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, yield* Effect.scope)
+      const { calls } = incarnation
+      yield* Effect.addFinalizer(() => Fiber.interruptAll([...calls].flatMap(({ fiber }) => fiber ?? [])))
+      const ready = Runtime.updateContext(yield* Effect.runtime<never>(), () => Context.merge(own, services))
+      if (incarnation.isStopping) return yield* Effect.never
+      incarnation.runtime = ready
+      for (const call of calls) call.begin(ready)
+      this.report("ready", "is ready")
+      return yield* Effect.never
+    }))
+    const main = process.fork(Runtime.updateContext(runtime, Context.merge(own)), serve)
+    const incarnation: Incarnation = {
+      process,
+      main,
+      calls: new Set(),
+      stoppers: [],
+      runtime: undefined,
+      isStopping: false
+    }
+    this.present = incarnation
+    // the process ends a moment after its main fiber, so that work which is about to end is not a leak
+    main.addObserver((exit) => simulation.timers.after(1, () => process.enter(() => this.exit(incarnation, exit))))
+    this.report("start", "starts")
+  }
+
+  private exit({ isStopping, process, runtime, stoppers }: Incarnation, exit: Exit.Exit<never, unknown>): void {
+    const cause = Exit.isFailure(exit) ? exit.cause : Cause.empty
+    const leaks = this.surroundings.simulation.leaksOf(process)
+    const hasFailed = runtime === undefined && !(isStopping && Cause.isInterruptedOnly(cause))
+    const result = hasFailed || Cause.isInterruptedOnly(cause) ? Effect.succeed(leaks) : Effect.die(Cause.squash(cause))
+    for (const resume of stoppers.splice(0)) resume(result)
+    if (hasFailed) {
+      this.end("failed", cause)
+      this.report("fail", this.down.message, leaks)
+    } else {
+      this.end("stopped")
+      this.report("stop", "has stopped", leaks)
+    }
+  }
+
+  private end(reason: Down, failure?: Cause.Cause<unknown>): void {
+    const { calls, process, stoppers } = this.present! // each caller has checked it
+    const { simulation, wires } = this.surroundings
+    this.present = undefined
+    this.down = new NodeDown({ node: this.name, reason, failure })
+    simulation.terminate(process)
+    simulation.within(process, () => {
+      wires.disconnect(process)
+      this.disk.crash()
+    })
+    for (const call of calls) call.fail(this.down)
+    for (const resume of stoppers) resume(Effect.succeed(noLeaks))
+  }
+
+  kill(): void {
+    this.commands++
+    if (this.present === undefined) return
+    this.end("killed")
+    this.report("kill", "is killed")
+  }
+
+  /** Begins a stop, and returns an effect that waits for its end. */
+  stop(): Effect.Effect<Leaks> {
+    this.resume()
+    const { present } = this
+    if (present === undefined) return Effect.succeed(noLeaks)
+    let result: Effect.Effect<Leaks> | undefined
+    present.stoppers.push((given) => result = given)
+    present.isStopping = true
+    present.main.unsafeInterruptAsFork(FiberId.none)
+    return Effect.async((resume) => result === undefined ? void present.stoppers.push(resume) : resume(result))
+  }
+
+  pause(): void {
+    this.commands++
+    if (this.present?.process.state !== "running") return
+    this.surroundings.simulation.suspend(this.present.process)
+    this.report("pause", "is paused")
+  }
+
+  resume(): void {
+    this.commands++
+    if (this.present?.process.state !== "paused") return
+    this.present.process.resume()
+    this.report("resume", "resumes")
+  }
+
+  skew({ offsetMillis = 0, rate = 1 }: Skew): void {
+    if (!Number.isFinite(offsetMillis) || !Number.isFinite(rate) || rate <= 0) {
+      throw new RangeError(`a clock needs a finite offset and a positive rate, got ${offsetMillis} and ${rate}`)
+    }
+    const { clock } = this
+    const isRight = offsetMillis === 0 && rate === 1
+    if (isRight && clock.rate === 1 && clock.timeOfDay === this.surroundings.simulation.timers.now) return
+    clock.set(offsetMillis, rate)
+    this.present?.process.rearm()
+    this.report("skew", isRight ? "has a correct clock" : `has a clock with offset ${offsetMillis} ms and rate ${rate}`)
+  }
+
+  setDiskFaults(faults: DiskFaults.Faults): void {
+    const isFaulty = faults.failure !== undefined || faults.delay !== undefined
+    Effect.runSync(this.disk.faults.setFaults(faults))
+    if (!isFaulty && !this.hasDiskFaults) return
+    this.hasDiskFaults = isFaulty
+    this.report("disk", isFaulty ? `has disk faults ${JSON.stringify(faults)}` : "has a healthy disk")
+  }
+
+  run<A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E | NodeDown> {
+    return Effect.flatMap(Effect.context<never>(), (context) =>
+      Effect.async<A, E | NodeDown>((resume) => {
+        const { present } = this
+        const stopped = () => Effect.fail(new NodeDown({ node: this.name, reason: "stopped" }))
+        if (present === undefined) return resume(Effect.fail(this.down))
+        if (present.isStopping) return resume(stopped())
+        const call: Call = {
+          fiber: undefined,
+          fail: (error) => resume(Effect.fail(error)),
+          begin: (runtime) => {
+            const fiber = present.process.fork(
+              Runtime.updateContext(runtime, (own) => Context.merge(context, own)),
+              effect
+            )
+            call.fiber = fiber
+            fiber.addObserver((exit) => {
+              present.calls.delete(call)
+              resume(present.isStopping && Exit.isInterrupted(exit) ? stopped() : exit)
+            })
+          }
+        }
+        present.calls.add(call)
+        if (present.runtime !== undefined) call.begin(present.runtime)
+        return Effect.sync(() => {
+          if (call.fiber === undefined) present.calls.delete(call)
+          else call.fiber.unsafeInterruptAsFork(FiberId.none)
+        })
+      }))
+  }
+}

@@ -1,0 +1,176 @@
+/**
+ * The network between simulated nodes. The memory network encodes each message when it is sent. The links of
+ * `FaultInjection` then decide whether and when it arrives. So a message in flight outlives its sender.
+ */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
+import { inspect } from "node:util"
+import type { Choice } from "../../../../core/Choice.js"
+import type { NodeId } from "../../../../core/NodeId.js"
+import * as Grudge from "../../../../network/Grudge.js"
+import * as Links from "../../../../network/internal/faults/links.js"
+import type { Endpoint, JoinOptions, NetworkService } from "../../../../network/Network.js"
+import type { Process } from "../Process.js"
+import type { Simulation } from "../Simulator.js"
+import type { LinkFaults } from "./types.js"
+
+/** The links from each sender to each receiver. */
+export type Pairs = ReadonlyArray<readonly [from: NodeId, to: NodeId]>
+
+/** A fault of some links. A later one takes precedence over an earlier one. */
+export interface Disturbance {
+  readonly pairs: Pairs
+  readonly faults: LinkFaults | "cut"
+}
+
+/** The receiving side of an endpoint. */
+class Receiver<M> {
+  isOpen = true
+  private isPaused = false
+  private waiting: Array<() => void> = []
+
+  constructor(readonly process: Process, readonly options: JoinOptions<M>) {}
+
+  /** Runs `deliver` in the process, after all earlier messages, when the endpoint is not paused. */
+  offer(deliver: () => void): void {
+    this.process.enter(() => {
+      if (this.isPaused || this.waiting.length > 0) this.waiting.push(deliver)
+      else if (this.isOpen) deliver()
+    })
+  }
+
+  readonly pause = (): void => {
+    this.isPaused = true
+  }
+
+  readonly resume = (): void => {
+    if (!this.isPaused) return
+    this.isPaused = false
+    this.process.host.timers.after(0, () => this.process.enter(this.drain))
+  }
+
+  private readonly drain = (): void => {
+    while (this.isOpen && !this.isPaused && this.waiting.length > 0) this.waiting.shift()!()
+  }
+}
+
+export class Wires {
+  private readonly links: Links.State
+  private readonly disturbances = new Set<Disturbance>()
+  /** Closes the endpoints of a process. */
+  private readonly joined = new Map<Process, Set<Effect.Effect<void>>>()
+
+  /** `hub` delivers synchronously. */
+  constructor(
+    private readonly simulation: Simulation,
+    private readonly hub: NetworkService,
+    choice: Choice,
+    private readonly healthy: LinkFaults
+  ) {
+    this.links = new Links.State(choice, healthy, Grudge.empty)
+  }
+
+  /** Adds a fault, and returns a function that ends it. */
+  disturb(disturbance: Disturbance): () => void {
+    this.change(() => this.disturbances.add(disturbance))
+    return () => this.change(() => this.disturbances.delete(disturbance))
+  }
+
+  /** Ends all faults. Returns a node whose links had one. */
+  heal(): NodeId | undefined {
+    const node = [...this.disturbances][0]?.pairs[0]?.[0]
+    this.change(() => this.disturbances.clear())
+    return node
+  }
+
+  private change(edit: () => void): void {
+    const { disturbances, healthy, links } = this
+    for (const { pairs } of disturbances) for (const [from, to] of pairs) links.link(from, to).faults = undefined
+    edit()
+    const cuts: Array<Grudge.Grudge> = []
+    for (const { faults, pairs } of disturbances) {
+      for (const [from, to] of pairs) {
+        if (faults === "cut") cuts.push(Grudge.oneWay([to], [from]))
+        else links.link(from, to).faults = { ...healthy, ...links.link(from, to).faults, ...faults }
+      }
+    }
+    links.grudge = Grudge.union(...cuts)
+  }
+
+  /** Closes the endpoints that a process has left open, as the kernel closes its sockets. */
+  disconnect(process: Process): void {
+    for (const close of this.joined.get(process) ?? []) Effect.runSync(close)
+    this.joined.delete(process)
+  }
+
+  /** Returns the network of a process. */
+  networkOf(process: Process): NetworkService {
+    const own = new Set<Effect.Effect<void>>()
+    this.joined.set(process, own)
+    const join = <M>(options: JoinOptions<M>) =>
+      Effect.flatMap(Scope.make(), (scope) =>
+        Effect.suspend(() => {
+          if (options.node !== process.name) {
+            return Effect.dieMessage(`node ${process.name} joins the network as ${options.node}: use the same name`)
+          }
+          const receiver = new Receiver(process, options)
+          const close: Effect.Effect<void> = Effect.sync(() => {
+            receiver.isOpen = false
+            own.delete(close)
+            Effect.runSync(Scope.close(scope, Exit.void))
+          })
+          // in one step, because a kill may come between any two
+          const joining = this.hub.join<M>({ ...options, receive: (from, sent) => this.carry(from, receiver, sent) })
+          return Effect.acquireRelease(
+            Effect.suspend(() => {
+              own.add(close)
+              return Effect.runSyncExit(Scope.extend(joining, scope))
+            }),
+            () => close
+          ).pipe(Effect.map((endpoint) => this.endpointOf(endpoint, receiver)))
+        }))
+    return { ...this.hub, join }
+  }
+
+  private endpointOf<M>(endpoint: Endpoint<M>, { pause, process, resume }: Receiver<M>): Endpoint<M> {
+    const { node } = endpoint
+    return {
+      ...endpoint,
+      // the timers of the hub belong to no node
+      send: (to, message) => {
+        const send = () => this.simulation.within(undefined, () => endpoint.send(to, message))
+        if (process.state === "paused") process.enter(send)
+        else send()
+      },
+      reachable: (to) => !this.links.isCut(node, to) && endpoint.reachable(to),
+      pause,
+      resume
+    }
+  }
+
+  /** Takes a message from the hub, and delivers it after the delay of its link. */
+  private carry<M>(from: NodeId, receiver: Receiver<M>, message: M): void {
+    const { links, simulation } = this
+    const { timers } = simulation
+    const { channel = "main", node: to, receive } = receiver.options
+    const text = () => `${channel} ${inspect(message, brief)}`
+    const sent = simulation.note(from, "send", () => `to ${to}: ${text()}`)
+    const lose = () => void simulation.note(to, "loss", () => `from ${from}: ${text()}`, sent)
+    const deliver = () => {
+      simulation.note(to, "receive", () => `from ${from}: ${text()}`, sent)
+      try {
+        receive(from, message)
+      } catch (error) { // as in every network, the next message still arrives
+        simulation.note(to, "log", () => `the receiver of ${channel} has thrown: ${String(error)}`)
+      }
+    }
+    const arrive = () => links.isCut(from, to) || !receiver.isOpen ? lose() : receiver.offer(deliver)
+    if (from === to) return void timers.after(0, arrive)
+    const link = links.link(from, to)
+    if (links.isCut(from, to) || link.isLost(links)) return lose()
+    for (let n = link.copies(links); n > 0; n--) timers.after(link.dueAt(links, timers.now) - timers.now, arrive)
+  }
+}
+
+const brief = { depth: 2, breakLength: Number.POSITIVE_INFINITY, compact: true, maxArrayLength: 4, maxStringLength: 60 }

@@ -1,0 +1,134 @@
+/** Creates a cluster, and the interface of each of its machines. */
+import * as Context from "effect/Context"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type * as Runtime from "effect/Runtime"
+import type * as Scope from "effect/Scope"
+import * as NodeId from "../../../../core/NodeId.js"
+import * as Network from "../../../../network/Network.js"
+import type { Simulation } from "../Simulator.js"
+import { Disk } from "./Disk.js"
+import { Machine, type Program, type Surroundings } from "./Machine.js"
+import { type Disturb, nemesis } from "./nemesis.js"
+import type { Cluster, Direction, Event, Group, Node, Options } from "./types.js"
+import { type Disturbance, Wires } from "./Wires.js"
+
+/** The interfaces declare the services of a layer, and the node provides the rest. So a machine needs no types. */
+const programOf = (layer: unknown): Effect.Effect<Program> =>
+  Effect.map(
+    Effect.runtime<never>(),
+    (runtime: Runtime.Runtime<never>) => ({ layer: layer as Program["layer"], runtime })
+  )
+
+const machinesOfNodes = new WeakMap<Node<never>, Machine>()
+
+/** Returns the machine behind a node. Throws if no cluster has created the node. */
+export const machineOf = (node: Node<never>): Machine => {
+  const machine = machinesOfNodes.get(node)
+  if (machine === undefined) throw new RangeError(`${node.name} is not a node that \`start\` has returned`)
+  return machine
+}
+
+const nodeOf = <A>(machine: Machine): Node<A> => {
+  const node: Node<unknown> = {
+    name: machine.name,
+    status: Effect.sync(() => machine.status),
+    run: <B, E>(effect: Effect.Effect<B, E, unknown>) => machine.run(effect as Effect.Effect<B, E>), // see `programOf`
+    kill: Effect.sync(() => machine.kill()),
+    stop: Effect.suspend(() => machine.stop()),
+    pause: Effect.sync(() => machine.pause()),
+    resume: Effect.sync(() => machine.resume()),
+    restart: ({ disk, layer } = {}) =>
+      Effect.map(layer === undefined ? Effect.succeed(undefined) : programOf(layer), (program) => {
+        machine.restart(disk, program)
+        return node
+      }),
+    skew: (skew) => Effect.sync(() => machine.skew(skew)),
+    setDiskFaults: (faults) => Effect.sync(() => machine.setDiskFaults(faults))
+  }
+  machinesOfNodes.set(node, machine)
+  return node
+}
+
+const namesOf = (group: Group): ReadonlyArray<NodeId.NodeId> =>
+  "name" in group ? [group.name] : group.map(({ name }) => name)
+
+const disturber = ({ report, wires }: Surroundings): Disturb => (from, to, faults, isOneWay) => {
+  const forward = from.flatMap((sender) => to.map((receiver) => [sender, receiver] as const))
+  const end = wires.disturb({
+    faults,
+    pairs: isOneWay ? forward : [...forward, ...forward.map(([a, b]) => [b, a] as const)]
+  })
+  const links = `the links ${from.join(",")} ${isOneWay ? "->" : "<->"} ${to.join(",")}`
+  const tell = (text: string) => from[0] === undefined ? undefined : report({ node: from[0], kind: "link", text })
+  tell(faults === "cut" ? `${links} are cut` : `${links} have the faults ${JSON.stringify(faults)}`)
+  return () => {
+    end()
+    tell(`this fault of ${links} ends`)
+  }
+}
+
+export const make = (simulation: Simulation, options: Options): Effect.Effect<Cluster, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const { links = { delay: { _tag: "Uniform", min: 1, max: 5 } }, maxSyncMillis = 0, onEvent } = options
+    if (!Number.isSafeInteger(maxSyncMillis) || maxSyncMillis < 0) {
+      throw new RangeError(`maxSyncMillis must be an integer of at least 0, got ${maxSyncMillis}`)
+    }
+    const choice = simulation.addCluster()
+    const hub = yield* Layer.build(Network.layerMemory({ serialise: true, schedule: (deliver) => deliver() }))
+    const wires = new Wires(simulation, Context.get(hub, Network.Network), choice, links)
+    let isOpen = true
+    const report = (event: Event): void => {
+      if (!isOpen) return
+      simulation.note(event.node, event.kind, () => event.text)
+      if (onEvent !== undefined) simulation.within(undefined, () => onEvent(event))
+    }
+    const surroundings: Surroundings = { simulation, wires, report }
+    const disturb = disturber(surroundings)
+    const machines = new Map<string, Machine>()
+    const setLinks = (from: Group, to: Group, faults: Disturbance["faults"], direction?: Direction) =>
+      Effect.sync(() => void disturb(namesOf(from), namesOf(to), faults, direction?.oneWay === true))
+    let nemeses = 0
+
+    yield* Effect.addFinalizer(() =>
+      Effect.sync(() => {
+        isOpen = false
+        for (const machine of machines.values()) machine.kill()
+      })
+    )
+    return {
+      start: <A>(name: string, layer: Layer.Layer<A, unknown, unknown>) =>
+        Effect.map(programOf(layer), (program) => {
+          if (machines.has(name)) throw new RangeError(`the cluster already has a node ${name}: use its \`restart\``)
+          const disk = new Disk(simulation.timers, options, choice.fork("disks").fork(name))
+          const machine = new Machine(NodeId.make(name), surroundings, disk, program)
+          machines.set(name, machine)
+          machine.restart()
+          return nodeOf<A>(machine)
+        }),
+      cut: (from, to, direction) => setLinks(from, to, "cut", direction),
+      slow: (from, to, delay, direction) =>
+        setLinks(from, to, { delay: { _tag: "Constant", millis: Duration.toMillis(delay) } }, direction),
+      setLinks,
+      heal: Effect.sync(() => {
+        const healed = wires.heal()
+        if (healed !== undefined) report({ node: healed, kind: "link", text: "all links are healed" })
+        for (const machine of machines.values()) {
+          machine.skew({})
+          machine.setDiskFaults({})
+          if (machine.status === "paused") machine.resume()
+        }
+      }),
+      nemesis: (options) =>
+        Effect.suspend(() => {
+          const { nodes } = options
+          const targets = () =>
+            nodes === undefined
+              ? [...machines.values()]
+              : (typeof nodes === "function" ? nodes() : nodes).map(machineOf)
+          return nemesis(options, targets, choice.fork("nemesis").fork(`${nemeses++}`), disturb)
+        }),
+      choice: choice.fork("test")
+    }
+  })

@@ -1,0 +1,192 @@
+/**
+ * Draws faults from the seed. Each fault is an episode in a fiber of its own, whose finalizer ends the fault. In each
+ * step, the outcome 0 means no fault, so that reducing a schedule also removes faults.
+ */
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import type { Choice } from "../../../../core/Choice.js"
+import type { NodeId } from "../../../../core/NodeId.js"
+import type { Machine } from "./Machine.js"
+import type { Fault, NemesisOptions } from "./types.js"
+import type { Disturbance } from "./Wires.js"
+
+/** Adds a fault to the links between two groups, and returns a function that ends it. */
+export type Disturb = (
+  from: ReadonlyArray<NodeId>,
+  to: ReadonlyArray<NodeId>,
+  faults: Disturbance["faults"],
+  isOneWay: boolean
+) => () => void
+
+/** What an episode draws from, and what it disturbs. */
+interface Stage {
+  readonly choice: Choice
+  readonly disturb: Disturb
+  readonly machines: ReadonlyArray<Machine>
+  /** One of the machines that are up and have no other fault of their process. */
+  readonly victim: Machine
+  /** The duration of the fault in milliseconds. */
+  readonly millis: number
+  readonly maxSkew: number
+  readonly maxDrift: number
+}
+
+/** A fault that has begun. `course` is what happens until `end`. */
+interface Episode {
+  readonly course?: Effect.Effect<unknown>
+  readonly end: () => void
+}
+
+const isUp = ({ status }: Machine): boolean => status === "running" || status === "starting"
+
+/** Returns `end`, which does nothing if the machine has received another command in the meantime. */
+const unlessOverruled = (machine: Machine, end: () => void): () => void => {
+  const { commands } = machine
+  return () => machine.commands === commands ? end() : undefined
+}
+
+const kill = (machine: Machine, disk?: "blank"): Episode => {
+  machine.kill()
+  return { end: unlessOverruled(machine, () => machine.restart(disk)) }
+}
+
+const links = ({ choice, disturb, machines }: Stage, faults: Disturbance["faults"]): Episode => {
+  const names = machines.map(({ name }) => name)
+  const take = (count: number) =>
+    Array.from({ length: count }, () => names.splice(choice.below(names.length, "node"), 1)[0]!)
+  const from = take(1 + choice.below(names.length - 1, "senders"))
+  // the nodes of neither group stay connected to both
+  const to = take(names.length - (choice.below(4, "bridge") === 3 ? choice.below(names.length, "bridges") : 0))
+  return { end: disturb(from, to, faults, choice.below(3, "direction") === 2) }
+}
+
+/** Returns a number from -1 to 1. */
+const signed = (choice: Choice, label: string): number => {
+  const drawn = choice.below(2_001, label)
+  return (drawn % 2 === 0 ? drawn : -drawn - 1) / 2_000
+}
+
+const codes = ["ENOSPC", "EIO", "EROFS"] as const
+
+const episodes: { readonly [F in Fault]: (stage: Stage) => Episode } = {
+  "kill": ({ victim }) => kill(victim),
+  "kill-all": ({ machines }) => {
+    const all = machines.filter((machine) =>
+      (isUp(machine) || machine.status === "paused") && machine.damage !== "journal"
+    ).map((up) => kill(up))
+    return { end: () => all.forEach(({ end }) => end()) }
+  },
+  "stop": ({ millis, victim }) => ({
+    course: Effect.zipRight(victim.stop(), Effect.sleep(millis)),
+    end: unlessOverruled(victim, () => victim.restart())
+  }),
+  "pause": ({ victim }) => {
+    victim.pause()
+    return { end: unlessOverruled(victim, () => victim.resume()) }
+  },
+  "wipe": ({ victim }) => kill(victim, "blank"),
+  "damage": ({ victim }) => {
+    victim.restart("damaged")
+    return {
+      end: unlessOverruled(victim, () => {
+        if (victim.damage === "journal" || victim.status === "failed") victim.restart("blank")
+      })
+    }
+  },
+  "partition": (stage) => links(stage, "cut"),
+  "slow-link": (stage) => links(stage, { delay: { _tag: "Uniform", min: 1, max: stage.millis } }),
+  "lossy-link": (stage) => links(stage, { loss: (1 + stage.choice.below(5, "loss")) / 10 }),
+  "skew": ({ choice, maxDrift, maxSkew, victim }) => {
+    const offsetMillis = Math.round(signed(choice, "offset") * maxSkew)
+    victim.skew({ offsetMillis, rate: 1 + signed(choice, "rate") * maxDrift })
+    return { end: () => victim.skew({}) }
+  },
+  "slow-disk": ({ millis, victim }) => {
+    victim.setDiskFaults({ delay: { min: 0, max: millis } })
+    return { end: () => victim.setDiskFaults({}) }
+  },
+  "failing-disk": ({ choice, victim }) => {
+    const code = codes[choice.below(codes.length, "code")]!
+    victim.setDiskFaults({ failure: { code, probability: 1 / (1 + choice.below(8, "rarity")) } })
+    const restart = unlessOverruled(victim, () => victim.restart())
+    return {
+      end: () => {
+        victim.setDiskFaults({})
+        restart()
+      }
+    }
+  }
+}
+
+const allFaults = Object.keys(episodes) as ReadonlyArray<Fault> // the type of the table lists them
+const ofLinks: ReadonlySet<Fault> = new Set(["partition", "slow-link", "lossy-link"])
+const destructive: ReadonlySet<Fault> = new Set(["wipe", "damage"])
+
+const settingsOf = (options: NemesisOptions) => {
+  const { faults = allFaults, maxDrift = 0, maxLostDisks = 0 } = options
+  const duration = Duration.toMillis(options.duration)
+  const interval = Math.round(Duration.toMillis(options.interval ?? 500))
+  const maxSkew = Duration.toMillis(options.maxSkew ?? 60_000)
+  const unknown = faults.find((fault) => !allFaults.includes(fault))
+  const problem = unknown !== undefined
+    ? `${JSON.stringify(unknown)} is not one of ${allFaults.join(", ")}`
+    : !(interval >= 1 && Number.isFinite(interval))
+    ? "interval must be finite and at least 1 ms"
+    : !(maxDrift >= 0 && maxDrift < 1)
+    ? "maxDrift must be at least 0 and less than 1"
+    : !(maxLostDisks >= 0)
+    ? "maxLostDisks must be at least 0"
+    : undefined
+  if (problem !== undefined) throw new RangeError(`nemesis: ${problem}`)
+  return { duration, faults, interval, maxDrift, maxLostDisks, maxSkew }
+}
+
+/** Runs a nemesis, and returns its faults. */
+export const nemesis = (
+  options: NemesisOptions,
+  machinesOf: () => ReadonlyArray<Machine>,
+  source: Choice,
+  disturb: Disturb
+): Effect.Effect<ReadonlyArray<Fault>> =>
+  Effect.scoped(Effect.gen(function*() {
+    const { duration, faults, interval, maxDrift, maxLostDisks, maxSkew } = settingsOf(options)
+    const drawn: Array<Fault> = []
+    const active = new Set<() => void>()
+    const busy = new Set<Machine>()
+    yield* Effect.addFinalizer(() => Effect.sync(() => active.forEach((end) => end())))
+
+    const strike = (choice: Choice): Effect.Effect<unknown, never, Scope.Scope> => {
+      const fault = faults[choice.below(1 + faults.length, "fault") - 1]
+      const machines = machinesOf()
+      const free = machines.filter((machine) => isUp(machine) && !busy.has(machine))
+      if (fault === undefined || (ofLinks.has(fault) ? machines.length < 2 : free.length === 0)) return Effect.void
+      if (destructive.has(fault) && drawn.filter((earlier) => destructive.has(earlier)).length + 1 > maxLostDisks) {
+        return Effect.void
+      }
+      const isOfOne = !ofLinks.has(fault) && fault !== "kill-all"
+      const victim = isOfOne ? free[choice.below(free.length, "victim")]! : machines[0]!
+      if (options.allows?.(fault, isOfOne ? victim.name : undefined) === false) return Effect.void
+      const millis = 1 + choice.below(4 * interval, "length")
+      const episode = episodes[fault]({ choice, disturb, machines, victim, millis, maxSkew, maxDrift })
+      const end = () => {
+        active.delete(end)
+        if (isOfOne) busy.delete(victim)
+        episode.end()
+      }
+      drawn.push(fault)
+      active.add(end)
+      if (isOfOne) busy.add(victim)
+      return Effect.forkScoped(Effect.map(episode.course ?? Effect.sleep(millis), end))
+    }
+
+    // each step has its own stream, so that it draws the same fault when earlier ones are removed
+    for (let step = 0, left = duration; left > 0; step++) {
+      const choice = source.fork(`${step}`)
+      const pause = Math.min(left, 1 + (interval + choice.below(2 * interval, "pause")) % (2 * interval))
+      yield* Effect.sleep(pause)
+      left -= pause
+      if (left > 0) yield* Effect.suspend(() => strike(choice))
+    }
+    return drawn
+  }))

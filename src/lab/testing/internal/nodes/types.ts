@@ -1,0 +1,260 @@
+/** The interfaces of simulated nodes. `Nodes` exports them. */
+import type * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
+import type * as Layer from "effect/Layer"
+import type { Choice } from "../../../../core/Choice.js"
+import type { NodeId } from "../../../../core/NodeId.js"
+import type * as FaultInjection from "../../../../network/FaultInjection.js"
+import type { Network } from "../../../../network/Network.js"
+import type * as DiskFaults from "../../../../storage/DiskFaults.js"
+import type * as MemoryDisk from "../../../../storage/MemoryDisk.js"
+import type { Storage } from "../../../../storage/Storage.js"
+import type { NodeDown } from "../../SimulationError.js"
+import type { Change } from "../Transcript.js"
+
+/**
+ * The delay, loss, duplication and reordering of messages on a link.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export type LinkFaults = Omit<FaultInjection.LinkFaults, "corruption">
+
+/**
+ * @since 0.3.0
+ * @category models
+ */
+export interface Options {
+  /** The behaviour of a healthy link. Defaults to a delay of 1 to 5 ms. */
+  readonly links?: LinkFaults | undefined
+  /** The limits of each disk. */
+  readonly disks?: Omit<MemoryDisk.Options, "sync"> | undefined
+  /** The longest duration of a sync in milliseconds. A kill in this time can lose the write. Defaults to 3. */
+  readonly maxSyncMillis?: number | undefined
+  /** Called synchronously for each event, before the node or the test continues. */
+  readonly onEvent?: ((event: Event) => void) | undefined
+}
+
+/**
+ * A change of a node, or of the links from a node.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Event {
+  readonly node: NodeId
+  /**
+   * `start`, `ready` (the layer is built), `fail` (the layer has failed), `stop` (the stop has ended), `kill`, `pause`,
+   * `resume`, `wipe` and `damage` (before the `start` on that disk), `skew`, `disk` or `link`.
+   */
+  readonly kind: Change
+  readonly text: string
+  /** For `stop` and `fail`: what the process has left behind. */
+  readonly leaks?: Leaks | undefined
+}
+
+/**
+ * A node is `starting` until its layer is built. It is `failed` if the layer has failed.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export type Status = "starting" | "running" | "paused" | "stopping" | "stopped" | "killed" | "failed"
+
+/**
+ * The fibers and timers that were left after the finalizers of a node had run, with one line for each.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Leaks {
+  readonly fibers: ReadonlyArray<string>
+  readonly timers: ReadonlyArray<string>
+}
+
+/**
+ * @since 0.3.0
+ * @category models
+ */
+export interface RestartOptions<A, R> {
+  /**
+   * The disk of the new process. `damaged` damages one page if the disk has pages, and otherwise one journal. A read of
+   * that page throws `PageLost`, and that journal fails to open with `StorageCorrupt`. Defaults to `same`.
+   */
+  readonly disk?: "same" | "blank" | "damaged" | undefined
+  /** The program of this and all later starts. Defaults to the present one. */
+  readonly layer?: Layer.Layer<A, unknown, R> | undefined
+}
+
+/**
+ * The error of a clock.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Skew {
+  /**
+   * The difference between the node's time of day and the test's, in milliseconds. It may be negative, but the time of
+   * day stays at 0 or above. Timers and monotonic clocks are not affected. Defaults to 0.
+   */
+  readonly offsetMillis?: number | undefined
+  /** The speed of all clocks and timers of the node. 1.01 is one percent too fast. Defaults to 1. */
+  readonly rate?: number | undefined
+}
+
+/**
+ * A machine with a disk, a clock, and at most one process. The process runs a layer that provides `A`.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Node<in A> {
+  readonly name: NodeId
+  readonly status: Effect.Effect<Status>
+  /**
+   * Runs an effect in the process of the node, with its services. It first waits until the layer is built. Fails with
+   * `NodeDown` if the node is down, or goes down before the effect ends. An interruption is passed on without waiting.
+   * Use the services of a node only in this way, because a fiber of the test is not killed or paused with the node.
+   */
+  readonly run: <B, E, R>(
+    effect: Effect.Effect<B, E, R>
+  ) => Effect.Effect<B, E | NodeDown, Exclude<R, A | Network | Storage>>
+  /**
+   * Ends the process at once, like SIGKILL with a loss of power. No finalizer runs, and its fibers and timers never run
+   * again. The seed decides which unsynced writes are lost. Messages that it has sent may still arrive.
+   */
+  readonly kill: Effect.Effect<void>
+  /**
+   * Stops the process in order: interrupts the effects of `run`, closes the scope of the layer, and waits for the
+   * finalizers. Returns what they left behind, which never runs again. A paused node resumes first.
+   */
+  readonly stop: Effect.Effect<Leaks>
+  /** Suspends the process, like SIGSTOP. Its clocks continue, and its messages wait. */
+  readonly pause: Effect.Effect<void>
+  readonly resume: Effect.Effect<void>
+  /**
+   * Kills the process if there is one, and starts a new one. It does not wait until the layer is built. Returns the
+   * same node, with the type of the new layer.
+   */
+  readonly restart: <B = A, R = never>(
+    options?: RestartOptions<B, R>
+  ) => Effect.Effect<Node<B>, never, Exclude<R, Network | Storage>>
+  /** Replaces the error of the clock. It remains after a restart. */
+  readonly skew: (skew: Skew) => Effect.Effect<void>
+  /** Replaces the faults of the disk: failures and delays. They remain after a restart. */
+  readonly setDiskFaults: (faults: DiskFaults.Faults) => Effect.Effect<void>
+}
+
+/**
+ * One node or several.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export type Group = Node<never> | ReadonlyArray<Node<never>>
+
+/**
+ * @since 0.3.0
+ * @category models
+ */
+export interface Direction {
+  /** Whether only the messages from the first group to the second are affected. Defaults to false. */
+  readonly oneWay?: boolean | undefined
+}
+
+/**
+ * A fault that the nemesis can draw. Each one ends after a random time.
+ *
+ * - `kill` and `stop` end a process, and later restart it. `kill-all` kills all nodes at the same instant.
+ * - `wipe` and `damage` kill a process, and later restart it on a blank or a damaged disk. If it cannot start on the
+ *   damaged disk, it gets a blank one.
+ * - `partition` cuts the links between two groups, in one or both directions. `slow-link` delays their messages, and
+ *   `lossy-link` loses some.
+ * - `slow-disk` delays the writes of a node. `failing-disk` makes them fail, and restarts the node at the end.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export type Fault =
+  | "kill"
+  | "kill-all"
+  | "stop"
+  | "pause"
+  | "wipe"
+  | "damage"
+  | "partition"
+  | "slow-link"
+  | "lossy-link"
+  | "skew"
+  | "slow-disk"
+  | "failing-disk"
+
+/**
+ * @since 0.3.0
+ * @category models
+ */
+export interface NemesisOptions {
+  /** How long it draws faults. */
+  readonly duration: Duration.DurationInput
+  /** The nodes that it disturbs. A function is called before each fault. Defaults to all nodes of the cluster. */
+  readonly nodes?: ReadonlyArray<Node<never>> | (() => ReadonlyArray<Node<never>>) | undefined
+  /** The faults that it draws. Defaults to all. */
+  readonly faults?: ReadonlyArray<Fault> | undefined
+  /** The mean time between two faults. A fault lasts up to four times as long. Defaults to 500 ms. */
+  readonly interval?: Duration.DurationInput | undefined
+  /** The maximum number of faults `wipe` and `damage` together. Defaults to 0. */
+  readonly maxLostDisks?: number | undefined
+  /**
+   * Called before each fault, which happens only if this returns true. `node` is undefined for faults of links and for
+   * `kill-all`.
+   */
+  readonly allows?: ((fault: Fault, node: NodeId | undefined) => boolean) | undefined
+  /** The largest offset of a time of day. Defaults to 1 minute. */
+  readonly maxSkew?: Duration.DurationInput | undefined
+  /** The largest error in the speed of a clock, as a fraction: 0.01 is one percent. Defaults to 0. */
+  readonly maxDrift?: number | undefined
+}
+
+/**
+ * Nodes and the network between them.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Cluster {
+  /**
+   * Adds a node with a blank disk, and starts it. It does not wait until the layer is built. The node provides
+   * `Network` and `Storage`, and the layer must join the network under the name of the node. Other services come from
+   * the caller, and do not end with the node. Dies if the name is taken or invalid.
+   */
+  readonly start: <A, E, R>(
+    name: string,
+    layer: Layer.Layer<A, E, R>
+  ) => Effect.Effect<Node<A>, never, Exclude<R, Network | Storage>>
+  /** Cuts the links between two groups, in addition to earlier cuts. Messages in flight are lost. */
+  readonly cut: (from: Group, to: Group, direction?: Direction) => Effect.Effect<void>
+  /** Delays the messages between two groups. */
+  readonly slow: (from: Group, to: Group, delay: Duration.DurationInput, direction?: Direction) => Effect.Effect<void>
+  /** Sets the faults of the links between two groups. */
+  readonly setLinks: (from: Group, to: Group, faults: LinkFaults, direction?: Direction) => Effect.Effect<void>
+  /** Ends all faults of links, clocks and disks, and resumes all paused nodes. It restarts no node. */
+  readonly heal: Effect.Effect<void>
+  /**
+   * Draws faults from the seed, and then ends all of them, also if it is interrupted. Faults overlap, so a majority may
+   * be down. It does not restart a node that the test itself has killed or stopped. Returns the faults in their order.
+   */
+  readonly nemesis: (options: NemesisOptions) => Effect.Effect<ReadonlyArray<Fault>>
+  /** Choices of the seed for the test. They are reduced with the schedule, so 0 should be the simplest outcome. */
+  readonly choice: Choice
+}
+
+/**
+ * @since 0.3.0
+ * @category models
+ */
+export interface EventuallyOptions {
+  /** The limit for all attempts together, in virtual time. */
+  readonly within: Duration.DurationInput
+  /** The time between two attempts. Defaults to 50 ms. */
+  readonly interval?: Duration.DurationInput | undefined
+}
