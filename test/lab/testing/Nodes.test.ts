@@ -1,0 +1,291 @@
+/* oxlint-disable eslint/no-restricted-properties -- the simulation replaces Date.now */
+import { Clock, Context, Effect, Fiber, Layer, Schema } from "effect"
+import * as Actor from "synod/actor/Actor"
+import * as ActorRef from "synod/actor/ActorRef"
+import * as ActorSystem from "synod/actor/ActorSystem"
+import * as NodeId from "synod/core/NodeId"
+import * as Nodes from "synod/lab/testing/Nodes"
+import * as Codec from "synod/network/Codec"
+import { type Endpoint, Network } from "synod/network/Network"
+import { type Journal, Storage } from "synod/storage/Storage"
+import { describe, expect, it } from "vitest"
+import { seedsTo } from "../../scale.js"
+import { simulate } from "./nodesSupport.js"
+
+class Tick extends Actor.Message("Tick") {}
+
+/** A program that calls `seen` again and again, in every way in which code can continue later. */
+const busy = (seen: (way: string) => void) =>
+  Layer.scopedDiscard(Effect.gen(function*() {
+    const repeat = (way: string) => Effect.forever(Effect.delay(Effect.sync(() => seen(way)), 3))
+    yield* Effect.addFinalizer(() => Effect.sync(() => seen("finalizer")))
+    yield* Effect.forkScoped(repeat("fiber"))
+    yield* Effect.forkDaemon(repeat("daemon"))
+    Effect.runFork(repeat("default runtime"))
+    setInterval(() => seen("interval"), 2)
+    const chain = () => setTimeout(() => queueMicrotask(() => setImmediate(() => (seen("chain"), chain()))), 1)
+    chain()
+    void (async () => {
+      for (;;) {
+        await Promise.resolve()
+        await new Promise((resolve) => setTimeout(resolve, 2))
+        seen("promise")
+      }
+    })()
+    const Ticker = Actor.make("Ticker", { messages: [Tick], initial: () => 0 }).on({ Tick: () => (seen("actor"), 0) })
+    const ticker = yield* ActorSystem.spawn(Ticker)
+    yield* Effect.forkScoped(Effect.forever(Effect.delay(ActorRef.tell(ticker, new Tick()), 1)))
+  })).pipe(Layer.provide(ActorSystem.layerLocal()))
+
+const ways = ["actor", "chain", "daemon", "default runtime", "fiber", "interval", "promise"]
+
+class Log extends Context.Tag("Log")<Log, Journal>() {}
+const log = Layer.scoped(Log, Effect.flatMap(Storage, ({ open }) => open({ node: NodeId.make("a"), cluster: "test" })))
+const append = (n: number) => Effect.flatMap(Log, (journal) => journal.append([Uint8Array.of(n)]))
+const recovered = Effect.map(Log, (journal) => journal.recovered.frames.map((frame) => frame[0]![0]))
+
+class Port extends Context.Tag("Port")<Port, Endpoint<number>>() {}
+const port = (name: string, receive: (n: number) => void) =>
+  Layer.scoped(
+    Port,
+    Effect.flatMap(Network, ({ join }) =>
+      join({ node: NodeId.make(name), codec: Codec.fromSchema(Schema.Int), receive: (_, n) => receive(n) }))
+  )
+const send = (to: string, n: number) => Effect.map(Port, (endpoint) => endpoint.send(NodeId.make(to), n))
+
+const pair = Effect.gen(function*() {
+  const cluster = yield* Nodes.make()
+  const got = { a: [] as Array<number>, b: [] as Array<number> }
+  const a = yield* cluster.start("a", port("a", (n) => got.a.push(n)))
+  const b = yield* cluster.start("b", port("b", (n) => got.b.push(n)))
+  yield* Effect.sleep(1)
+  const exchange = (n: number) => Effect.all([a.run(send("b", n)), b.run(send("a", n)), Effect.sleep(10)])
+  return { a, b, cluster, exchange, got }
+})
+
+describe("a process", () => {
+  it("runs nothing after a kill or during a pause, whatever the instant, and other nodes continue", async () => {
+    for (const seed of seedsTo(8)) {
+      await simulate(
+        Effect.gen(function*() {
+          const cluster = yield* Nodes.make()
+          const [seen, other] = [new Set<string>(), new Set<string>()]
+          const a = yield* cluster.start("a", busy((way) => seen.add(way)))
+          yield* cluster.start("b", busy((way) => other.add(way)))
+          const after = (change: Effect.Effect<unknown>) =>
+            Effect.gen(function*() {
+              yield* Effect.sleep(seed)
+              yield* change
+              seen.clear()
+              other.clear()
+              yield* Effect.sleep(10)
+              expect([...other].sort()).toEqual(ways)
+              return [...seen].sort()
+            })
+          expect(yield* after(a.pause)).toEqual([])
+          expect(yield* after(a.resume)).toEqual(ways)
+          expect(yield* after(a.kill)).toEqual([])
+          expect(yield* after(a.restart())).toEqual(ways)
+        }),
+        seed
+      )
+    }
+  })
+
+  it("runs its finalizers in a stop, which reports what they left", () =>
+    simulate(Effect.gen(function*() {
+      const cluster = yield* Nodes.make()
+      const seen: Array<string> = []
+      const leaky = yield* cluster.start("a", busy((way) => seen.push(way)))
+      const clean = yield* cluster.start("b", Layer.merge(ActorSystem.layerLocal(), log))
+      yield* Effect.sleep(10)
+      const { fibers, timers } = yield* leaky.stop
+      expect(seen.splice(0)).toContain("finalizer")
+      expect(fibers).toEqual([expect.stringMatching(/^a #\d+ waits/)])
+      expect(timers).toContainEqual(expect.stringContaining("interval"))
+      expect(yield* clean.stop).toEqual({ fibers: [], timers: [] })
+      expect([yield* leaky.status, seen]).toEqual(["stopped", []])
+    })))
+
+  it("tells the caller of `run` why it is down", () =>
+    simulate(Effect.gen(function*() {
+      const cluster = yield* Nodes.make()
+      const a = yield* cluster.start("a", Layer.empty)
+      for (const [end, reason] of [[a.kill, "killed"], [a.stop, "stopped"]] as const) {
+        const call = yield* Effect.fork(Effect.flip(a.run(Effect.never)))
+        yield* Effect.delay(end, 1)
+        expect(yield* Fiber.join(call)).toMatchObject({ _tag: "NodeDown", node: "a", reason })
+        expect(yield* Effect.flip(a.run(Effect.void))).toMatchObject({ reason })
+        yield* a.restart()
+      }
+      yield* a.restart({ layer: Layer.fail("no port") })
+      expect((yield* Effect.flip(a.run(Effect.void))).message).toBe("node a failed to start: no port")
+    })))
+
+  it("can be killed in a stop that hangs, and by itself", () =>
+    simulate(Effect.gen(function*() {
+      const cluster = yield* Nodes.make()
+      const a = yield* cluster.start("a", Layer.scopedDiscard(Effect.addFinalizer(() => Effect.never)))
+      yield* Effect.sleep(1)
+      const stop = yield* Effect.fork(a.stop)
+      expect(yield* Effect.delay(a.status, 100)).toBe("stopping")
+      yield* a.restart()
+      yield* Fiber.join(stop)
+      let hasContinued = false
+      yield* Effect.flip(a.run(Effect.zipRight(a.kill, Effect.sync(() => hasContinued = true))))
+      expect(hasContinued).toBe(false)
+    })))
+
+  it("leaves no fiber in Effect's global set after a kill", async () => {
+    const before = Fiber.unsafeRoots(undefined).length
+    await simulate(
+      Effect.flatMap(
+        Nodes.make(),
+        (cluster) =>
+          Effect.zipRight(cluster.start("a", Layer.effectDiscard(Effect.forkDaemon(Effect.never))), Effect.sleep(1))
+      )
+    )
+    await new Promise(setImmediate)
+    expect(Fiber.unsafeRoots(undefined).length).toBeLessThanOrEqual(before)
+  })
+
+  it("has its own clock", () =>
+    simulate(Effect.gen(function*() {
+      const cluster = yield* Nodes.make()
+      const a = yield* cluster.start("a", Layer.empty)
+      const read = Effect.map(Clock.currentTimeMillis, (now) => [now, Date.now(), performance.now()])
+      const sleeper = yield* Effect.fork(a.run(Effect.zipRight(Effect.sleep(300), read)))
+      yield* Effect.sleep(100)
+      yield* a.skew({ offsetMillis: 5_000, rate: 2 })
+      expect(yield* Fiber.join(sleeper)).toEqual([5_300, 5_300, 300])
+      expect(yield* read).toEqual([200, 200, 200])
+      yield* cluster.heal
+      expect(yield* a.run(read)).toEqual([200, 200, 300])
+    })))
+})
+
+describe("a disk", () => {
+  it("keeps acknowledged frames in a kill, and a prefix of the others", async () => {
+    const outcomes = new Set<string>()
+    for (const seed of seedsTo(20)) {
+      const frames = Effect.gen(function*() {
+        const a = yield* (yield* Nodes.make()).start("a", log)
+        yield* a.run(append(1))
+        yield* a.run(
+          Effect.map(Log, (journal) => [2, 3].map((n) => journal.unsafeAppend([Uint8Array.of(n)], () => {})))
+        )
+        yield* a.restart()
+        return yield* a.run(recovered)
+      })
+      outcomes.add((await simulate(frames, seed)).join())
+    }
+    expect([...outcomes].sort()).toEqual(["1", "1,2", "1,2,3"])
+  })
+
+  it("can fail, be damaged and be replaced", () =>
+    simulate(Effect.gen(function*() {
+      const a = yield* (yield* Nodes.make()).start("a", log)
+      yield* a.run(append(1))
+      yield* a.setDiskFaults({ failure: { code: "ENOSPC" } })
+      expect(yield* Effect.flip(a.run(append(2)))).toMatchObject({ code: "ENOSPC" })
+      yield* a.setDiskFaults({})
+      yield* a.restart({ disk: "damaged" })
+      expect((yield* Effect.flip(a.run(recovered))).message).toContain("is damaged")
+      yield* a.restart({ disk: "blank" })
+      expect(yield* a.run(recovered)).toEqual([])
+    })))
+})
+
+describe("a link", () => {
+  it("can be cut or slowed in one or both directions", () =>
+    simulate(Effect.gen(function*() {
+      const { a, b, cluster, exchange, got } = yield* pair
+      yield* cluster.cut(a, b, { oneWay: true })
+      yield* exchange(1)
+      yield* cluster.cut(a, b)
+      yield* exchange(2)
+      yield* cluster.heal
+      yield* cluster.slow(b, a, "1 second", { oneWay: true })
+      yield* exchange(3)
+      expect(got).toEqual({ a: [1], b: [3] })
+      yield* Effect.sleep("1 second")
+      expect(got.a).toEqual([1, 3])
+    })))
+
+  it("delivers after the kill of the sender and after the pause of the receiver, but not to the next process", () =>
+    simulate(Effect.gen(function*() {
+      const { a, b, got } = yield* pair
+      yield* b.pause
+      for (const n of [1, 2, 3]) yield* a.run(send("b", n))
+      yield* a.restart()
+      yield* Effect.sleep(10)
+      expect(got.b).toEqual([])
+      yield* b.resume
+      yield* Effect.sleep(1)
+      yield* a.run(send("b", 4))
+      yield* b.restart()
+      yield* Effect.delay(a.run(send("b", 5)), 1)
+      yield* Effect.sleep(10)
+      expect(got.b).toEqual([1, 2, 3, 5])
+    })))
+
+  it("refuses a node that joins under another name", () =>
+    simulate(Effect.gen(function*() {
+      const a = yield* (yield* Nodes.make()).start("a", port("b", () => {}))
+      expect((yield* Effect.flip(a.run(Effect.void))).message).toContain("joins the network as b")
+    })))
+})
+
+describe("the nemesis", () => {
+  const storm = (options: Partial<Nodes.NemesisOptions>) =>
+    Effect.gen(function*() {
+      const events: Array<Nodes.Event> = []
+      const cluster = yield* Nodes.make({ onEvent: (event) => events.push(event) })
+      const got: Array<number> = []
+      const start = (name: string) => cluster.start(name, Layer.merge(log, port(name, (n) => got.push(n))))
+      const nodes = yield* Effect.forEach(["a", "b", "c"], start)
+      const faults = yield* cluster.nemesis({ duration: "10 seconds", interval: 200, ...options })
+      yield* Effect.sleep("2 seconds")
+      for (const node of nodes) {
+        yield* node.run(Effect.all([append(1), ...nodes.map(({ name }) => send(name, 1))]))
+        expect(yield* node.run(Clock.currentTimeMillis)).toBe(Date.now())
+      }
+      yield* Effect.sleep(10)
+      expect(got).toHaveLength(9)
+      return { events, faults }
+    })
+
+  it("draws every fault, heals all of them, and destroys at most the allowed number of disks", async () => {
+    const all = new Set<string>()
+    for (const seed of seedsTo(6)) {
+      const { faults } = await simulate(storm({ maxLostDisks: seed % 3 }), seed)
+      expect(faults.filter((fault) => fault === "wipe" || fault === "damage").length).toBeLessThanOrEqual(seed % 3)
+      for (const fault of faults) all.add(fault)
+    }
+    expect(all.size).toBe(12)
+  })
+
+  it("draws only the given faults, and equal ones for equal seeds", async () => {
+    const program = storm({ faults: ["pause", "kill"], allows: (_, node) => node !== "c" })
+    const { events, faults } = await simulate(program)
+    expect(new Set(faults)).toEqual(new Set(["pause", "kill"]))
+    expect(events.filter(({ node }) => node === "c").map(({ kind }) => kind)).toEqual(["start", "ready"])
+    expect((await simulate(program)).events).toEqual(events)
+    expect((await simulate(program, 2)).events).not.toEqual(events)
+  })
+})
+
+describe("eventually", () => {
+  it("repeats after failures, defects and false, and ends at its limit", () =>
+    simulate(Effect.gen(function*() {
+      const attempts = [Effect.fail("no"), Effect.die("no"), Effect.succeed(false), Effect.succeed(7)]
+      expect(yield* Nodes.eventually(Effect.suspend(() => attempts.shift()!), { within: 200 })).toBe(7)
+      const refused = yield* Effect.flip(Nodes.eventually(Effect.fail("no leader"), { within: 120 }))
+      expect(refused.message).toBe("no success within 120 ms; attempt 3: no leader")
+      const hung = yield* Effect.flip(Nodes.eventually(Effect.uninterruptible(Effect.never), { within: 30 }))
+      expect([hung.attempts, Date.now()]).toEqual([0, 300])
+    })))
+})
+
+it("nodes need the deterministic runtime", () =>
+  expect(Effect.runPromise(Effect.scoped(Nodes.make()))).rejects.toThrow("it.sim"))

@@ -1,0 +1,9 @@
+import { Cause, Effect, Exit, type Scope } from "effect"
+import * as Deterministic from "synod/lab/testing/Deterministic"
+
+/** Runs a program under one seed, and returns its result. Throws its failure. */
+export const simulate = async <A, E>(program: Effect.Effect<A, E, Scope.Scope>, seed = 1): Promise<A> => {
+  const { exit } = await Effect.runPromise(Deterministic.run(program, { seed }))
+  if (Exit.isFailure(exit)) throw new Error(`seed ${seed}: ${Cause.pretty(exit.cause)}`)
+  return exit.value
+}
