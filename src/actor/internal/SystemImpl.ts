@@ -28,11 +28,15 @@ import { abandon, inTime, stopAndWait, stopInTurn } from "./Lifecycle.js"
 import { Listings } from "./Listings.js"
 import { lapse, unstashAll } from "./MailboxSlowPath.js"
 import { Pace } from "./Pace.js"
+import { printAsAddress } from "./remote/addressCodec.js"
 import { type RemoteNodes, RemoteRef, type RemoteSystem } from "./remote/RemoteRef.js"
 import { SelfImpl } from "./SelfImpl.js"
 import { GATED, IDLE } from "./Status.js"
 import { TracedCell, tracedTable } from "./Tracing.js"
 import type { ActorRef, Behavior, Definition, LifecycleEvent, SpawnOptions } from "./types.js"
+
+printAsAddress(CellImpl)
+printAsAddress(RemoteRef)
 
 /**
  * A stream of events for any number of subscribers. A slow subscriber loses the oldest events. Without subscribers

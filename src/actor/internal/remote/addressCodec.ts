@@ -13,6 +13,16 @@ export interface Binder {
 /** Returns `node/path#incarnation`. A slash in the node's name is written as %2F. */
 export const textOf = ({ incarnation, node, path }: Address): string => `${escape(node, "/")}${path}#${incarnation}`
 
+/** Makes the refs of a class print as their address. A logger would otherwise follow a ref to the states of all actors. */
+export const printAsAddress = ({ prototype }: { readonly prototype: object }): void => {
+  function text(this: { readonly address: Address }): string {
+    return textOf(this.address)
+  }
+  for (const method of ["toJSON", "toString", Symbol.for("nodejs.util.inspect.custom")]) {
+    Object.defineProperty(prototype, method, { value: text, configurable: true, writable: true })
+  }
+}
+
 /** Returns undefined if the text is not an address. */
 export const parse = (text: string): Address | undefined => {
   const parts = /^([^/]+)(\/.+)#(\d{1,16})$/s.exec(text)
