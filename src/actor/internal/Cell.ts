@@ -2,10 +2,8 @@
  * The interfaces between the parts of the runtime. A cell is one actor with all that the runtime keeps for it.
  * `CellImpl`, `SystemImpl` and `GroupImpl` implement them.
  */
-import type * as Cause from "effect/Cause"
 import type * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
-import type * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../core/NodeId.js"
 import type { SpawnError } from "../ActorError.js"
@@ -19,6 +17,7 @@ import type { Ask, Note, Watcher } from "./Envelope.js"
 import type { AnyExit, AnyFiber, FiberClass, References } from "./fiber.js"
 import type { Table } from "./Handlers.js"
 import type { Pace } from "./Pace.js"
+import type { Restarts } from "./Restarts.js"
 import { Ring } from "./Ring.js"
 import type {
   ActorRef,
@@ -151,8 +150,6 @@ export interface GroupLifecycle {
   gone(child: Cell): void
 }
 
-export type BackoffDriver = Schedule.ScheduleDriver<unknown, Cause.Cause<unknown>>
-
 export interface Sender {
   readonly message: Tagged
   readonly resume: () => void
@@ -184,8 +181,7 @@ export class Extras {
   readonly owed = new Map<Tagged, Array<Ask>>()
   /** Requests whose asker no longer waits. Their answers are dropped. */
   readonly lapsed = new WeakSet<Tagged>()
-  crashes: Array<number> = []
-  backoff: BackoffDriver | undefined = undefined
+  restarts: Restarts | undefined = undefined
   /** Interrupts a handler that takes too long after a stop. */
   deadline: AnyFiber | undefined = undefined
   /** The fiber that handles a crash. */

@@ -8,16 +8,16 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Schedule from "effect/Schedule"
 import * as Durations from "../../time/Durations.js"
 import type { SpawnError } from "../ActorError.js"
 import type { Reason } from "../DeathWatch.js"
 import * as Mailbox from "../Mailbox.js"
 import * as Supervision from "../Supervision.js"
 import { supervise } from "./actorFiber.js"
-import type { BackoffDriver, Cell, GroupLifecycle } from "./Cell.js"
+import type { Cell, GroupLifecycle } from "./Cell.js"
 import { interrupt } from "./fiber.js"
 import { beginInstance, endIfStopped, endInstance, finish, stop } from "./Lifecycle.js"
+import { Restarts } from "./Restarts.js"
 import { millisOf } from "./SelfImpl.js"
 import { CLOSED, GATED } from "./Status.js"
 import type { SystemImpl } from "./SystemImpl.js"
@@ -37,11 +37,13 @@ class GroupImpl implements GroupLifecycle {
   /** The ended children about which the group has not decided yet, with their reasons. */
   private readonly ended = new Map<Cell, Reason>()
   private readonly waiters = new Map<Cell, (outcome: Begun) => void>()
-  private readonly drivers = new Map<Cell, BackoffDriver>()
-  private crashes: Array<number> = []
+  /** The limit of all children together, and the backoff of children that restart together. */
+  private readonly shared: Restarts
   private working = false
 
-  constructor(private readonly cell: Cell, private readonly group: Supervision.Group<ReadonlyArray<AnySpec>>) {}
+  constructor(private readonly cell: Cell, private readonly group: Supervision.Group<ReadonlyArray<AnySpec>>) {
+    this.shared = new Restarts(group, cell.system.now)
+  }
 
   adopt(child: Cell, spec: AnySpec): void {
     child.group = this
@@ -112,23 +114,15 @@ class GroupImpl implements GroupLifecycle {
   private restart(child: Cell, reason: Reason): Effect.Effect<void> {
     return Effect.gen(this, function*() {
       const cause = reason._tag === "Failed" ? reason.cause : Cause.empty
-      const now = this.cell.system.now()
-      const quiet = this.crashes.length === 0 || now - this.crashes.at(-1)! >= this.group.periodMillis
-      this.crashes = this.crashes.filter((at) => now - at < this.group.periodMillis)
-      this.crashes.push(now)
-      if (this.crashes.length > this.group.intensity) return this.giveUp(child, reason)
+      if (!this.shared.allows()) return this.giveUp(child, reason)
+      const restarts = this.group.strategy === "one-for-one"
+        ? child.more.restarts ??= new Restarts(this.group, this.cell.system.now)
+        : this.shared
+      restarts.begin()
       const affected = this.affected(child)
       const { pace } = this.cell.system
       for (const other of affected.toReversed()) yield* Effect.zipRight(pace.step, this.end(other, reason))
-      if (this.group.backoff !== undefined) {
-        const key = this.group.strategy === "one-for-one" ? child : this.cell
-        const driver = this.drivers.get(key) ?? (yield* Schedule.driver(this.group.backoff))
-        this.drivers.set(key, driver)
-        if (quiet) yield* driver.reset
-        if (Exit.isFailure(yield* Effect.exit(Durations.steadily(driver.next(cause))))) {
-          return this.giveUp(child, reason)
-        }
-      }
+      if (!(yield* restarts.delay(cause))) return this.giveUp(child, reason)
       for (const other of affected) {
         yield* pace.step
         if (other !== child && this.restarts.get(other) === "temporary") {
@@ -136,6 +130,7 @@ class GroupImpl implements GroupLifecycle {
           finish(other, stopped)
         } else if ((yield* this.begin(other)) === "failed") return // the next crash, which starts the others
       }
+      if (restarts === this.shared) restarts.complete()
     })
   }
 

@@ -12,7 +12,6 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Schedule from "effect/Schedule"
 import * as Scope from "effect/Scope"
 import * as Durations from "../../time/Durations.js"
 import { SpawnError } from "../ActorError.js"
@@ -22,6 +21,7 @@ import type { Cell } from "./Cell.js"
 import type { Children } from "./Children.js"
 import { type AnyExit, type AnyFiber, closeEmpty, ended, fork, interrupt, type References } from "./fiber.js"
 import { disposeAll, forgetOwed, poison } from "./MailboxSlowPath.js"
+import { Restarts } from "./Restarts.js"
 import { BUSY, CLOSED, GATED, IDLE, READY } from "./Status.js"
 import type { Directive } from "./types.js"
 
@@ -77,22 +77,15 @@ export const onCrash = (cell: Cell, cause: Cause.Cause<unknown>): void => {
 
 const restartAfter = (cell: Cell, cause: Cause.Cause<unknown>): Effect.Effect<void> =>
   Effect.gen(function*() {
-    const more = cell.more
-    const { backoff, intensity, periodMillis } = cell.options.supervision
+    const restarts = cell.more.restarts ??= new Restarts(cell.options.supervision, cell.system.now)
     const failed: Reason = { _tag: "Failed", cause }
-    const now = cell.system.now()
-    const quiet = more.crashes.length === 0 || now - more.crashes.at(-1)! >= periodMillis
-    more.crashes = more.crashes.filter((at) => now - at < periodMillis)
-    more.crashes.push(now)
-    if (more.crashes.length > intensity) return yield* Effect.sync(() => finish(cell, failed))
+    if (!restarts.allows()) return yield* Effect.sync(() => finish(cell, failed))
+    restarts.begin()
     yield* endInstance(cell, Exit.failCause(cause), failed)
-    if (backoff !== undefined) {
-      const driver = more.backoff ??= yield* Schedule.driver(backoff)
-      if (quiet) yield* driver.reset
-      const goesOn = yield* Effect.exit(Durations.steadily(driver.next(cause)))
-      if (Exit.isFailure(goesOn)) return yield* Effect.sync(() => finish(cell, cell.stopRequested ? stopped : failed))
+    const goesOn = yield* restarts.delay(cause)
+    if (cell.stopRequested || !goesOn) {
+      return yield* Effect.sync(() => finish(cell, cell.stopRequested ? stopped : failed))
     }
-    if (cell.stopRequested) return yield* Effect.sync(() => finish(cell, stopped))
     beginInstance(cell, cause)
   })
 
@@ -114,6 +107,7 @@ export const beginInstance = (cell: Cell, cause: Cause.Cause<unknown> | undefine
   cell.system.event({ _tag: "Restarted", address: cell.address, life: cell.instance, cause })
   const begun = () => {
     beginning.delete(cell)
+    cell.more.restarts?.complete()
     onBegun()
   }
   const begin = cell.system.begin(cell)

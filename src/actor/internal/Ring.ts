@@ -39,6 +39,10 @@ export class Ring<A extends {}> {
     this.buffered++
   }
 
+  peek(): A | undefined {
+    return this.first ?? (this.length === 0 ? undefined : this.buffer[this.head])
+  }
+
   shift(): A | undefined {
     const { first } = this
     if (first !== undefined) {

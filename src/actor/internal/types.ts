@@ -228,7 +228,8 @@ export type Directive = "restart" | "resume" | "stop"
 
 /**
  * The delays before restarts. The schedule receives the cause of the crash. When the schedule ends, the actor
- * terminates. The schedule starts again after one period without a crash.
+ * terminates. The schedule starts again after the actor has run for one period without a crash. The delay and
+ * `initial` do not count towards this period.
  *
  * @since 0.1.0
  * @category models
