@@ -44,7 +44,7 @@ export interface Cell extends ActorRef<never> {
   readonly inherited: References
 
   readonly mailbox: Ring<Tagged>
-  /** Maximum length of the mailbox: the capacity without stashed messages, plus notes; 0 while senders wait. */
+  /** Maximum length of the mailbox: the capacity without stashed messages, plus notes and vacated asks; 0 while senders wait. */
   bound: number
   notes: number
   accepting: boolean
@@ -95,6 +95,8 @@ export interface Cell extends ActorRef<never> {
   ask(ask: Ask): void
   /** Adds a message of the runtime. It is never rejected, because its source limits the number of such messages. */
   note(note: Note): void
+  /** Adds an entry without a check of the capacity. */
+  enqueue(entry: Tagged): void
 
   /** Provides the Scope of the instance. It is created for the first Effect. */
   inScope(effect: Effect.Effect<unknown, unknown, unknown>): Effect.Effect<unknown, unknown, unknown>
@@ -177,8 +179,14 @@ export class Extras {
   stash: Array<Tagged> = []
   /** Waiting senders, in the order of their arrival. */
   readonly senders = new Ring<Sender>()
+  /** The number of senders that stopped waiting after the last clean-up of `senders`. */
+  formerSenders = 0
+  /** Whether the mailbox was ever full. From then on each ask frees its place when its asker leaves. */
+  isCrowded = false
+  /** The number of asks in the mailbox and the stash that no longer count, because their askers have left. */
+  vacated = 0
   /** Requests whose handler returned `Actor.later`. */
-  readonly owed = new Map<Tagged, Array<Ask>>()
+  readonly owed = new Map<Tagged, Ring<Ask>>()
   /** Requests whose asker no longer waits. Their answers are dropped. */
   readonly lapsed = new WeakSet<Tagged>()
   restarts: Restarts | undefined = undefined

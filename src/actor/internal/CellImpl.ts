@@ -9,6 +9,7 @@ import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import type { Address, Reason, Terminated } from "../DeathWatch.js"
 import { endLater, resumeHere, withActor } from "./actorFiber.js"
+import { admit, capacityOf, enterLater, hold, release } from "./Capacity.js"
 import { type Cell, type CellOptions, Extras, type GroupLifecycle, type System } from "./Cell.js"
 import type { Children } from "./Children.js"
 import { Declared, declared, isRequest } from "./DeclaredFailures.js"
@@ -74,7 +75,7 @@ export class CellImpl implements Cell, Runnable {
     readonly options: CellOptions,
     readonly inherited: References
   ) {
-    this.bound = SlowPath.capacityOf(options.mailbox)
+    this.bound = capacityOf(options.mailbox)
     this.afterEach = definition.afterBatch as ((state: unknown) => unknown) | undefined // gets only its own states
     this.dispatch = system.dispatch
     this.table = system.noHandlers
@@ -111,7 +112,7 @@ export class CellImpl implements Cell, Runnable {
       this.tell(message)
       return undefined
     }
-    return SlowPath.enterLater(this, message)
+    return enterLater(this, message)
   }
 
   ask(ask: Ask): void {
@@ -119,9 +120,10 @@ export class CellImpl implements Cell, Runnable {
       SlowPath.deadLetter(this, ask, "terminated")
       return SlowPath.endAsk(ask, this.terminated?.reason ?? { _tag: "Stopped" })
     }
-    if (this.mailbox.length >= this.bound && !SlowPath.dropOldest(this)) return SlowPath.lose(this, ask)
+    if (this.mailbox.length >= this.bound && !SlowPath.makeRoom(this)) return SlowPath.lose(this, ask)
     if (ask.deadline < Number.POSITIVE_INFINITY) ask.deadlines.add(ask)
     this.enqueue(ask)
+    if (this.extras?.isCrowded === true) hold(this, ask)
   }
 
   note(note: Note): void {
@@ -131,7 +133,7 @@ export class CellImpl implements Cell, Runnable {
     this.enqueue(note)
   }
 
-  private enqueue(entry: Tagged): void {
+  enqueue(entry: Tagged): void {
     this.mailbox.push(entry)
     if (this.status === IDLE) {
       this.status = READY
@@ -145,7 +147,7 @@ export class CellImpl implements Cell, Runnable {
   }
 
   private overflow(message: Tagged): Verdict {
-    if (SlowPath.dropOldest(this)) {
+    if (SlowPath.makeRoom(this)) {
       this.enqueue(message)
       return "enqueued"
     }
@@ -196,7 +198,7 @@ export class CellImpl implements Cell, Runnable {
 
   endBatch(): boolean {
     if (this.status !== RUNNING) return false // the fiber has the turn
-    if (this.extras !== undefined) SlowPath.admit(this, this.extras)
+    if (this.extras !== undefined) admit(this, this.extras)
     const effect = this.afterBatch()
     if (effect !== undefined || this.isDone()) {
       this.status = BUSY
@@ -233,6 +235,7 @@ export class CellImpl implements Cell, Runnable {
   private special(entry: Tagged): unknown {
     this.current = entry
     if (entry instanceof Ask && entry._tag === askTag) {
+      if (entry.place !== undefined) release(this, entry)
       if (!entry.isWanted()) {
         entry.deadlines.remove(entry)
         return this.state
@@ -324,7 +327,7 @@ export class CellImpl implements Cell, Runnable {
       this.status = BUSY
       return effect ?? (this.parked ??= park(this.register.bind(this)))
     }
-    if (this.extras !== undefined) SlowPath.admit(this, this.extras)
+    if (this.extras !== undefined) admit(this, this.extras)
     const crash = this.afterBatch()
     if (crash !== undefined) return crash
     if (this.isDone()) {

@@ -7,6 +7,7 @@ import * as Exit from "effect/Exit"
 import type { Address, Terminated } from "../DeathWatch.js"
 import type { Deadlines } from "./Deadlines.js"
 import { isRequest } from "./DeclaredFailures.js"
+import type { Ring } from "./Ring.js"
 import type { Tagged } from "./types.js"
 
 export class Answered<A, S> {
@@ -35,7 +36,7 @@ export interface Target {
   readonly address: Address
   readonly status: number
   readonly asking: Ask | undefined
-  readonly extras: { readonly owed: Map<Tagged, Array<Ask>>; readonly lapsed: WeakSet<Tagged> } | undefined
+  readonly extras: { readonly owed: Map<Tagged, Ring<Ask>>; readonly lapsed: WeakSet<Tagged> } | undefined
 }
 
 /** A request that waits for its answer. Meanwhile it is in the deadline list of its timeout. */
@@ -45,6 +46,12 @@ export class Ask implements Tagged {
   stashed = false
   /** Whether `self.reply` has answered it. Another answer is then a dead letter. */
   answered = false
+  /**
+   * `held` while it takes a place in a mailbox or stash that it gives up when its asker leaves, and `vacated` afterwards,
+   * until it is removed from there. See `Capacity.ts`.
+   */
+  place: "held" | "vacated" | undefined = undefined
+  isObserved = false
   before: Ask | undefined = undefined
   after: Ask | undefined = undefined
   constructor(

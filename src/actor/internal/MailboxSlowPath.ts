@@ -1,78 +1,46 @@
 /**
- * The less frequent operations on messages: waiting for room, stashing, late answers, and the disposal of messages that
+ * The less frequent operations on messages: overflow, stashing, late answers, and the disposal of messages that
  * will not be handled.
  */
 import * as Cause from "effect/Cause"
-import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { ActorTerminated, MailboxFull } from "../ActorError.js"
 import type { DeadLetterReason } from "../DeadLetters.js"
 import type { Reason } from "../DeathWatch.js"
-import type { Mailbox } from "../Mailbox.js"
-import type { Cell, Extras, Sender } from "./Cell.js"
+import { onLeave } from "./actorFiber.js"
+import { admit, hold, observe, release, roomOf } from "./Capacity.js"
+import type { Cell } from "./Cell.js"
 import { Declared } from "./DeclaredFailures.js"
 import { Answered, Ask, Delivery, isLater, Note } from "./Envelope.js"
+import { Ring } from "./Ring.js"
 import type { Tagged } from "./types.js"
 
-/**
- * The capacity of an unbounded mailbox: more messages than memory can hold, but still a small integer, unlike
- * `Infinity`.
- */
-const most = 0x3fffffff
-
-/** Returns the capacity of a mailbox as a small integer. */
-export const capacityOf = (mailbox: Mailbox): number => Math.min(mailbox.capacity, most)
-
-/** Drops the oldest user message if the policy is `drop-oldest`. Returns whether there is room. */
-export const dropOldest = (cell: Cell): boolean => {
-  if (cell.options.mailbox.overflow !== "drop-oldest") return false
-  const oldest = cell.mailbox.take((entry) => !(entry instanceof Note))
-  if (oldest === undefined) return false // the stash takes all the room
-  lose(cell, oldest)
+/** Called when the mailbox is full. Drops the oldest message if the policy says so. Returns whether there is room. */
+export const makeRoom = (cell: Cell): boolean => {
+  observe(cell)
+  while (cell.mailbox.length >= cell.bound) {
+    if (cell.options.mailbox.overflow !== "drop-oldest") return false
+    const oldest = cell.mailbox.take((entry) => !(entry instanceof Note))
+    if (oldest === undefined) return false // the stash takes all the room
+    const isVacated = oldest instanceof Ask && oldest.place === "vacated"
+    if (oldest instanceof Ask) release(cell, oldest)
+    if (isVacated) continue
+    lose(cell, oldest)
+    break
+  }
   return true
-}
-
-/** Waits until the mailbox has room, and then adds the message. */
-export const enterLater = (cell: Cell, message: Tagged): Effect.Effect<void> =>
-  Effect.async<void>((resume) => {
-    const sender = { message, resume: () => resume(Effect.void), waiting: true }
-    enter(cell, sender) // there may be room: Effect may have run other fibers in between
-    return Effect.sync(() => {
-      sender.waiting = false
-    })
-  })
-
-/** Adds the message of a sender now if there is room, and otherwise after those of the senders that wait. */
-export const enter = (cell: Cell, sender: Sender): void => {
-  if (!cell.accepting || cell.mailbox.length < cell.bound) {
-    cell.tell(sender.message)
-    return sender.resume()
-  }
-  cell.more.senders.push(sender)
-  cell.bound = 0
-}
-
-/** Admits waiting senders in order, as far as there is room. */
-export const admit = (cell: Cell, { senders, stash }: Extras): void => {
-  const capacity = capacityOf(cell.options.mailbox) - stash.length + cell.notes
-  while (senders.length > 0 && cell.mailbox.length < capacity) {
-    const sender = senders.shift()!
-    if (!sender.waiting) continue
-    cell.mailbox.push(sender.message)
-    sender.resume()
-  }
-  cell.bound = senders.length > 0 ? 0 : capacity
 }
 
 /** Stashes the current message. Returns false if the mailbox and the stash are full. */
 export const stash = (cell: Cell, message: Tagged): boolean => {
-  const { stash } = cell.more
-  if (cell.mailbox.length - cell.notes + stash.length >= cell.options.mailbox.capacity) return false
+  if (roomOf(cell) <= 0) observe(cell)
+  if (roomOf(cell) <= 0) return false
   const entry = cell.current instanceof Ask && cell.current.message === message ? cell.current : message
   if (entry instanceof Ask) entry.stashed = true
   if (entry instanceof Delivery) entry.isStarted = false
-  stash.push(entry)
+  cell.more.stash.push(entry)
   if (cell.bound > 0) cell.bound--
+  if (entry instanceof Ask && entry.place === undefined) hold(cell, entry)
   return true
 }
 
@@ -92,7 +60,7 @@ export const unstashAll = (cell: Cell): void => {
 export const conclude = (cell: Cell, entry: Tagged, outcome: Answered<unknown, unknown> | Declared): void => {
   if (outcome instanceof Answered && isLater(outcome)) {
     if (!(entry instanceof Ask)) cell.more.lapsed.add(entry) // the request was told, not asked
-    else if (entry.pending && !entry.stashed) owe(cell, entry)
+    else if (!entry.answered && !entry.stashed) owe(cell, entry)
   } else if (entry instanceof Ask) {
     if (entry.answered) deadLetter(cell, entry, "answered-twice")
     else entry.end(outcome instanceof Declared ? Exit.fail(outcome.error) : Exit.succeed(outcome.value))
@@ -101,10 +69,13 @@ export const conclude = (cell: Cell, entry: Tagged, outcome: Answered<unknown, u
 
 /** Stores a request that will be answered later. */
 const owe = (cell: Cell, ask: Ask): void => {
-  const { owed } = cell.more
-  const same = owed.get(ask.message)
-  if (same === undefined) owed.set(ask.message, [ask])
-  else same.push(ask)
+  const { lapsed, owed } = cell.more
+  if (!ask.isWanted()) return void lapsed.add(ask.message)
+  const same = owed.get(ask.message) ?? new Ring<Ask>()
+  owed.set(ask.message, same)
+  same.push(ask)
+  // without a timeout, nothing else would remove the ask of an interrupted asker
+  if (ask.deadline === Number.POSITIVE_INFINITY) onLeave(ask, () => ask.pending && lapse(ask))
 }
 
 /**
@@ -127,14 +98,13 @@ export const reply = (cell: Cell, message: Tagged, exit: Exit.Exit<unknown, unkn
   } else if (cell.extras?.lapsed.has(message) !== true) cell.system.deadLetter(cell, message, "answered-twice")
 }
 
-/** Removes an ask that timed out. A later answer is dropped. */
+/** Removes an ask whose asker has left. A later answer is dropped. */
 export const lapse = (ask: Ask): void => {
   const { message, target: { extras } } = ask
   const same = extras?.owed.get(message)
   if (extras === undefined || same === undefined) return
-  const others = same.filter((other) => other !== ask)
-  if (others.length === 0) extras.owed.delete(message)
-  else extras.owed.set(message, others)
+  same.take((other) => other === ask)
+  if (same.length === 0) extras.owed.delete(message)
   extras.lapsed.add(message)
 }
 
@@ -142,7 +112,7 @@ export const lapse = (ask: Ask): void => {
 export const forgetOwed = (cell: Cell, reason: Reason): void => {
   if (cell.extras === undefined) return
   for (const [message, asks] of cell.extras.owed) {
-    for (const ask of asks) endAsk(ask, reason)
+    for (let ask = asks.shift(); ask !== undefined; ask = asks.shift()) endAsk(ask, reason)
     cell.extras.lapsed.add(message)
   }
   cell.extras.owed.clear()
@@ -178,6 +148,7 @@ const dispose = (cell: Cell, entry: Tagged, as: DeadLetterReason, reason: Reason
     if (entry.message !== undefined) deadLetter(cell, entry.message, as)
     return entry.handled?.()
   }
+  if (entry instanceof Ask) release(cell, entry)
   if (entry instanceof Ask && !entry.isWanted()) return entry.deadlines.remove(entry)
   deadLetter(cell, entry, as)
   if (entry instanceof Ask) endAsk(entry, reason)

@@ -77,6 +77,14 @@ export class Ring<A extends {}> {
     return undefined
   }
 
+  /** Removes all elements that do not satisfy `claim`, and keeps the order of the others. */
+  retain(claim: (value: A) => boolean): void {
+    for (let left = this.length; left > 0; left--) {
+      const value = this.shift()!
+      if (claim(value)) this.push(value)
+    }
+  }
+
   private grow(): void {
     const size = this.buffer.length === 0 ? 8 : this.buffer.length * 2
     // oxlint-disable-next-line unicorn/no-new-array -- `Array.from` takes ten times as long
