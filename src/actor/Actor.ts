@@ -273,6 +273,7 @@ export const make = <const Classes extends ReadonlyArray<AnyClass>, I, RS = neve
     messages: options.messages,
     // the cell passes each handler the state that the last one returned; the type system cannot express this
     definition: {
+      name,
       messages: options.messages,
       initial: options.initial,
       handlers,

@@ -16,7 +16,7 @@ import type { AnyRequest, Behavior } from "./Actor.js"
 import type { SpawnError } from "./ActorError.js"
 import type { ActorRef } from "./ActorRef.js"
 import * as ActorSystem from "./ActorSystem.js"
-import { openRoute, type Strategy } from "./internal/Route.js"
+import { openRoute, stopTogether, type Strategy } from "./internal/Route.js"
 import type { Mailbox } from "./Mailbox.js"
 import type { Key } from "./Receptionist.js"
 import * as Supervision from "./Supervision.js"
@@ -90,6 +90,7 @@ export const pool = <M, E, R, const S extends Strategy<M>>(
     ActorSystem.spawnGroup(group, { name }),
     ({ children, ref }) => {
       const routees = Object.values(children)
+      stopTogether(ref)
       return open<M, S>(ref, strategy, () => routees)
     }
   )

@@ -1,5 +1,5 @@
 /**
- * The children of an actor, or the top-level actors of a system, in start order. They stop in reverse order.
+ * The children of an actor, or the top-level actors of a system, in start order.
  *
  * They are a linked list. Only children with a name that the spawner chose are also in a map. A growing map leaves its
  * former table behind, which keeps the actors in it from being collected early. With all children in one map,
@@ -11,13 +11,19 @@ const numbered = /-(\d+)$/
 /** What the list needs of an actor. */
 interface Child<C> {
   readonly name: string
+  readonly definition: { readonly name?: string }
   readonly options: { readonly shutdownMillis: number }
   elder: C | undefined
   younger: C | undefined
 }
 
+/** The number of children with one behaviour above which they count as independent of each other. */
+const crowd = 16
+
 export class Children<C extends Child<C>> {
   size = 0
+  /** Which children need not wait for each other when they stop. `crowds` are many children with one behaviour. */
+  independent: "none" | "crowds" | "all" = "crowds"
   private first: C | undefined = undefined
   /** The child that was started last. It is stopped first. */
   youngest: C | undefined = undefined
@@ -69,6 +75,15 @@ export class Children<C extends Child<C>> {
     cell.elder = undefined
     cell.younger = undefined
     if (this.byName.size > 0) this.byName.delete(cell.name)
+  }
+
+  /** Returns a test for the present children that are `independent`. */
+  independence(): (cell: C) => boolean {
+    const { independent } = this
+    if (independent !== "crowds" || this.size <= crowd) return () => independent === "all"
+    const counts = new Map<string | undefined, number>()
+    for (const { definition: { name } } of this.inStartOrder()) counts.set(name, (counts.get(name) ?? 0) + 1)
+    return ({ definition: { name } }) => (counts.get(name) ?? 0) > crowd
   }
 
   inStartOrder(): Array<C> {

@@ -15,6 +15,7 @@ import * as Mailbox from "../Mailbox.js"
 import * as Supervision from "../Supervision.js"
 import { supervise } from "./actorFiber.js"
 import type { Cell, GroupLifecycle } from "./Cell.js"
+import { Children } from "./Children.js"
 import { interrupt } from "./fiber.js"
 import { beginInstance, endIfStopped, endInstance, finish, stop } from "./Lifecycle.js"
 import { Restarts } from "./Restarts.js"
@@ -188,14 +189,16 @@ class GroupImpl implements GroupLifecycle {
  * Starts a group and its children, in order. If one child fails to start, the earlier ones are stopped in reverse
  * order.
  */
-export const spawnGroup = <const Children extends ReadonlyArray<AnySpec>>(
+export const spawnGroup = <const Specs extends ReadonlyArray<AnySpec>>(
   system: SystemImpl,
-  group: Supervision.Group<Children>,
+  group: Supervision.Group<Specs>,
   name: string | undefined
-): Effect.Effect<GroupRef<Children>, SpawnError | ChildrenError<Children>, ChildrenContext<Children>> => {
+): Effect.Effect<GroupRef<Specs>, SpawnError | ChildrenError<Specs>, ChildrenContext<Specs>> => {
   const program = Effect.gen(function*() {
     const ref = yield* system.spawn(undefined, groupBehavior, { name })
     const cell = ref as unknown as Cell // the cell is the ref (see ActorRef.ts)
+    cell.children = new Children<Cell>()
+    if (group.strategy !== "one-for-one") cell.children.independent = "none"
     const lifecycle = new GroupImpl(cell, group)
     const children: Record<string, ActorRef<never>> = {}
     const start = Effect.forEach(group.children, (spec) =>
@@ -215,9 +218,9 @@ export const spawnGroup = <const Children extends ReadonlyArray<AnySpec>>(
   })
   // the record contains the ref of each child under its id
   return program as unknown as Effect.Effect<
-    GroupRef<Children>,
-    SpawnError | ChildrenError<Children>,
-    ChildrenContext<Children>
+    GroupRef<Specs>,
+    SpawnError | ChildrenError<Specs>,
+    ChildrenContext<Specs>
   >
 }
 

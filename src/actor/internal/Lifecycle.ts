@@ -145,25 +145,42 @@ const isBare = (cell: Cell, exit: Exit.Exit<unknown, unknown>): boolean => {
 }
 
 /**
- * Stops the children one after the other, in reverse start order. When the parent's own `shutdown` has passed, the
- * handlers of the remaining children are interrupted immediately. No child outlives its parent.
+ * Stops the children. When the parent's own `shutdown` has passed, the handlers of the remaining children are
+ * interrupted immediately. No child outlives its parent.
  */
 const stopChildren = (cell: Cell): Effect.Effect<void> =>
   Effect.suspend(() =>
-    cell.children === undefined ? Effect.void : stopInTurn(cell.children, cell.options.shutdownMillis)
+    cell.children === undefined
+      ? Effect.void
+      : stopAll(cell.children, cell.options.shutdownMillis, cell.children.independence())
   )
 
 /**
- * Stops actors one after the other, the youngest first. Their handlers together have at most `millis`. The caller
- * prevents new starts meanwhile.
+ * Stops actors, the youngest first. Neighbours that are independent stop concurrently, and the others one after the
+ * other. Their handlers together have at most `millis`. The caller prevents new starts meanwhile.
  */
-export const stopInTurn = (cells: Children<Cell>, millis: number): Effect.Effect<void> =>
+export const stopAll = (
+  cells: Children<Cell>,
+  millis: number,
+  isIndependent: (cell: Cell) => boolean
+): Effect.Effect<void> =>
   Effect.flatMap(Durations.makeStopwatch, (elapsed) => {
+    const left = (cell: Cell) => Math.max(0, Math.min(cell.options.shutdownMillis, millis - elapsed()))
     const stopYoungest = Effect.suspend(() => {
-      const cell = cells.youngest
-      if (cell === undefined) return Effect.void
-      const left = Math.max(0, Math.min(cell.options.shutdownMillis, millis - elapsed()))
-      return Effect.zipRight(stopAndWait(cell, left), cell.system.pace.step)
+      const { youngest } = cells
+      if (youngest === undefined) return Effect.void
+      const { step } = youngest.system.pace
+      if (!isIndependent(youngest)) return Effect.zipRight(stopAndWait(youngest, left(youngest)), step)
+      const together: Array<Cell> = []
+      for (let cell: Cell | undefined = youngest; cell !== undefined && isIndependent(cell); cell = cell.elder) {
+        together.push(cell)
+      }
+      // each termination begins before the next stop, so that the pace sees its cost
+      const begin = (cell: Cell) => Effect.zipRight(Effect.map(step, () => stop(cell, left(cell))), Effect.yieldNow())
+      return Effect.zipRight(
+        Effect.forEach(together, begin, { discard: true }),
+        Effect.forEach(together, (cell) => stopAndWait(cell, 0), { discard: true })
+      )
     })
     return Effect.whileLoop({ while: () => cells.size > 0, body: () => stopYoungest, step: () => {} })
   })

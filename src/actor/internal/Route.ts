@@ -44,6 +44,12 @@ export const openRoute = (
   Object.assign(router, entrance)
 }
 
+/** Lets the routees of a pool stop concurrently. */
+export const stopTogether = (pool: ActorRef<never>): void => {
+  const { children } = pool as unknown as Cell // the cell is the ref (see ActorRef.ts)
+  if (children !== undefined) children.independent = "all"
+}
+
 const choiceOf = (strategy: Exclude<Strategy<never>, "broadcast">, routees: Routees, seed: number): Choose => {
   if (strategy === "round-robin") return inTurn(routees)
   if (strategy === "random") return atRandom(routees, seed)

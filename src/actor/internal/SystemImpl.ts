@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
-import { stopwatch } from "../../time/Durations.js"
+import { sleep, stopwatch } from "../../time/Durations.js"
 import { AskTimeout, SpawnError } from "../ActorError.js"
 import type { DeadLetter, DeadLetterReason } from "../DeadLetters.js"
 import type { Address, Terminated } from "../DeathWatch.js"
@@ -24,7 +24,7 @@ import { DispatchLoop } from "./DispatchLoop.js"
 import type { Ask } from "./Envelope.js"
 import { type AnyFiber, canWait, type FiberClass, fork, Inheritance, interruptAll, type References } from "./fiber.js"
 import { shared, Table } from "./Handlers.js"
-import { abandon, inTime, stopAndWait, stopInTurn } from "./Lifecycle.js"
+import { abandon, inTime, stopAll, stopAndWait } from "./Lifecycle.js"
 import { Listings } from "./Listings.js"
 import { lapse, unstashAll } from "./MailboxSlowPath.js"
 import { Pace } from "./Pace.js"
@@ -65,6 +65,12 @@ class Topic<A> {
     for (const listener of this.listeners) listener(value)
   }
 }
+
+/**
+ * How long a closing system stops its top-level actors one after the other, in milliseconds. Then the rest stop
+ * concurrently. So a program with a few quick actors ends in the reverse of its start order.
+ */
+const orderedMillis = 100
 
 const standard: CellOptions = {
   mailbox: Mailbox.standard,
@@ -352,13 +358,20 @@ export class SystemImpl implements RemoteSystem {
   }
 
   /**
-   * Stops all actors in reverse start order, and then the system's background fibers. `millis` limits the handlers and
+   * Stops all actors, and then the system's background fibers. `millis` limits the handlers and
    * `within` everything.
    */
   readonly close = (millis: number | undefined, within: number | undefined): Effect.Effect<void> => {
     const stopped = Effect.suspend(() => {
       this.closing = true
-      return stopInTurn(this.roots, millis ?? this.roots.shutdownMillis)
+      const [began, limit] = [this.now(), millis ?? this.roots.shutdownMillis]
+      return Effect.zipRight(
+        Effect.raceFirst(
+          Effect.interruptible(stopAll(this.roots, limit, () => false)),
+          Effect.interruptible(sleep(orderedMillis))
+        ),
+        Effect.suspend(() => stopAll(this.roots, began + limit - this.now(), () => true))
+      )
     })
     return (within === undefined
       ? stopped

@@ -98,6 +98,7 @@ export interface Behavior<in M, out E, out R> {
  * @category models
  */
 export interface Definition {
+  readonly name?: string
   readonly messages: ReadonlyArray<AnyClass>
   readonly initial: (self: Self<never>) => unknown
   readonly handlers: object | ((self: Self<never>) => object)
