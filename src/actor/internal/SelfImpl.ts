@@ -12,6 +12,7 @@ import { Note, type Watcher } from "./Envelope.js"
 import { type AnyFiber, fork, interrupt } from "./fiber.js"
 import { stop } from "./Lifecycle.js"
 import * as SlowPath from "./MailboxSlowPath.js"
+import { textOf } from "./remote/addressCodec.js"
 import type { ActorRef, Behavior, Self, SpawnOptions, Tagged, Timers } from "./types.js"
 
 interface Timer {
@@ -25,9 +26,17 @@ interface Watch {
   readonly watcher: Watcher
 }
 
+/** Refs that two systems decoded are equal, but not the same object. */
+const keyOf = (ref: ActorRef<never>): unknown => Equal.isEqual(ref) ? textOf(ref.address) : ref
+
+const endWatch = (watch: Watch): void => {
+  watch.active = false
+  watch.target.watchers?.delete(watch.watcher)
+}
+
 export class SelfImpl implements Self<Tagged> {
   private timersByKey: Map<string, Timer> | undefined = undefined
-  private watches: Set<Watch> | undefined = undefined
+  private watches: Map<unknown, Set<Watch>> | undefined = undefined
   private over = false
 
   constructor(private readonly cell: Cell) {}
@@ -87,6 +96,7 @@ export class SelfImpl implements Self<Tagged> {
 
   watch(ref: ActorRef<never>, message: (terminated: Terminated) => Tagged): void {
     const target = ref as unknown as Cell // the cell is the ref (see ActorRef.ts)
+    const key = keyOf(ref)
     const watch: Watch = {
       active: true,
       target,
@@ -95,23 +105,22 @@ export class SelfImpl implements Self<Tagged> {
           new Note(() => {
             if (!watch.active) return undefined
             watch.active = false
-            this.watches?.delete(watch)
+            const same = this.watches?.get(key)
+            if (same?.delete(watch) === true && same.size === 0) this.watches?.delete(key)
             return message(terminated)
           })
         )
     }
-    ;(this.watches ??= new Set()).add(watch)
+    this.watches ??= new Map()
+    this.watches.set(key, (this.watches.get(key) ?? new Set<Watch>()).add(watch))
     if (target.terminated !== undefined) watch.watcher({ address: target.address, reason: { _tag: "NotFound" } })
     else (target.watchers ??= new Set()).add(watch.watcher)
   }
 
   unwatch(ref: ActorRef<never>): void {
-    for (const watch of this.watches ?? []) {
-      if (!Equal.equals(watch.target, ref)) continue // a ref that was decoded may be another object for the same actor
-      watch.active = false
-      watch.target.watchers?.delete(watch.watcher)
-      this.watches?.delete(watch)
-    }
+    const key = keyOf(ref)
+    this.watches?.get(key)?.forEach(endWatch)
+    this.watches?.delete(key)
   }
 
   get timers(): Timers<Tagged> {
@@ -169,10 +178,7 @@ export class SelfImpl implements Self<Tagged> {
   end(): void {
     this.over = true
     for (const key of this.timersByKey?.keys() ?? []) this.cancel(key)
-    for (const watch of this.watches ?? []) {
-      watch.active = false
-      watch.target.watchers?.delete(watch.watcher)
-    }
+    for (const same of this.watches?.values() ?? []) same.forEach(endWatch)
     this.watches = undefined
   }
 }
