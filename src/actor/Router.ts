@@ -91,7 +91,7 @@ export const pool = <M, E, R, const S extends Strategy<M>>(
     ({ children, ref }) => {
       const routees = Object.values(children)
       stopTogether(ref)
-      return open<M, S>(ref, strategy, () => routees)
+      return open<M, S>(ref, behavior.messages, strategy, () => routees)
     }
   )
 }
@@ -125,15 +125,16 @@ export const group = <M, const S extends Strategy<M>>(
     Effect.flatMap(
       // an empty group gives the router its place in the actor tree
       spawnGroup(Supervision.group({ strategy: "one-for-one", children: [] }), { name: options.name }),
-      ({ ref }) => open<M, S>(ref, options.strategy, () => receptionist.unsafeFind(key))
+      ({ ref }) => open<M, S>(ref, key.messages, options.strategy, () => receptionist.unsafeFind(key))
     ))
 
 const open = <M, S extends Strategy<M>>(
   own: ActorRef<never>,
+  messages: Key<M>["messages"],
   strategy: S,
   routees: () => ReadonlyArray<ActorRef<never>>
 ): Effect.Effect<ActorRef<Routed<M, S>>> =>
   Effect.map(strategy === "random" ? Random.nextInt : Effect.succeed(0), (seed) => {
-    openRoute(own, strategy, routees, seed)
+    openRoute(own, messages, strategy, routees, seed)
     return own as ActorRef<Routed<M, S>> // the router now accepts the messages of its routees
   })

@@ -8,7 +8,7 @@ import { hashLabel, make, mix } from "../../core/Prng.js"
 import type { Cell } from "./Cell.js"
 import { Ask } from "./Envelope.js"
 import { deadLetter, endAsk } from "./MailboxSlowPath.js"
-import type { ActorRef, Tagged, Verdict } from "./types.js"
+import type { ActorRef, Definition, Tagged, Verdict } from "./types.js"
 
 /**
  * How a router chooses the routee of a message.
@@ -29,9 +29,10 @@ type Routees = () => ReadonlyArray<Cell>
 /** Returns the routee for a message, or undefined if none is available. */
 type Choose = (message: Tagged) => Cell | undefined
 
-/** Replaces the methods by which a cell receives messages. */
+/** Replaces the methods by which a cell receives messages. `messages` decode those from other nodes. */
 export const openRoute = (
   ref: ActorRef<never>,
+  messages: Definition["messages"],
   strategy: Strategy<never>,
   refs: () => ReadonlyArray<ActorRef<never>>,
   seed: number
@@ -41,7 +42,7 @@ export const openRoute = (
   const entrance = strategy === "broadcast"
     ? toAll(router, routees)
     : toOne(router, choiceOf(strategy, routees, seed))
-  Object.assign(router, entrance)
+  Object.assign(router, entrance, { definition: { ...router.definition, messages } })
 }
 
 /** Lets the routees of a pool stop concurrently. */
