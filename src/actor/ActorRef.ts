@@ -15,7 +15,7 @@ import type { ActorTerminated, AskTimeout, MailboxFull } from "./ActorError.js"
 import { ActorSystem } from "./ActorSystem.js"
 import { askFromFiber } from "./internal/actorFiber.js"
 import type { Cell } from "./internal/Cell.js"
-import { parse, refCodec, textOf } from "./internal/remote/addressCodec.js"
+import { exported, parse, refCodec } from "./internal/remote/addressCodec.js"
 import {
   type ActorRef,
   type AnyRequest,
@@ -175,15 +175,15 @@ const RefFromString = Schema.transformOrFail(Schema.String, RefFromSelf, {
       ? ParseResult.fail(new ParseResult.Type(ast, text, "not the address of an actor"))
       : Effect.map(ActorSystem, (system) => system.refAt(address))
   },
-  encode: ({ address }) => ParseResult.succeed(textOf(address))
+  encode: (ref) => ParseResult.succeed(exported(ref))
 })
 
 /**
  * Returns the Schema of refs to actors with this behaviour. Use it to put a ref into a message, or to store one. Pass a
  * function if the behaviour is defined later.
  *
- * The encoded form is the text `node/path#incarnation`. A decoded ref belongs to the system that decodes it. On the
- * actor's own node it is the original ref; on other nodes its messages cross the network. Messages become dead letters
+ * The encoded form is the text `node/path#incarnation`. A decoded ref belongs to the system that decodes it. It is the
+ * same object each time. On the actor's own node it is the original ref; on other nodes its messages cross the network. Messages become dead letters
  * if the actor has terminated or if one of the two nodes has no network.
  *
  * @example

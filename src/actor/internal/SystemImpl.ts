@@ -28,7 +28,8 @@ import { abandon, inTime, stopAll, stopAndWait } from "./Lifecycle.js"
 import { Listings } from "./Listings.js"
 import { lapse, unstashAll } from "./MailboxSlowPath.js"
 import { Pace } from "./Pace.js"
-import { printAsAddress } from "./remote/addressCodec.js"
+import { printAsAddress, textOf } from "./remote/addressCodec.js"
+import { KnownRefs } from "./remote/KnownRefs.js"
 import { type RemoteNodes, RemoteRef, type RemoteSystem } from "./remote/RemoteRef.js"
 import { SelfImpl } from "./SelfImpl.js"
 import { GATED, IDLE } from "./Status.js"
@@ -96,6 +97,7 @@ export class SystemImpl implements RemoteSystem {
   readonly deadLetters = new Topic<DeadLetter>()
   readonly events = new Topic<LifecycleEvent>()
   readonly receptionist = new Listings()
+  readonly refs = new KnownRefs()
   readonly counters = { spawned: 0, ended: 0, crashes: 0, deadLetters: 0, undecodable: 0 }
   remote: RemoteNodes | undefined = undefined
   private readonly lists = new Map<number, Deadlines<Ask>>()
@@ -306,7 +308,10 @@ export class SystemImpl implements RemoteSystem {
 
   readonly refAt = (address: Address): ActorRef<never> => {
     const cell = address.node === this.node ? this.find(address) : undefined
-    return (cell ?? new RemoteRef(this, address)) as unknown as ActorRef<never> // the cell is the ref (see ActorRef.ts)
+    const text = textOf(address)
+    const ref = cell ?? this.refs.get(text) ?? new RemoteRef(this, address)
+    this.refs.add(text, ref)
+    return ref
   }
 
   event(event: LifecycleEvent): void {

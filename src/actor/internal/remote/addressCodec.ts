@@ -4,6 +4,7 @@ import { isNodeId } from "../../../core/NodeId.js"
 import type * as Codec from "../../../network/Codec.js"
 import type { Address } from "../../DeathWatch.js"
 import type { ActorRef } from "../types.js"
+import type { KnownRefs } from "./KnownRefs.js"
 
 /** An actor system, as far as decoding needs it: it returns the ref for an address. */
 export interface Binder {
@@ -12,6 +13,17 @@ export interface Binder {
 
 /** Returns `node/path#incarnation`. A slash in the node's name is written as %2F. */
 export const textOf = ({ incarnation, node, path }: Address): string => `${escape(node, "/")}${path}#${incarnation}`
+
+/**
+ * Returns the text of a ref that may leave its node. Its system remembers the ref, so that the text leads back to the
+ * same object, also after the actor has terminated.
+ */
+export const exported = (ref: ActorRef<never>): string => {
+  const text = textOf(ref.address)
+  // the refs of `Isolated` have no system
+  if (Object.hasOwn(ref, "status")) (ref as unknown as { system: { refs: KnownRefs } }).system.refs.add(text, ref)
+  return text
+}
 
 /** Makes the refs of a class print as their address. A logger would otherwise follow a ref to the states of all actors. */
 export const printAsAddress = ({ prototype }: { readonly prototype: object }): void => {
@@ -50,7 +62,7 @@ export const reading = <A>(system: Binder, read: () => A): A => {
 
 /** The codec of a ref inside a message. */
 export const refCodec: Codec.Codec<ActorRef<never>> = {
-  encode: ({ address }, writer) => writer.string(textOf(address)),
+  encode: (ref, writer) => writer.string(exported(ref)),
   decode: (reader) => {
     const address = parse(reader.string())
     if (address === undefined) return reader.fail("not the address of an actor")
