@@ -3,8 +3,8 @@
  * sent and has no mailbox, so it never delays a message. Its ref can be stopped, watched, registered and sent like any
  * other ref.
  *
- * A router skips routees that have terminated or are being stopped. If none is left, a told message becomes a dead
- * letter and an ask fails with `ActorTerminated`. A cycle of asks through a router ends by timeout, not with
+ * A router skips routees that have terminated or are being stopped, and prefers those whose node is reachable. If none
+ * is left, a told message becomes a dead letter and an ask fails with `ActorTerminated`. A cycle of asks through a router ends by timeout, not with
  * `AskCycle`.
  *
  * @since 0.1.0

@@ -8,6 +8,7 @@ import { hashLabel, make, mix } from "../../core/Prng.js"
 import type { Cell } from "./Cell.js"
 import { Ask } from "./Envelope.js"
 import { deadLetter, endAsk } from "./MailboxSlowPath.js"
+import { RemoteRef } from "./remote/RemoteRef.js"
 import type { ActorRef, Definition, Tagged, Verdict } from "./types.js"
 
 /**
@@ -26,8 +27,8 @@ export type Strategy<M> = "round-robin" | "random" | "broadcast" | { readonly ha
 
 type Entrance = Pick<Cell, "ask" | "offer" | "tell">
 type Routees = () => ReadonlyArray<Cell>
-/** Returns the routee for a message, or undefined if none is available. */
-type Choose = (message: Tagged) => Cell | undefined
+/** Returns the routee for a message among those that satisfy `isFit`, or undefined if there is none. */
+type Choose = (message: Tagged, isFit: (routee: Cell) => boolean) => Cell | undefined
 
 /** Replaces the methods by which a cell receives messages. `messages` decode those from other nodes. */
 export const openRoute = (
@@ -65,23 +66,37 @@ const isThere = (cell: Cell): boolean => cell.accepting !== false
 
 const inTurn = (routees: Routees): Choose => {
   let turn = 0
-  return () => {
+  return (_, isFit) => {
     const all = routees()
     for (let tries = 0; tries < all.length; tries++) {
       const routee = all[turn++ % all.length]!
-      if (isThere(routee)) return routee
+      if (isFit(routee)) return routee
     }
     return undefined
   }
 }
 
+/** The number of draws after which a router searches all routees for a fit one. */
+const maxDraws = 16
+
+/** Returns the first fit routee that `below` draws. */
+const draw = (
+  all: ReadonlyArray<Cell>,
+  isFit: (routee: Cell) => boolean,
+  below: (length: number, attempt: number) => number
+): Cell | undefined => {
+  for (let attempt = 0; attempt < maxDraws && all.length > 0; attempt++) {
+    const routee = all[below(all.length, attempt)]!
+    if (isFit(routee)) return routee
+  }
+  const fit = all.filter(isFit)
+  return fit.length === 0 ? undefined : fit[below(fit.length, maxDraws)]
+}
+
 const atRandom = (routees: Routees, seed: number): Choose => {
   const prng = make(seed, "router")
-  const draw = (all: ReadonlyArray<Cell>) => all.length === 0 ? undefined : all[prng.below(all.length)]
-  return () => {
-    const routee = draw(routees())
-    return routee === undefined || isThere(routee) ? routee : draw(routees().filter(isThere))
-  }
+  const below = (length: number) => prng.below(length)
+  return (_, isFit) => draw(routees(), isFit, below)
 }
 
 /**
@@ -102,7 +117,7 @@ const byHash = (routees: Routees, hash: (message: Tagged) => string): Choose => 
       return undefined
     }
   }
-  return (message) => {
+  return (message, isFit) => {
     const all = routees()
     if (all !== known) {
       known = all
@@ -114,7 +129,7 @@ const byHash = (routees: Routees, hash: (message: Tagged) => string): Choose => 
     let most = -1
     for (const [index, routee] of all.entries()) {
       const weight = mix(key ^ names[index]!)
-      if (weight <= most || !isThere(routee)) continue
+      if (weight <= most || !isFit(routee)) continue
       most = weight
       chosen = routee
     }
@@ -129,7 +144,10 @@ const refuse = (router: Cell, entry: Tagged): Verdict => {
 }
 
 const toOne = (router: Cell, choose: Choose): Entrance => {
-  const find: Choose = (message) => isThere(router) ? choose(message) : undefined
+  const isOther = (routee: Cell) => routee !== router && isThere(routee)
+  const isNear = (routee: Cell) => isOther(routee) && (!(routee instanceof RemoteRef) || routee.isReachable)
+  // if no routee is reachable, one of them reports that
+  const find = (message: Tagged) => isThere(router) ? choose(message, isNear) ?? choose(message, isOther) : undefined
   return {
     tell: (message) => find(message)?.tell(message) ?? refuse(router, message),
     offer: (message) => {
@@ -148,7 +166,7 @@ const toOne = (router: Cell, choose: Choose): Entrance => {
 }
 
 const toAll = (router: Cell, routees: Routees): Entrance => {
-  const present = () => isThere(router) ? routees().filter(isThere) : []
+  const present = () => isThere(router) ? routees().filter((routee) => routee !== router && isThere(routee)) : []
   return {
     tell: (message) => {
       const verdicts = present().map((routee) => routee.tell(message))

@@ -29,7 +29,7 @@ export interface RemoteNode {
 }
 
 export interface RemoteNodes {
-  peer(node: NodeId): RemoteNode
+  peer(node: NodeId): RemoteNode | undefined
 }
 
 export interface RemoteSystem extends System {
@@ -104,6 +104,10 @@ export class RemoteRef implements LikeCell, Equal.Equal {
     const { address, peer } = this
     if (peer !== undefined) peer.watch(address, watcher, stop)
     else watcher({ address, reason: this.isOwn ? ended.reason : unreachable.reason })
+  }
+
+  get isReachable(): boolean {
+    return this.peer?.isReachable === true
   }
 
   get isOwn(): boolean {
