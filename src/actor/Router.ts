@@ -16,7 +16,7 @@ import type { AnyRequest, Behavior } from "./Actor.js"
 import type { SpawnError } from "./ActorError.js"
 import type { ActorRef } from "./ActorRef.js"
 import * as ActorSystem from "./ActorSystem.js"
-import { openRoute, stopTogether, type Strategy } from "./internal/Route.js"
+import { type Members, openRoute, stopTogether, type Strategy } from "./internal/Route.js"
 import type { Mailbox } from "./Mailbox.js"
 import type { Key } from "./Receptionist.js"
 import * as Supervision from "./Supervision.js"
@@ -89,9 +89,8 @@ export const pool = <M, E, R, const S extends Strategy<M>>(
   return Effect.flatMap(
     ActorSystem.spawnGroup(group, { name }),
     ({ children, ref }) => {
-      const routees = Object.values(children)
       stopTogether(ref)
-      return open<M, S>(ref, behavior.messages, strategy, () => routees)
+      return open<M, S>(ref, behavior.messages, strategy, Object.values(children))
     }
   )
 }
@@ -132,7 +131,7 @@ const open = <M, S extends Strategy<M>>(
   own: ActorRef<never>,
   messages: Key<M>["messages"],
   strategy: S,
-  routees: () => ReadonlyArray<ActorRef<never>>
+  routees: Members
 ): Effect.Effect<ActorRef<Routed<M, S>>> =>
   Effect.map(strategy === "random" ? Random.nextInt : Effect.succeed(0), (seed) => {
     openRoute(own, messages, strategy, routees, seed)

@@ -17,13 +17,15 @@ import type { ActorRef, Definition, Tagged, Verdict } from "./types.js"
  * - `round-robin`: each routee in turn.
  * - `random`: a random routee. Effect's `Random` provides the seed.
  * - `broadcast`: all routees.
- * - `hash`: the routee that belongs to the key of the message, as long as this routee exists. It uses rendezvous
- *   hashing: when one of n routees leaves or joins, 1/n of the keys move.
+ * - `hash`: the routee that belongs to the key of the message, as long as this routee exists. When one of n routees leaves or joins, 1/n of the keys move.
  *
  * @since 0.1.0
  * @category models
  */
 export type Strategy<M> = "round-robin" | "random" | "broadcast" | { readonly hash: (message: M) => string }
+
+/** The routees of a pool, or a function that returns the present ones of a group. */
+export type Members = ReadonlyArray<ActorRef<never>> | (() => ReadonlyArray<ActorRef<never>>)
 
 type Entrance = Pick<Cell, "ask" | "offer" | "tell">
 type Routees = () => ReadonlyArray<Cell>
@@ -35,14 +37,15 @@ export const openRoute = (
   ref: ActorRef<never>,
   messages: Definition["messages"],
   strategy: Strategy<never>,
-  refs: () => ReadonlyArray<ActorRef<never>>,
+  refs: Members,
   seed: number
 ): void => {
   const router = ref as unknown as Cell // the cell is the ref (see ActorRef.ts)
-  const routees = refs as unknown as Routees // the same holds for each routee
+  // the same holds for each routee
+  const routees = (typeof refs === "function" ? refs : () => refs) as unknown as Routees
   const entrance = strategy === "broadcast"
     ? toAll(router, routees)
-    : toOne(router, choiceOf(strategy, routees, seed))
+    : toOne(router, choiceOf(strategy, routees, seed, typeof refs !== "function"))
   Object.assign(router, entrance, { definition: { ...router.definition, messages } })
 }
 
@@ -52,10 +55,25 @@ export const stopTogether = (pool: ActorRef<never>): void => {
   if (children !== undefined) children.independent = "all"
 }
 
-const choiceOf = (strategy: Exclude<Strategy<never>, "broadcast">, routees: Routees, seed: number): Choose => {
+const choiceOf = (
+  strategy: Exclude<Strategy<never>, "broadcast">,
+  routees: Routees,
+  seed: number,
+  isFixed: boolean
+): Choose => {
   if (strategy === "round-robin") return inTurn(routees)
   if (strategy === "random") return atRandom(routees, seed)
-  return byHash(routees, strategy.hash as (message: Tagged) => string) // it accepts the messages of the routees
+  const choose = isFixed && routees().length > maxWeighed ? byIndex(routees()) : byWeight(routees)
+  const hash = strategy.hash as (message: Tagged) => string // it accepts the messages of the routees
+  return (message, isFit) => {
+    let key: number
+    try {
+      key = hashLabel(hash(message))
+    } catch {
+      return undefined // a dead letter, because the sender is not responsible for the error
+    }
+    return choose(key, isFit)
+  }
 }
 
 /**
@@ -99,35 +117,32 @@ const atRandom = (routees: Routees, seed: number): Choose => {
   return (_, isFit) => draw(routees(), isFit, below)
 }
 
+type ByKey = (key: number, isFit: (routee: Cell) => boolean) => Cell | undefined
+
+/** The size of the largest pool that weighs all its routees for each message. */
+const maxWeighed = 64
+
+/** Chooses in constant time. No routee joins a pool, so the position of each is stable. */
+const byIndex = (all: ReadonlyArray<Cell>): ByKey => (key, isFit) =>
+  draw(all, isFit, (length, attempt) => (mix(mix(key) + attempt) >>> 0) % length)
+
 /**
- * Returns the routee with the highest weight for the key of a message (D. Thaler, C. Ravishankar, "A name-based mapping
- * scheme for rendezvous", 1996).
+ * Chooses the routee with the highest weight for the key (D. Thaler, C. Ravishankar, "A name-based mapping scheme for
+ * rendezvous", 1996). All nodes that know the same routees choose the same one.
  */
-const byHash = (routees: Routees, hash: (message: Tagged) => string): Choose => {
+const byWeight = (routees: Routees): ByKey => {
   let known: ReadonlyArray<Cell> = []
   let names: ReadonlyArray<number> = []
-  /**
-   * Returns undefined if `hash` throws. The message then becomes a dead letter, because the sender is not responsible
-   * for the error.
-   */
-  const keyOf = (message: Tagged): number | undefined => {
-    try {
-      return hashLabel(hash(message))
-    } catch {
-      return undefined
-    }
-  }
-  return (message, isFit) => {
+  return (key, isFit) => {
     const all = routees()
     if (all !== known) {
       known = all
       names = all.map(({ address }) => hashLabel(escape(address.node, "/") + address.path))
     }
-    const key = keyOf(message)
-    if (key === undefined) return undefined
     let chosen: Cell | undefined
     let most = -1
-    for (const [index, routee] of all.entries()) {
+    for (let index = 0; index < all.length; index++) {
+      const routee = all[index]!
       const weight = mix(key ^ names[index]!)
       if (weight <= most || !isFit(routee)) continue
       most = weight
