@@ -17,6 +17,7 @@ import type { SpawnError } from "./ActorError.js"
 import type { ActorRef } from "./ActorRef.js"
 import * as ActorSystem from "./ActorSystem.js"
 import { type Members, openRoute, stopTogether, type Strategy } from "./internal/Route.js"
+import { systemOf } from "./internal/SystemImpl.js"
 import type { Mailbox } from "./Mailbox.js"
 import type { Key } from "./Receptionist.js"
 import * as Supervision from "./Supervision.js"
@@ -120,12 +121,17 @@ export const group = <M, const S extends Strategy<M>>(
   key: Key<M>,
   options: { readonly strategy: S; readonly name?: string | undefined }
 ): Effect.Effect<ActorRef<Routed<M, S>>, SpawnError, ActorSystem.ActorSystem> =>
-  Effect.flatMap(ActorSystem.ActorSystem, ({ receptionist, spawnGroup }) =>
-    Effect.flatMap(
-      // an empty group gives the router its place in the actor tree
-      spawnGroup(Supervision.group({ strategy: "one-for-one", children: [] }), { name: options.name }),
-      ({ ref }) => open<M, S>(ref, key.messages, options.strategy, () => receptionist.unsafeFind(key))
-    ))
+  Effect.flatMap(
+    // an empty group gives the router its place in the actor tree
+    ActorSystem.spawnGroup(Supervision.group({ strategy: "one-for-one", children: [] }), { name: options.name }),
+    ({ ref }) => {
+      const { strategy } = options
+      const { receptionist } = systemOf(ref)
+      const isOrdered = strategy !== "round-robin" && strategy !== "random"
+      const routees = isOrdered ? () => receptionist.unsafeFind(key) : () => receptionist.members(key.id)
+      return open<M, S>(ref, key.messages, strategy, routees)
+    }
+  )
 
 const open = <M, S extends Strategy<M>>(
   own: ActorRef<never>,

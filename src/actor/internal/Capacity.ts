@@ -68,12 +68,7 @@ export const observe = (cell: Cell): void => {
   const { more } = cell
   if (more.isCrowded) return
   more.isCrowded = true
-  const asks: Array<Ask> = []
-  cell.mailbox.retain((entry) => {
-    if (entry instanceof Ask && entry.place === undefined) asks.push(entry)
-    return true
-  })
-  for (const ask of asks) hold(cell, ask)
+  for (const entry of cell.mailbox.toArray()) if (entry instanceof Ask && entry.place === undefined) hold(cell, entry)
 }
 
 /** Makes an ask in the mailbox or the stash give up its place when its asker leaves. */

@@ -1,8 +1,5 @@
-/**
- * The registered actors of each key. A node announces all its registrations, or all of one key, and each announcement
- * replaces the earlier one. So lost, late or repeated announcements leave no error behind after the last one has
- * arrived.
- */
+/** The registered actors of each key, of this node and of others. `remote/Directory.ts` exchanges them. */
+import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
@@ -15,40 +12,55 @@ import type { ActorRef, Key, ReceptionistService } from "./types.js"
 type Ref = ActorRef<never>
 type Refs = ReadonlyArray<Ref>
 
+/** Hears that an actor of this node enters or leaves the listing of a key. */
+export type Observer = (key: string, ref: Ref, isListed: boolean) => void
+
 const nobody: Refs = []
 
 /** The registrations of one key. */
 class Listing {
   /** The actors of this node, each with its number of registrations. */
   readonly own = new Map<Ref, number>()
-  readonly others = new Map<NodeId, Refs>()
+  readonly others = new Map<NodeId, Set<Ref>>()
   readonly listeners = new Set<() => void>()
+  /** All actors in no particular order. A change takes constant time, unlike one of `refs`. */
+  readonly members: Array<Ref> = []
+  private readonly positions = new Map<Ref, number>()
   private merged: Refs | undefined = undefined
 
   get refs(): Refs {
     return this.merged ??= [
       ...this.own.keys(),
-      ...[...this.others].toSorted(([a], [b]) => a < b ? -1 : 1).flatMap(([, refs]) => refs)
+      ...[...this.others].toSorted(([a], [b]) => a < b ? -1 : 1).flatMap(([, refs]) => [...refs])
     ]
   }
 
   get isEmpty(): boolean {
-    return this.own.size === 0 && this.others.size === 0 && this.listeners.size === 0
+    return this.members.length === 0 && this.listeners.size === 0
   }
 
-  changed(): void {
+  /** Called after a change of `own` or `others`. */
+  changed(ref: Ref, isListed: boolean): void {
+    const { members, positions } = this
+    if (isListed) positions.set(ref, members.push(ref) - 1)
+    else {
+      const [position, last] = [positions.get(ref)!, members.at(-1)!]
+      members[position] = last
+      positions.set(last, position).delete(ref)
+      members.pop()
+    }
     this.merged = undefined
     for (const listener of this.listeners) listener()
   }
 }
 
 export class Listings implements ReceptionistService {
+  readonly observers = new Set<Observer>()
   private readonly byKey = new Map<string, Listing>()
   /** The keys of each registered actor of this node. */
   private readonly keysOf = new Map<Ref, Set<string>>()
-
-  /** Called with this node's actors of a key after each change. `Remote` sends them to other nodes. */
-  announce: (key: string, refs: Refs) => void = () => {}
+  /** The keys with actors of each other node. */
+  private readonly keysAt = new Map<NodeId, Set<string>>()
 
   register<M>(key: Key<M>, ref: ActorRef<M>): Effect.Effect<void, never, Scope.Scope> {
     if (ref instanceof RemoteRef && !ref.isOwn) {
@@ -65,11 +77,11 @@ export class Listings implements ReceptionistService {
   }
 
   changes<M>(key: Key<M>): Stream.Stream<ReadonlyArray<ActorRef<M>>> {
-    return Stream.asyncPush<ReadonlyArray<ActorRef<M>>>(
+    const signals = Stream.asyncPush<true>(
       (emit) =>
         Effect.acquireRelease(
           Effect.sync(() => {
-            const listener = () => void emit.single(this.unsafeFind(key))
+            const listener = () => void emit.single(true)
             this.open(key.id).listeners.add(listener)
             listener()
             return listener
@@ -82,6 +94,9 @@ export class Listings implements ReceptionistService {
         ),
       { bufferSize: 1, strategy: "sliding" }
     )
+    // the list is built when the subscriber takes it, not for each change
+    const lists = Stream.mapChunks(signals, () => Chunk.of(this.unsafeFind(key)))
+    return Stream.changesWith(lists, (a, b) => a === b)
   }
 
   unsafeFind<M>(key: Key<M>): ReadonlyArray<ActorRef<M>> {
@@ -89,24 +104,54 @@ export class Listings implements ReceptionistService {
     return refs as ReadonlyArray<ActorRef<M>> // `register` accepted only refs of this type for the key
   }
 
-  /** Returns this node's registrations by key, as the first announcement to a new node. */
-  owned(): ReadonlyMap<string, Refs> {
-    const owned = new Map<string, Refs>()
-    for (const [key, { own }] of this.byKey) if (own.size > 0) owned.set(key, [...own.keys()])
-    return owned
+  /** Returns the actors of a key in no particular order. The array follows later changes. */
+  members(key: string): Refs {
+    return this.byKey.get(key)?.members ?? nobody
+  }
+
+  /** Returns the keys under which actors of this node are registered. */
+  ownKeys(): ReadonlyArray<string> {
+    return [...this.byKey].filter(([, { own }]) => own.size > 0).map(([key]) => key)
+  }
+
+  own(key: string): Refs {
+    return [...this.byKey.get(key)?.own.keys() ?? []]
+  }
+
+  /** Returns the keys under which actors of another node are registered. */
+  keys(node: NodeId): ReadonlyArray<string> {
+    return [...this.keysAt.get(node) ?? []]
+  }
+
+  /** Adds or removes one registration of another node. */
+  set(node: NodeId, key: string, ref: Ref, isListed: boolean): void {
+    const refs = this.byKey.get(key)?.others.get(node) ?? new Set<Ref>()
+    if (refs.has(ref) === isListed) return
+    const listing = this.open(key)
+    const keys = this.keysAt.get(node) ?? new Set<string>()
+    if (isListed) {
+      listing.others.set(node, refs.add(ref))
+      this.keysAt.set(node, keys.add(key))
+    } else if (refs.delete(ref) && refs.size === 0) {
+      listing.others.delete(node)
+      if (keys.delete(key) && keys.size === 0) this.keysAt.delete(node)
+    }
+    listing.changed(ref, isListed)
+    this.tidy(key)
   }
 
   /** Replaces the registrations of another node under a key. */
   replace(node: NodeId, key: string, refs: Refs): void {
-    const { others } = this.open(key)
-    if (refs.length === 0) others.delete(node)
-    else others.set(node, refs)
-    this.changed(key)
+    const staying = new Set(refs)
+    for (const ref of this.byKey.get(key)?.others.get(node) ?? []) {
+      if (!staying.has(ref)) this.set(node, key, ref, false)
+    }
+    for (const ref of refs) this.set(node, key, ref, true)
   }
 
   /** Removes the registrations of a lost node. */
   lose(node: NodeId): void {
-    for (const [key, { others }] of this.byKey) if (others.delete(node)) this.changed(key)
+    for (const key of this.keys(node)) this.replace(node, key, nobody)
   }
 
   /** Removes all registrations of a terminated actor. */
@@ -116,7 +161,7 @@ export class Listings implements ReceptionistService {
     this.keysOf.delete(ref)
     for (const key of keys) {
       this.byKey.get(key)?.own.delete(ref)
-      this.changedHere(key)
+      this.changedHere(key, ref, false)
     }
   }
 
@@ -130,7 +175,7 @@ export class Listings implements ReceptionistService {
     const keys = this.keysOf.get(ref)
     if (keys === undefined) this.keysOf.set(ref, new Set([key]))
     else keys.add(key)
-    this.changedHere(key)
+    this.changedHere(key, ref, true)
   }
 
   private remove(key: string, ref: Ref): void {
@@ -142,16 +187,12 @@ export class Listings implements ReceptionistService {
     const keys = this.keysOf.get(ref)
     keys?.delete(key)
     if (keys?.size === 0) this.keysOf.delete(ref)
-    this.changedHere(key)
+    this.changedHere(key, ref, false)
   }
 
-  private changedHere(key: string): void {
-    this.announce(key, [...this.byKey.get(key)?.own.keys() ?? []])
-    this.changed(key)
-  }
-
-  private changed(key: string): void {
-    this.byKey.get(key)?.changed()
+  private changedHere(key: string, ref: Ref, isListed: boolean): void {
+    this.byKey.get(key)?.changed(ref, isListed)
+    for (const observer of this.observers) observer(key, ref, isListed)
     this.tidy(key)
   }
 

@@ -85,6 +85,12 @@ export class Ring<A extends {}> {
     }
   }
 
+  toArray(): Array<A> {
+    const values: Array<A> = this.first === undefined ? [] : [this.first]
+    for (let i = 0; i < this.buffered; i++) values.push(this.buffer[(this.head + i) & this.mask]!)
+    return values
+  }
+
   private grow(): void {
     const size = this.buffer.length === 0 ? 8 : this.buffer.length * 2
     // oxlint-disable-next-line unicorn/no-new-array -- `Array.from` takes ten times as long

@@ -88,6 +88,9 @@ const cellOptions = (options: SpawnOptions | undefined): CellOptions =>
     shutdownMillis: options.shutdown === undefined ? standard.shutdownMillis : Duration.toMillis(options.shutdown)
   }
 
+/** Returns the system that created or decoded a ref. */
+export const systemOf = (ref: ActorRef<never>): SystemImpl => (ref as unknown as { readonly system: SystemImpl }).system
+
 export class SystemImpl implements RemoteSystem {
   readonly roots = new Children<Cell>()
   readonly now: () => number

@@ -1,115 +1,218 @@
 /**
- * Exchanges the registered actors with one other node. Each change is announced immediately, with the number of changes
- * so far. If the other node missed a change, it does not confirm the next one. It then receives the complete list
- * repeatedly until it confirms it. So both nodes agree soon after a partition has healed, whatever was lost.
+ * Exchanges the registered actors with one other node. Each session begins with empty lists, and only changes are sent:
  *
- * The two directions of a connection open at different times. Announcements that arrive before this node can answer are
- * held back, so that every actor that is found can be reached.
+ * ```
+ * owner -> Changes    numbered from 1; repeated until confirmed; the other node applies only the next number
+ *       <- Listed     the number of the last Changes that were applied
+ * ```
+ *
+ * A change leaves immediately, unless a window of frames is unconfirmed. Then changes wait and leave in batches, and a
+ * registration that ends meanwhile is never sent. So bytes and memory are linear in the number of changes, and both
+ * nodes agree soon after a partition has healed, whatever was lost.
+ *
+ * Nodes of 0.2.0 and earlier exchange `Listing` frames instead, which replace all actors of one key, or of all keys.
+ *
+ * The two directions of a connection open at different times. Frames that arrive before this node can answer are held
+ * back, so that every actor that is found can be reached.
  */
 import type { NodeId } from "../../../core/NodeId.js"
+import type { Observer } from "../Listings.js"
+import { Ring } from "../Ring.js"
 import type { SystemImpl } from "../SystemImpl.js"
 import type { ActorRef } from "../types.js"
+import { exported } from "./addressCodec.js"
 import type { Frame, Of } from "./frames.js"
 
-type Listing = Of<"Listing">
-type Refs = ReadonlyArray<ActorRef<never>>
+type Announcement = Of<"Changes"> | Of<"Listing">
+type Change = Of<"Changes">["entries"][number]
 
-/** The version before the first announcement. */
-const nothing = -1
-
-/**
- * The maximum number of announcements that are held back. If there are more, the other node repeats the complete list.
- */
+/** The maximum number of unconfirmed frames. */
+const window = 32
+/** The number of characters of keys and paths after which a frame is complete. */
+const batchLength = 16_384
+/** The maximum number of frames that are held back. The other node repeats the rest. */
 const maxHeld = 1_024
-
-const entryOf = (key: string, refs: Refs): Listing["entries"][number] => ({
-  key,
-  places: refs.map(({ address: { incarnation, path } }) => ({ path, incarnation }))
-})
-
-/** The registered actors of this node. */
-export interface Registry {
-  readonly system: SystemImpl
-  /** Counts their changes. */
-  readonly version: number
-}
 
 /** The connection to the other node (see `Peer`). */
 interface Connection {
   readonly node: NodeId
   readonly isReachable: boolean
+  /** Whether the other node understands `Changes`. */
+  readonly isCurrent: boolean
   send(frame: Frame): void
   awaitLink(): void
 }
 
+/** Announces the actors of this node during one session. */
+interface Announcer {
+  readonly observer: Observer
+  confirm(number: number): void
+  /** Sends again what may have been lost. */
+  repeat(): void
+}
+
 export class Directory {
-  /** The version of this node's list that the other node has confirmed. */
-  private confirmed = nothing
-  /** The version of the other node's list that this node has. `keys` are the keys in it. */
-  private known = nothing
-  private readonly keys = new Set<string>()
-  /** Announcements that arrived while the other node was unreachable. */
-  private held: ReadonlyArray<Listing> = []
+  private announcer: Announcer | undefined = undefined
+  /** The number of the last frame of the other node that was applied. */
+  private known: number | undefined = undefined
+  /** Frames that arrived while the other node was unreachable. */
+  private held: Array<Announcement> = []
 
-  constructor(private readonly remote: Registry, private readonly peer: Connection) {}
+  constructor(private readonly host: { readonly system: SystemImpl }, private readonly peer: Connection) {}
 
-  announce(key: string, refs: Refs): void {
-    if (this.peer.isReachable) this.sendListing([entryOf(key, refs)], false)
+  /** Called at the start of a session and at each heartbeat. */
+  repeat(): void {
+    const { host: { system }, peer } = this
+    if (!peer.isReachable) return
+    // before its first frame, the other node may be replaced by one of another release
+    if (this.announcer === undefined || this.announcer instanceof ChangeAnnouncer !== peer.isCurrent) {
+      if (this.announcer !== undefined) system.receptionist.observers.delete(this.announcer.observer)
+      this.announcer = peer.isCurrent ? new ChangeAnnouncer(system, peer) : new ListAnnouncer(system, peer)
+      system.receptionist.observers.add(this.announcer.observer)
+    }
+    this.announcer.repeat()
+  }
+
+  confirm(number: number): void {
+    this.announcer?.confirm(number)
+  }
+
+  receive(frame: Announcement): void {
+    if (this.peer.isReachable) {
+      this.release()
+      return this.take(frame)
+    }
+    if (frame._tag === "Listing" && frame.isWhole) this.held = []
+    if (this.held.length < maxHeld) this.held.push(frame)
+    this.peer.awaitLink()
+  }
+
+  /** Called when the other node is reachable. Processes the frames that were held back. */
+  release(): void {
+    const { held } = this
+    this.held = []
+    for (const frame of held) this.take(frame)
+  }
+
+  /** Called when the session ends. */
+  lose(): void {
+    const { receptionist } = this.host.system
+    if (this.announcer !== undefined) receptionist.observers.delete(this.announcer.observer)
+    this.announcer = undefined
+    this.known = undefined
+    this.held = []
+    receptionist.lose(this.peer.node)
+  }
+
+  private take(frame: Announcement): void {
+    if (frame._tag === "Listing") return this.takeListing(frame)
+    const { host: { system: { receptionist, refAt } }, peer: { node } } = this
+    if (frame.number === (this.known ?? 0) + 1) {
+      this.known = frame.number
+      for (const { incarnation, isListed, key, path } of frame.entries) {
+        receptionist.set(node, key, refAt({ node, path, incarnation }), isListed)
+      }
+    }
+    this.peer.send({ _tag: "Listed", version: this.known ?? 0 })
+  }
+
+  private takeListing({ entries, isWhole, version }: Of<"Listing">): void {
+    const { host: { system: { receptionist, refAt } }, peer: { node } } = this
+    if (version !== this.known && (isWhole || version - 1 === this.known)) {
+      this.known = version
+      const lists = new Map(entries.map(({ key, places }) => [key, places]))
+      for (const key of isWhole ? receptionist.keys(node) : []) if (!lists.has(key)) receptionist.replace(node, key, [])
+      for (const [key, places] of lists) receptionist.replace(node, key, places.map((at) => refAt({ node, ...at })))
+    }
+    if (version === this.known) this.peer.send({ _tag: "Listed", version })
+  }
+}
+
+class ChangeAnnouncer implements Announcer {
+  /** The changes that were not sent yet, by actor and key. */
+  private readonly waiting = new Map<string, Change>()
+  private readonly unconfirmed = new Ring<Of<"Changes">>()
+  private sent = 0
+  /** The last frame that had been sent at the previous heartbeat. */
+  private overdue = 0
+
+  constructor({ receptionist }: SystemImpl, private readonly peer: Connection) {
+    for (const key of receptionist.ownKeys()) for (const ref of receptionist.own(key)) this.add(key, ref, true)
+  }
+
+  readonly observer: Observer = (key, ref, isListed) => {
+    this.add(key, ref, isListed)
+    this.flush()
+  }
+
+  confirm(number: number): void {
+    while ((this.unconfirmed.peek()?.number ?? Infinity) <= number) this.unconfirmed.shift()
+    this.flush()
   }
 
   repeat(): void {
-    if (this.confirmed === this.remote.version) return
-    this.sendListing([...this.remote.system.receptionist.owned()].map(([key, refs]) => entryOf(key, refs)), true)
+    const oldest = this.unconfirmed.peek()
+    // the first frame is sent even without changes, because it tells the other node about this one
+    if (this.sent === 0) this.sendBatch()
+    else if (oldest !== undefined && oldest.number <= this.overdue) {
+      for (const frame of this.unconfirmed.toArray()) this.peer.send(frame)
+    }
+    this.flush()
+    this.overdue = this.sent
   }
 
-  private sendListing(entries: Listing["entries"], isWhole: boolean): void {
-    this.peer.send({ _tag: "Listing", version: this.remote.version, isWhole, entries })
+  private add(key: string, ref: ActorRef<never>, isListed: boolean): void {
+    const { incarnation, path } = ref.address
+    const id = `${incarnation} ${key}`
+    if (isListed) exported(ref)
+    // the changes of one registration alternate, so two of them cancel out
+    if (!this.waiting.delete(id)) this.waiting.set(id, { key, path, incarnation, isListed })
+  }
+
+  private flush(): void {
+    while (this.waiting.size > 0 && this.unconfirmed.length < window && this.peer.isReachable) this.sendBatch()
+  }
+
+  private sendBatch(): void {
+    const entries: Array<Change> = []
+    let length = 0
+    for (const [id, change] of this.waiting) {
+      this.waiting.delete(id)
+      entries.push(change)
+      length += change.key.length + change.path.length
+      if (length >= batchLength) break
+    }
+    const frame: Of<"Changes"> = { _tag: "Changes", number: ++this.sent, entries }
+    this.unconfirmed.push(frame)
+    this.peer.send(frame)
+  }
+}
+
+/** For nodes of 0.2.0 and earlier. If the other node missed a change, it receives all lists until it confirms them. */
+class ListAnnouncer implements Announcer {
+  private version = 0
+  private confirmed: number | undefined = undefined
+
+  constructor(private readonly system: SystemImpl, private readonly peer: Connection) {}
+
+  readonly observer: Observer = (key) => {
+    this.version++
+    if (this.peer.isReachable) this.send([key], false)
   }
 
   confirm(version: number): void {
     this.confirmed = version
   }
 
-  receive(listing: Listing): void {
-    if (!this.peer.isReachable) {
-      this.held = listing.isWhole ? [listing] : [...this.held, listing].slice(-maxHeld)
-      this.peer.awaitLink()
-      return
-    }
-    this.release()
-    this.take(listing)
+  repeat(): void {
+    if (this.confirmed !== this.version) this.send(this.system.receptionist.ownKeys(), true)
   }
 
-  /** Called when the other node is reachable. Processes the announcements that were held back. */
-  release(): void {
-    const { held } = this
-    this.held = []
-    for (const listing of held) this.take(listing)
-  }
-
-  private take({ entries, isWhole, version }: Listing): void {
-    if (version !== this.known && (isWhole || version === this.known + 1)) {
-      this.known = version
-      const left = isWhole ? [...this.keys].filter((key) => !entries.some((entry) => entry.key === key)) : []
-      for (const key of left) this.replace({ key, places: [] })
-      for (const entry of entries) this.replace(entry)
-    }
-    if (version === this.known) this.peer.send({ _tag: "Listed", version })
-  }
-
-  private replace({ key, places: locations }: Listing["entries"][number]): void {
-    const { node } = this.peer
-    const { receptionist, refAt } = this.remote.system
-    if (locations.length === 0) this.keys.delete(key)
-    else this.keys.add(key)
-    receptionist.replace(node, key, locations.map((location) => refAt({ node, ...location })))
-  }
-
-  lose(): void {
-    this.confirmed = nothing
-    this.known = nothing
-    this.keys.clear()
-    this.held = []
-    this.remote.system.receptionist.lose(this.peer.node)
+  private send(keys: ReadonlyArray<string>, isWhole: boolean): void {
+    const entries = keys.map((key) => ({
+      key,
+      places: this.system.receptionist.own(key).map(({ address }) => address)
+    }))
+    this.peer.send({ _tag: "Listing", version: this.version, isWhole, entries })
   }
 }

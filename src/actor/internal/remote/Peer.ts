@@ -31,10 +31,11 @@ import { Ask, type Watcher } from "../Envelope.js"
 import { RemoteAsker } from "../fiber.js"
 import { stop } from "../Lifecycle.js"
 import { endAsk } from "../MailboxSlowPath.js"
+import type { SystemImpl } from "../SystemImpl.js"
 import type { Tagged } from "../types.js"
 import { reading } from "./addressCodec.js"
 import type { Detector } from "./Detector.js"
-import { Directory, type Registry } from "./Directory.js"
+import { Directory } from "./Directory.js"
 import type { Envelope, Frame, Of, Payload, Stop } from "./frames.js"
 import { MessageSchemas, schemaOf, type SenderSchema, type Written } from "./messageCodec.js"
 import { readOutcome, readReason, writeOutcome, writeReason } from "./outcomes.js"
@@ -42,6 +43,8 @@ import type { RemoteNode } from "./RemoteRef.js"
 
 /** The first version of the network protocol in which nodes send descriptions of their encodings. */
 const declaring = 4
+/** The first version in which nodes send the changes of their listings. */
+const current = 5
 
 /** A watch of this node on an actor of the other. */
 interface Watch {
@@ -65,7 +68,8 @@ export interface Sent {
 }
 
 /** What all peers of a node share. `Remote` implements it. */
-export interface Host extends Registry {
+export interface Host {
+  readonly system: SystemImpl
   readonly endpoint: Endpoint<Envelope>
   readonly detector: Detector
   /** The interval in milliseconds at which missing connections are checked. */
@@ -107,6 +111,10 @@ export class Peer implements RemoteNode {
 
   get isReachable(): boolean {
     return this.remote.endpoint.reachable(this.node)
+  }
+
+  get isCurrent(): boolean {
+    return (this.remote.endpoint.peer?.(this.node)?.protocol ?? 0) >= current
   }
 
   send(frame: Frame): void {
@@ -294,6 +302,7 @@ export class Peer implements RemoteNode {
         watched?.cell?.watchers?.delete(watched.watcher)
         return
       }
+      case "Changes":
       case "Listing":
         return this.directory.receive(frame)
       case "Listed":

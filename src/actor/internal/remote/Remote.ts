@@ -24,7 +24,6 @@ const maxDifferences = 256
 
 export class Remote implements Host, RemoteNodes {
   readonly detector: Detector
-  version = 0
   readonly lookMillis: number
   private readonly peers = new Map<NodeId, Peer>()
   private readonly differences = new Set<string>()
@@ -41,10 +40,6 @@ export class Remote implements Host, RemoteNodes {
       send: (to, message) => this.peer(to).send({ _tag: "Detect", message }),
       onLost: (node) => this.peer(node).lose()
     })
-    system.receptionist.announce = (key, refs) => {
-      this.version++
-      for (const peer of this.peers.values()) peer.directory.announce(key, refs)
-    }
     for (const node of nodes) if (node !== system.node) this.peer(node)
     this.repeat()
     system.background(Effect.forever(Effect.zipRight(Effect.sleep(interval), Effect.sync(() => this.repeat()))))

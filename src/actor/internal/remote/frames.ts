@@ -70,7 +70,12 @@ const Frame = Schema.Union(
   // see `Vocabulary`; Synod 0.1.0 does not know these frames, and new ones must be added after them
   Schema.TaggedStruct("Meaning", { of: Id, message: Schema.String, success: Schema.String, failure: Schema.String }),
   Schema.TaggedStruct("Unknown", { of: Id }),
-  Schema.TaggedStruct("Meant", { as: Id, frame: Payload })
+  Schema.TaggedStruct("Meant", { as: Id, frame: Payload }),
+  // since 0.3.0
+  Schema.TaggedStruct("Changes", {
+    number: Id,
+    entries: Schema.Array(Schema.Struct({ key: Schema.String, ...Location, isListed: Schema.Boolean }))
+  })
 )
 export type Frame = typeof Frame.Type
 export type Of<Tag extends Frame["_tag"]> = Extract<Frame, { readonly _tag: Tag }>
