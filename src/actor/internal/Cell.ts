@@ -189,6 +189,8 @@ export class Extras {
   readonly owed = new Map<Tagged, Ring<Ask>>()
   /** Requests whose asker no longer waits. Their answers are dropped. */
   readonly lapsed = new WeakSet<Tagged>()
+  /** Messages of other nodes that wait for room. `flush` adds them to the mailbox, so that no signal overtakes them. */
+  backlogs: Set<{ readonly flush: () => void }> | undefined = undefined
   restarts: Restarts | undefined = undefined
   /** Interrupts a handler that takes too long after a stop. */
   deadline: AnyFiber | undefined = undefined

@@ -316,6 +316,7 @@ const failStart = (cell: Cell, exit: AnyExit): void => {
  */
 export const stop = (cell: Cell, millis: number): void => {
   if (cell.stopRequested || cell.status === CLOSED) return
+  if (cell.options.drain === "process") cell.extras?.backlogs?.forEach((backlog) => backlog.flush())
   cell.stopRequested = true
   cell.accepting = false
   const halts = cell.options.drain === "dead-letter"

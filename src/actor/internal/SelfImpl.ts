@@ -100,7 +100,9 @@ export class SelfImpl implements Self<Tagged> {
     const watch: Watch = {
       active: true,
       target,
-      watcher: (terminated) =>
+      watcher: (terminated) => {
+        const { extras, system } = this.cell
+        if (terminated.address.node !== system.node) extras?.backlogs?.forEach((backlog) => backlog.flush())
         this.cell.note(
           new Note(() => {
             if (!watch.active) return undefined
@@ -110,6 +112,7 @@ export class SelfImpl implements Self<Tagged> {
             return message(terminated)
           })
         )
+      }
     }
     this.watches ??= new Map()
     this.watches.set(key, (this.watches.get(key) ?? new Set<Watch>()).add(watch))
