@@ -140,7 +140,7 @@ describe("groups", () => {
           expect(journal).not.toContain(`+a.${instance}`)
           yield* pass("1 millis")
           expect(journal).toContain(`+a.${instance}`)
-          yield* pass("4 seconds")
+          yield* pass("5 seconds")
         }
       }).pipe(local)
   )

@@ -121,8 +121,12 @@ describe("listings", () => {
       const listings = new Listings()
       const mine = [0, 1, 2, 3].map((n) => ref(`here ${n}`))
       const theirs = { m: [0, 1, 2, 3].map((n) => ref(`m ${n}`)), n: [0, 1, 2, 3].map((n) => ref(`n ${n}`)) }
-      const announced = new Map<string, ReadonlyArray<ActorRef.ActorRef<never>>>()
-      listings.announce = (key, refs) => refs.length === 0 ? announced.delete(key) : announced.set(key, refs)
+      const announced = new Map<string, number>()
+      listings.observers.add((key, _, isListed) => {
+        const count = (announced.get(key) ?? 0) + (isListed ? 1 : -1)
+        if (count === 0) announced.delete(key)
+        else announced.set(key, count)
+      })
       let own: Array<{ readonly key: string; readonly ref: Ref; readonly scope: Scope.CloseableScope }> = []
       const words = new Map<string, ReadonlyArray<Ref>>()
       for (const one of commands) {
@@ -162,8 +166,9 @@ describe("listings", () => {
           if (others.length > 0) kept.add(key)
           const all = listings.unsafeFind({ id: key, messages: [] })
           expect(all.toSorted(byPath)).toEqual([...new Set(here), ...others].toSorted(byPath))
+          expect(listings.members(key).toSorted(byPath)).toEqual(all.toSorted(byPath))
         }
-        expect(new Set(listings.owned().keys())).toEqual(owned)
+        expect(new Set(listings.ownKeys())).toEqual(owned)
         expect(new Set(announced.keys())).toEqual(owned)
         expect(new Set((Reflect.get(listings, "byKey") as Map<string, unknown>).keys())).toEqual(kept)
       }

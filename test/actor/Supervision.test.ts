@@ -327,14 +327,14 @@ describe("backoff", () => {
         const { began, ref } = yield* lives(Schedule.exponential("100 millis"), () => left-- > 0)
         for (let i = 0; i < 40; i++) yield* pass("100 millis")
         expect(began).toEqual([0, 100, 300, 700, 1_500])
-        yield* pass("1699 millis") // 5.699 s, and the last crash was at 0.7 s: one millisecond short of a quiet period
+        yield* pass("2499 millis") // 6.499 s, and the last start was at 1.5 s: one millisecond short of a quiet period
         yield* tell(ref, crash())
         yield* pass("1600 millis")
-        expect(began.slice(5)).toEqual([7_299])
-        yield* pass("3400 millis") // 10.699 s: a quiet period has passed since 5.699 s
+        expect(began.slice(5)).toEqual([8_099])
+        yield* pass("5 seconds") // 13.099 s: a quiet period has passed since 8.099 s
         yield* tell(ref, crash())
         yield* pass("100 millis")
-        expect(began.slice(6)).toEqual([10_799])
+        expect(began.slice(6)).toEqual([13_199])
       }).pipe(local)
   )
 
