@@ -29,7 +29,7 @@ const rooms = {
   "lab/model": modelled,
   "lab/simulation": modelled,
   "lab/checker": modelled,
-  "lab/testing": [...served, ...modelled, "lab/simulation"],
+  "lab/testing": [...served, ...searched, "catalogue", "lab/explorer"],
   "lab/explorer": [...served, ...searched, "catalogue"],
   catalogue: searched,
   // access over HTTP: the contract between a server and its clients, and clients that run no replica
@@ -86,6 +86,7 @@ const shared = {
   "core/internal/": [""],
   "actor/internal/": ["lab/testing/", "services/internal/(cluster|detector|lock)/"],
   "network/internal/(channels/|config|tls|version)": ["actor/", "services/"],
+  "network/internal/faults/links": ["lab/testing/"],
   "node/internal/": ["services/internal/(replica|key-value)/"],
   "storage/internal/": ["services/internal/(replica|key-value|sort)/", "cli/internal/admin/"],
   "services/internal/(replica|key-value)/": ["server/", "cli/internal/admin/", "lab/testing/internal/states/"],

@@ -6,23 +6,33 @@ import * as DiskFaults from "../../../../storage/DiskFaults.js"
 import * as MemoryDisk from "../../../../storage/MemoryDisk.js"
 import type { Journal, StorageService } from "../../../../storage/Storage.js"
 import type { Process } from "../Process.js"
+import { StateDisk, type StateDiskOptions } from "../states/StateDisk.js"
 import type { Timers } from "../Timers.js"
 import type { Options } from "./types.js"
 
 /** How many of the unsynced frames of a journal can survive a kill. */
 const survivors = [0, 1, 2, Number.POSITIVE_INFINITY]
 
+/** The options of a cluster, with those of its states on disk, which are not public. */
+export interface DiskOptions extends Options {
+  readonly states?: StateDiskOptions | undefined
+}
+
+export type Damage = "row" | "page" | "journal"
+
 export class Disk {
   readonly storage: StorageService
-  readonly faults: DiskFaults.FaultControl
+  private readonly faults: DiskFaults.FaultControl
   /** The process that uses the disk. Without one, the test may use it. */
   user: Process | undefined
+  states: StateDisk
   private memory: MemoryDisk.MemoryDisk
   /** The node ids under which journals were opened. */
   private readonly ids = new Set<NodeId>()
 
-  constructor(private readonly timers: Timers, private readonly options: Options, private readonly choice: Choice) {
+  constructor(private readonly timers: Timers, private readonly options: DiskOptions, private readonly choice: Choice) {
     this.memory = this.blank()
+    this.states = this.blankStates()
     const open: StorageService["open"] = (options) =>
       Effect.suspend(() => {
         const { user } = this
@@ -33,7 +43,7 @@ export class Disk {
         }))
       })
     const { control, decorated } = DiskFaults.make({ limits: this.memory.storage.limits, open }, { choice })
-    this.storage = decorated
+    this.storage = { ...decorated, open: (options) => Effect.suspend(() => this.states.under(decorated).open(options)) }
     this.faults = control
   }
 
@@ -48,10 +58,23 @@ export class Disk {
     })
   }
 
+  private blankStates(): StateDisk {
+    const { maxSyncMillis = 3, states } = this.options
+    return new StateDisk(this.choice.fork("states"), { delayMillis: maxSyncMillis, ...states })
+  }
+
+  /** A failure that is certain also affects the states on disk. */
+  setFaults(faults: DiskFaults.Faults): void {
+    const { code, probability = 1 } = faults.failure ?? {}
+    Effect.runSync(this.faults.setFaults(faults))
+    this.states.failure = code === undefined || probability < 1 ? undefined : code === "ENOSPC" ? code : "EIO"
+  }
+
   /** Closes the open journals. The seed decides which unsynced writes survive. */
   crash(): void {
     const { choice } = this
     this.user = undefined
+    this.states.crash()
     for (const id of this.ids) {
       this.memory.crash(id, survivors[choice.below(survivors.length, "frames")], () => choice.below(2, "page") === 1)
     }
@@ -59,11 +82,13 @@ export class Disk {
 
   wipe(): void {
     this.memory = this.blank()
+    this.states = Object.assign(this.blankStates(), { failure: this.states.failure })
     this.ids.clear()
   }
 
   /** Returns what was damaged, or undefined if the disk is empty. */
-  damage(): "page" | "journal" | undefined {
+  damage(): Damage | undefined {
+    if (this.states.damage()) return "row"
     const id = [...this.ids][this.choice.below(this.ids.size, "journal")]
     return id === undefined ? undefined : this.memory.damage(id, this.choice)
   }

@@ -15,7 +15,7 @@ import { Storage } from "../../../../storage/Storage.js"
 import { NodeDown } from "../../SimulationError.js"
 import { MachineClock, type Process } from "../Process.js"
 import type { Simulation } from "../Simulator.js"
-import type { Disk } from "./Disk.js"
+import type { Damage, Disk } from "./Disk.js"
 import type { Event, Leaks, RestartOptions, Skew, Status } from "./types.js"
 import type { Wires } from "./Wires.js"
 
@@ -60,7 +60,7 @@ export class Machine {
   /** The number of processes that it has started. */
   starts = 0
   /** What was last damaged on the present disk. */
-  damage: "page" | "journal" | undefined
+  damage: Damage | undefined
   private hasDiskFaults = false
   private readonly clock: MachineClock
   private present: Incarnation | undefined
@@ -218,7 +218,7 @@ export class Machine {
 
   setDiskFaults(faults: DiskFaults.Faults): void {
     const isFaulty = faults.failure !== undefined || faults.delay !== undefined
-    Effect.runSync(this.disk.faults.setFaults(faults))
+    this.disk.setFaults(faults)
     if (!isFaulty && !this.hasDiskFaults) return
     this.hasDiskFaults = isFaulty
     this.report("disk", isFaulty ? `has disk faults ${JSON.stringify(faults)}` : "has a healthy disk")

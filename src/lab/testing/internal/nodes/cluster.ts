@@ -8,10 +8,10 @@ import type * as Scope from "effect/Scope"
 import * as NodeId from "../../../../core/NodeId.js"
 import * as Network from "../../../../network/Network.js"
 import type { Simulation } from "../Simulator.js"
-import { Disk } from "./Disk.js"
+import { Disk, type DiskOptions } from "./Disk.js"
 import { Machine, type Program, type Surroundings } from "./Machine.js"
 import { type Disturb, nemesis } from "./nemesis.js"
-import type { Cluster, Direction, Event, Group, Node, Options } from "./types.js"
+import type { Cluster, Direction, Event, Group, Node } from "./types.js"
 import { type Disturbance, Wires } from "./Wires.js"
 
 /** The interfaces declare the services of a layer, and the node provides the rest. So a machine needs no types. */
@@ -69,7 +69,7 @@ const disturber = ({ report, wires }: Surroundings): Disturb => (from, to, fault
   }
 }
 
-export const make = (simulation: Simulation, options: Options): Effect.Effect<Cluster, never, Scope.Scope> =>
+export const make = (simulation: Simulation, options: DiskOptions): Effect.Effect<Cluster, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { links = { delay: { _tag: "Uniform", min: 1, max: 5 } }, maxSyncMillis = 0, onEvent } = options
     if (!Number.isSafeInteger(maxSyncMillis) || maxSyncMillis < 0) {

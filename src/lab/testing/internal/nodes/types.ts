@@ -78,8 +78,8 @@ export interface Leaks {
  */
 export interface RestartOptions<A, R> {
   /**
-   * The disk of the new process. `damaged` damages one page if the disk has pages, and otherwise one journal. A read of
-   * that page throws `PageLost`, and that journal fails to open with `StorageCorrupt`. Defaults to `same`.
+   * The disk of the new process. `damaged` damages a row of a state on disk if there is one, or else a page, or else a
+   * journal. That journal then fails to open with `StorageCorrupt`. Defaults to `same`.
    */
   readonly disk?: "same" | "blank" | "damaged" | undefined
   /** The program of this and all later starts. Defaults to the present one. */
