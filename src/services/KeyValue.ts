@@ -164,7 +164,9 @@ export class KeyValue extends Context.Tag("synod/KeyValue")<KeyValue, KeyValueSe
       const consensus = yield* Consensus
       const replica = yield* consensus.replicate(KeyValue.machine)
       yield* Effect.forkScoped(expire(replica))
-      return make(replica)
+      const listing = new KeyListing(replica.read)
+      yield* Effect.addFinalizer(() => Effect.sync(() => listing.end()))
+      return { ...make(replica), list: listing.list }
     })
   )
 }

@@ -113,8 +113,13 @@ export class KeyListing {
         if (page.more) this.keep(version)
         return page
       }),
-      () => [this.latest, ...this.kept.values()].forEach((held) => held?.end())
+      () => this.end()
     )
+
+  /** Releases the versions that it keeps. */
+  end(): void {
+    for (const held of [this.latest, ...this.kept.values()]) held?.end()
+  }
 
   private versionOf(options: ListOptions): Effect.Effect<Version, Unavailable | Compacted> {
     const { revision: wanted } = options
