@@ -70,13 +70,13 @@ const catchUp = (ask: Ask): Effect.Effect<boolean> =>
   Effect.suspend(() => {
     let isOver = false
     let isDone = false
+    let timer: ReturnType<typeof setTimeout> | undefined
     const waiting = within(catchUpMillis, (end) => {
       const again = () => {
-        if (isOver) return
         const isAsked = ask({ _tag: "Read" }, (reply) => {
           isDone ||= reply?._tag === "Readable"
           if (reply === undefined || isDone) end()
-          else setTimeout(again, againMillis)
+          else if (!isOver) timer = setTimeout(again, againMillis)
         })
         if (isAsked !== "accepted") end()
       }
@@ -84,6 +84,7 @@ const catchUp = (ask: Ask): Effect.Effect<boolean> =>
     })
     return Effect.map(waiting, () => {
       isOver = true
+      clearTimeout(timer)
       return isDone
     })
   })
