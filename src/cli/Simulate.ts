@@ -15,6 +15,7 @@ import { choice, integer } from "./internal/arguments/options.js"
 import type { Scenarios } from "./internal/models/scenarioOptions.js"
 import { writeText } from "./internal/output/outputs.js"
 import { stopSignal } from "./internal/process/signals.js"
+import { seedRange, seedsOption, workersOption } from "./internal/simulate/options.js"
 import type { Outcome } from "./internal/simulate/seeds.js"
 import { runSeeds } from "./internal/simulate/seeds.js"
 import { replayLine } from "./internal/simulate/tapes.js"
@@ -30,10 +31,7 @@ const options = {
     Options.optional,
     Options.withDescription("number of nodes, 1 to 9; defaults to 3, or to what the protocol needs")
   ),
-  seeds: Options.text("seeds").pipe(
-    Options.withDefault("1..100"),
-    Options.withDescription("range of seeds; defaults to 1..100")
-  ),
+  seeds: seedsOption,
   faults: choice("faults", Faults.names).pipe(
     Options.withDefault("all" as const),
     Options.withDescription("kind of faults; defaults to all, which means every kind except byzantine")
@@ -56,10 +54,7 @@ const options = {
     Options.withDefault(".synod"),
     Options.withDescription("folder for the tapes of failed runs; defaults to .synod")
   ),
-  workers: integer("workers", { min: 1, max: 64 }).pipe(
-    Options.withDefault(1),
-    Options.withDescription("number of threads, 1 to 64; it does not change the result; defaults to 1")
-  ),
+  workers: workersOption,
   json: Options.boolean("json").pipe(Options.withDescription("print one JSON object"))
 }
 
@@ -80,7 +75,7 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
         const calm = yield* virtualTime("calm", given.calm)
         const entry = Object.hasOwn(entries, given.protocol) ? entries[given.protocol] : undefined
         if (entry === undefined) {
-          const known = Object.keys(entries)
+          const known = own === undefined ? [...Object.keys(entries), "system"] : Object.keys(entries)
           return yield* new BadInput({
             message: `no protocol ${JSON.stringify(given.protocol)}${
               suggestion(given.protocol, known)
@@ -201,15 +196,6 @@ const human = (summary: Outcome, violations: ReadonlyArray<Found>, rate: number)
     printLine(`seed ${seed}: ${property} at ${atMillis} ms: ${detail}`)
     printLine(`  ${replay}`)
   }
-}
-
-const seedRange = (text: string): Effect.Effect<readonly [number, number], BadInput> => {
-  const match = /^(\d{1,15})(?:\.\.(\d{1,15}))?$/.exec(text)
-  const from = Number(match?.[1])
-  const to = Number(match?.[2] ?? match?.[1])
-  return match === null || to < from || to - from >= 10_000_000
-    ? new BadInput({ message: `--seeds expects A..B with A <= B, got ${JSON.stringify(text)}` })
-    : Effect.succeed([from, to])
 }
 
 const virtualTime = (name: string, text: string): Effect.Effect<number, BadInput> => {

@@ -2,7 +2,8 @@
 import * as Effect from "effect/Effect"
 import { parentPort, workerData } from "node:worker_threads"
 import { scenariosAgain } from "../models/scenarioOptions.js"
-import type { Chunk, Work } from "./seeds.js"
+import type { Chunk } from "./pool.js"
+import type { Work } from "./seeds.js"
 import { runner } from "./seeds.js"
 
 const work = workerData as Work // only `seeds.ts` starts this file, with a Work, and then sends Chunks

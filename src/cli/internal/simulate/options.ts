@@ -1,0 +1,24 @@
+/** The options that all simulations share. */
+import * as Effect from "effect/Effect"
+import { BadInput } from "../../Errors.js"
+import * as Options from "../arguments/inputs.js"
+import { integer } from "../arguments/options.js"
+
+export const seedsOption = Options.text("seeds").pipe(
+  Options.withDefault("1..100"),
+  Options.withDescription("range of seeds; defaults to 1..100")
+)
+
+export const workersOption = integer("workers", { min: 1, max: 64 }).pipe(
+  Options.withDefault(1),
+  Options.withDescription("number of threads, 1 to 64; it does not change the result; defaults to 1")
+)
+
+export const seedRange = (text: string): Effect.Effect<readonly [number, number], BadInput> => {
+  const match = /^(\d{1,15})(?:\.\.(\d{1,15}))?$/.exec(text)
+  const from = Number(match?.[1])
+  const to = Number(match?.[2] ?? match?.[1])
+  return match === null || to < from || to - from >= 10_000_000
+    ? new BadInput({ message: `--seeds expects A..B with A <= B, got ${JSON.stringify(text)}` })
+    : Effect.succeed([from, to])
+}
