@@ -12,6 +12,7 @@ const grounded = [...ground, "time"]
 const wired = ["codec", "postgres", "network"]
 const shell = [...grounded, "actor", ...wired, "storage", "protocols"]
 const served = [...shell, "node", "services"]
+const tested = [...served, ...modelled, "lab/simulation", "lab/testing", "contract", "client", "input", "server"]
 const rooms = {
   // the runtime: what a running application loads
   core: [],
@@ -35,10 +36,11 @@ const rooms = {
   // access over HTTP: the contract between a server and its clients, and clients that run no replica
   contract: ground,
   client: [...grounded, "contract"],
-  // the programs: the HTTP server of a node, the command line, and what people give to both
+  // the programs: the HTTP server of a node, the simulation of the whole system, the command line, and their input
   input: [...grounded, ...wired],
   server: [...served, "contract", "input"],
-  cli: [...served, ...searched, "lab/testing", "lab/explorer", "catalogue", "contract", "client", "input", "server"]
+  swarm: tested,
+  cli: [...tested, ...searched, "lab/explorer", "catalogue", "swarm"]
 }
 
 /** The folders of features in the `internal` folder of a room, and the other features that each may import. */
@@ -89,7 +91,13 @@ const shared = {
   "network/internal/faults/links": ["lab/testing/"],
   "node/internal/": ["services/internal/(replica|key-value)/"],
   "storage/internal/": ["services/internal/(replica|key-value|sort)/", "cli/internal/admin/"],
-  "services/internal/(replica|key-value)/": ["server/", "cli/internal/admin/", "lab/testing/internal/states/"],
+  "services/internal/(replica|key-value)/": [
+    "server/",
+    "swarm/",
+    "cli/internal/admin/",
+    "lab/testing/internal/states/"
+  ],
+  "lab/testing/internal/": ["swarm/"],
   "services/internal/sort/replaceFile": ["cli/internal/output/"],
   "lab/model/internal/": ["lab/checker/"]
 }

@@ -9,7 +9,13 @@ import { root } from "./manifest.mjs"
 
 const folder = join(root, "dist", "cli")
 
-const threads = ["check/checkWorker", "graph/graphThread", "simulate/seedWorker", "sort/sortThread"]
+const threads = [
+  "check/checkWorker",
+  "graph/graphThread",
+  "simulate/seedWorker",
+  "simulate/systemWorker",
+  "sort/sortThread"
+]
 
 /** `scripts/kill-rounds.mjs` runs this module with its own copy of Effect. */
 const workload = "internal/demo/workload"

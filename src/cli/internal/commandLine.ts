@@ -41,6 +41,10 @@ const orThrow = async <A, E>(effect: Effect.Effect<A, E>): Promise<A> => {
   return result.right
 }
 
+/** Whether "system" is the argument of `simulate`, and not the name of a folder for tapes. */
+const namesSystem = (words: ReadonlyArray<string>): boolean =>
+  words.some((word, at) => word === "system" && words[at - 1] !== "--tapes")
+
 /** Each command is loaded on request, because loading all of them takes longer than many commands run. */
 const commands = {
   demo: () => import("../Demo.js").then(({ demo }): Loaded => ({ command: demo })),
@@ -48,6 +52,7 @@ const commands = {
   admin: (words: ReadonlyArray<string>) =>
     import("../Admin.js").then(({ adminOf, chooser }): Loaded => ({ command: adminOf(words), chooser })),
   simulate: async (words: ReadonlyArray<string>): Promise<Loaded> => {
+    if (namesSystem(words)) return { command: (await import("../SimulateSystem.js")).simulateSystem }
     const [{ simulateOf }, { chooser, scenariosFor }] = await Promise.all([
       import("../Simulate.js"),
       import("./models/scenarioOptions.js")
@@ -85,7 +90,7 @@ const summaries: { readonly [name in Name]: string } = {
   demo: "run three nodes through a crash and a partition, and check the history",
   node: "run one member of a replicated key-value store",
   admin: "operate a cluster of these members: status, members, backup, restore",
-  simulate: "run a protocol in virtual time under faults, for a range of seeds",
+  simulate: "run a protocol or the whole system in virtual time under faults",
   replay: "repeat a failure of `simulate`, or write it as a test or a page",
   shrink: "find a smaller form of a failure of `simulate`",
   check: "visit every reachable state of a model, and check its properties",

@@ -1,0 +1,165 @@
+/** The nodes of a run: their options, their layers, and the replicas in their present processes. */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as HashMap from "effect/HashMap"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import * as LogLevel from "effect/LogLevel"
+import * as Option from "effect/Option"
+import type { Cluster, Node } from "../lab/testing/Nodes.js"
+import { Network } from "../network/Network.js"
+import { Restore } from "../services/internal/replica/revisionSkip.js"
+import type { Machine, Replica } from "../services/ReplicatedStateMachine.js"
+import { Consensus } from "../services/ReplicatedStateMachine.js"
+import { Storage } from "../storage/Storage.js"
+import { names } from "./configuration.js"
+import { type Moment, probedNetwork, probedStorage } from "./probes.js"
+import type { At, Ground, Plan, Run, Start } from "./Workload.js"
+
+export interface Replicated {
+  readonly machine: Machine<unknown, unknown, unknown>
+  readonly replica: Replica<unknown, unknown, unknown>
+}
+
+export class Host {
+  /** Set when it has started. */
+  node!: Node<never>
+  /** The replicas of the present process. */
+  replicas: Array<Replicated> = []
+  /** An idle node runs no layer. It is being restored, or has left for good. */
+  isIdle = false
+  isJoining = false
+  /** The revision of the backup with which its cluster began. */
+  restoredAt: number | undefined
+
+  constructor(public start: Start) {}
+}
+
+export interface Listener {
+  readonly onMoment: (host: Host, moment: Moment, peer: string | undefined) => void
+  /** A replica has crashed or logged an error, or a fiber has died. */
+  readonly onAlarm: (host: Host, text: string) => void
+}
+
+export class Deployment {
+  readonly hosts = new Map<string, Host>()
+  /** The nodes that are members according to the operator. */
+  members: ReadonlyArray<string>
+  /** The release with which new nodes start. */
+  release = 1
+  listener: Listener | undefined
+  private named: number
+
+  constructor(
+    private readonly run: Run,
+    readonly cluster: Cluster,
+    private readonly parts: {
+      readonly ground: Ground
+      readonly plans: ReadonlyArray<Plan<never>>
+      readonly maxMessageBytes: number | undefined
+    }
+  ) {
+    this.members = run.configuration.nodes
+    this.named = this.members.length
+  }
+
+  hostOf(node: string): Host {
+    return this.hosts.get(node)! // names come from `members` and from `add`
+  }
+
+  /** The members, and the nodes that are about to join them. */
+  get active(): ReadonlyArray<Host> {
+    return [...this.hosts.values()].filter(({ isIdle, isJoining, start }) =>
+      !isIdle && (isJoining || this.members.includes(start.node))
+    )
+  }
+
+  newName(): string {
+    return names[this.named++] ?? `n${this.named}`
+  }
+
+  add(start: Omit<Start, "release">, fields: Partial<Pick<Host, "isIdle" | "restoredAt">> = {}): Effect.Effect<Host> {
+    return Effect.suspend(() => {
+      const host = Object.assign(new Host({ ...start, release: this.release }), { isJoining: start.joins }, fields)
+      this.hosts.set(start.node, host)
+      return Effect.map(this.cluster.start(start.node, Layer.suspend(() => this.layerOf(host))), (node) => {
+        host.node = node
+        return host
+      })
+    })
+  }
+
+  readonly at: At<never> = (name, effect) =>
+    Effect.suspend(() => {
+      const host = this.hosts.get(name)
+      if (host?.node === undefined || host.isIdle) return Effect.succeedNone
+      return Effect.catchAllCause(Effect.asSome(host.node.run(effect)), (cause) => {
+        if (Cause.isDie(cause)) this.run.violation("no defect", `at ${name}: ${Cause.pretty(cause)}`)
+        return Effect.succeedNone
+      })
+    })
+
+  /** Runs a function at a node, with the replicas of its process. */
+  withReplicas<A>(name: string, f: (replicas: ReadonlyArray<Replicated>) => Effect.Effect<A>) {
+    return this.at(name, Effect.suspend(() => f(this.hostOf(name).replicas)))
+  }
+
+  private layerOf(host: Host): Layer.Layer<never, unknown, Network | Storage> {
+    const { ground, plans } = this.parts
+    const { start } = host
+    host.replicas = []
+    if (host.isIdle) return Layer.empty
+    return Layer.mergeAll(Layer.empty, ...plans.map((plan) => plan.layer(start))).pipe(
+      Layer.provide(registering(host.replicas)),
+      Layer.provide(ground.layer(start)),
+      Layer.provide(this.surroundingsOf(host)),
+      Layer.provide(Logger.add(this.loggerOf(host)))
+    )
+  }
+
+  private surroundingsOf(host: Host): Layer.Layer<Network | Storage, never, Network | Storage> {
+    const { restoredAt, start: { node } } = host
+    const notice = (moment: Moment, peer?: string) => this.listener?.onMoment(host, moment, peer)
+    const onOversized = (bytes: number) => this.run.tell(`${node} drops a message of ${bytes} bytes`)
+    return Layer.effectContext(Effect.map(Effect.all([Network, Storage]), ([network, storage]) => {
+      const services = Context.make(Storage, probedStorage(storage, notice)).pipe(
+        Context.add(Network, probedNetwork(network, this.parts.maxMessageBytes, notice, onOversized))
+      )
+      return restoredAt === undefined
+        ? services
+        : Context.add(services, Restore, { revision: () => restoredAt, onSkip: () => {} })
+    }))
+  }
+
+  private loggerOf(host: Host): Logger.Logger<unknown, void> {
+    return Logger.make(({ annotations, cause, logLevel, message }) => {
+      const text = [message, ...Cause.prettyErrors(cause).map((error) => `${error.name}: ${error.message}`)].join(": ")
+      const actor = Option.getOrElse(HashMap.get(annotations, "actor"), () => "")
+      const hasCrashed = actor === ""
+        ? Cause.isDie(cause)
+        : host.replicas.length > 0 && /protocol|node/.test(`${actor}`)
+      this.run.tell(`${host.start.node} logs ${logLevel.label}: ${text} ${actor}`)
+      if (hasCrashed || (logLevel === LogLevel.Error && HashMap.has(annotations, "machine"))) {
+        this.listener?.onAlarm(host, text)
+      }
+    })
+  }
+}
+
+/** A consensus that adds each replica to a list, for as long as it runs. */
+const registering = (replicas: Array<Replicated>): Layer.Layer<Consensus, never, Consensus> =>
+  Layer.effect(
+    Consensus,
+    Effect.map(Consensus, (consensus) => ({
+      ...consensus,
+      replicate: (machine) =>
+        Effect.tap(consensus.replicate(machine), (replica) => {
+          const one = { machine, replica } as Replicated // the frame only passes on their values
+          return Effect.acquireRelease(
+            Effect.sync(() => replicas.push(one)),
+            () => Effect.sync(() => replicas.splice(replicas.indexOf(one), 1))
+          )
+        })
+    }))
+  )

@@ -1,0 +1,67 @@
+/** The sum of the runs of a range of seeds. */
+import { Digest } from "../core/Canonical.js"
+import type { Violation } from "./Observations.js"
+import * as Operator from "./Operator.js"
+import { foundations, workloads } from "./parts.js"
+import type { Outcome } from "./run.js"
+import * as Watchdog from "./Watchdog.js"
+
+type Counts = { readonly [name: string]: number }
+
+export interface Report {
+  readonly seeds: number
+  readonly events: number
+  readonly virtualMillis: number
+  readonly failedSeeds: number
+  /** Those of the first failed seeds. */
+  readonly violations: ReadonlyArray<Violation & { readonly seed: number; readonly replay: string }>
+  readonly traceHash: string
+  /** How often each rare event has happened, including those that never did. */
+  readonly rareEvents: Counts
+  /** The number of runs in which each feature took effect. */
+  readonly features: Counts
+  /** The number of runs in which two features took effect together. */
+  readonly pairs: Counts
+}
+
+const maxListedSeeds = 20
+
+const add = (counts: Map<string, number>, name: string, count = 1): void =>
+  void counts.set(name, (counts.get(name) ?? 0) + count)
+
+const sorted = (counts: ReadonlyMap<string, number>): Counts =>
+  Object.fromEntries([...counts].sort(([a], [b]) => a < b ? -1 : 1))
+
+export class Summary {
+  private readonly totals = { seeds: 0, events: 0, virtualMillis: 0, failedSeeds: 0 }
+  private readonly digest = new Digest()
+  private readonly violations: Array<Report["violations"][number]> = []
+  private readonly features = new Map<string, number>()
+  private readonly pairs = new Map<string, number>()
+  private readonly rareEvents = new Map(
+    [Operator, Watchdog, ...foundations, ...workloads].flatMap(({ rareEvents }) => rareEvents.map((name) => [name, 0]))
+  )
+
+  /** Call it in the order of the seeds. */
+  add({ events, features, rareEvents, seed, traceHash, violations, virtualMillis }: Outcome): void {
+    const { totals } = this
+    totals.seeds++
+    totals.events += events
+    totals.virtualMillis += virtualMillis
+    this.digest.string(traceHash)
+    for (const [name, count] of rareEvents) add(this.rareEvents, name, count)
+    for (const one of features) {
+      add(this.features, one)
+      for (const other of features) if (one < other) add(this.pairs, `${one} + ${other}`)
+    }
+    if (violations.length === 0 || ++totals.failedSeeds > maxListedSeeds) return
+    const replay = `synod simulate system --seeds ${seed} --trace`
+    for (const violation of violations) this.violations.push({ seed, ...violation, replay })
+  }
+
+  report(): Report {
+    const { digest, features, pairs, rareEvents, totals, violations } = this
+    const counts = { rareEvents: sorted(rareEvents), features: sorted(features), pairs: sorted(pairs) }
+    return { ...totals, violations, traceHash: digest.toString(), ...counts }
+  }
+}

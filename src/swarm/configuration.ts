@@ -1,0 +1,71 @@
+/** Draws the thresholds of a run. Most are so small that a hundred operations cross them several times. */
+import type { DiskOptions } from "../lab/testing/internal/nodes/Disk.js"
+import type { Portions } from "../services/internal/replica/limits.js"
+import type { Draws } from "./Draws.js"
+import type { Configuration, Foundation } from "./Workload.js"
+
+type Allows = (feature: string) => boolean
+
+/** The constants of the product are in seconds. A run with a slow tempo crosses them at no further cost. */
+const tempos = [100, 200, 300, 300, 1_000, 3_000]
+
+const sizes = [1, 2, 3, 3, 3, 3, 4, 4, 5]
+
+export const names = "abcdefghijklmnopqrstuvwxyz".split("")
+
+/** Draws the part of a configuration that decides which workloads fit. */
+export const drawShape = (draws: Draws, foundation: Foundation): Configuration => ({
+  foundation: foundation.name,
+  state: draws.pick(foundation.states),
+  nodes: names.slice(0, draws.pick(sizes)),
+  tempo: draws.pick(tempos),
+  options: {}
+})
+
+export const drawOptions = (
+  draws: Draws,
+  { state, tempo }: Configuration,
+  allows: Allows
+): Configuration["options"] => ({
+  timeout: tempo * draws.size(2, 16),
+  maxInflight: draws.size(1, 8),
+  maxPending: allows("few pending calls") ? draws.size(2, 16) : undefined,
+  maxCommandBytes: allows("small commands") ? draws.size(1_024, 4_096) : undefined,
+  maxStateBytes: state !== "disk" && allows("quota") ? draws.size(3_000, 12_000) : undefined,
+  snapshotEvery: draws.size(2, 64),
+  checkpointBytes: allows("checkpoints") ? draws.size(256, 16_384) : undefined,
+  pagedImageBytes: state === "pages" || (state === "packed" && draws.chance(0.7)) ? draws.size(16, 2_048) : undefined,
+  loadedStateBytes: allows("unloading") ? draws.pick([0, 1_024]) : undefined,
+  watchCapacity: allows("short feeds") ? draws.size(1, 32) : undefined,
+  portions: allows("small portions") ? drawPortions(draws) : undefined,
+  restarts: { intensity: 1_000 }
+})
+
+const drawPortions = (draws: Draws): Portions => ({
+  batchBytes: draws.size(32, 4_096),
+  messageBytes: draws.size(64, 4_096),
+  stepBytes: draws.size(16, 2_048),
+  chunkBytes: draws.size(256, 4_096),
+  logBytes: draws.size(256, 16_384),
+  tailBytes: draws.size(16, 4_096),
+  heldBytes: draws.size(256, 16_384)
+})
+
+/** The limits of the network and of the disks. */
+export interface Hardware extends DiskOptions {
+  readonly maxMessageBytes: number | undefined
+}
+
+export const drawHardware = (draws: Draws, { tempo }: Configuration, allows: Allows): Hardware => ({
+  maxMessageBytes: allows("small messages") ? draws.size(4_096, 16_384) : undefined,
+  // a frame must hold the descriptions of the Schemas
+  disks: allows("small frames") ? { maxFrameBytes: draws.size(2_048, 8_192) } : {},
+  maxSyncMillis: draws.size(1, tempo / 10),
+  links: { delay: { _tag: "Uniform", min: 1, max: draws.size(1, tempo / 15) } },
+  states: {
+    checksAtStart: draws.chance(0.5),
+    collectMillis: draws.size(1, tempo),
+    groupWeight: draws.size(1, 64),
+    pieceBytes: draws.size(64, 8_192)
+  }
+})

@@ -1,0 +1,98 @@
+/** Decorators of the services of a node. They notice its delicate moments, and change nothing but the size of messages. */
+import * as Effect from "effect/Effect"
+import type { NodeId } from "../core/NodeId.js"
+import { encodeSync } from "../network/Codec.js"
+import type { JoinOptions, NetworkService } from "../network/Network.js"
+import { PieceSent } from "../services/internal/replica/disk/messages.js"
+import { Report } from "../services/internal/replica/divergence/messages.js"
+import { SnapshotOffered } from "../services/internal/replica/repair/messages.js"
+import { PagesSent, PartSent } from "../services/internal/replica/snapshot/pageMessages.js"
+import type { Pages } from "../storage/Pages.js"
+import type { Journal, StorageService } from "../storage/Storage.js"
+
+export const moments = [
+  "snapshot transfer",
+  "paged transfer",
+  "transfer of a page in parts",
+  "transfer of a state on disk",
+  "offer for a repair",
+  "comparison of states",
+  "snapshot in pages",
+  "deletion of pages",
+  "checkpoint"
+] as const
+
+export type Moment = (typeof moments)[number]
+
+/** `peer` is the sender of the message that begins the moment. */
+type Notice = (moment: Moment, peer?: string) => void
+
+const momentOf = (message: unknown): Moment | undefined => {
+  if (message instanceof PagesSent) return "paged transfer"
+  if (message instanceof PartSent) return "transfer of a page in parts"
+  if (message instanceof PieceSent) return "transfer of a state on disk"
+  if (message instanceof SnapshotOffered) return "offer for a repair"
+  if (message instanceof Report) return "comparison of states"
+  if (typeof message !== "object" || message === null || !("_tag" in message)) return undefined
+  if (message._tag === "Open" && "message" in message) return momentOf(message.message) // of PBFT
+  return message._tag === "SnapshotChunk" || message._tag === "Image" ? "snapshot transfer" : undefined
+}
+
+/** A message above `maxMessageBytes` is dropped, as by the TCP network. */
+export const probedNetwork = (
+  network: NetworkService,
+  maxMessageBytes: number | undefined,
+  notice: Notice,
+  onOversized: (bytes: number) => void
+): NetworkService => ({
+  ...network,
+  maxMessageBytes,
+  join: <M>(options: JoinOptions<M>) => {
+    const joining = network.join<M>({
+      ...options,
+      receive: (from, message) => {
+        const moment = momentOf(message)
+        if (moment !== undefined) notice(moment, from)
+        options.receive(from, message)
+      }
+    })
+    return maxMessageBytes === undefined ? joining : Effect.map(joining, (endpoint) => ({
+      ...endpoint,
+      send: (to: NodeId, message: M) => {
+        const bytes = sizeOf(options, message)
+        if (bytes > maxMessageBytes && to !== options.node) onOversized(bytes)
+        else endpoint.send(to, message)
+      }
+    }))
+  }
+})
+
+const sizeOf = <M>({ codec }: JoinOptions<M>, message: M): number => {
+  try {
+    return encodeSync(codec, message).length
+  } catch {
+    return 0 // the network below refuses it
+  }
+}
+
+export const probedStorage = (storage: StorageService, notice: Notice): StorageService => {
+  const before = <A, E>(moment: Moment, effect: Effect.Effect<A, E>) =>
+    Effect.suspend(() => {
+      notice(moment)
+      return effect
+    })
+  const probedPages = (pages: Pages): Pages => ({
+    ...pages,
+    flush: before("snapshot in pages", pages.flush),
+    retain: (roots) => before("deletion of pages", pages.retain(roots))
+  })
+  return {
+    ...storage,
+    open: (options) =>
+      Effect.map(storage.open(options), (journal): Journal => ({
+        ...journal,
+        checkpoint: (bytes, upTo) => before("checkpoint", journal.checkpoint(bytes, upTo)),
+        ...journal.pages && { pages: Effect.map(journal.pages, probedPages) }
+      }))
+  }
+}

@@ -1,0 +1,200 @@
+/** One run of the swarm: draws a configuration from the seed, runs it under faults, heals it, and judges it. */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import type * as Scope from "effect/Scope"
+import * as Choice from "../core/Choice.js"
+import * as Deterministic from "../lab/testing/Deterministic.js"
+import * as Nodes from "../lab/testing/Nodes.js"
+import { drawHardware, drawOptions, drawShape } from "./configuration.js"
+import { equality, healthOfAll } from "./convergence.js"
+import { Deployment } from "./Deployment.js"
+import { Draws } from "./Draws.js"
+import { maxDrift } from "./foundations/algorithms.js"
+import { Observations, type Violation } from "./Observations.js"
+import { Operator, retire } from "./Operator.js"
+import * as Parts from "./parts.js"
+import { Watchdog } from "./Watchdog.js"
+import type { Configuration, Foundation, Plan, Run, Workload } from "./Workload.js"
+
+/** The result of one seed, as plain data. */
+export interface Outcome {
+  readonly seed: number
+  /** The number of turns of fibers and timers. */
+  readonly events: number
+  readonly virtualMillis: number
+  readonly traceHash: string
+  /** The foundation, the state, the workloads, and the features and faults that took effect. */
+  readonly features: ReadonlyArray<string>
+  readonly rareEvents: ReadonlyArray<readonly [event: string, count: number]>
+  readonly violations: ReadonlyArray<Violation>
+  /** Empty without the option `trace`. */
+  readonly story: ReadonlyArray<string>
+}
+
+export interface Options {
+  /** Whether to keep the story of the run. It does not change the run. */
+  readonly trace?: boolean
+  readonly foundations?: ReadonlyArray<Foundation>
+  readonly workloads?: ReadonlyArray<Workload>
+}
+
+/** A run that fails to make progress ends long before this. */
+const maxTurns = 1_000_000
+
+export const runRange = (
+  { from, to }: { readonly from: number; readonly to: number },
+  options: Options = {}
+): Effect.Effect<ReadonlyArray<Outcome>> =>
+  Effect.forEach(Array.from({ length: to - from + 1 }), (_, i) => runSeed(from + i, options))
+
+const runSeed = (seed: number, options: Options = {}): Effect.Effect<Outcome> =>
+  Effect.suspend(() => {
+    const draws = new Draws(Choice.random(seed).fork("swarm"))
+    let now = () => 0
+    const observations = new Observations(draws.fork("features"), () => now(), options.trace === true)
+    const program = Effect.flatMap(Effect.clock, (clock) => {
+      now = () => clock.unsafeCurrentTimeMillis()
+      return perform(draws, observations, options)
+    })
+    const schedule = { seed, maxTurns, preemption: observations.allows("preemption") ? 1 : 0 }
+    return Effect.map(Deterministic.run(program, schedule), ({ exit, hash, millis, turns }) => {
+      const { counts, features, story, violation, violations } = observations
+      if (Exit.isFailure(exit)) violation("the run ends", Cause.pretty(exit.cause))
+      const rareEvents = [...counts]
+      return {
+        seed,
+        events: turns,
+        virtualMillis: millis,
+        traceHash: hash,
+        features: [...features],
+        rareEvents,
+        violations,
+        story
+      }
+    })
+  })
+
+/** Draws one or two workloads that fit the configuration and each other. */
+const drawWorkloads = (draws: Draws, all: ReadonlyArray<Workload>, shape: Configuration): ReadonlyArray<Workload> => {
+  const fitting = all.filter((workload) => workload.fits(shape))
+  if (fitting.length === 0) return []
+  const [first, second] = [draws.pick(fitting), draws.pick(fitting)]
+  return draws.chance(0.3) && (first.service ?? first.name) !== (second.service ?? second.name)
+    ? [first, second]
+    : [first]
+}
+
+const draw = (draws: Draws, observations: Observations, options: Options) => {
+  const foundation = draws.pick(options.foundations ?? Parts.foundations)
+  const shape = drawShape(draws, foundation)
+  const workloads = drawWorkloads(draws, options.workloads ?? Parts.workloads, shape)
+  observations.exclude([foundation, ...workloads].flatMap(({ excludes = [] }) => excludes))
+  if (!workloads.some(({ hasReleases }) => hasReleases)) observations.exclude(["upgrade"])
+  const configuration = { ...shape, options: drawOptions(draws, shape, observations.allows) }
+  const hardware = drawHardware(draws, configuration, observations.allows)
+  for (const { name } of [foundation, ...workloads]) observations.used(name)
+  observations.used(`state: ${shape.state}`)
+  observations.tell(
+    `${workloads.map(({ name }) => name).join(" and ")} on ${JSON.stringify({ ...configuration, hardware })}`
+  )
+  return { configuration, foundation, hardware, workloads }
+}
+
+const faults: ReadonlyArray<readonly [feature: string, fault: Nodes.Fault]> = [
+  ["kill", "kill"],
+  ["kill all", "kill-all"],
+  ["stop", "stop"],
+  ["pause", "pause"],
+  ["partition", "partition"],
+  ["slow links", "slow-link"],
+  ["lossy links", "lossy-link"],
+  ["clock skew", "skew"],
+  ["slow disk", "slow-disk"],
+  ["failing disk", "failing-disk"]
+]
+
+const perform = (draws: Draws, observations: Observations, options: Options): Effect.Effect<void, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const { configuration, foundation, hardware, workloads } = draw(draws.fork("configuration"), observations, options)
+    const { allows, count, now, tell, used, violation } = observations
+    const { nodes, tempo } = configuration
+    const listeners: Array<(event: Nodes.Event) => void> = []
+    const liveness = { boundMillis: 90_000 + 60 * tempo, pauseMillis: tempo / 2 }
+    let isHealed = false
+    let deployment: Deployment | undefined = undefined
+    const runOf = (part: string): Run => ({
+      allows,
+      configuration,
+      count,
+      now,
+      tell,
+      used,
+      violation,
+      draws: draws.fork(part),
+      members: () => deployment?.members ?? nodes,
+      isHealed: () => isHealed,
+      onEvent: (listener) => void listeners.push(listener),
+      eventually: (property, obstacle) => observations.eventually(property, obstacle, liveness)
+    })
+    const run = runOf("frame")
+    const cluster = yield* Nodes.make({
+      ...hardware,
+      onEvent: (event) => listeners.forEach((listener) => listener(event))
+    })
+    const ground = yield* foundation.draw(runOf("foundation"))
+    // each plan gets its own services from `at`
+    const plans = yield* Effect.forEach(
+      workloads,
+      (one) => one.draw(runOf(one.name), (plan) => plan as unknown as Plan<never>)
+    )
+    const { at } = deployment = new Deployment(run, cluster, {
+      ground,
+      plans,
+      maxMessageBytes: hardware.maxMessageBytes
+    })
+    const operator = new Operator(runOf("operator"), deployment, ground, plans)
+    const watchdog = new Watchdog(runOf("watchdog"), deployment)
+    for (const node of nodes) yield* deployment.add({ node, nodes, joins: false, cluster: "swarm" })
+    const ends = (property: string, fiber: Fiber.Fiber<unknown>, obstacle: () => string) =>
+      run.eventually(
+        property,
+        Effect.flatMap(Fiber.poll(fiber), (exit) =>
+          exit._tag === "None" ? Effect.sync(obstacle) : Effect.as(exit.value, undefined))
+      )
+
+    yield* Effect.scoped(Effect.gen(function*() {
+      yield* watchdog.start
+      const clients = yield* Effect.forkScoped(
+        Effect.forEach(plans, (plan) => plan.clients(at), { concurrency: "unbounded" })
+      )
+      const operating = yield* Effect.forkScoped(operator.work)
+      yield* Effect.scoped(Effect.zipRight(Effect.forkScoped(ground.faults ?? Effect.void), disturb(run, deployment)))
+      isHealed = true
+      tell("the faults have ended")
+      yield* ends("the operator succeeds", operating, () => `${operator.obstacle}`)
+      yield* ends("operations end", clients, () => "a client still waits")
+      yield* run.eventually("members catch up", healthOfAll(deployment))
+      for (const plan of plans) if (observations.violations.length === 0) yield* plan.settle(at)
+      yield* run.eventually("replicas are equal", equality(deployment))
+    }))
+    const stopping = yield* Effect.forkScoped(
+      Effect.forEach(deployment.hosts.values(), retire, { concurrency: "unbounded" })
+    )
+    yield* ends("nodes stop", stopping, () => "a node has not stopped")
+    for (const plan of plans) plan.judge()
+  })
+
+/** Injects the faults that the seed has left on, and then ends them. */
+const disturb = ({ allows, configuration: { tempo }, draws, used }: Run, deployment: Deployment): Effect.Effect<void> =>
+  Effect.map(
+    deployment.cluster.nemesis({
+      duration: tempo * draws.between(20, 40),
+      interval: tempo * draws.size(1, 5),
+      nodes: () => deployment.active.flatMap(({ node }) => node ?? []),
+      faults: faults.filter(([feature]) => allows(feature)).map(([, fault]) => fault),
+      maxDrift
+    }),
+    (drawn) => faults.forEach(([feature, fault]) => drawn.includes(fault) && used(feature))
+  )

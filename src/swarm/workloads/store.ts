@@ -1,0 +1,153 @@
+/** The key-value store, with transactions, leases, listings, watches and backups. */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as Semantics from "../../protocols/key-value/KeyValue.js"
+import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
+import * as DiskKeyValue from "../../services/DiskKeyValue.js"
+import { bootstrapStore } from "../../services/internal/key-value/bootstrap.js"
+import { snapshotOf } from "../../services/internal/key-value/snapshot.js"
+import { packersFrom } from "../../services/internal/key-value/stateCodec.js"
+import { KeyValue } from "../../services/KeyValue.js"
+import type { Machine } from "../../services/ReplicatedStateMachine.js"
+import { Consensus } from "../../services/ReplicatedStateMachine.js"
+import { maxDrift } from "../foundations/algorithms.js"
+import { Ledger } from "../judges/Ledger.js"
+import type { At, Backup, Run, Workload } from "../Workload.js"
+import * as Clients from "./clients.js"
+import { StoreClient, type StoreLedger } from "./storeClient.js"
+import { storeModel } from "./storeModel.js"
+import { Watcher } from "./storeWatcher.js"
+
+export const store: Workload = {
+  name: "store",
+  service: "store",
+  rareEvents: [
+    ...Clients.rareEvents,
+    "lease expired",
+    "listing of several pages",
+    "listing compacted",
+    "watch compacted",
+    "watch resumed",
+    "full store freed"
+  ],
+  fits: () => true,
+  draw: (run, use) =>
+    Effect.sync(() => {
+      const ledger = ledgerOf(run)
+      const client = new StoreClient(run, ledger)
+      const watchers = run.allows("watches") ? [new Watcher(run, ledger), new Watcher(run, ledger)] : []
+      const layer = run.configuration.state === "disk" ? DiskKeyValue.layer : KeyValue.layer
+      return use({
+        layer: ({ node }) => Layer.provide(layer, reporting(run, ledger, node)),
+        clients: (at) =>
+          Effect.zipRight(
+            Effect.forEach(watchers, (watcher) => Effect.forkScoped(watcher.follow(at))),
+            Clients.runClients(run, at, client.operations)
+          ),
+        settle: (at) => settle(run, at, client, watchers),
+        judge: () => client.judgeHistory(),
+        backUp: backUp(run, ledger, client)
+      })
+    })
+}
+
+/** Also checks that no lease ends early. */
+const ledgerOf = (run: Run): StoreLedger => {
+  const renewedAt = new Map<number, number>()
+  return new Ledger(run, storeModel, ({ executed, state }) => {
+    const { command, result: { leased } } = executed!
+    if (command._tag !== "Lease" || typeof leased !== "object") return
+    const { lease, ttl } = leased
+    if (command.request._tag === "Grant" || command.request._tag === "Renew") renewedAt.set(lease, run.now())
+    if (command.request._tag !== "Expire" || state.leases.has(lease)) return
+    run.count("lease expired")
+    const age = run.now() - renewedAt.get(lease)!
+    if (age < 1_000 * ttl * (1 - maxDrift)) run.violation("leases", `lease ${lease} of ${ttl} s ended after ${age} ms`)
+  })
+}
+
+const everyKey = packersFrom(0)
+
+/** A consensus whose store reports each command to the ledger. */
+const reporting = (run: Run, ledger: StoreLedger, node: string): Layer.Layer<Consensus, never, Consensus> => {
+  const reported = (machine: Machine<Semantics.Store, Command, Result>): typeof machine => ({
+    ...machine,
+    apply: (before, command, version, revision = 1) => {
+      const outcome = machine.apply(before, command, version, revision)
+      ledger.executed(node, revision, command, outcome[1])
+      return outcome
+    },
+    applyAll: machine.applyAll && ((before, commands, version, revision = 1, series) => {
+      const outcome = run.configuration.state === "packed"
+        ? Semantics.applyAll(before, commands, revision, series, everyKey)
+        : machine.applyAll!(before, commands, version, revision, series)
+      commands.forEach((command, i) => ledger.executed(node, revision + i, command, outcome[1][i]!))
+      return outcome
+    })
+  })
+  return Layer.effect(
+    Consensus,
+    Effect.map(Consensus, (consensus) => ({
+      ...consensus,
+      // the layers of the store replicate no other machine
+      replicate: (machine) => consensus.replicate(reported(machine as never) as unknown as typeof machine)
+    }))
+  )
+}
+
+const settle = (run: Run, at: At<KeyValue>, client: StoreClient, watchers: ReadonlyArray<Watcher>) =>
+  Effect.gen(function*() {
+    const { ledger } = client
+    yield* run.eventually(
+      "leases end",
+      Effect.sync(() =>
+        ledger.last.state.leases.size === 0 ? undefined : `${[...ledger.last.state.leases.keys()]} last`
+      )
+    )
+    yield* Clients.atEachMember(run, at, "the store is read", client.readAll)
+    if (client.wasFull) {
+      yield* Clients.atEachMember(run, at, "a full store drains", client.drain)
+      run.count("full store freed")
+    }
+    yield* Clients.atEachMember(run, at, "the store is written", client.touch)
+    for (const watcher of watchers) yield* run.eventually("watches are fresh", Effect.sync(() => watcher.lag()))
+  })
+
+/** Reads the content in parts between other work, as the route of backups does. */
+const backUp = (run: Run, ledger: StoreLedger, client: StoreClient) =>
+  Effect.gen(function*() {
+    const { foundation, state } = run.configuration
+    if (foundation !== "raft" && foundation !== "multi-paxos") return Option.none()
+    const level = Clients.drawLevel(run.draws)
+    const check = ledger.read("a backup", level, { seen: 0 })
+    const snapshot = yield* (yield* KeyValue).replica.read(snapshotOf, { level })
+    yield* Effect.sleep(run.draws.size(1, run.configuration.tempo))
+    const { entries, leases } = yield* Effect.ensuring(
+      Effect.try(() => ({ leases: [...snapshot.leases], entries: [...snapshot.entries] })), // it may meet damage
+      Effect.sync(snapshot.close)
+    )
+    const { begun, revision } = snapshot
+    check(entries.toSorted((a, b) => a.key < b.key ? -1 : 1), (model) => model.list(""), revision)
+    return Option.some<Backup>({
+      revision,
+      onRestore: () => {
+        client.endHistory()
+        ledger.restore(ledger.steps[ledger.positionOf(revision) ?? 0]!.state.restored())
+      },
+      restore: (start) =>
+        bootstrapStore({ ...start, algorithm: foundation, store: state === "disk" ? "disk" : "memory" }, (sink) =>
+          Effect.sync(() => {
+            sink.begin({ begun, revision })
+            for (const lease of leases) {
+              sink.lease(lease)
+            }
+            for (const entry of entries) {
+              sink.entry(entry)
+            }
+            return { begun, revision }
+          }))
+    })
+  }).pipe(Effect.orElseSucceed(() =>
+    Option.none()
+  ))
