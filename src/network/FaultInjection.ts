@@ -188,7 +188,10 @@ const decorate =
           endpoint.send(to, message)
         }
       }
-      return { ...endpoint, send, reachable: (to: NodeId) => !state.isCut(node, to) && endpoint.reachable(to) }
+      const reachable = (to: NodeId): boolean => !state.isCut(node, to) && endpoint.reachable(to)
+      // with faults, a node that runs can be as silent as one that has ended
+      const { isRunning: _, ...others } = endpoint
+      return { ...others, send, reachable }
     })
   }
 

@@ -65,6 +65,12 @@ export interface JoinOptions<M> {
   readonly codec: Codec<M>
   /** Called on the event loop for one message at a time. If it throws, this is counted and logged. */
   readonly receive: (from: NodeId, message: M) => void
+  /**
+   * Called for each message that this node drops instead of sending it, usually inside `send`. It must not throw.
+   *
+   * @since 0.3.0
+   */
+  readonly onDrop?: ((to: NodeId, message: M, reason: DropReason) => void) | undefined
 }
 
 /**
@@ -99,6 +105,20 @@ export interface Endpoint<in M> {
   readonly send: (to: NodeId, message: M) => void
   /** Whether a message sent now would leave. It may still be lost. */
   readonly reachable: (to: NodeId) => boolean
+  /**
+   * Whether so much waits for a node that a sender should wait too. If so, `onDrain` is called once, when there is room
+   * or the node has become unreachable. Absent if the network drops nothing for lack of room.
+   *
+   * @since 0.3.0
+   */
+  readonly isBusy?: (to: NodeId, onDrain: () => void) => boolean
+  /**
+   * Whether a node has joined this channel and has not ended, however long it has been silent. Absent if the network
+   * cannot know this.
+   *
+   * @since 0.3.0
+   */
+  readonly isRunning?: (node: NodeId) => boolean
   /** Whether the network knows the address of a node. Absent if nodes need no address. */
   readonly hasAddress?: (to: NodeId) => boolean
   /**

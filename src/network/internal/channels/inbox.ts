@@ -15,6 +15,8 @@ export interface Inbox {
   head: number
   isPaused: boolean
   isOpen: boolean
+  /** The senders that wait until the queue is empty. */
+  readonly drains: Set<() => void>
 }
 
 export const makeInbox = (options: JoinOptions<unknown>): Inbox => ({
@@ -22,8 +24,17 @@ export const makeInbox = (options: JoinOptions<unknown>): Inbox => ({
   queue: [],
   head: 0,
   isPaused: false,
-  isOpen: true
+  isOpen: true,
+  drains: new Set()
 })
+
+/** Calls each function once, and removes it. It may add itself again. */
+export const callAll = (waiting: Set<() => void>): void => {
+  if (waiting.size === 0) return
+  const all = [...waiting]
+  waiting.clear()
+  for (const call of all) call()
+}
 
 /** Gives a message to the receiver. An exception of the receiver does not stop the inbox. */
 export const receive = (inbox: Inbox, from: NodeId, message: unknown, ledger: Ledger): void => {
@@ -47,10 +58,22 @@ export class Deliveries {
     private readonly schedule: ((turn: () => void) => void) | undefined
   ) {}
 
-  offer(inbox: Inbox, from: NodeId, message: unknown): void {
-    if (inbox.queue.length - inbox.head >= this.capacity) return this.ledger.drop("buffer-full")
+  /** Returns false if the queue is full, and the message was dropped. */
+  offer(inbox: Inbox, from: NodeId, message: unknown, capacity = this.capacity): boolean {
+    if (inbox.queue.length - inbox.head >= capacity) {
+      this.ledger.drop("buffer-full")
+      return false
+    }
     inbox.queue.push({ from, message })
     if (!inbox.isPaused && inbox.queue.length - inbox.head === 1) this.enqueue(inbox)
+    return true
+  }
+
+  /** `Endpoint.isBusy`. Half of the queue remains for messages that cannot wait. */
+  isBusy(inbox: Inbox, onDrain: () => void): boolean {
+    if (inbox.queue.length - inbox.head < this.capacity / 2) return false
+    inbox.drains.add(onDrain)
+    return true
   }
 
   resume(inbox: Inbox): void {
@@ -81,6 +104,7 @@ export class Deliveries {
       budget -= this.drain(inbox, budget)
       this.ready.shift()
       if (inbox.isOpen && !inbox.isPaused && inbox.queue.length > inbox.head) this.ready.push(inbox)
+      else if (inbox.queue.length === 0) callAll(inbox.drains)
     }
     this.spent = turnSize - budget
     if (this.ready.length > 0) this.arm()

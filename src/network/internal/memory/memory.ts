@@ -5,10 +5,10 @@ import * as Codec from "../../Codec.js"
 import { NetworkJoinError } from "../../NetworkError.js"
 import * as Ledger from "../channels/counters.js"
 import { declarationOf } from "../channels/declarations.js"
-import { Deliveries, type Inbox, makeInbox } from "../channels/inbox.js"
+import { callAll, Deliveries, type Inbox, makeInbox } from "../channels/inbox.js"
 import { Incompatible, Line } from "../channels/peerChannel.js"
 import { PeerSchemas } from "../channels/peerSchemas.js"
-import type { Endpoint, JoinOptions, MemoryOptions, NetworkService } from "../types.js"
+import type { DropReason, Endpoint, JoinOptions, MemoryOptions, NetworkService } from "../types.js"
 import { ownVersion } from "../version.js"
 
 interface Member {
@@ -45,22 +45,27 @@ export const makeMemory = (options: MemoryOptions): Effect.Effect<NetworkService
       return copy
     }
 
-    const send = (self: Member, to: NodeId, message: unknown): void => {
+    /** Returns the reason if this node dropped the message. */
+    const send = (self: Member, to: NodeId, message: unknown): DropReason | undefined => {
       const { inbox: { isOpen, options: { node } }, members } = self
       const member = members.get(to)
-      if (member === undefined || !isOpen) return ledger.drop("unreachable")
+      if (member === undefined || !isOpen) {
+        ledger.drop("unreachable")
+        return "unreachable"
+      }
       const line = lineOf(self, member)
       let arriving = message
       if (options.serialise === true || line.isForeign) {
         try {
           arriving = copyOf(message, self.inbox, line, member.inbox)
         } catch (error) {
-          if (!(error instanceof Incompatible)) return ledger.refuse(node, "unencodable", String(error))
-          return ledger.incompatible(node, line.channel, error.message)
+          if (error instanceof Incompatible) return void ledger.incompatible(node, line.channel, error.message)
+          ledger.refuse(node, "unencodable", String(error))
+          return "unencodable"
         }
       }
       ledger.sent++
-      deliveries.offer(member.inbox, node, arriving)
+      return deliveries.offer(member.inbox, node, arriving) ? undefined : "buffer-full"
     }
 
     const join = <M>(joining: JoinOptions<M>) =>
@@ -88,13 +93,21 @@ export const makeMemory = (options: MemoryOptions): Effect.Effect<NetworkService
             inbox.isOpen = false
             members.delete(joining.node)
             if (members.size === 0) channels.delete(channel)
+            callAll(inbox.drains)
           })
       ).pipe(Effect.map((member): Endpoint<M> => {
         const { channel, inbox, members } = member
         return {
           node: joining.node,
           channel,
-          send: (to, message) => send(member, to, message),
+          send: (to, message) => {
+            const failure = send(member, to, message)
+            if (failure !== undefined) joining.onDrop?.(to, message, failure)
+          },
+          isBusy: (to, onDrain) => {
+            const receiver = members.get(to)
+            return receiver !== undefined && deliveries.isBusy(receiver.inbox, onDrain)
+          },
           reachable: (to) => inbox.isOpen && members.has(to),
           peer: (node) => peerSchemas.of(node, channel),
           pause: () => {

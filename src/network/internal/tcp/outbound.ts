@@ -9,10 +9,11 @@ import { Writer } from "../../Bytes.js"
 import type { Codec } from "../../Codec.js"
 import type { TcpLimits } from "../../TcpOptions.js"
 import { shortened } from "../channels/declarations.js"
+import { callAll } from "../channels/inbox.js"
 import type { DropReason } from "../types.js"
 import { firstVersion } from "../version.js"
 import type { Link } from "./connection.js"
-import { headerBytes, seal } from "./frame.js"
+import { beat, headerBytes, seal } from "./frame.js"
 
 const flushBytes = 64 * 1024
 const copyBytes = 4 * 1024
@@ -20,6 +21,8 @@ const sizeBytes = 4
 /** Maximum number of unused buffers per connection. A buffer that grew for a large message is not kept. */
 const maxPooled = 4
 const pooledBytes = flushBytes + copyBytes
+/** With this number of bytes waiting, the connection is busy. A message that is sent then waits behind them. */
+const busyBytes = 1024 * 1024
 
 export class Outbound {
   private writer = new Writer(pooledBytes)
@@ -32,6 +35,7 @@ export class Outbound {
    */
   private isEager = true
   private isOpen = true
+  private readonly drains = new Set<() => void>()
   /** The version of the peer, from the handshake. */
   version = firstVersion
 
@@ -85,10 +89,25 @@ export class Outbound {
     this.end(start)
   }
 
+  /** `Endpoint.isBusy`. Most of the buffer remains for messages that cannot wait. */
+  isBusy(onDrain: () => void): boolean {
+    const { drains, limits, socket, writer } = this
+    const waiting = writer.length + socket.writableLength
+    if (!this.isOpen || waiting <= Math.min(busyBytes, limits.maxBufferedBytes / 4)) return false
+    if (drains.size === 0) {
+      this.leave()
+      // "drain" is not emitted if the limit is below that of the socket
+      socket.write(beat, () => callAll(drains))
+    }
+    drains.add(onDrain)
+    return true
+  }
+
   close(): void {
     this.isOpen = false
     this.writer.reset()
     this.pool.length = 0
+    callAll(this.drains)
   }
 
   /** The position of the next message. */

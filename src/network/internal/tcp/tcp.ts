@@ -222,17 +222,19 @@ const join = <M>(host: Host, joining: JoinOptions<M>): Effect.Effect<Endpoint<M>
     node,
     channel,
     send: (to, message) => {
-      if (!inbox.isOpen) return ledger.drop("unreachable")
-      if (to === node) {
+      if (inbox.isOpen && to === node) {
         ledger.sent++
-        return deliveries.offer(inbox, node, message)
+        if (!deliveries.offer(inbox, node, message)) joining.onDrop?.(to, message, "buffer-full")
+        return
       }
-      const writer = outbound.get(to)
+      const writer = inbox.isOpen ? outbound.get(to) : undefined
       const failure = writer === undefined ? "unreachable" : writer.send(channel, inbox.options.codec, message)
-      if (failure === undefined) ledger.sent++
-      else if (failure === "unreachable" || failure === "buffer-full") ledger.drop(failure)
+      if (failure === undefined) return void ledger.sent++
+      if (failure === "unreachable" || failure === "buffer-full") ledger.drop(failure)
       else ledger.refuse(to, failure, failure === "oversized" ? `more than ${host.limits.maxFrameBytes} bytes` : "")
+      joining.onDrop?.(to, message, failure)
     },
+    isBusy: (to, onDrain) => outbound.get(to)?.isBusy(onDrain) === true,
     reachable: (to) => inbox.isOpen && (to === node || outbound.has(to)),
     hasAddress: (to) => to === node || host.book.of(to).length > 0,
     peer: (of) => peerSchemas.of(of, channel),

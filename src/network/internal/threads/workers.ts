@@ -18,11 +18,13 @@ import { PeerSchemas } from "../channels/peerSchemas.js"
 import type { DropReason, Endpoint, JoinOptions, NetworkService, WorkersOptions } from "../types.js"
 import { ownVersion } from "../version.js"
 
+/** Maximum number of messages that wait for a paused endpoint. */
 const capacity = 65_536
 
-/** The messages of a port: a message with its arrays in shared memory, or a new declaration of a channel. */
+/** The messages of a port: a message with its arrays in shared memory, or that an endpoint has joined or left. */
 type Message = readonly [channel: string, bytes: Uint8Array, carried: Codec.Elements | undefined]
 type Introduction = readonly [channel: string, declaration: string | undefined]
+type Departure = readonly [channel: string]
 
 /**
  * The size in bytes from which an array gets its own shared memory. For a smaller one that would cost more than a copy.
@@ -58,13 +60,7 @@ export const makeWorkers = (
           open.set(id, port)
           ledger.connections++
           peerSchemas.meet(id, ownVersion)
-          const lines = new Map<string, Line>()
-          // only this module writes to it
-          port.on(
-            "message",
-            (said: Message | Introduction) =>
-              said.length === 2 ? arrivals.introduced(id, lines, said) : arrivals.receive(id, lines, said)
-          )
+          port.on("message", arrivals.listen(id)) // only this module writes to the port
           port.once("close", () => {
             open.delete(id)
             ledger.connections--
@@ -97,22 +93,25 @@ export const makeWorkers = (
         Effect.sync(() => {
           inbox.isOpen = false
           inboxes.delete(channel)
+          const departure: Departure = [channel]
+          for (const port of open.values()) port.postMessage(departure)
         })
       return Effect.map(Effect.acquireRelease(acquire, leave), (inbox): Endpoint<M> => ({
         node: joining.node,
         channel,
         send: (to, message) => {
-          if (!inbox.isOpen) return ledger.drop("unreachable")
-          const port = open.get(to)
-          if (to === node) deliveries.offer(inbox, node, message)
-          const failure = to === node
-            ? undefined
-            : port === undefined
-            ? "unreachable"
-            : post(ledger, port, channel, inbox.options.codec, message)
-          if (failure === undefined) ledger.sent++
-          else ledger.drop(failure)
+          if (inbox.isOpen && to === node) {
+            ledger.sent++
+            if (!deliveries.offer(inbox, node, message)) joining.onDrop?.(to, message, "buffer-full")
+            return
+          }
+          const port = inbox.isOpen ? open.get(to) : undefined
+          const failure = port === undefined ? "unreachable" : post(ledger, port, channel, inbox.options.codec, message)
+          if (failure === undefined) return void ledger.sent++
+          ledger.drop(failure)
+          joining.onDrop?.(to, message, failure)
         },
+        isRunning: (of) => open.has(of) && arrivals.hasJoined(of, channel),
         reachable: (to) => inbox.isOpen && (to === node || open.has(to)),
         peer: (of) => peerSchemas.of(of, channel),
         pause: () => {
@@ -126,6 +125,9 @@ export const makeWorkers = (
 
 /** What other threads send: messages, and the declarations of their channels. */
 class Arrivals {
+  /** For each peer, the channels that it has joined. */
+  private readonly joined = new Map<NodeId, ReadonlyMap<string, Line>>()
+
   constructor(
     private readonly ledger: Ledger.Ledger,
     private readonly inboxes: ReadonlyMap<string, Inbox>,
@@ -133,7 +135,22 @@ class Arrivals {
     private readonly peerSchemas: PeerSchemas
   ) {}
 
-  introduced(from: NodeId, lines: Map<string, Line>, [channel, declaration]: Introduction): void {
+  /** Returns the listener for the port of a peer. */
+  listen(from: NodeId): (said: Message | Introduction | Departure) => void {
+    const lines = new Map<string, Line>()
+    this.joined.set(from, lines)
+    return (said) => {
+      if (said.length === 3) this.receive(from, lines, said)
+      else if (said.length === 2) this.introduced(from, lines, said)
+      else lines.delete(said[0])
+    }
+  }
+
+  hasJoined(peer: NodeId, channel: string): boolean {
+    return this.joined.get(peer)?.has(channel) === true
+  }
+
+  private introduced(from: NodeId, lines: Map<string, Line>, [channel, declaration]: Introduction): void {
     const { inboxes, ledger, peerSchemas } = this
     const line = new Line(channel, declaration)
     lines.set(channel, line)
@@ -143,7 +160,7 @@ class Arrivals {
     if (refusal !== undefined) ledger.differ(from, channel, refusal)
   }
 
-  receive(from: NodeId, lines: ReadonlyMap<string, Line>, [channel, bytes, carried]: Message): void {
+  private receive(from: NodeId, lines: ReadonlyMap<string, Line>, [channel, bytes, carried]: Message): void {
     const { deliveries, inboxes, ledger } = this
     ledger.bytesReceived += bytes.length + (carried?.byteLength ?? 0)
     const inbox = inboxes.get(channel)
@@ -152,7 +169,9 @@ class Arrivals {
       const message = lines.get(channel)!.read(inbox, bytes) // a thread declares a channel before it sends
       const { codec } = inbox.options
       // the same codec removed it from the message
-      deliveries.offer(inbox, from, carried === undefined ? message : codec.bulk!.with(message, carried))
+      const whole = carried === undefined ? message : codec.bulk!.with(message, carried)
+      // a port delivers all that has waited in it at once, and that is no reason to drop a message
+      deliveries.offer(inbox, from, whole, inbox.isPaused ? capacity : Number.POSITIVE_INFINITY)
     } catch (error) {
       if (error instanceof Incompatible) return ledger.incompatible(from, channel, error.message)
       // both threads run one program, so one message is lost and the following ones can be read
