@@ -5,6 +5,7 @@
  * Guarantee: messages from one node to another on one channel arrive in order, at most once, and never inside `send`.
  * Any of them may be lost. Losses are counted by reason, and the first one of a reason from each peer is logged. All
  * buffers have maximum sizes. A connection with an invalid frame or message is closed, and the peer connects again.
+ * Closing a layer first sends what is buffered, within a deadline.
  * Non-goals: acknowledgements and retransmission.
  *
  * Nodes with different Schemas understand each other (`SchemaChange`). A message that would not keep its meaning is

@@ -46,6 +46,13 @@ export interface TcpLimits {
    * of Synod 0.1.0.
    */
   readonly silenceTimeoutMillis: number
+  /**
+   * How long closing the layer waits until the peers have read the last messages, in milliseconds. It does not wait for
+   * a silent peer longer than `silenceTimeoutMillis`. Defaults to 5,000.
+   *
+   * @since 0.3.0
+   */
+  readonly closeTimeoutMillis?: number | undefined
 }
 
 /**

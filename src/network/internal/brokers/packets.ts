@@ -18,6 +18,7 @@ const enum Kind {
   Data,
   /** The number of bytes that were read, as a u32. */
   Read,
+  /** The sender has ended its side. The receiver reads the remaining data, and answers with a `Close`. */
   Close
 }
 
@@ -159,7 +160,6 @@ export class PacketLink extends Duplex {
         return this.pump()
       }
       case Kind.Close: {
-        this.isAbandoned = true
         this.push(null)
         return
       }
@@ -178,17 +178,21 @@ export class PacketLink extends Duplex {
   }
 
   override _final(done: () => void): void {
+    this.close()
     done()
   }
 
   override _destroy(error: Error | null, done: (error?: Error | null) => void): void {
-    if (!this.isAbandoned) {
-      this.isAbandoned = true
-      this.post(Kind.Close, Buffer.alloc(0))
-    }
+    this.close()
     this.packets.links.delete(this.id)
     this.waiting = undefined
     done(error)
+  }
+
+  private close(): void {
+    if (this.isAbandoned) return
+    this.isAbandoned = true
+    this.post(Kind.Close, Buffer.alloc(0))
   }
 
   /** Sends waiting data, as far as the window allows. */

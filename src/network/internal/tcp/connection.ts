@@ -64,7 +64,7 @@ export const converse = (socket: Link, conversation: Conversation): void => {
     if (!socket.isPaused() && ++silence > Math.round(conversation.patienceMillis(peer) / pulseMillis)) {
       refuse("silent")
       socket.destroy()
-    } else if (!socket.writableNeedDrain) socket.write(beat)
+    } else if (!socket.writableNeedDrain && !socket.writableEnded) socket.write(beat)
   }
 
   const onStep = (step: Step): boolean => {

@@ -30,6 +30,8 @@ export class Contacts {
   /** For connected peers, the milliseconds between two heartbeats. */
   private readonly rhythms = new Map<NodeId, number>()
   private readonly addresses = new Map<NodeId, Address>()
+  /** The peers that have said goodbye, and have not connected since. */
+  private readonly departed = new Set<NodeId>()
 
   constructor(private readonly host: Peers) {}
 
@@ -44,6 +46,7 @@ export class Contacts {
   /** A peer has dialled this node. `port` is where it listens, or 0 if it does not listen. */
   met(peer: NodeId, { remoteAddress }: Link, port: number): void {
     this.rhythms.delete(peer)
+    this.departed.delete(peer)
     if (remoteAddress === undefined || port === 0) return
     const address = { host: remoteAddress, port }
     if (this.host.options.meetsStrangers === true && this.host.book.see(peer, address)) this.host.toDial(peer)
@@ -65,24 +68,41 @@ export class Contacts {
     this.tell(peer, nodes)
   }
 
+  /** Tells the connected peers that this node closes its network. */
+  leave(): void {
+    for (const peer of this.host.outbound.keys()) this.tell(peer, [], true)
+  }
+
+  hasLeft(peer: NodeId): boolean {
+    return this.departed.has(peer)
+  }
+
+  /** The address book no longer has this peer. */
+  forget(peer: NodeId): void {
+    if (this.host.inbound.has(peer)) return
+    for (const known of [this.rhythms, this.addresses, this.departed]) known.delete(peer)
+  }
+
   private introduce(peer: NodeId, address: Address): void {
     this.addresses.set(peer, address)
     for (const other of this.rhythms.keys()) if (other !== peer) this.tell(other, [[peer, address]])
   }
 
-  private tell(peer: NodeId, nodes: ReadonlyArray<readonly [NodeId, Address]>): void {
+  private tell(peer: NodeId, nodes: ReadonlyArray<readonly [NodeId, Address]>, isLeaving?: true): void {
     const { limits, options, outbound } = this.host
     const writer = outbound.get(peer)
     if (writer === undefined) return
     const beatMillis = limits.silenceTimeoutMillis / beats
-    writer.send(controlChannel, controlCodec, { beatMillis, nodes: forPeer(nodes, options.node, writer.remoteHost) })
+    const addresses = forPeer(nodes, options.node, writer.remoteHost)
+    writer.send(controlChannel, controlCodec, { beatMillis, nodes: addresses, ...(isLeaving && { isLeaving }) })
   }
 
-  hear(from: NodeId, { beatMillis, nodes }: ControlMessage): void {
+  hear(from: NodeId, { beatMillis, isLeaving, nodes }: ControlMessage): void {
     const { book, inbound, options } = this.host
     const host = inbound.get(from)?.remoteAddress
     if (host === undefined) return // the connection has ended in the meantime
     this.rhythms.set(from, beatMillis)
+    if (isLeaving === true) this.departed.add(from)
     for (const [node, told] of Object.entries(nodes)) {
       if (!isNodeId(node) || node === options.node) continue
       const address = fromPeer(told, host, node === from)

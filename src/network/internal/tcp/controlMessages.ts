@@ -1,6 +1,6 @@
 /**
  * The messages about the network itself that a node sends to the peers that it has dialled: its heartbeat interval, its
- * own address, and the addresses of the nodes that it is connected to.
+ * own address, and the addresses of the nodes that it is connected to. Its last message says that it leaves.
  *
  * Such a message uses a channel that no endpoint can join. A node of Synod 0.1.0 drops it, like any message for
  * a channel without an endpoint. The text is JSON, so later releases can add fields.
@@ -25,7 +25,9 @@ const ControlMessage = Schema.parseJson(Schema.Struct({
   /** The milliseconds between two heartbeats. */
   beatMillis: Schema.Positive,
   /** Contains the sender's own address. */
-  nodes: Schema.Record({ key: Schema.String, value: PeerAddress })
+  nodes: Schema.Record({ key: Schema.String, value: PeerAddress }),
+  /** The sender closes its network. */
+  isLeaving: Schema.optional(Schema.Boolean)
 }))
 export type ControlMessage = typeof ControlMessage.Type
 

@@ -9,7 +9,7 @@
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { NodeId } from "../../../core/NodeId.js"
-import { makeStopwatch } from "../../../time/Durations.js"
+import { makeStopwatch, sleep } from "../../../time/Durations.js"
 import type { Address } from "../../TcpOptions.js"
 import { declarationOf } from "../channels/declarations.js"
 import { converse, type Link } from "./connection.js"
@@ -29,27 +29,42 @@ const defaultReconnect: Schedule.Schedule<unknown> = Schedule.exponential("50 mi
  */
 const settledMillis = 1_000
 const attemptMillis = 1_000
+/** A peer that restarts is expected back within this time. */
+const restartMillis = 5_000
+const longestPauseMillis = 60_000
 
 export const keepDialled = (host: Host, peer: NodeId): Effect.Effect<void> =>
   Effect.gen(function*() {
     const driver = yield* Schedule.driver(host.options.reconnect ?? defaultReconnect)
     const now = yield* makeStopwatch
     let failures = 0
-    for (;;) {
+    let lastContact = now()
+    while (!host.isClosing) {
       const addresses = host.book.of(peer)
       const address = addresses[failures % addresses.length]
-      if (address === undefined) return // the peer was forgotten
+      if (address === undefined) return host.contacts.forget(peer)
       const begun = now()
       const wasEstablished = yield* dial(host, peer, address)
       const wasRefused = wasEstablished && now() - begun < settledMillis
-      if (!wasEstablished) failures++
-      else if (!wasRefused) yield* driver.reset
-      const pause = driver.next(undefined)
+      if (wasEstablished) lastContact = now()
+      else failures++
+      if (wasEstablished && !wasRefused) yield* driver.reset
+      const extra = extraMillis(host, peer, now() - lastContact)
+      const pause = extra === 0 ? driver.next(undefined) : Effect.zipRight(sleep(extra), driver.next(undefined))
       yield* wasRefused ? pause : Effect.raceFirst(pause, Effect.zipRight(heardOf(host, peer), driver.reset))
     }
   }).pipe(Effect.catchAll(() =>
     Effect.logWarning(`network: stopped connecting to ${peer}, because the schedule \`reconnect\` has ended`)
   ))
+
+/**
+ * The pause in addition to the schedule. A peer that is not configured may have left for good, so its pause grows with
+ * its absence: quickly if it said goodbye, and slowly if it may be behind a partition.
+ */
+const extraMillis = ({ book, contacts, inbound }: Host, peer: NodeId, absentMillis: number): number => {
+  if (book.isConfigured(peer) || inbound.has(peer) || absentMillis < restartMillis) return 0
+  return Math.min((absentMillis - restartMillis) / (contacts.hasLeft(peer) ? 2 : 16), longestPauseMillis)
+}
 
 /** Ends when the peer has dialled this node. */
 const heardOf = ({ awaited }: Host, peer: NodeId): Effect.Effect<void> =>

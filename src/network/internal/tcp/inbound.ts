@@ -25,6 +25,7 @@ export const inboundSession = (host: Host, { peer: from, version }: Established,
   const deliver = (line: Line, data: Uint8Array, start: number, end: number): void => {
     const inbox = inboxes.get(line.channel)
     if (inbox === undefined) {
+      if (host.isClosing) return // the peer cannot know yet that the endpoints have left
       return line.channel === controlChannel
         ? contacts.hear(from, readControl(data, start, end))
         : ledger.refuse(from, "unknown-channel", JSON.stringify(line.channel))

@@ -103,6 +103,23 @@ export class Outbound {
     return true
   }
 
+  /**
+   * Sends what is buffered, and ends the connection. The peer closes its side when it has read everything. Then, or
+   * after `millis`, `done` is called with whether everything has left this process.
+   */
+  finish(millis: number, done: (isSent: boolean) => void): void {
+    const { socket } = this
+    this.leave()
+    this.close()
+    const wasSent = socket.writableLength === 0
+    const timer = setTimeout(() => socket.destroy(), millis)
+    socket.once("close", () => {
+      clearTimeout(timer)
+      done(wasSent || socket.writableFinished)
+    })
+    socket.end()
+  }
+
   close(): void {
     this.isOpen = false
     this.writer.reset()

@@ -38,6 +38,7 @@ const defaultLimits: TcpLimits = {
   silenceTimeoutMillis: 1_500
 }
 
+const closeTimeoutMillis = 5_000
 const selfCapacity = 65_536
 
 /** HMAC pads a key with zeros, so a secret of zeros is an empty one. */
@@ -126,17 +127,36 @@ export const makeLinked = <E>(
       yield* Effect.forkScoped(Effect.forever(keep))
     }
     yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Queue.take(toDial), dial)))
-    yield* Effect.addFinalizer(() =>
-      Effect.sync(() => {
-        host.isClosing = true
-      })
-    )
+    yield* Effect.addFinalizer(() => finish(host))
     return {
       join: (joining) => join(host, joining),
       stats: Effect.sync(() => ledger.snapshot()),
       maxMessageBytes: host.limits.maxFrameBytes
     }
   })
+
+/**
+ * Says goodbye, and waits until the peers have read the last messages. A socket that is closed earlier answers the
+ * peer's next heartbeat with a reset, which discards them.
+ */
+const finish = (host: Host): Effect.Effect<void> =>
+  Effect.async<ReadonlyArray<NodeId>>((resume) => {
+    host.isClosing = true
+    host.contacts.leave()
+    const behind: Array<NodeId> = []
+    let open = host.outbound.size
+    if (open === 0) return resume(Effect.succeed(behind))
+    for (const [peer, writer] of host.outbound) {
+      writer.finish(host.limits.closeTimeoutMillis ?? closeTimeoutMillis, (isSent) => {
+        if (!isSent) behind.push(peer)
+        if (--open === 0) resume(Effect.succeed(behind))
+      })
+    }
+  }).pipe(Effect.flatMap((behind) =>
+    behind.length === 0
+      ? Effect.void
+      : Effect.logWarning(`network: closed before the last messages to ${behind.join(", ")} were sent`)
+  ))
 
 const close = (host: Host, stop: (done: () => void) => void): Effect.Effect<void> =>
   Effect.async((resume) => {
