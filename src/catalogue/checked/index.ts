@@ -1,5 +1,6 @@
 /** The models of this package's own protocols. They run the same files as production, as finite systems. */
 import type { Entry } from "../../lab/model/Entry.js"
+import { actorSessionEntry } from "./ActorSession.js"
 import { antiEntropyEntry } from "./AntiEntropy.js"
 import { breadthFirstSearchEntry } from "./BreadthFirstSearch.js"
 import { broadcastEntries } from "./Broadcasts.js"
@@ -39,6 +40,7 @@ export const models: ReadonlyArray<Entry> = [
   sharedLogEntry,
   ...exclusionEntries,
   reliableLinkEntry,
+  actorSessionEntry,
   lockEntry,
   lockLeaseEntry,
   lockHandOverEntry,
