@@ -120,7 +120,7 @@ export class SystemImpl implements RemoteSystem {
     private readonly inherited: References,
     readonly FiberClass: FiberClass,
     turns: Turns,
-    private readonly isTraced: boolean
+    readonly isTraced: boolean
   ) {
     this.now = stopwatch(clock)
     this.dispatch = new DispatchLoop(turns)

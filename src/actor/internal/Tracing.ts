@@ -16,9 +16,24 @@ import type { Tagged, Verdict } from "./types.js"
 
 const origins = new WeakMap<object, Tracer.AnySpan>()
 
+/** Messages from other nodes, until their handlers begin. The fiber that delivers them is not their sender. */
+const arrivals = new WeakSet<object>()
+
+/** Returns the sampled span in which a message is being sent. */
+export const spanOf = (message: object): Tracer.AnySpan | undefined => {
+  const span = arrivals.has(message) ? origins.get(message) : spanHere()
+  return span?.sampled === true ? span : undefined
+}
+
+/** Records the span in which another node has sent a message. */
+export const arrived = (message: object, span: Tracer.AnySpan | undefined): void => {
+  arrivals.add(message)
+  if (span !== undefined) origins.set(message, span)
+}
+
 const mark = (message: object): void => {
-  const span = spanHere()
-  if (span?.sampled === true) origins.set(message, span)
+  const span = spanOf(message)
+  if (span !== undefined) origins.set(message, span)
   else origins.delete(message)
 }
 
@@ -52,6 +67,7 @@ export const tracedTable = (cell: Cell, handlers: object): Table => {
 
 const follow = (handler: Handler, name: string, actor: string): Handler => (state, message) => {
   const parent = origins.get(message as object)
+  arrivals.delete(message as object)
   if (parent === undefined) return handler(state, message)
   const handled = Effect.suspend(() => {
     const result = handler(state, message)

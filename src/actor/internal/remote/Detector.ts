@@ -1,15 +1,14 @@
 /**
  * The failure detector of an actor system: `protocols/failure-detector/Heartbeat` with an adaptive timeout, between
  * nodes whose actors communicate. It stores nothing on disk, because sessions distinguish the processes of a node (see
- * `Peer`). A node that remains suspected for `lostAfter` is lost. It is watched again after the next contact.
+ * `protocols/actor-session`). A node that remains suspected and silent for `lostAfter` is lost. It is watched again
+ * after the next contact.
  */
-import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../core/NodeId.js"
 import { requestId } from "../../../core/Protocol.js"
 import { Recorder } from "../../../core/Recorder.js"
 import type { Event, Request } from "../../../protocols/failure-detector/Detector.js"
 import * as Heartbeat from "../../../protocols/failure-detector/Heartbeat.js"
-import type { SystemImpl } from "../SystemImpl.js"
 
 export interface DetectorOptions {
   /** Milliseconds between two heartbeats. */
@@ -17,6 +16,10 @@ export interface DetectorOptions {
   /** Milliseconds for which a node must be suspected before it is lost. */
   readonly lostAfter: number
   readonly send: (to: NodeId, message: Heartbeat.Message) => void
+  /** Returns a number that grows while a node shows signs of life. Its heartbeats may wait behind other frames. */
+  readonly signsOf: (node: NodeId) => number
+  /** Calls a function after some milliseconds. */
+  readonly after: (millis: number, run: () => void) => void
   readonly onLost: (node: NodeId) => void
 }
 
@@ -34,10 +37,10 @@ export class Detector {
   private readonly out = new Recorder<Heartbeat.Words>(() => 0)
   private readonly suspicions = new Map<NodeId, Event>()
 
-  constructor(private readonly system: SystemImpl, private readonly options: DetectorOptions) {
+  constructor(id: NodeId, private readonly options: DetectorOptions) {
     const { interval } = options
     this.protocol = Heartbeat.adaptive({ interval, timeout: 2 * interval, most: 60 * interval, ticks: 2 }).protocol
-    this.state = this.protocol.start({ id: system.node, nodes: [] }, 0, this.out)
+    this.state = this.protocol.start({ id, nodes: [] }, 0, this.out)
     this.perform()
   }
 
@@ -48,6 +51,10 @@ export class Detector {
   forget(node: NodeId): void {
     this.suspicions.delete(node)
     this.request({ _tag: "Forget", node })
+  }
+
+  isSuspected(node: NodeId): boolean {
+    return this.suspicions.has(node)
   }
 
   receive(from: NodeId, message: Heartbeat.Message): void {
@@ -70,7 +77,7 @@ export class Detector {
       if (effect._tag === "Send") this.options.send(effect.to, effect.message)
       else if (effect._tag === "Emit") this.onEvent(effect.event)
       else if (effect._tag === "SetTimer") {
-        this.after(
+        this.options.after(
           effect.min,
           () => this.step((out) => this.protocol.onTimer?.(this.state, effect.timer, out) ?? this.state)
         )
@@ -85,12 +92,17 @@ export class Detector {
       return
     }
     this.suspicions.set(node, event)
-    this.after(this.options.lostAfter, () => {
-      if (this.suspicions.get(node) === event) this.options.onLost(node)
-    })
+    this.awaitLoss(event)
   }
 
-  private after(millis: number, run: () => void): void {
-    this.system.background(Effect.zipRight(Effect.sleep(millis), Effect.sync(run)))
+  private awaitLoss(suspicion: Event): void {
+    const { after, lostAfter, onLost, signsOf } = this.options
+    const { node } = suspicion
+    const signs = signsOf(node)
+    after(lostAfter, () => {
+      if (this.suspicions.get(node) !== suspicion) return
+      if (signsOf(node) === signs) onLost(node)
+      else this.awaitLoss(suspicion)
+    })
   }
 }

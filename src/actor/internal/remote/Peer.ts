@@ -1,369 +1,358 @@
 /**
- * The connection of this actor system to the one on another node.
+ * The connection of this actor system to the one on another node. It runs `protocols/actor-session/Session`, and gives
+ * its events to the parts that know about actors: `Tells`, `Asks`, `Arrivals`, `Watchers` and `Directory`.
  *
- * ```
- * asker    -> Ask                     the other node asks the actor locally
- *          <- Answer
- *          -> Withdraw                the asker no longer waits
- * watcher  -> Watch                   repeated until Watching or Ended arrives
- *          <- Watching
- *          <- Ended                   repeated until Unwatch arrives
- *          -> Unwatch
- * any node -> Listing, <- Listed      the registered actors: see `Directory`
- *          -> Over                    the received message belongs to a session that has ended
- *          -> Meaning, <- Unknown     how the bytes of a message class are encoded: see `MessageSchemas`
- * ```
- *
- * Every frame belongs to a session. Each side identifies it by its own number, which no other session ever had. A
- * session ends for both sides when one of them declares the other lost or starts again. Asks and watches then end with
- * `NodeLost`, and later frames of the old session are dropped. Sequence numbers only grow within a session, so repeated
- * and reordered frames are dropped as well.
+ * It numbers the frames that it sends. Within a session it drops a frame whose number is not the highest so far, so
+ * that repeated and reordered frames count as lost.
  */
-import * as Effect from "effect/Effect"
-import type * as Exit from "effect/Exit"
-import { TransientMap } from "../../../core/internal/TransientMap.js"
+import type * as Effect from "effect/Effect"
+import type * as Tracer from "effect/Tracer"
 import type { NodeId } from "../../../core/NodeId.js"
+import { requestId } from "../../../core/Protocol.js"
+import { Recorder } from "../../../core/Recorder.js"
 import type { Endpoint } from "../../../network/Network.js"
-import type { Address, Reason } from "../../DeathWatch.js"
-import { onLeave } from "../actorFiber.js"
-import type { Cell } from "../Cell.js"
-import { Ask, type Watcher } from "../Envelope.js"
-import { RemoteAsker } from "../fiber.js"
-import { stop } from "../Lifecycle.js"
-import { endAsk } from "../MailboxSlowPath.js"
-import type { SystemImpl } from "../SystemImpl.js"
-import type { Tagged } from "../types.js"
-import { reading } from "./addressCodec.js"
+import { creditOf } from "../../../protocols/actor-session/Credits.js"
+import * as Session from "../../../protocols/actor-session/Session.js"
+import type { Event, Message, Request, State, Words } from "../../../protocols/actor-session/Words.js"
+import type { Address } from "../../DeathWatch.js"
+import type { Ask, Watcher } from "../Envelope.js"
+import type { Tagged, Verdict } from "../types.js"
+import { Arrivals, type Origin, Refusal } from "./Arrivals.js"
+import { Asks } from "./Asks.js"
 import type { Detector } from "./Detector.js"
 import { Directory } from "./Directory.js"
-import type { Envelope, Frame, Of, Payload, Stop } from "./frames.js"
-import { MessageSchemas, schemaOf, type SenderSchema, type Written } from "./messageCodec.js"
-import { readOutcome, readReason, writeOutcome, writeReason } from "./outcomes.js"
+import type { Envelope, Frame, Payload, Stop } from "./frames.js"
+import { type Host, type Link, windows } from "./Link.js"
+import { MessageSchemas } from "./messageCodec.js"
+import { type Addressee, overflow, unreachable } from "./Obstacle.js"
 import type { RemoteNode } from "./RemoteRef.js"
+import { Tells } from "./Tells.js"
+import { Watchers } from "./Watchers.js"
+import { type Content, currentVersion, describingVersion, fromWire, type OnDrop, type Parcel, toWire } from "./wire.js"
 
-/** The first version of the network protocol in which nodes send descriptions of their encodings. */
-const declaring = 4
-/** The first version in which nodes send the changes of their listings. */
-const current = 5
+const session = Session.protocol<Content>(windows)
+const anyRequest = requestId(0, 0) // no request has a reply
+const undescribed: Origin = { senderSchema: undefined, trace: undefined }
 
-/** A watch of this node on an actor of the other. */
-interface Watch {
-  readonly frame: Of<"Watch">
-  readonly address: Address
-  readonly watcher: Watcher
-  isSure: boolean
+/** While the session opens, senders wait above the first size, and messages are dropped above the second. */
+const busyBytes = 1024 * 1024
+const maxQueuedBytes = 32 * 1024 * 1024
+/** What a waiting frame takes in addition to its encoded messages. */
+const frameBytes = 256
+/** How often a missing link is polled. Later it is checked at each heartbeat. */
+const linkLooks = 200
+/** The looks between two `Hello` frames while something waits for the session. */
+const helloLooks = 4
+
+/** An envelope of this node. The network does not encode `parcel`, and returns it if it drops the envelope. */
+export interface Outgoing extends Envelope {
+  readonly parcel?: Parcel | undefined
 }
 
-/** A watch of the other node on an actor of this one. */
-interface Watched {
-  readonly cell: Cell | undefined
-  readonly watcher: Watcher
-  ended: Reason | undefined
-}
-
-export interface Sent {
-  readonly path: string
-  readonly incarnation: number
-  readonly message: Written
-}
-
-/** What all peers of a node share. `Remote` implements it. */
-export interface Host {
-  readonly system: SystemImpl
-  readonly endpoint: Endpoint<Envelope>
+export interface PeerHost extends Host {
+  readonly endpoint: Endpoint<Outgoing>
   readonly detector: Detector
-  /** The interval in milliseconds at which missing connections are checked. */
-  readonly lookMillis: number
-  /** Returns the receiving actor and the decoded message, or the reason why the message became a dead letter. */
-  open(
-    from: NodeId,
-    sent: Sent,
-    senderSchema: SenderSchema | undefined
-  ): { readonly cell: Cell; readonly message: Tagged } | Reason
-  /** Reports a message to a terminated actor, or from a session that has ended, as a dead letter. */
-  refuse(sent: Sent): void
+  /** Called after a session has ended, or the attempt to open one. */
+  onClosed(peer: Peer, hasLeft: boolean): void
 }
 
-export class Peer implements RemoteNode {
-  private session: number
-  /** The session number of the other side, or 0 before its first frame. */
-  private theirs = 0
-  /** The last session number of the other side that has ended. */
-  private over = 0
+export class Peer implements Link, RemoteNode {
+  readonly schemas = new MessageSchemas((frame) => this.send(frame))
+  /** The number of frames that have arrived in sessions. */
+  signs = 0
+  /** Whether a session is open, or something waits for one. The failure detector then watches the node. */
+  isAttended = false
+  /** Whether told messages wait for the session to open. */
+  hasQueuedTells = false
+  private state: State<Content>
+  private readonly out = new Recorder<Words<Content>>(() => 0)
   private sent = 0
+  /** The number of the last frame that has arrived, and the other side's session at that time. */
   private heard = 0
-  /** Whether the failure detector watches the node. */
-  private isAttended = false
-  private isAwaitingLink = false
-  private readonly asks = new TransientMap<number, Ask>()
-  private readonly asked = new TransientMap<number, RemoteAsker>()
-  private readonly watches = new Map<number, Watch>()
-  private readonly watchIds = new Map<Watcher, number>()
-  private readonly watched = new Map<number, Watched>()
-  readonly directory: Directory
-  private readonly schemas: MessageSchemas
+  private heardIn = 0
+  private queuedBytes = 0
+  private looksLeft = 0
+  private readonly tells: Tells
+  private readonly arrivals = new Arrivals(this)
+  private readonly asks = new Asks(this, this.arrivals)
+  private readonly watchers = new Watchers(this)
+  private readonly directory: Directory
 
-  constructor(private readonly remote: Host, readonly node: NodeId) {
-    this.session = remote.system.nextNumber()
-    this.directory = new Directory(remote, this)
-    this.schemas = new MessageSchemas((frame) => this.send(frame))
+  constructor(readonly host: PeerHost, readonly node: NodeId) {
+    const { system } = host
+    this.tells = new Tells(this)
+    this.directory = new Directory(host, this)
+    this.state = session.start({ id: system.node, nodes: [system.node, node] }, system.nextNumber(), this.out)
+    this.perform()
+  }
+
+  get isOpen(): boolean {
+    return this.state.theirs !== 0
+  }
+
+  get isLinked(): boolean {
+    return this.host.endpoint.reachable(this.node)
   }
 
   get isReachable(): boolean {
-    return this.remote.endpoint.reachable(this.node)
+    return this.isOpen && this.isLinked
+  }
+
+  get isResponsive(): boolean {
+    const { detector, endpoint } = this.host
+    return this.isLinked && (!detector.isSuspected(this.node) || endpoint.isRunning?.(this.node) === true)
   }
 
   get isCurrent(): boolean {
-    return (this.remote.endpoint.peer?.(this.node)?.protocol ?? 0) >= current
+    return this.version >= currentVersion
+  }
+
+  get isBusy(): boolean {
+    if (!this.isOpen) return this.queuedBytes > busyBytes && this.isLinked
+    return this.host.endpoint.isBusy?.(this.node, this.onDrain) === true
+  }
+
+  private get version(): number {
+    return this.host.endpoint.peer?.(this.node)?.protocol ?? 0
+  }
+
+  // ---- from this node
+
+  tell(to: Addressee, message: Tagged): Verdict {
+    return this.tells.tell(to, message)
+  }
+
+  offer(to: Addressee, message: Tagged): Effect.Effect<void> | undefined {
+    return this.tells.offer(to, message)
+  }
+
+  ask(to: Addressee, ask: Ask): void {
+    this.asks.ask(to, ask)
+  }
+
+  watch(address: Address, watcher: Watcher, stop: Stop): void {
+    this.watchers.watch(address, watcher, stop)
+    if (!this.isLinked) this.awaitLink()
+  }
+
+  unwatch(watcher: Watcher): boolean {
+    return this.watchers.unwatch(watcher)
+  }
+
+  creditOf(lane: number): number {
+    return creditOf(windows, this.state, lane)
   }
 
   send(frame: Frame): void {
-    this.attend()
-    const { session, theirs } = this
-    this.remote.endpoint.send(this.node, { session, to: theirs, sequence: ++this.sent, frame })
+    this.request({ _tag: "Send", data: { frame } })
   }
 
-  /**
-   * Sends a frame that contains an encoded message, with a description of its encoding if the other node understands
-   * it.
-   */
-  sendPayload(message: Tagged, frame: Payload): void {
-    const { endpoint } = this.remote
-    const isUnderstood = (endpoint.peer?.(this.node)?.protocol ?? 0) >= declaring
-    if (isUnderstood) this.schemas.sendPayload(schemaOf(message), frame)
-    else this.send(frame)
+  sendPayload(
+    message: Tagged,
+    payload: Payload,
+    span: Tracer.AnySpan | undefined,
+    onDrop: OnDrop
+  ): void {
+    const { version } = this
+    let frame: Frame = payload
+    if (version >= describingVersion) {
+      const as = this.schemas.introduce(message)
+      frame = span === undefined || version < currentVersion
+        ? { _tag: "Meant", as, frame: payload }
+        : { _tag: "Traced", as, trace: { traceId: span.traceId, spanId: span.spanId }, frame: payload }
+    }
+    if (this.isOpen || payload._tag === "Answer") return this.request({ _tag: "Send", data: { frame, onDrop } })
+    if (this.queuedBytes > maxQueuedBytes) return onDrop(overflow)
+    this.queue(payload.message.bytes, payload._tag === "Tell")
+    this.request({ _tag: "Send", data: { frame, onDrop } })
+  }
+
+  request(request: Request<Content>): void {
+    this.tells.flush()
+    if (request._tag === "Tell" && !this.isOpen && request.data.frame._tag === "Tells") {
+      this.queue(request.data.frame.messages.bytes, true)
+    }
+    this.state = session.onRequest(this.state, anyRequest, request, this.out)
+    if (this.state.queue !== undefined) this.attend()
+    this.perform()
+  }
+
+  /** Sends the messages that wait for their batch. */
+  flush(): void {
+    this.tells.flush()
+  }
+
+  /** Repeats what may have been lost, or says hello. */
+  repeat(): void {
+    if (this.isLinked) {
+      this.directory.release()
+      this.request({ _tag: "Repeat" })
+      this.directory.repeat()
+    }
+    this.onDrain()
+  }
+
+  /** Repeats as soon as the other node can be reached. */
+  awaitLink(): void {
+    this.looksLeft = linkLooks
+    this.host.poll(this.look)
+  }
+
+  private readonly look = (): boolean => {
+    if (!this.isLinked) return --this.looksLeft > 0
+    this.repeat()
+    return false
+  }
+
+  private readonly onDrain = (): void => {
+    this.asks.retry()
+    this.tells.admitAll()
+  }
+
+  private readonly hasCurrentVersion = (): boolean => this.isCurrent
+
+  private queue(bytes: Uint8Array, isTold: boolean): void {
+    this.queuedBytes += bytes.length + frameBytes
+    this.hasQueuedTells ||= isTold
   }
 
   private attend(): void {
     if (this.isAttended) return
     this.isAttended = true
-    this.remote.detector.watch(this.node)
-  }
-
-  // ---- from this node
-
-  ask(address: Address, ask: Ask, message: Written): void {
-    const id = this.remote.system.nextNumber()
-    this.asks.set(id, ask)
-    onLeave(ask, () => {
-      if (!this.asks.delete(id)) return
-      ask.deadlines.remove(ask)
-      this.send({ _tag: "Withdraw", id })
+    this.host.detector.watch(this.node)
+    if (this.isOpen) return
+    let looks = 0
+    this.host.poll(() => {
+      if (this.isOpen || !this.isAttended) return false
+      if (++looks % helloLooks === 0) this.repeat()
+      return looks < linkLooks
     })
-    const { incarnation, path } = address
-    this.sendPayload(ask.message, { _tag: "Ask", id, path, incarnation, millis: ask.deadlines.millis, message })
   }
 
-  watch(address: Address, watcher: Watcher, stop: Stop): void {
-    const { incarnation, path } = address
-    const frame: Of<"Watch"> = { _tag: "Watch", id: this.remote.system.nextNumber(), path, incarnation, stop }
-    this.watches.set(frame.id, { frame, address, watcher, isSure: false })
-    this.watchIds.set(watcher, frame.id)
-    this.send(frame)
-  }
+  // ---- the effects of the protocol
 
-  unwatch(watcher: Watcher): boolean {
-    const id = this.watchIds.get(watcher)
-    if (id === undefined) return false
-    this.forget(id, watcher)
-    this.send({ _tag: "Unwatch", id })
-    return true
-  }
-
-  private forget(id: number, watcher: Watcher): void {
-    this.watches.delete(id)
-    this.watchIds.delete(watcher)
-  }
-
-  /** Waits until the other node is reachable, and then repeats everything that may have been lost. */
-  awaitLink(): void {
-    if (this.isAwaitingLink) return
-    this.isAwaitingLink = true
-    const look = Effect.map(Effect.sleep(this.remote.lookMillis), () => this.isReachable)
-    this.remote.system.background(Effect.map(Effect.repeat(look, { until: (isReachable) => isReachable }), () => {
-      this.isAwaitingLink = false
-      this.directory.release()
-      this.repeat()
-    }))
-  }
-
-  /** Repeats all frames that may have been lost. */
-  repeat(): void {
-    if (!this.isReachable) return this.awaitLink()
-    this.directory.repeat()
-    for (const { frame, isSure } of this.watches.values()) if (!isSure) this.send(frame)
-    for (const [id, { ended }] of this.watched) {
-      if (ended !== undefined) this.send({ _tag: "Ended", id, reason: writeReason(ended) })
+  private perform(): void {
+    const { out } = this
+    // the protocol counts its own numbers, and no later peer for this node may begin with one of them
+    for (const own of out.records) this.host.system.incarnations = Math.max(this.host.system.incarnations, own)
+    const effects = out.effects.slice()
+    out.clear()
+    for (const effect of effects) {
+      if (effect._tag === "Send") this.transmit(effect.message)
+      else if (effect._tag === "Emit") this.onEvent(effect.event)
     }
   }
 
-  /** Ends the session, and all asks and watches that depend on the other node. */
-  lose(): void {
-    if (this.theirs !== 0) this.over = this.theirs
-    this.theirs = 0
-    this.heard = 0
-    this.sent = 0
-    this.session = this.remote.system.nextNumber()
+  private transmit(message: Message<Content>): void {
+    const { frame, session, to } = message
+    this.host.endpoint.send(this.node, {
+      session,
+      to,
+      sequence: ++this.sent,
+      frame: toWire(message, this.hasCurrentVersion),
+      parcel: frame._tag === "Data" || frame._tag === "Tells" ? frame.data : undefined
+    })
+  }
+
+  private onEvent(event: Event<Content>): void {
+    switch (event._tag) {
+      case "Received":
+        return this.handle(event.data.frame)
+      case "Told":
+        return this.handle(event.data.frame)
+      case "Credited":
+        return this.tells.admit(event.lane)
+      case "Opened":
+        return this.onOpened()
+      case "Closed":
+        return this.onClosed(event.hasLeft)
+      case "Refused":
+        return this.arrivals.refuse(event.data.frame)
+      case "Unsent":
+        return event.data.onDrop?.(unreachable)
+      case "Watched":
+        return this.watchers.onWatched(event.id, event.target)
+      case "Unwatched":
+        return this.watchers.onUnwatched(event.id)
+      case "Notified":
+        return this.watchers.onNotified(event.id, event.reason)
+    }
+  }
+
+  private onOpened(): void {
+    this.queuedBytes = 0
+    this.hasQueuedTells = false
+    this.attend()
+    this.directory.repeat()
+    this.tells.admitAll()
+  }
+
+  private onClosed(hasLeft: boolean): void {
+    this.queuedBytes = 0
+    this.hasQueuedTells = false
     this.isAttended = false
-    this.remote.detector.forget(this.node)
-    this.directory.lose()
-    this.schemas.lose()
-    const asks = [...this.asks.values()]
-    const watches = [...this.watches.values()]
-    for (const asker of this.asked.values()) asker.leave()
-    for (const { cell, watcher } of this.watched.values()) cell?.watchers?.delete(watcher)
-    for (const all of [this.asks, this.asked, this.watches, this.watchIds, this.watched]) all.clear()
-    const reason: Reason = { _tag: "NodeLost" }
-    for (const ask of asks) endAsk(ask, reason)
-    for (const { address, watcher } of watches) watcher({ address, reason })
+    this.host.detector.forget(this.node)
+    for (const part of [this.schemas, this.arrivals, this.directory, this.tells, this.asks]) part.lose()
+    this.host.onClosed(this, hasLeft)
   }
 
   // ---- from the other node
 
-  receive({ frame, sequence, session, to }: Envelope): void {
-    if (frame._tag === "Over") {
-      if (frame.session === this.session) this.lose()
-      return
+  receive({ frame, sequence, session: theirs, to }: Envelope): void {
+    if (theirs === this.heardIn && sequence <= this.heard) return
+    this.tells.flush()
+    this.state = session.onMessage(this.state, this.node, { session: theirs, to, frame: fromWire(frame) }, this.out)
+    if (theirs === this.state.theirs) {
+      this.heardIn = theirs
+      this.heard = sequence
+      this.signs++
     }
-    if ((to !== 0 && to !== this.session) || session === this.over) {
-      const payload = frame._tag === "Meant" ? frame.frame : frame
-      if (payload._tag === "Tell" || payload._tag === "Ask") this.remote.refuse(payload)
-      return this.send({ _tag: "Over", session })
-    }
-    if (session !== this.theirs) {
-      if (this.theirs !== 0) this.lose() // the other side started again
-      this.theirs = session
-      this.heard = 0
-      this.directory.repeat()
-    }
-    if (sequence <= this.heard) return
-    this.heard = sequence
-    this.attend()
-    this.handle(frame)
+    this.perform()
+    // the two directions of a connection open at different times
+    if (to === 0 && !this.isLinked) this.awaitLink()
   }
 
-  /**
-   * Handles a frame with an encoded message. `senderSchema` describes the sender's encoding. Nodes of Synod 0.1.0 do not
-   * send it.
-   */
-  private receivePayload(frame: Payload, senderSchema?: SenderSchema): void {
+  private handle(frame: Frame): void {
     switch (frame._tag) {
-      case "Tell": {
-        const opened = this.remote.open(this.node, frame, senderSchema)
-        if ("cell" in opened) opened.cell.tell(opened.message)
-        return
-      }
-      case "Ask":
-        return this.onAsk(frame, senderSchema)
-      case "Answer": {
-        const ask = this.asks.get(frame.id)
-        if (ask === undefined) return // the answer is too late
-        this.asks.delete(frame.id)
-        const read = () => readOutcome(ask.message, ask.target.address, frame.outcome, senderSchema)
-        ask.end(reading(this.remote.system, read))
-      }
-    }
-  }
-
-  private handle(frame: Exclude<Frame, Of<"Over">>): void {
-    switch (frame._tag) {
+      case "Tells":
+        return this.arrivals.deliverBatch(frame)
       case "Tell":
       case "Ask":
       case "Answer":
-        return this.receivePayload(frame)
+        return this.handlePayload(frame, undescribed)
       case "Meant":
-        return this.receivePayload(frame.frame, this.schemas.senderSchema(frame.as))
+        return this.handlePayload(frame.frame, { senderSchema: this.schemas.senderSchema(frame.as), trace: undefined })
+      case "Traced":
+        return this.handlePayload(frame.frame, {
+          senderSchema: this.schemas.senderSchema(frame.as),
+          trace: frame.trace
+        })
       case "Meaning":
         return this.schemas.learn(frame)
       case "Unknown":
         return this.schemas.repeat(frame.of)
-      case "Withdraw": {
-        const asker = this.asked.get(frame.id)
-        this.asked.delete(frame.id)
-        return asker?.leave()
-      }
-      case "Watch":
-        return this.onWatch(frame)
-      case "Watching": {
-        const watch = this.watches.get(frame.id)
-        if (watch !== undefined) watch.isSure = true
-        return
-      }
-      case "Ended": {
-        const watch = this.watches.get(frame.id)
-        this.send({ _tag: "Unwatch", id: frame.id })
-        if (watch === undefined) return
-        this.forget(frame.id, watch.watcher)
-        return watch.watcher({ address: watch.address, reason: readReason(frame.reason) })
-      }
-      case "Unwatch": {
-        const watched = this.watched.get(frame.id)
-        this.watched.delete(frame.id)
-        watched?.cell?.watchers?.delete(watched.watcher)
-        return
-      }
+      case "Withdraw":
+        return this.asks.onWithdraw(frame.id)
       case "Changes":
       case "Listing":
         return this.directory.receive(frame)
       case "Listed":
         return this.directory.confirm(frame.version)
       case "Detect":
-        return this.remote.detector.receive(this.node, frame.message)
+        return this.host.detector.receive(this.node, frame.message)
     }
   }
 
-  private onAsk(frame: Of<"Ask">, senderSchema: SenderSchema | undefined): void {
-    const { id, millis } = frame
-    const opened = this.remote.open(this.node, frame, senderSchema)
-    if (!("cell" in opened)) {
-      return this.send({ _tag: "Answer", id, outcome: { _tag: "Terminated", reason: writeReason(opened) } })
+  private handlePayload(frame: Payload, origin: Origin): void {
+    switch (frame._tag) {
+      case "Tell": {
+        const opened = this.arrivals.open(frame, origin)
+        return opened instanceof Refusal ? undefined : this.arrivals.deliver(opened.cell, opened.message)
+      }
+      case "Ask":
+        return this.asks.onAsk(frame, origin)
+      case "Answer":
+        return this.asks.onAnswer(frame, origin.senderSchema)
     }
-    const { cell, message } = opened
-    const asker = new RemoteAsker()
-    this.asked.set(id, asker)
-    const { deadlines, now } = this.remote.system.deadlinesOf(millis)
-    cell.ask(
-      new Ask(cell, message, (exit) => this.answer(id, message, exit, senderSchema), asker, deadlines, now + millis)
-    )
-  }
-
-  private answer(
-    id: number,
-    request: Tagged,
-    exit: Exit.Exit<unknown, unknown>,
-    senderSchema: SenderSchema | undefined
-  ): void {
-    if (!this.asked.delete(id)) return // the asker no longer waits
-    const outcome = writeOutcome(request, exit)
-    if (outcome === undefined) return
-    const answer: Of<"Answer"> = { _tag: "Answer", id, outcome }
-    const isShared = senderSchema === undefined || senderSchema.as === schemaOf(request).of
-    if (isShared) this.send(answer)
-    else this.sendPayload(request, answer)
-  }
-
-  private onWatch(frame: Of<"Watch">): void {
-    const { id } = frame
-    const watched = this.watched.get(id) ?? this.beginWatch(frame)
-    if (watched.ended === undefined) this.send({ _tag: "Watching", id })
-    else this.send({ _tag: "Ended", id, reason: writeReason(watched.ended) })
-  }
-
-  private beginWatch(frame: Of<"Watch">): Watched {
-    const { id } = frame
-    const cell = this.remote.system.find(frame)
-    const watched: Watched = {
-      cell,
-      watcher: ({ reason }) => {
-        watched.ended = reason
-        this.send({ _tag: "Ended", id, reason: writeReason(reason) })
-      },
-      ended: cell === undefined ? { _tag: "NotFound" } : undefined
-    }
-    this.watched.set(id, watched)
-    if (cell === undefined) return watched
-    ;(cell.watchers ??= new Set()).add(watched.watcher)
-    if (frame.stop !== "no") stop(cell, frame.stop === "own" ? cell.options.shutdownMillis : frame.stop)
-    return watched
   }
 }

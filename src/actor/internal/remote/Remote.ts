@@ -1,97 +1,34 @@
 /**
  * Connects an actor system to those of other nodes. It uses one channel of the network, one `Peer` for each known node,
- * and the failure detector.
+ * and the failure detector. Its timers serve all peers together.
+ *
+ * A configured node is greeted at each heartbeat until it answers. Any other node is forgotten when it says goodbye.
+ * If it is lost, it may be behind a partition: it is greeted less and less often, and forgotten at last.
  */
-import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
 import { type Endpoint, Network, type NetworkJoinError } from "../../../network/Network.js"
-import type { Reason } from "../../DeathWatch.js"
-import type { Cell } from "../Cell.js"
+import * as Durations from "../../../time/Durations.js"
+import { Dispatcher } from "../../Dispatcher.js"
+import { type AnyFiber, interruptAll } from "../fiber.js"
 import type { SystemImpl } from "../SystemImpl.js"
-import type { ActorSystemService, Tagged } from "../types.js"
-import { reading } from "./addressCodec.js"
+import type { ActorSystemService } from "../types.js"
 import { Detector } from "./Detector.js"
-import { codec, type Envelope } from "./frames.js"
-import { read, type SenderSchema } from "./messageCodec.js"
-import { type Host, Peer, type Sent } from "./Peer.js"
+import { codec } from "./frames.js"
+import { obstacleOf } from "./Obstacle.js"
+import { type Outgoing, Peer, type PeerHost } from "./Peer.js"
 import type { RemoteNodes } from "./RemoteRef.js"
 
-/** The maximum number of differences between message classes that are logged. */
-const maxDifferences = 256
-
-export class Remote implements Host, RemoteNodes {
-  readonly detector: Detector
-  readonly lookMillis: number
-  private readonly peers = new Map<NodeId, Peer>()
-  private readonly differences = new Set<string>()
-
-  constructor(
-    readonly system: SystemImpl,
-    readonly endpoint: Endpoint<Envelope>,
-    { interval, lostAfter, nodes }: RemoteOptions
-  ) {
-    this.lookMillis = interval / 20
-    this.detector = new Detector(system, {
-      interval,
-      lostAfter,
-      send: (to, message) => this.peer(to).send({ _tag: "Detect", message }),
-      onLost: (node) => this.peer(node).lose()
-    })
-    for (const node of nodes) if (node !== system.node) this.peer(node)
-    this.repeat()
-    system.background(Effect.forever(Effect.zipRight(Effect.sleep(interval), Effect.sync(() => this.repeat()))))
-  }
-
-  peer(node: NodeId): Peer {
-    let peer = this.peers.get(node)
-    if (peer === undefined) {
-      peer = new Peer(this, node)
-      this.peers.set(node, peer)
-    }
-    return peer
-  }
-
-  private repeat(): void {
-    for (const peer of this.peers.values()) peer.repeat()
-  }
-
-  open(
-    from: NodeId,
-    sent: Sent,
-    senderSchema: SenderSchema | undefined
-  ): { readonly cell: Cell; readonly message: Tagged } | Reason {
-    const { system } = this
-    const cell = system.find(sent)
-    if (cell === undefined) {
-      this.refuse(sent)
-      return { _tag: "NotFound" }
-    }
-    try {
-      return { cell, message: reading(system, () => read(cell.definition.messages, sent.message, senderSchema)) }
-    } catch (error) {
-      if (senderSchema !== undefined) this.differ(from, String(error))
-      system.deadLetter(cell, sent.message, "undecodable")
-      return { _tag: "Failed", cause: Cause.die(error) }
-    }
-  }
-
-  /** Logs why a message was rejected, once for each difference. The sender of a `tell` does not learn it otherwise. */
-  private differ(from: NodeId, difference: string): void {
-    const line = `actors: a message of ${from} is refused: ${difference}`
-    if (this.differences.has(line) || this.differences.size >= maxDifferences) return
-    this.differences.add(line)
-    this.system.background(Effect.logWarning(line))
-  }
-
-  refuse({ incarnation, message, path }: Sent): void {
-    const { system } = this
-    const address = { node: system.node, path, incarnation }
-    system.deadLetter({ address }, message, system.find(address) === undefined ? "terminated" : "unreachable")
-  }
-}
+/** The maximum number of warnings that are logged. */
+const maxWarnings = 256
+/** The maximum number of nodes without a session that are remembered, and the heartbeats for which each is. */
+const maxAbsent = 1_024
+const absentBeats = 3_600
+const longestLookMillis = 50
+/** How long a closing system waits for a handshake, if messages wait for it. */
+const closeMillis = 5_000
 
 /**
  * `nodes` are contacted at the start. `interval` is the time between two heartbeats, and `lostAfter` the time after
@@ -103,7 +40,199 @@ export interface RemoteOptions {
   readonly lostAfter: number
 }
 
-/** Joins the network. Returns a function that connects an actor system to it. */
+/** A node that is not configured and has no session. */
+interface Absence {
+  /** The heartbeats since it began. */
+  beats: number
+  /** When the node is greeted next. Never, unless a session with it was lost. */
+  greetAt: number
+}
+
+export class Remote implements PeerHost, RemoteNodes {
+  readonly detector: Detector
+  private readonly peers = new Map<NodeId, Peer>()
+  private readonly configured: ReadonlySet<NodeId>
+  /** The longest absence comes first. */
+  private readonly absences = new Map<Peer, Absence>()
+  /** The signs of life of each peer at the last heartbeat, on a network that knows which nodes run. */
+  private readonly lastSigns = new WeakMap<Peer, number>()
+  private readonly looks = new Set<() => boolean>()
+  private readonly warnings = new Set<string>()
+  private readonly timers = new Set<AnyFiber>()
+  private isPolling = false
+  private isClosed = false
+  /** Called after each frame while the system closes. */
+  private onFrame: (() => void) | undefined = undefined
+
+  constructor(
+    readonly system: SystemImpl,
+    readonly endpoint: Endpoint<Outgoing>,
+    readonly maxMessageBytes: number | undefined,
+    readonly soon: (run: () => void) => void,
+    private readonly options: RemoteOptions
+  ) {
+    this.configured = new Set(options.nodes.filter((node) => node !== endpoint.node))
+    this.detector = new Detector(endpoint.node, {
+      interval: options.interval,
+      lostAfter: options.lostAfter,
+      send: (to, message) => {
+        const peer = this.peers.get(to)
+        if (peer?.isOpen === true) peer.send({ _tag: "Detect", message })
+      },
+      // a thread that computes sends nothing, so each call returns a later number while it runs
+      signsOf: (node) => {
+        const peer = this.peers.get(node)
+        return peer === undefined ? 0 : endpoint.isRunning?.(node) === true ? ++peer.signs : peer.signs
+      },
+      after: (millis, run) => this.after(millis, run),
+      onLost: (node) => this.lose(node)
+    })
+    for (const node of this.configured) {
+      const peer = this.add(node)
+      if (!peer.isLinked) peer.awaitLink()
+    }
+    this.beat()
+  }
+
+  /** Returns undefined after the connection has closed. */
+  peer(node: NodeId): Peer | undefined {
+    return this.peers.get(node) ?? (this.isClosed ? undefined : this.add(node))
+  }
+
+  /** Ends the session with a node, and all asks and watches that depend on it. */
+  lose(node: NodeId): void {
+    this.peers.get(node)?.request({ _tag: "Lose" })
+  }
+
+  receive(from: NodeId, envelope: Outgoing): void {
+    this.peer(from)?.receive(envelope)
+    this.onFrame?.()
+  }
+
+  onClosed(peer: Peer, hasLeft: boolean): void {
+    if (this.configured.has(peer.node)) return
+    if (hasLeft) this.forget(peer)
+    else this.miss(peer, peer.signs > 0 ? 1 : Number.POSITIVE_INFINITY)
+  }
+
+  poll(look: () => boolean): void {
+    this.looks.add(look)
+    if (this.isPolling) return
+    this.isPolling = true
+    this.after(Math.min(this.options.interval / 20, longestLookMillis), () => {
+      const looks = [...this.looks]
+      this.looks.clear()
+      this.isPolling = false
+      for (const due of looks) if (due()) this.poll(due)
+    })
+  }
+
+  warn(line: string): void {
+    if (this.warnings.has(line) || this.warnings.size >= maxWarnings) return
+    this.warnings.add(line)
+    this.system.background(Effect.logWarning(line))
+  }
+
+  /** Sends the messages that wait for a handshake, within a deadline. Then says goodbye, and ends all sessions. */
+  readonly close: Effect.Effect<void> = Effect.gen(this, function*() {
+    for (const peer of this.peers.values()) peer.flush()
+    const waiting = () => [...this.peers.values()].filter((peer) => peer.hasQueuedTells && peer.isLinked)
+    const opened = Effect.async<void>((resume) => {
+      this.onFrame = () => waiting().length === 0 ? resume(Effect.void) : undefined
+      this.onFrame()
+    })
+    const greet = Effect.sync(() => waiting().forEach((peer) => peer.repeat()))
+    if (waiting().length > 0) {
+      const greeting = Effect.repeatN(Effect.zipLeft(greet, Durations.sleep(closeMillis / 20)), 19)
+      yield* Effect.interruptible(Effect.raceFirst(opened, greeting))
+    }
+    this.isClosed = true
+    const peers = [...this.peers.values()]
+    this.peers.clear()
+    for (const peer of peers) peer.request({ _tag: "Leave" })
+    yield* interruptAll(this.timers)
+  })
+
+  private add(node: NodeId): Peer {
+    const peer = new Peer(this, node)
+    this.peers.set(node, peer)
+    if (!this.configured.has(node)) this.miss(peer, Number.POSITIVE_INFINITY)
+    return peer
+  }
+
+  private miss(peer: Peer, greetAt: number): void {
+    this.absences.delete(peer)
+    this.absences.set(peer, { beats: 0, greetAt })
+  }
+
+  private forget(peer: Peer): void {
+    this.absences.delete(peer)
+    this.peers.delete(peer.node)
+  }
+
+  private beat(): void {
+    this.after(this.options.interval, () => this.beat())
+    for (const [peer, absence] of this.absences) {
+      if (peer.isAttended) this.absences.delete(peer)
+      else if (++absence.beats > absentBeats || this.absences.size > maxAbsent) this.forget(peer)
+      else if (absence.beats >= absence.greetAt) {
+        absence.greetAt = absence.beats * 1.25
+        peer.repeat()
+      }
+    }
+    for (const peer of this.peers.values()) {
+      if (this.hasEnded(peer)) peer.request({ _tag: "Lose" })
+      else if (peer.isAttended || this.configured.has(peer.node)) peer.repeat()
+    }
+  }
+
+  /** Whether the network knows that a node has ended, and the node's last frames have been handled. */
+  private hasEnded(peer: Peer): boolean {
+    if (this.endpoint.isRunning === undefined || !peer.isOpen) return false
+    const isSilent = this.lastSigns.get(peer) === peer.signs
+    this.lastSigns.set(peer, peer.signs)
+    return isSilent && !this.endpoint.isRunning(peer.node)
+  }
+
+  private after(millis: number, run: () => void): void {
+    if (this.isClosed || millis === Number.POSITIVE_INFINITY) return
+    const timer = this.system.background(Effect.zipRight(Durations.sleep(millis), Effect.sync(run)))
+    this.timers.add(timer)
+    timer.addObserver(() => this.timers.delete(timer))
+  }
+}
+
+/**
+ * Joins the network as a node. Returns a function that connects an actor system to it. Closing the Scope closes the
+ * connection, and then leaves the network.
+ */
+const prepare = (
+  node: NodeId
+): Effect.Effect<(system: SystemImpl, options: RemoteOptions) => Remote, NetworkJoinError, Network | Scope.Scope> =>
+  Effect.gen(function*() {
+    const network = yield* Network
+    const { maxMessageBytes } = network
+    const { soon } = yield* Dispatcher
+    let remote: Remote | undefined
+    const endpoint = yield* network.join<Outgoing>({
+      node,
+      channel: "actors",
+      codec,
+      receive: (from, envelope) => remote?.receive(from, envelope),
+      onDrop: (_, { parcel }, reason) => parcel?.onDrop?.(obstacleOf(reason, maxMessageBytes))
+    })
+    yield* Effect.addFinalizer(() => remote?.close ?? Effect.void)
+    return (system, options) => remote = new Remote(system, endpoint, maxMessageBytes, (run) => soon(run), options)
+  })
+
+/** Connects a running system to a further network, until the Scope closes. The caller routes refs to the result. */
+export const connect = (
+  system: SystemImpl,
+  options: RemoteOptions
+): Effect.Effect<Remote, NetworkJoinError, Network | Scope.Scope> =>
+  Effect.map(prepare(system.node), (start) => start(system, options))
+
+/** Joins the network. Returns a function that connects a new actor system to it. */
 export const join = (
   node: NodeId
 ): Effect.Effect<
@@ -111,21 +240,10 @@ export const join = (
   NetworkJoinError,
   Network | Scope.Scope
 > =>
-  Effect.gen(function*() {
-    const network = yield* Network
-    let remote: Remote | undefined
-    const endpoint = yield* network.join<Envelope>({
-      node,
-      channel: "actors",
-      codec,
-      receive: (from, envelope) => remote?.peer(from).receive(envelope)
-    })
-    return (service, options) =>
-      Effect.map(Random.nextIntBetween(0, 2 ** 52), (first) => {
-        // a ref is a cell or a RemoteRef (see ActorRef.ts), and each has a reference to its system
-        const { system } = service.refAt({ node, path: "/", incarnation: 0 }) as unknown as { system: SystemImpl }
-        system.incarnations = first
-        remote = new Remote(system, endpoint, options)
-        system.remote = remote
-      })
-  })
+  Effect.map(prepare(node), (start) => (service, options) =>
+    Effect.map(Random.nextIntBetween(0, 2 ** 52), (first) => {
+      // a ref is a cell or a RemoteRef (see ActorRef.ts), and each has a reference to its system
+      const { system } = service.refAt({ node, path: "/", incarnation: 0 }) as unknown as { system: SystemImpl }
+      system.incarnations = first
+      system.remote = start(system, options)
+    }))

@@ -2,28 +2,26 @@
  * A ref to an actor on another node, or to a terminated actor of this node. It has the members of `Cell` that
  * `ActorRef`, `Self` and the runtime use, so that they can treat both alike.
  */
-import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Equal from "effect/Equal"
 import * as Hash from "effect/Hash"
 import type { NodeId } from "../../../core/NodeId.js"
-import type { DeadLetterReason } from "../../DeadLetters.js"
-import type { Address, Reason } from "../../DeathWatch.js"
+import type { Address } from "../../DeathWatch.js"
 import type { Cell, System } from "../Cell.js"
 import type { Ask, Watcher } from "../Envelope.js"
-import { endAsk } from "../MailboxSlowPath.js"
 import { GATED } from "../Status.js"
 import { type Tagged, TypeId, type Verdict } from "../types.js"
 import { textOf } from "./addressCodec.js"
-import type { Payload, Stop } from "./frames.js"
-import { write, type Written } from "./messageCodec.js"
+import type { Stop } from "./frames.js"
+import { type Addressee, type Obstacle, terminated, unreachable } from "./Obstacle.js"
 
 /** The connection to the actor system of another node, as a ref uses it. `Peer` implements it. */
 export interface RemoteNode {
-  /** Whether a frame could be sent at this moment. */
-  readonly isReachable: boolean
-  sendPayload(message: Tagged, frame: Payload): void
-  ask(address: Address, ask: Ask, message: Written): void
+  /** Whether a frame could be sent at this moment, and the node is not suspected. */
+  readonly isResponsive: boolean
+  tell(to: Addressee, message: Tagged): Verdict
+  offer(to: Addressee, message: Tagged): Effect.Effect<void> | undefined
+  ask(to: Addressee, ask: Ask): void
   watch(address: Address, watcher: Watcher, stop: Stop): void
   unwatch(watcher: Watcher): boolean
 }
@@ -41,16 +39,6 @@ type LikeCell = Pick<
   Cell,
   "address" | "system" | "tell" | "offer" | "ask" | "status" | "extras" | "asking" | "terminated"
 >
-
-/**
- * Why a message cannot be sent: the reason of the dead letter, the reason for the asker, and the result of
- * `unsafeTell`.
- */
-class Obstacle {
-  constructor(readonly deadLetterReason: DeadLetterReason, readonly reason: Reason, readonly verdict: Verdict) {}
-}
-const ended = new Obstacle("terminated", { _tag: "NotFound" }, "terminated")
-const unreachable = new Obstacle("unreachable", { _tag: "NodeLost" }, "dropped")
 
 export class RemoteRef implements LikeCell, Equal.Equal {
   readonly status = GATED
@@ -78,22 +66,18 @@ export class RemoteRef implements LikeCell, Equal.Equal {
   }
 
   tell(message: Tagged): Verdict {
-    const written = this.write(message)
-    if (written instanceof Obstacle) return written.verdict
-    const { incarnation, path } = this.address
-    this.peer?.sendPayload(message, { _tag: "Tell", path, incarnation, message: written })
-    return "enqueued"
+    return this.peer?.tell(this, message) ?? this.obstacle.dropTell(this.system, this, message)
   }
 
-  offer(message: Tagged): undefined {
-    this.tell(message)
+  offer(message: Tagged): Effect.Effect<void> | undefined {
+    const { peer } = this
+    return peer === undefined ? void this.tell(message) : peer.offer(this, message)
   }
 
   ask(ask: Ask): void {
-    const written = this.write(ask.message)
-    if (written instanceof Obstacle) return endAsk(ask, written.reason)
-    if (ask.deadline < Number.POSITIVE_INFINITY) ask.deadlines.add(ask)
-    this.peer?.ask(this.address, ask, written)
+    const { peer } = this
+    if (peer === undefined) this.obstacle.dropAsk(this.system, this, ask)
+    else peer.ask(this, ask)
   }
 
   stop(millis: number | undefined): Effect.Effect<void> {
@@ -103,11 +87,11 @@ export class RemoteRef implements LikeCell, Equal.Equal {
   private watch(watcher: Watcher, stop: Stop): void {
     const { address, peer } = this
     if (peer !== undefined) peer.watch(address, watcher, stop)
-    else watcher({ address, reason: this.isOwn ? ended.reason : unreachable.reason })
+    else watcher({ address, reason: this.obstacle.reason })
   }
 
   get isReachable(): boolean {
-    return this.peer?.isReachable === true
+    return this.peer?.isResponsive === true
   }
 
   get isOwn(): boolean {
@@ -119,18 +103,8 @@ export class RemoteRef implements LikeCell, Equal.Equal {
     return this.isOwn ? undefined : this.system.remote?.peer(this.address.node)
   }
 
-  private write(message: Tagged): Written | Obstacle {
-    const obstacle = this.isOwn ? ended : this.peer?.isReachable === true ? undefined : unreachable
-    const written = obstacle ?? attempt(message)
-    if (written instanceof Obstacle) this.system.deadLetter(this, message, written.deadLetterReason)
-    return written
-  }
-}
-
-const attempt = (message: Tagged): Written | Obstacle => {
-  try {
-    return write(message)
-  } catch (error) {
-    return new Obstacle("undecodable", { _tag: "Failed", cause: Cause.die(error) }, "dropped")
+  /** Why nothing can be sent without a peer. */
+  private get obstacle(): Obstacle {
+    return this.isOwn ? terminated : unreachable
   }
 }

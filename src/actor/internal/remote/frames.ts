@@ -25,7 +25,17 @@ const Outcome = Schema.Union(
   Schema.TaggedStruct("Failure", { bytes: Schema.Uint8ArrayFromSelf }),
   Schema.TaggedStruct("Defect", { fault: Fault }),
   Schema.TaggedStruct("Terminated", { reason: Reason }),
-  Schema.TaggedStruct("Full", { capacity: Schema.Number })
+  Schema.TaggedStruct("Full", { capacity: Schema.Number }),
+  // since 0.3.0: the error of an ask to another actor, with which the handler has failed
+  Schema.TaggedStruct("Relayed", {
+    node: Node,
+    ...Location,
+    error: Schema.Union(
+      Schema.TaggedStruct("Terminated", { reason: Reason }),
+      Schema.TaggedStruct("Full", { capacity: Schema.Number }),
+      Schema.TaggedStruct("Timeout", { millis: Schema.Number })
+    )
+  })
 )
 export type Outcome = typeof Outcome.Type
 
@@ -50,6 +60,10 @@ const Answer = Schema.TaggedStruct("Answer", { id: Id, outcome: Outcome })
 const Payload = Schema.Union(Tell, Ask, Answer)
 export type Payload = typeof Payload.Type
 
+/** The span in which a message was sent. */
+const Trace = Schema.Struct({ traceId: Schema.String, spanId: Schema.String })
+export type Trace = typeof Trace.Type
+
 const Frame = Schema.Union(
   Tell,
   Ask,
@@ -67,7 +81,7 @@ const Frame = Schema.Union(
   }),
   Schema.TaggedStruct("Listed", { version: Id }),
   Schema.TaggedStruct("Detect", { message: Detection }),
-  // see `Vocabulary`; Synod 0.1.0 does not know these frames, and new ones must be added after them
+  // see `MessageSchemas`; Synod 0.1.0 does not know these frames, and new ones must be added after them
   Schema.TaggedStruct("Meaning", { of: Id, message: Schema.String, success: Schema.String, failure: Schema.String }),
   Schema.TaggedStruct("Unknown", { of: Id }),
   Schema.TaggedStruct("Meant", { as: Id, frame: Payload }),
@@ -75,7 +89,23 @@ const Frame = Schema.Union(
   Schema.TaggedStruct("Changes", {
     number: Id,
     entries: Schema.Array(Schema.Struct({ key: Schema.String, ...Location, isListed: Schema.Boolean }))
-  })
+  }),
+  Schema.TaggedStruct("Hello", {}),
+  Schema.TaggedStruct("Welcome", {}),
+  Schema.TaggedStruct("Ready", {}),
+  Schema.TaggedStruct("Goodbye", {}),
+  // `count` messages of one class for one actor, each with its length in four bytes
+  Schema.TaggedStruct("Tells", {
+    position: Id,
+    count: Id,
+    ...Location,
+    as: Id,
+    messages: Message,
+    trace: Schema.UndefinedOr(Trace)
+  }),
+  Schema.TaggedStruct("Probe", { lane: Id, position: Id }),
+  Schema.TaggedStruct("Credit", { lane: Id, settled: Id, window: Id }),
+  Schema.TaggedStruct("Traced", { as: Id, trace: Trace, frame: Payload })
 )
 export type Frame = typeof Frame.Type
 export type Of<Tag extends Frame["_tag"]> = Extract<Frame, { readonly _tag: Tag }>
@@ -85,7 +115,7 @@ const Envelope = Schema.Struct({
   session: Id,
   /** The receiver's session if the sender knows it, otherwise 0. */
   to: Id,
-  /** Counts the frames of a session, from 1. */
+  /** Grows with each frame of the sender. */
   sequence: Id,
   frame: Frame
 })

@@ -10,7 +10,7 @@ import * as Codec from "../../../network/Codec.js"
 import { CodecError } from "../../../network/Codec.js"
 import { around, declarationOf, shortened, translatorOf } from "../../../network/internal/channels/declarations.js"
 import type { Definition, Tagged } from "../types.js"
-import type { Frame, Of, Payload } from "./frames.js"
+import type { Frame, Of } from "./frames.js"
 
 /** The codecs of one message class and its answers. */
 interface ClassCodecs {
@@ -43,7 +43,7 @@ export interface Written extends Tagged {
   readonly bytes: Uint8Array
 }
 
-type AnyClass = Definition["messages"][number]
+export type AnyClass = Definition["messages"][number]
 
 const byClass = new WeakMap<object, ClassCodecs>()
 
@@ -92,38 +92,61 @@ const refuse = (): never => {
 }
 const noCodec: Codec.Codec<unknown> = { encode: refuse, decode: refuse }
 
-/** Encodes a message. Throws `CodecError` if its class has no Schema. */
-export const write = (message: Tagged): Written => ({
-  _tag: message._tag,
-  bytes: Codec.encodeSync(codecsOf(message.constructor).message, message)
-})
+/** A writer that is reused, because a new one costs more than the encoding of a small message. */
+let spare: Codec.Writer | undefined
+const largestSpare = 65_536
+
+const encode = (codec: Codec.Codec<unknown>, value: unknown): Uint8Array => {
+  const writer = spare ?? new Codec.Writer()
+  spare = undefined // the code of a Schema may send messages too
+  codec.encode(value, writer)
+  const bytes = writer.finish()
+  writer.reset()
+  if (writer.bytes.length <= largestSpare) spare = writer
+  return bytes
+}
+
+/** Returns the codec of a message. It throws `CodecError` if the class has no Schema. */
+export const codecFor = (message: Tagged): Codec.Codec<unknown> => codecsOf(message.constructor).message
+
+/** Encodes a message. Throws like `codecFor`. */
+export const write = (message: Tagged): Written => ({ _tag: message._tag, bytes: encode(codecFor(message), message) })
+
+/** Returns the class of an actor that has this tag. */
+export const classOf = (classes: ReadonlyArray<AnyClass>, tag: string): AnyClass | undefined =>
+  classes.find((candidate) => Predicate.hasProperty(candidate, "_tag") && candidate._tag === tag)
 
 /**
- * Decodes a message. Throws `CodecError` if the actor has no handler for it, if the bytes are invalid, or if its class
- * does not accept the sender's encoding.
+ * Decodes a message from a range of bytes. Throws `CodecError` if the actor has no class for it, if the bytes are
+ * invalid, or if its class does not accept the sender's encoding.
  */
 export const read = (
-  classes: ReadonlyArray<AnyClass>,
+  Class: AnyClass | undefined,
   { _tag, bytes }: Written,
-  senderSchema: SenderSchema | undefined
+  senderSchema: SenderSchema | undefined,
+  start: number,
+  end: number
 ): Tagged => {
-  const Class = classes.find((candidate) => Predicate.hasProperty(candidate, "_tag") && candidate._tag === _tag)
   if (Class === undefined) throw new Codec.CodecError({ reason: `no handler for ${_tag}`, offset: 0 })
-  return readAs(Class, "message", bytes, senderSchema) as Tagged // `Class` is one of the actor's message classes
+  return readAs(Class, "message", bytes, senderSchema, start, end) as Tagged // it is a message class
 }
 
 const readAs = (
   Class: AnyClass | Tagged["constructor"],
   part: Part,
   bytes: Uint8Array,
-  senderSchema: SenderSchema | undefined
+  senderSchema: SenderSchema | undefined,
+  start = 0,
+  end = bytes.length
 ): unknown => {
   const found = codecsOf(Class)
   const codec = found[part]
-  if (senderSchema === undefined || senderSchema.as === found.schema.of) return Codec.decodeSync(codec, bytes)
+  if (senderSchema === undefined || senderSchema.as === found.schema.of) {
+    return Codec.decodeSync(codec, bytes, start, end)
+  }
   try {
     const decode = translatorOf(codec, senderSchema.schema()[part]) ?? codec.decode
-    return Codec.decodeSync({ encode: codec.encode, decode }, bytes)
+    return Codec.decodeSync({ encode: codec.encode, decode }, bytes, start, end)
   } catch (error) {
     if (!(error instanceof Codec.CodecError)) throw error
     const what = part === "message" ? "" : `, ${part}`
@@ -136,7 +159,7 @@ export const schemaOf = (message: Tagged): ClassSchema => codecsOf(message.const
 
 /** Encodes an answer. Throws `CodecError` if the class of the request does not allow it. */
 export const writeAnswer = (request: Tagged, part: "success" | "failure", value: unknown): Uint8Array =>
-  Codec.encodeSync(codecsOf(request.constructor)[part], value)
+  encode(codecsOf(request.constructor)[part], value)
 
 /** Decodes an answer. Throws `CodecError` under the same conditions as `read`. */
 export const readAnswer = (
@@ -167,13 +190,14 @@ export class MessageSchemas {
 
   constructor(private readonly send: (frame: Frame) => void) {}
 
-  sendPayload(schema: ClassSchema, frame: Payload): void {
-    const { of } = schema
-    if (!this.told.has(of)) {
-      this.told.add(of)
+  /** Sends the description of a message's class, unless the other side has it. Returns its number. */
+  introduce(message: Tagged): number {
+    const schema = schemaOf(message)
+    if (!this.told.has(schema.of)) {
+      this.told.add(schema.of)
       this.send({ _tag: "Meaning", ...schema })
     }
-    this.send({ _tag: "Meant", as: of, frame })
+    return schema.of
   }
 
   learn({ failure, message, of, success }: Of<"Meaning">): void {

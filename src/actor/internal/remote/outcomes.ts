@@ -32,16 +32,51 @@ export const writeReason = (reason: Reason): WrittenReason =>
 export const readReason = (reason: WrittenReason): Reason =>
   reason._tag === "Failed" ? { _tag: "Failed", cause: causeOf(reason.fault) } : reason
 
-/** Returns undefined for a timeout, because the asker measures the same time itself. */
-export const writeOutcome = (request: Tagged, exit: Exit.Exit<unknown, unknown>): Outcome | undefined => {
+/**
+ * Encodes the result of an ask to the actor with the number `incarnation`. The error of an ask to another actor keeps
+ * its address if the asker's node `isCurrent`.
+ */
+export const writeOutcome = (
+  request: Tagged,
+  exit: Exit.Exit<unknown, unknown>,
+  incarnation: number,
+  isCurrent: boolean
+): Outcome => {
   if (Exit.isSuccess(exit)) return written(request, "Success", exit.value)
   const failure = Cause.failureOption(exit.cause)
   if (Option.isNone(failure)) return { _tag: "Defect", fault: faultOf(exit.cause) }
   const error = failure.value
-  if (error instanceof AskTimeout) return undefined
-  if (error instanceof ActorTerminated) return { _tag: "Terminated", reason: writeReason(error.reason) }
-  if (error instanceof MailboxFull) return { _tag: "Full", capacity: error.capacity }
-  return written(request, "Failure", error)
+  if (!(error instanceof ActorTerminated || error instanceof AskTimeout || error instanceof MailboxFull)) {
+    return written(request, "Failure", error)
+  }
+  const part = writeError(error)
+  if (part._tag !== "Timeout" && (!isCurrent || error.address.incarnation === incarnation)) return part
+  return isCurrent ? { _tag: "Relayed", ...error.address, error: part } : written(request, "Failure", error)
+}
+
+type AskError = ActorTerminated | AskTimeout | MailboxFull
+type WrittenError = Extract<Outcome, { readonly _tag: "Relayed" }>["error"]
+
+const writeError = (error: AskError): WrittenError => {
+  switch (error._tag) {
+    case "ActorTerminated":
+      return { _tag: "Terminated", reason: writeReason(error.reason) }
+    case "AskTimeout":
+      return { _tag: "Timeout", millis: error.millis }
+    case "MailboxFull":
+      return { _tag: "Full", capacity: error.capacity }
+  }
+}
+
+const readError = (address: Address, error: WrittenError): AskError => {
+  switch (error._tag) {
+    case "Terminated":
+      return new ActorTerminated({ address, reason: readReason(error.reason) })
+    case "Timeout":
+      return new AskTimeout({ address, millis: error.millis })
+    case "Full":
+      return new MailboxFull({ address, capacity: error.capacity })
+  }
 }
 
 /** Encodes an answer. If its Schema rejects it, the ask fails as if the actor had crashed. */
@@ -72,8 +107,11 @@ export const readOutcome = (
     case "Defect":
       return Exit.failCause(causeOf(outcome.fault))
     case "Terminated":
-      return Exit.fail(new ActorTerminated({ address, reason: readReason(outcome.reason) }))
     case "Full":
-      return Exit.fail(new MailboxFull({ address, capacity: outcome.capacity }))
+      return Exit.fail(readError(address, outcome))
+    case "Relayed": {
+      const { error, incarnation, node, path } = outcome
+      return Exit.fail(readError({ node, path, incarnation }, error))
+    }
   }
 }

@@ -1,0 +1,164 @@
+/** The messages of another node for the actors of this one: their decoding, and their way into the mailboxes. */
+import * as Cause from "effect/Cause"
+import * as Tracer from "effect/Tracer"
+import { Reader } from "../../../network/Codec.js"
+import type { Reason } from "../../DeathWatch.js"
+import type { Cell } from "../Cell.js"
+import { READY } from "../Status.js"
+import { arrived } from "../Tracing.js"
+import type { Tagged } from "../types.js"
+import { reading } from "./addressCodec.js"
+import { Backlog, deliver, isFull } from "./Backlog.js"
+import type { Frame, Of, Trace } from "./frames.js"
+import { type Link, windows } from "./Link.js"
+import { type AnyClass, classOf, read, type SenderSchema, type Written } from "./messageCodec.js"
+
+/** What a frame says about its messages. Nodes of Synod 0.1.0 send no `senderSchema`. */
+export interface Origin {
+  readonly senderSchema: SenderSchema | undefined
+  readonly trace: Trace | undefined
+}
+
+/** A message that has become a dead letter. */
+export class Refusal {
+  constructor(readonly reason: Reason) {}
+}
+
+type Location = Pick<Of<"Tell">, "path" | "incarnation">
+
+export class Arrivals {
+  private readonly backlogs = new Map<Cell, Backlog>()
+  /** Counts the sessions. A message that still waits when its session ends has no credit to return. */
+  private session = 0
+
+  constructor(private readonly link: Link) {}
+
+  /** Returns the receiving actor and the decoded message. */
+  open(frame: Of<"Tell" | "Ask">, origin: Origin): { readonly cell: Cell; readonly message: Tagged } | Refusal {
+    const { system } = this.link.host
+    const cell = system.find(frame)
+    if (cell === undefined) {
+      this.refuse(frame)
+      return new Refusal({ _tag: "NotFound" })
+    }
+    const written = frame.message
+    const Class = classOf(cell.definition.messages, written._tag)
+    const message = reading(system, () => this.decode(cell, Class, written, origin, 0, written.bytes.length))
+    return message instanceof Refusal ? message : { cell, message }
+  }
+
+  /** Delivers an ask, or a message that was sent without credit. */
+  deliver(cell: Cell, message: Tagged): void {
+    const mayWait = (this.backlogs.size > 0 && this.backlogs.has(cell)) || (isFull(cell) && cell.status === READY)
+    if (mayWait) this.backlogOf(cell).push({ message, settle: undefined })
+    else deliver(cell, message)
+  }
+
+  /** Delivers messages that were sent with credit. */
+  deliverBatch(frame: Of<"Tells">): void {
+    const { link, session } = this
+    const { system } = link.host
+    const cell = system.find(frame)
+    const { leastWindow, largestWindow } = windows
+    const window = Math.max(leastWindow, Math.min(largestWindow, cell?.options.mailbox.capacity ?? 0))
+    const settle = (count: number): void => {
+      if (session === this.session) link.request({ _tag: "Admit", lane: frame.incarnation, count, window })
+    }
+    if (cell === undefined) {
+      this.refuse(frame)
+      return settle(frame.count)
+    }
+    let settled = frame.count
+    let backlog = this.backlogs.get(cell)
+    for (const message of reading(system, () => this.decodeBatch(cell, frame))) {
+      const waiting = backlog === undefined ? cell.offer(message) : undefined
+      if (backlog === undefined && waiting === undefined) continue
+      settled--
+      this.backlogOf(cell).push({ message, settle }, waiting)
+      backlog = this.backlogs.get(cell)
+    }
+    if (settled > 0) settle(settled)
+  }
+
+  /** Reports the messages of a frame as dead letters, because their actor or their session has ended. */
+  refuse(frame: Frame): void {
+    switch (frame._tag) {
+      case "Meant":
+      case "Traced":
+        return this.refuse(frame.frame)
+      case "Tell":
+      case "Ask":
+        return this.deadLetter(frame, frame.message)
+      case "Tells":
+        return forEachRange(frame, (start, end) => this.deadLetter(frame, partOf(frame.messages, start, end)))
+    }
+  }
+
+  /** Called when the session ends. Messages that have arrived are still delivered. */
+  lose(): void {
+    this.session++
+  }
+
+  private deadLetter({ incarnation, path }: Location, message: Written): void {
+    const { system } = this.link.host
+    const address = { node: system.node, path, incarnation }
+    system.deadLetter({ address }, message, system.find(address) === undefined ? "terminated" : "unreachable")
+  }
+
+  private backlogOf(cell: Cell): Backlog {
+    const known = this.backlogs.get(cell)
+    if (known !== undefined) return known
+    const backlog: Backlog = new Backlog(this.link.host, cell, () => {
+      if (this.backlogs.get(cell) === backlog) this.backlogs.delete(cell)
+    })
+    this.backlogs.set(cell, backlog)
+    return backlog
+  }
+
+  private decodeBatch(cell: Cell, frame: Of<"Tells">): ReadonlyArray<Tagged> {
+    const Class = classOf(cell.definition.messages, frame.messages._tag)
+    const origin = { senderSchema: this.link.schemas.senderSchema(frame.as), trace: frame.trace }
+    const messages: Array<Tagged> = []
+    forEachRange(frame, (start, end) => {
+      const message = this.decode(cell, Class, frame.messages, origin, start, end)
+      if (!(message instanceof Refusal)) messages.push(message)
+    })
+    return messages
+  }
+
+  private decode(
+    cell: Cell,
+    Class: AnyClass | undefined,
+    written: Written,
+    { senderSchema, trace }: Origin,
+    start: number,
+    end: number
+  ): Tagged | Refusal {
+    const { host, node } = this.link
+    try {
+      const message = read(Class, written, senderSchema, start, end)
+      if (host.system.isTraced) arrived(message, trace && Tracer.externalSpan({ ...trace, sampled: true }))
+      return message
+    } catch (error) {
+      // the sender of a `tell` does not learn it otherwise
+      if (senderSchema !== undefined) host.warn(`actors: a message of ${node} is refused: ${String(error)}`)
+      host.system.deadLetter(cell, partOf(written, start, end), "undecodable")
+      return new Refusal({ _tag: "Failed", cause: Cause.die(error) })
+    }
+  }
+}
+
+/** Calls `visit` with the range of each message in a batch. Throws `CodecError` if a length is wrong. */
+const forEachRange = ({ count, messages }: Of<"Tells">, visit: (start: number, end: number) => void): void => {
+  const reader = new Reader(messages.bytes)
+  for (let left = count; left > 0; left--) {
+    const length = reader.u32()
+    if (length > reader.remaining) reader.fail("a message is longer than its batch")
+    visit(reader.offset, reader.offset += length)
+  }
+}
+
+const partOf = ({ _tag, bytes }: Written, start: number, end: number): Written => ({
+  _tag,
+  bytes: bytes.slice(start, end)
+})

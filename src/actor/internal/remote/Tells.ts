@@ -1,0 +1,200 @@
+/**
+ * The messages that this node tells the actors of another. A sender that can wait does so while the actor's lane has no
+ * credit, or the link is busy. Senders to one actor continue in the order of their arrival.
+ *
+ * A burst of messages of one class to one actor leaves in batches, so that the address, the step of the protocol and
+ * the frame are paid once for each batch. The first messages of a burst leave at once, because their sender may compute
+ * for a long time before it lets other code run.
+ */
+import * as Effect from "effect/Effect"
+import type * as Tracer from "effect/Tracer"
+import { type Codec, Writer } from "../../../network/Codec.js"
+import { spanOf } from "../Tracing.js"
+import type { Tagged, Verdict } from "../types.js"
+import type { Link } from "./Link.js"
+import { codecFor, write, type Written } from "./messageCodec.js"
+import { type Addressee, type Obstacle, unencodable, unreachable } from "./Obstacle.js"
+
+const unbatched = 32
+const batchMessages = 256
+const batchBytes = 16_384
+
+interface Batch {
+  readonly to: Addressee
+  readonly Class: unknown
+  readonly codec: Codec<unknown>
+  readonly span: Tracer.AnySpan | undefined
+  readonly as: number
+  /** Maximum number of messages. */
+  readonly room: number
+  readonly messages: Array<Tagged>
+}
+
+interface Sender {
+  readonly to: Addressee
+  readonly message: Tagged
+  readonly span: Tracer.AnySpan | undefined
+  readonly resume: () => void
+}
+
+export class Tells {
+  /** The waiting senders, by the incarnation of their actor. */
+  private readonly lanes = new Map<number, Set<Sender>>()
+  private batch: Batch | undefined = undefined
+  /** The encoded messages of the batch. */
+  private writer = new Writer()
+  /** The number of messages since other code last ran. */
+  private burst = 0
+  /** The number of messages that still leave at once. It is renewed after a short burst. */
+  private singles = unbatched
+  private readonly maxBytes: number
+
+  constructor(private readonly link: Link) {
+    this.maxBytes = Math.min(batchBytes, (link.host.maxMessageBytes ?? Infinity) / 4)
+  }
+
+  /** Sends a message without credit. */
+  tell(to: Addressee, message: Tagged, span = this.spanOf(message)): Verdict {
+    const { link } = this
+    const { system } = link.host
+    if (!link.isLinked) return unreachable.dropTell(system, to, message)
+    let written: Written
+    try {
+      written = write(message)
+    } catch (error) {
+      return unencodable(error).dropTell(system, to, message)
+    }
+    let verdict: Verdict = "enqueued"
+    const { incarnation, path } = to.address
+    link.sendPayload(message, { _tag: "Tell", path, incarnation, message: written }, span, (obstacle) => {
+      verdict = obstacle.dropTell(system, to, message)
+    })
+    return verdict
+  }
+
+  /** Sends a message with credit. Returns an Effect if the sender has to wait. */
+  offer(to: Addressee, message: Tagged): Effect.Effect<void> | undefined {
+    const span = this.spanOf(message)
+    const lane = to.address.incarnation
+    if ((this.lanes.size === 0 || !this.lanes.has(lane)) && this.send(to, message, span)) return undefined
+    return Effect.async<void>((resume) => {
+      const sender = { to, message, span, resume: () => resume(Effect.void) }
+      const senders = this.lanes.get(lane) ?? new Set()
+      this.lanes.set(lane, senders.add(sender))
+      this.admit(lane) // there may be credit: Effect may have run other fibers in between
+      return Effect.sync(() => {
+        if (senders.delete(sender) && senders.size === 0) this.lanes.delete(lane)
+      })
+    })
+  }
+
+  /** Lets the senders of a lane continue, as far as they can. */
+  admit(lane: number): void {
+    const senders = this.lanes.get(lane)
+    if (senders === undefined) return
+    const before = senders.size
+    // a step of the session may call this method again, so the lane is not listed meanwhile
+    this.lanes.delete(lane)
+    for (const sender of senders) {
+      if (!this.send(sender.to, sender.message, sender.span)) break
+      senders.delete(sender)
+      sender.resume()
+    }
+    if (senders.size > 0) this.lanes.set(lane, senders)
+    if (senders.size < before) this.flush()
+  }
+
+  /** Called when the link may have room. A lane that was served goes to the end, so that the lanes take turns. */
+  admitAll(): void {
+    for (const lane of Array.from(this.lanes.keys())) {
+      if (this.link.isBusy) return
+      this.admit(lane)
+    }
+  }
+
+  /** Called when the session ends. */
+  lose(): void {
+    const waiting = [...this.lanes.values()]
+    this.lanes.clear()
+    for (const senders of waiting) {
+      for (const { message, resume, to } of senders) {
+        unreachable.dropTell(this.link.host.system, to, message)
+        resume()
+      }
+      senders.clear()
+    }
+  }
+
+  /** Sends the batch. Every other step of the session comes after it. */
+  flush(): void {
+    const { batch, link, writer } = this
+    if (batch === undefined) return
+    this.batch = undefined
+    const { as, messages, span, to } = batch
+    const bytes = writer.finish()
+    if (writer.bytes.length > 4 * batchBytes) this.writer = new Writer()
+    else writer.reset()
+    const [first] = messages
+    if (first === undefined) return
+    const { incarnation, path } = to.address
+    const count = messages.length
+    const trace = span && { traceId: span.traceId, spanId: span.spanId }
+    const written = { _tag: first._tag, bytes }
+    const frame = { _tag: "Tells", position: 0, count, path, incarnation, as, messages: written, trace } as const
+    const onDrop = (obstacle: Obstacle): void => {
+      for (const message of messages) obstacle.dropTell(link.host.system, to, message)
+    }
+    link.request({ _tag: "Tell", lane: incarnation, count, data: { frame, onDrop } })
+  }
+
+  private spanOf(message: Tagged): Tracer.AnySpan | undefined {
+    return this.link.host.system.isTraced ? spanOf(message) : undefined
+  }
+
+  /** Returns false if the sender has to wait. */
+  private send(to: Addressee, message: Tagged, span: Tracer.AnySpan | undefined): boolean {
+    const { batch, link } = this
+    if (batch?.to === to && batch.Class === message.constructor && batch.span === span) return this.add(batch, message)
+    this.flush()
+    if (link.isBusy) return false
+    if (!link.isLinked || !link.isCurrent) {
+      this.tell(to, message, span)
+      return true
+    }
+    const credit = link.creditOf(to.address.incarnation)
+    if (credit <= 0) return false
+    const room = this.singles-- > 0 ? 1 : Math.min(credit, batchMessages)
+    const as = link.schemas.introduce(message)
+    this.batch = { to, Class: message.constructor, codec: codecFor(message), span, as, room, messages: [] }
+    return this.add(this.batch, message)
+  }
+
+  private add(batch: Batch, message: Tagged): boolean {
+    const { writer } = this
+    if (this.burst++ === 0) this.link.host.soon(this.endBurst)
+    const start = writer.skip(4)
+    try {
+      batch.codec.encode(message, writer)
+    } catch (error) {
+      writer.truncate(start)
+      unencodable(error).dropTell(this.link.host.system, batch.to, message)
+      return true
+    }
+    const isFull = writer.length > this.maxBytes
+    if (isFull && start > 0) {
+      // a message that is too large for the network must not take others with it
+      writer.truncate(start)
+      this.flush()
+      return this.send(batch.to, message, batch.span)
+    }
+    writer.patchU32(start, writer.length - start - 4)
+    if (batch.messages.push(message) === batch.room || isFull) this.flush()
+    return true
+  }
+
+  private readonly endBurst = (): void => {
+    if (this.burst < unbatched) this.singles = unbatched
+    this.burst = 0
+    this.flush()
+  }
+}
