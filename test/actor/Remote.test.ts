@@ -55,10 +55,9 @@ const retained = (of: Support.System): ReadonlyArray<number> => {
   const remote: object =
     Reflect.get(sent({ address: { node: a, path: "/x", incarnation: 0 } } as Support.Counter, of), "system").remote
   const peers = [...(Reflect.get(remote, "peers") as Map<string, object>).values()]
+  const sizeOf = (part: object): number => Object.values(part).reduce((sum, field) => sum + (field?.size ?? 0), 0)
   return peers.flatMap((peer) =>
-    ["asks", "asked", "watches", "watchIds", "watched"].map((name) =>
-      (Reflect.get(peer, name) as { size: number }).size
-    )
+    ["asks", "watchers", "tells", "arrivals", "state"].map((name) => sizeOf(Reflect.get(peer, name)))
   )
 }
 
@@ -169,6 +168,7 @@ describe("asks between nodes", () => {
       yield* settle
       expect(interrupted).toBe(1)
       expect(yield* ask(far, new Total())).toBe(0) // `Break` was never handled
+      yield* pass("2 seconds")
       expect(retained(here)).toEqual(retained(there))
       expect(retained(there)).toEqual([0, 0, 0, 0, 0])
     }))

@@ -12,20 +12,25 @@ import { nats, natsServer } from "./natsServer.js"
 import { postgresClient } from "./postgresClient.js"
 import { a, b, c, freePort, serviceOf, tcp, text, turn, until } from "./support.js"
 
-type Pair = Effect.Effect<readonly [Network.NetworkService, Network.NetworkService], unknown, Scope.Scope>
+/** Builds the networks of a and b. The one of a closes with the given Scope. */
+type Pair = (
+  first: Scope.Scope
+) => Effect.Effect<readonly [Network.NetworkService, Network.NetworkService], unknown, Scope.Scope>
 
-const memory = (options: Network.MemoryOptions = {}): Pair =>
+const memory = (options: Network.MemoryOptions = {}) =>
   Effect.map(serviceOf(Network.layerMemory(options)), (network) => [network, network] as const)
 
-const overTcp: Pair = Effect.gen(function*() {
-  const ports = { a: yield* freePort, b: yield* freePort }
-  return [yield* serviceOf(tcp(a, ports)), yield* serviceOf(tcp(b, ports))] as const
-})
+const overTcp: Pair = (first) =>
+  Effect.gen(function*() {
+    const ports = { a: yield* freePort, b: yield* freePort }
+    return [yield* Scope.extend(serviceOf(tcp(a, ports)), first), yield* serviceOf(tcp(b, ports))] as const
+  })
 
-const overNats: Pair = Effect.gen(function*() {
-  const { url } = yield* natsServer()
-  return [yield* serviceOf(nats(a, url)), yield* serviceOf(nats(b, url))] as const
-})
+const overNats: Pair = (first) =>
+  Effect.gen(function*() {
+    const { url } = yield* natsServer()
+    return [yield* Scope.extend(serviceOf(nats(a, url)), first), yield* serviceOf(nats(b, url))] as const
+  })
 
 const hasPostgres = binaries() !== undefined
 let database: Server
@@ -34,17 +39,18 @@ beforeAll(async () => {
 })
 afterAll(() => database?.stop())
 
-const overPostgres: Pair = Effect.gen(function*() {
-  const network = (node: NodeId) =>
-    serviceOf(Layer.provide(
-      PostgresNetwork.layer({ cluster: "test", secret: "secret", node, peers: ["a", "b"] }),
-      Layer.orDie(postgresClient(database))
-    ))
-  return yield* Effect.all([network(a), network(b)], { concurrency: 2 })
-})
+const overPostgres: Pair = (first) =>
+  Effect.gen(function*() {
+    const network = (node: NodeId) =>
+      serviceOf(Layer.provide(
+        PostgresNetwork.layer({ cluster: "test", secret: "secret", node, peers: ["a", "b"] }),
+        Layer.orDie(postgresClient(database))
+      ))
+    return yield* Effect.all([Scope.extend(network(a), first), network(b)], { concurrency: 2 })
+  })
 
-const decorated = (pair: Pair): Pair =>
-  Effect.flatMap(pair, ([one, two]) =>
+const decorated = (pair: Pair): Pair => (scope) =>
+  Effect.flatMap(pair(scope), ([one, two]) =>
     Effect.gen(function*() {
       const first = (yield* FaultInjection.make(one)).decorated
       const second = one === two ? first : (yield* FaultInjection.make(two)).decorated
@@ -52,16 +58,19 @@ const decorated = (pair: Pair): Pair =>
     }))
 
 const networks: Record<string, Pair> = {
-  memory: memory(),
-  "memory, serialised": memory({ serialise: true }),
+  memory: () => memory(),
+  "memory, serialised": () => memory({ serialise: true }),
   tcp: overTcp,
   nats: overNats,
   ...(hasPostgres && { postgres: overPostgres }),
-  "memory with benign faults": decorated(memory()),
+  "memory with benign faults": decorated(() => memory()),
   "tcp with benign faults": decorated(overTcp)
 }
 
-describe.each(Object.entries(networks))("Network laws: %s", (_name, pair) => {
+describe.each(Object.entries(networks))("Network laws: %s", (name, pairIn) => {
+  const pair = Effect.scopeWith(pairIn)
+  const isSocket = name.startsWith("tcp")
+
   it.scopedLive("messages between two nodes on one channel arrive in order and at most once, with their sender", () =>
     Effect.gen(function*() {
       const [one, two] = yield* pair
@@ -84,6 +93,43 @@ describe.each(Object.entries(networks))("Network laws: %s", (_name, pair) => {
       yield* turn
       assert.deepStrictEqual(got, sent)
       assert.deepStrictEqual([...senders], [a])
+    }))
+
+  it.scopedLive("a sender that waits while the network is busy loses nothing", () =>
+    Effect.gen(function*() {
+      const [one, two] = yield* pair
+      let received = 0
+      yield* two.join({ node: b, codec: text, receive: () => received++ })
+      const dropped: Array<string> = []
+      const onDrop = (to: NodeId, message: string, reason: string) => dropped.push(`${to} ${message} ${reason}`)
+      const endpoint = yield* one.join({ node: a, codec: text, receive: () => {}, onDrop })
+      yield* until(() => endpoint.reachable(b))
+      let sent = 0
+      let waits = 0
+      const send = (): void => {
+        for (; sent < 70_000; sent++) {
+          if (endpoint.isBusy!(b, send)) return void waits++
+          endpoint.send(b, "x".repeat(isSocket ? 200 : 40))
+        }
+      }
+      send()
+      yield* until(() => received === 70_000)
+      endpoint.send(c, "lost")
+      assert.deepStrictEqual(dropped, ["c lost unreachable"])
+      assert.isTrue(isSocket || waits > 0) // the operating system may take all
+    }))
+
+  it.scopedLive("messages that were sent before the network closed arrive", () =>
+    Effect.gen(function*() {
+      const senders = yield* Scope.make()
+      const [one, two] = yield* pairIn(senders)
+      let received = 0
+      yield* two.join({ node: b, codec: text, receive: () => received++ })
+      const endpoint = yield* Scope.extend(one.join({ node: a, codec: text, receive: () => {} }), senders)
+      yield* until(() => endpoint.reachable(b))
+      for (let i = 0; i < 300; i++) endpoint.send(b, "x".repeat(isSocket ? 40_000 : 5_000))
+      yield* Scope.close(senders, Exit.void)
+      yield* until(() => received === 300)
     }))
 
   it.scopedLive("a message arrives only on its own channel", () =>

@@ -1,0 +1,31 @@
+import { describe, expect, it } from "@effect/vitest"
+import * as Catalog from "synod/catalogue/Catalog"
+import { check } from "synod/lab/checker/Checker"
+
+/** Checks the session to exhaustion. Returns the number of states, and the claims that do not hold. */
+const checkSession = (parameters: { readonly [name: string]: number | string }, mutant?: string) =>
+  Catalog.build(Catalog.find("actor-session")!, { parameters, mutant }, {
+    system: () => undefined,
+    actions: (model) => {
+      const { distinctStates, end, properties } = check(model)
+      return { distinctStates, end, wrong: properties.filter(({ verdict }) => verdict !== "holds") }
+    }
+  })!
+
+describe("the session between actor systems, checked to exhaustion", () => {
+  it.each([
+    [{}, 1_874],
+    [{ watches: 0, messages: 3, losses: 0 }, 720],
+    [{ watches: 0, drops: 0, losses: 2, restarts: 1, delays: 1 }, 3_492],
+    [{ watches: 0, drops: 0, delays: 2, released: "a" }, 996],
+    [{ released: "b" }, 1_993]
+  ])("%j: both sides agree, each watch fires once, and all is told", (parameters, distinctStates) => {
+    expect(checkSession(parameters)).toEqual({ distinctStates, end: "exhausted", wrong: [] })
+  })
+
+  it("two nodes with the handshake of 0.2.0 can renew their sessions for ever", () => {
+    const [violation] = checkSession({}, "renew-in-turn").wrong
+    expect(violation?.name).toBe("both sides agree on a session")
+    expect(violation?.loop).toBeDefined()
+  })
+})
