@@ -5,7 +5,7 @@
 import { expect } from "@effect/vitest"
 import * as Catalog from "synod/catalogue/Catalog"
 import type { Vocabulary } from "synod/core/Protocol"
-import { check, checkSystem } from "synod/lab/checker/Checker"
+import { check, checkSystem, type Report } from "synod/lab/checker/Checker"
 import type { ActionModel } from "synod/lab/model/ActionModel"
 import type { Property } from "synod/lab/model/Property"
 import { isLiveness } from "synod/lab/model/Property"
@@ -70,7 +70,9 @@ export const find = (entry: Catalog.Entry, mutant: string): Finding =>
   Catalog.build(entry, { mutant }, {
     actions: (model) => {
       const claims = always(model.properties)
-      return findingOf(claims, check(claimingOne(model, asOne(claims)), { exhaustive: false }))
+      const found = findingOf(claims, check(claimingOne(model, asOne(claims)), { exhaustive: false }))
+      const properties = model.properties.filter((one) => isLiveness(one))
+      return found.violates.length > 0 || properties.length === 0 ? found : lassoIn(check({ ...model, properties }))
     },
     system: (model) => {
       const claims = always(model.properties)
@@ -85,14 +87,16 @@ export const find = (entry: Catalog.Entry, mutant: string): Finding =>
 
 /** The infinite run, if nothing else is violated: something that must eventually happen never does. */
 const lassoOf = <P extends Vocabulary, H>(model: SystemModel<P, H>): Finding => {
-  const { distinctStates, properties } = checkSystem({
-    ...model,
-    properties: model.properties.filter((one) => isLiveness(one))
-  })
+  const report = checkSystem({ ...model, properties: model.properties.filter((one) => isLiveness(one)) })
+  const trace = report.properties.find(({ verdict }) => verdict === "violated")?.trace ?? []
+  expect(replay(model, trace).length).toBe(trace.length - 1)
+  return lassoIn(report)
+}
+
+const lassoIn = <S>({ distinctStates, properties }: Report<S>): Finding => {
   const violated = properties.filter(({ verdict }) => verdict === "violated")
   const [first] = violated
   const trace = first?.trace ?? []
-  expect(replay(model, trace).length).toBe(trace.length - 1)
   return {
     violates: violated.map(({ name }) => name),
     steps: trace.length - 1,
