@@ -208,7 +208,7 @@ export interface NetworkOptions extends LocalOptions {
   readonly node: string
   /**
    * The nodes with which this node exchanges its registered actors from the start (see `Receptionist`). Other nodes are
-   * included after the first message in either direction. Defaults to none.
+   * included from the first message in either direction until they leave. Defaults to none.
    */
   readonly nodes?: ReadonlyArray<string> | undefined
   /**
@@ -226,11 +226,12 @@ export interface NetworkOptions extends LocalOptions {
  * differences:
  *
  * - The network can lose a message.
- * - A message that arrives at a full mailbox becomes a dead letter on that node under every policy, because no sender
- *   waits.
+ * - A `tell` to a full mailbox with the policy `suspend` waits only after a window of further messages.
  * - If the target's node is unreachable or lost, asks end with `ActorTerminated` and the reason `NodeLost`. Watches of
  *   a lost node end with the same reason.
  * - After a node was lost, both sides drop all messages from the time before, also when the network works again.
+ *
+ * Closing the layer stops the actors, sends their last messages, and tells the other nodes that this one leaves.
  *
  * Fails if the node already has an actor system on this network, or if the network does not host the node.
  *

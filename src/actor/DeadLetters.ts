@@ -18,9 +18,10 @@ import type { Address } from "./DeathWatch.js"
  * Why a message was not handled.
  *
  * - `terminated`: the receiver has terminated.
- * - `overflow`: its mailbox was full.
+ * - `overflow`: its mailbox was full, or the buffer for its node.
  * - `poison`: its handler crashed on this message.
- * - `undecodable`: the receiver has no handler for it, or it could not be encoded or decoded.
+ * - `undecodable`: the receiver has no handler for it, it could not be encoded or decoded, or it is too large for
+ *   the network.
  * - `unreachable`: its node cannot be reached.
  * - `stash-lost`: it was in the stash when the actor terminated.
  * - `answered-twice`: the request had already been answered.
