@@ -131,4 +131,4 @@ export const replicate = <T, C, const R, CI, RI, C0 = never, R0 = never, CI0 = n
   }))
 
 const dataOf = <T, A>(f: (data: T, revision: number) => A) => (held: Held<T>, revision: number): A =>
-  f(held.data, revision)
+  f(held.data, Math.max(revision, held.ledger.revision))

@@ -41,6 +41,8 @@ export class DiskLedger<out T> {
   doubt: Doubt
   /** Whether the notes have the doubt. Otherwise it follows from the missing stamp. */
   private isDoubtNoted = true
+  /** The revision after the entry at a position. */
+  private counted = { position: 0, revision: 0 }
 
   /** `stamp` returns the present stamp of the journal. `isCopy` says that the state came from another member. */
   constructor(readonly state: OpenState<T>, private readonly stamp?: () => Stamp, isCopy = false) {
@@ -110,7 +112,22 @@ export class DiskLedger<out T> {
       return results
     })
     this.position = index
+    this.counted = { position: index, revision: results.revision + results.executed - 1 }
     return results
+  }
+
+  /**
+   * The revision of the last command in the data. It is ahead of the protocol after a crash and after a transfer. It is
+   * 0 if a snapshot has replaced the results of that command, and the protocol is then not behind.
+   */
+  get revision(): number {
+    const { position } = this
+    if (this.counted.position !== position) {
+      const bytes = this.state.note(String(position))
+      const reader = bytes && new Reader(bytes)
+      this.counted = { position, revision: reader === undefined ? 0 : reader.varint() + reader.varint() - 1 }
+    }
+    return this.counted.revision
   }
 
   private result<R>(index: number, size: number, codec: Codec<Results<R>>): Results<R> {
