@@ -7,7 +7,6 @@ import * as Effect from "effect/Effect"
 import * as FiberHandle from "effect/FiberHandle"
 import * as Metric from "effect/Metric"
 import * as MetricBoundaries from "effect/MetricBoundaries"
-import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { assertUnchecked, misfitIn } from "../../../../codec/conformance/conformance.js"
 import { nothing } from "../../../../codec/conformance/Walk.js"
@@ -15,6 +14,7 @@ import { CodecError } from "../../../../network/Codec.js"
 import type { Image, SnapshotMade, SnapshotReply, TakeSnapshot } from "../../../../protocols/replication/Types.js"
 import { StorageClosed } from "../../../../storage/StorageError.js"
 import type { CheckpointDigests } from "../algorithms/checkpointDigests.js"
+import { makeFork } from "../background.js"
 import type { Results, Versioned } from "../batch.js"
 import { imageCodec } from "../batchMachine.js"
 import type { Machine } from "../machine.js"
@@ -87,7 +87,7 @@ export const make = <S, C, R>(
   digests?: CheckpointDigests<Versioned<S>, Results<R>>
 ): Effect.Effect<ImageWriter.ImageWriter<Versioned<S>, Results<R>, Digested>, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const runtime = yield* Effect.runtime<never>()
+    const fork = yield* makeFork
     // replicas with equal states need equal images, also if the data of one of them have had more Schemas
     const codec = imageCodec(machine, digests === undefined ? layout : undefined)
     let measured = size.due("Snapshot")
@@ -139,7 +139,7 @@ export const make = <S, C, R>(
           answered(index, reply?._tag === "SnapshotKept")
           if (reply?._tag !== "SnapshotKept") return made.release()
           times.unsafeUpdate((now() - dueAt) / 1_000, [])
-          Runtime.runFork(runtime)(
+          fork(
             Effect.catchAll(
               Effect.zipRight(images.kept(made), disk?.kept(index) ?? Effect.void),
               (error) =>

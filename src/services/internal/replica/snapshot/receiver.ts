@@ -7,7 +7,6 @@
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Predicate from "effect/Predicate"
-import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { PageLost } from "../../../../core/Pages.js"
@@ -18,6 +17,7 @@ import type { Image, SnapshotArrived, SnapshotLost, SnapshotRestored } from "../
 import { StorageClosed, StorageFailed } from "../../../../storage/StorageError.js"
 import type { CatchUp } from "../../../ReplicaStatus.js"
 import type { CheckpointDigests } from "../algorithms/checkpointDigests.js"
+import { makeFork } from "../background.js"
 import type { Results, Versioned } from "../batch.js"
 import { batched, imageCodec } from "../batchMachine.js"
 import { knowsPages } from "../divergence/messages.js"
@@ -110,7 +110,7 @@ export const make = <S, C, R>(
   digests?: CheckpointDigests<Versioned<S>, Results<R>>
 ): Effect.Effect<Receiver, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const runtime = yield* Effect.runtime<never>()
+    const fork = yield* makeFork
     const exchange = yield* Exchange.make({
       pages: () => images.pages,
       // messages about pages are not in the type of the endpoint, see `withPages`
@@ -134,7 +134,7 @@ export const make = <S, C, R>(
         size.begin(restored.size)
         failure.end()
         const cleaned = disk?.installed(restored.image.state.state) ?? Effect.void
-        Runtime.runFork(runtime)(Effect.catchAll(Effect.zipRight(images.kept(restored), cleaned), (error) =>
+        fork(Effect.catchAll(Effect.zipRight(images.kept(restored), cleaned), (error) =>
           Effect.sync(() => {
             if (error._tag !== "StorageClosed") crash(error)
           })))
@@ -147,8 +147,7 @@ export const make = <S, C, R>(
       now
     })
     return {
-      heard: (event) =>
-        restorer.heard(event),
+      heard: (event) => restorer.heard(event),
       see: (index, applied) => {
         restorer.see(index)
         failure.see(applied)

@@ -9,11 +9,11 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { Writer } from "../../../../network/Codec.js"
 import type { SnapshotDue } from "../../../../protocols/replication/Types.js"
 import { turn } from "../../../../time/EventLoop.js"
+import { type Fork, makeFork } from "../background.js"
 
 /** An image uses a third of the time, and a ninth while the node applies commands. */
 const sliceMillis = 4
@@ -144,7 +144,7 @@ export class ImageWriter<S, R, A> {
   constructor(
     private readonly making: (image: SnapshotDue<S, R>["image"]) => Making<A>,
     private readonly port: Port<A>,
-    private readonly fork: (effect: Effect.Effect<void>) => void
+    private readonly fork: Fork
   ) {}
 
   /** Called for each event of the protocol. */
@@ -233,9 +233,8 @@ export const make = <S, R, A>(
   port: Port<A>
 ): Effect.Effect<ImageWriter<S, R, A>, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const runtime = yield* Effect.runtime<never>()
-    // not in the Scope: while it closes, the last image is still being made
-    const imageWriter = new ImageWriter<S, R, A>(making, port, (effect) => void Runtime.runFork(runtime)(effect))
+    const fork = yield* makeFork
+    const imageWriter = new ImageWriter<S, R, A>(making, port, fork)
     yield* Effect.addFinalizer(() => Effect.sync(() => imageWriter.forget()))
     return imageWriter
   })

@@ -9,7 +9,6 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
-import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { PageLost } from "../../../../core/Pages.js"
 import { encodeSync, Reader } from "../../../../network/Codec.js"
@@ -21,6 +20,7 @@ import {
   Unavailable
 } from "../../../ReplicatedStateMachine.js"
 import type { Settings } from "../algorithm.js"
+import { type Fork, makeFork } from "../background.js"
 import type { Versioned } from "../batch.js"
 import type { Machine } from "../machine.js"
 import type { RevisionSkip } from "../revisionSkip.js"
@@ -47,7 +47,7 @@ class HeldCalls {
   private isStopped = false
 
   constructor(
-    private readonly runtime: Runtime.Runtime<never>,
+    private readonly fork: Fork,
     private readonly now: () => number,
     private readonly capacity: number
   ) {}
@@ -59,7 +59,7 @@ class HeldCalls {
     this.calls.push({ ...call, deadline: this.now() + timeoutMillis })
     if (this.isChecking) return
     this.isChecking = true
-    Runtime.runFork(this.runtime)(this.checking)
+    this.fork(this.checking)
   }
 
   private readonly checking: Effect.Effect<void> = Effect.flatMap(Effect.sleep(checkMillis), () => {
@@ -115,7 +115,7 @@ export const guarded = <S, C, R>(
     const { migration } = machine
     const isFixed = machine.isInitialFixed === true && migration === undefined // Synod or a disk has its state
     if (isFixed && port.skip === undefined) return replica
-    const held = new HeldCalls(yield* Effect.runtime<never>(), port.now, settings.maxPending)
+    const held = new HeldCalls(yield* makeFork, port.now, settings.maxPending)
     yield* Effect.addFinalizer(() => Effect.sync(() => held.stop()))
     const unsaved = new Unavailable({
       reason: "NoLeader",

@@ -1,0 +1,12 @@
+/** Work that the callbacks of a replica start. It ends with the replica. */
+import * as Effect from "effect/Effect"
+import * as FiberSet from "effect/FiberSet"
+import type * as Scope from "effect/Scope"
+
+export type Fork = (effect: Effect.Effect<void>) => void
+
+/** Returns a function that starts a fiber at once. Closing the Scope interrupts these fibers. */
+export const makeFork: Effect.Effect<Fork, never, Scope.Scope> = Effect.map(
+  FiberSet.makeRuntime<never, void, never>(),
+  (run) => (effect) => void run(Effect.interruptible(effect))
+)
