@@ -7,7 +7,7 @@ import type { Configuration, Foundation } from "./Workload.js"
 type Allows = (feature: string) => boolean
 
 /** The constants of the product are in seconds. A run with a slow tempo crosses them at no further cost. */
-const tempos = [100, 200, 300, 300, 1_000, 3_000]
+const tempos = [100, 100, 100, 200, 200, 300, 300, 300, 1_000, 2_000]
 
 const sizes = [1, 2, 3, 3, 3, 3, 4, 4, 5]
 

@@ -8,6 +8,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as HashMap from "effect/HashMap"
+import * as Record from "effect/Record"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { PersistentMap } from "../../core/PersistentMap.js"
@@ -161,17 +162,22 @@ const execute =
 const copy = <A, B>(from: Table<A>, source: A, to: Table<B>, target: B): B =>
   from.keys(source).reduce((state, key) => to.set(state, key, from.get(source, key)), target)
 
+// Codecs keep their descriptions, which take long to derive. So all runs share them.
+const commandCodecs = [Codec.fromSchema(FirstCommand), Codec.fromSchema(Command)]
+const resultCodec = Codec.fromSchema(Result)
+const shared = Record.map(containers, (make) => forms.map((form) => make(form) as unknown as Container<unknown>))
+
 // clients of the first release send none of the later commands
-const commandOf = (release: number) => (release === 1 ? FirstCommand : Command) as typeof Command
+const commandOf = (release: number) => commandCodecs[Math.min(release, 2) - 1] as Codec.Codec<Command>
 
 const name = "accounts"
 
 const inMemory = (options: Options, kind: ContainerName) => {
   const { hasNewInitial, release } = options
-  const containerOf = (at: number) => containers[kind](forms[at - 1]!) as unknown as Container<unknown>
+  const containerOf = (at: number) => shared[kind][at - 1]!
   const definitionOf = (at: number, container: Container<unknown>) => ({
     command: commandOf(at),
-    result: Result,
+    result: resultCodec,
     state: container.shape,
     initial: container.set(container.empty, founder.key, {
       ...founder.account,
@@ -208,7 +214,7 @@ export const replicate = (
   const definitionOf = (at: number) => ({
     engine: DiskMap.engine,
     command: commandOf(at),
-    result: Result,
+    result: resultCodec,
     apply: (map: DiskMap.DiskMap, command: Command, version: number, revision: number) =>
       execute(options, onDisk(at))(map, command, version, revision)[1]
   })
