@@ -32,7 +32,7 @@ import { generateKeyPairSync } from "node:crypto"
 import * as ActorSystem from "../actor/ActorSystem.js"
 import * as Quorum from "../core/Quorum.js"
 import { configured } from "../network/internal/config.js"
-import type { Network } from "../network/Network.js"
+import { Network } from "../network/Network.js"
 import type * as Types from "../protocols/pbft/Types.js"
 import type { Storage } from "../storage/Storage.js"
 import type { Settings } from "./internal/replica/algorithm.js"
@@ -133,10 +133,13 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
         algorithm: "pbft",
         replicate: (machine) =>
           Effect.mapInputContext(
-            replicate(
-              settings,
-              machine,
-              (capacity) => pbft(settings, machine, (evidence) => found.unsafeOffer(evidence), capacity)
+            Effect.zipRight(
+              warnOfSmallMessages(settings),
+              replicate(
+                settings,
+                machine,
+                (capacity) => pbft(settings, machine, (evidence) => found.unsafeOffer(evidence), capacity)
+              )
             ),
             (scope) => Context.merge(context, scope)
           )
@@ -171,6 +174,23 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
 export const layerConfig = (
   options: Config.Config.Wrap<Options>
 ): Layer.Layer<Consensus | Evidence, ConfigError, Network | Storage> => configured(options, layer)
+
+/** The approximate sizes of a signature with its signer, and of a proposal. */
+const voucherBytes = 100
+const proposalBytes = 160
+
+/** A new view is one message. It has the view changes of a quorum, each with a certificate for each batch of the window. */
+const warnOfSmallMessages = (
+  { faults, node, nodes, snapshotEvery }: PbftSettings
+): Effect.Effect<void, never, Network> =>
+  Effect.flatMap(Network, ({ maxMessageBytes = Infinity }) => {
+    const quorum = Math.floor((nodes.length + faults) / 2) + 1
+    const bytes = 2 * snapshotEvery * (proposalBytes + quorum * (proposalBytes + quorum * voucherBytes))
+    return nodes.length === 1 || bytes <= maxMessageBytes ? Effect.void : Effect.logWarning(
+      `${node}: a change of the primary may need a message of ${bytes} bytes, and the network carries ${maxMessageBytes}; ` +
+        "the cluster would then stay without a primary; increase maxFrameBytes, or decrease snapshotEvery at all members"
+    )
+  })
 
 const settingsOf = (options: Options): Settings & PbftSettings => {
   const patience = Duration.toMillis(options.patience ?? 1_000)
