@@ -69,7 +69,8 @@ export class Watchdog implements Listener {
       run.count(damageOf(host) === "journal" ? "damaged journal" : "failed start")
       if (!this.isExcused(host)) run.violation("nodes start", text)
     }
-    const leaked = [...leaks?.fibers ?? [], ...leaks?.timers ?? []]
+    // Effect does not cancel a sleep whose fiber is interrupted just as it begins. The fiber of any other one is listed.
+    const leaked = [...leaks?.fibers ?? [], ...leaks?.timers.filter((timer) => !timer.startsWith("a sleep")) ?? []]
     if (leaked.length > 0) run.violation("no leak", `${node} has left behind: ${leaked.join("; ")}`)
   }
 

@@ -6,6 +6,8 @@ import * as Fiber from "effect/Fiber"
 import type * as Scope from "effect/Scope"
 import * as Choice from "../core/Choice.js"
 import * as Deterministic from "../lab/testing/Deterministic.js"
+import * as Globals from "../lab/testing/internal/Globals.js"
+import type { Simulator } from "../lab/testing/internal/Simulator.js"
 import * as Nodes from "../lab/testing/Nodes.js"
 import { drawHardware, drawOptions, drawShape } from "./configuration.js"
 import { equality, healthOfAll } from "./convergence.js"
@@ -54,8 +56,10 @@ const runSeed = (seed: number, options: Options = {}): Effect.Effect<Outcome> =>
     const draws = new Draws(Choice.random(seed).fork("swarm"))
     let now = () => 0
     const observations = new Observations(draws.fork("features"), () => now(), options.trace === true)
-    const program = Effect.flatMap(Effect.clock, (clock) => {
-      now = () => clock.unsafeCurrentTimeMillis()
+    const program = Effect.suspend(() => {
+      // the Clock would give the code of a node the time of that node
+      const { timers } = Globals.current() as Simulator<void, never> // the program runs in a simulation
+      now = () => timers.now
       return perform(draws, observations, options)
     })
     const schedule = { seed, maxTurns, preemption: observations.allows("preemption") ? 1 : 0 }

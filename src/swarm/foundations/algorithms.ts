@@ -72,7 +72,8 @@ export const pbft: Foundation = {
   name: "pbft",
   rareEvents: [],
   states: ["whole", "pages", "packed"],
-  excludes: ["members", "leadership transfer", "restore", "upgrade"],
+  // a view change must fit into one message
+  excludes: ["members", "leadership transfer", "restore", "upgrade", "small messages"],
   draw: (run) =>
     Effect.sync(() => {
       const { nodes, tempo } = run.configuration
