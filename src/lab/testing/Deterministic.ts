@@ -36,14 +36,14 @@ import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import type { Choice } from "../../core/Choice.js"
 import * as Choices from "../../core/Choice.js"
-import type { Tape } from "../../core/Tape.js"
 import * as Tapes from "../../core/Tape.js"
-import * as Globals from "./internal/Globals.js"
 import * as Order from "./internal/Order.js"
+import { perform, type Report, searching } from "./internal/perform.js"
 import { shrink } from "./internal/shrink.js"
-import { Simulator } from "./internal/Simulator.js"
+import type { Setup } from "./internal/Simulator.js"
+import { story, summary } from "./internal/story.js"
 import type { Entry } from "./internal/Transcript.js"
-import { NonDeterminism, type SimulationError } from "./SimulationError.js"
+import { NonDeterminism } from "./SimulationError.js"
 
 /**
  * Options for the schedules under which a program runs.
@@ -81,29 +81,15 @@ export interface Schedule {
 export interface RunOptions extends Schedule {
   /** The seed, a safe integer. Defaults to 1. */
   readonly seed?: number
-  /** Whether the report contains a trace. The trace does not change the run. Defaults to false. */
+  /** Whether the report contains a trace. It does not change the run, and has no turns after `Nodes.make`. Defaults to false. */
   readonly trace?: boolean
 }
 
 /** @since 0.1.0 */
 export type { Entry } from "./internal/Transcript.js"
 
-/**
- * The result of one run.
- *
- * @since 0.1.0
- * @category models
- */
-export interface Report<out A, out E> {
-  readonly exit: Exit.Exit<A, E | SimulationError>
-  readonly turns: number
-  /** The duration in virtual milliseconds. */
-  readonly millis: number
-  /** A hash of all turns with their fibers, times and maximum lengths. Equal runs have equal hashes. */
-  readonly hash: string
-  /** The trace. Empty without the option `trace`. */
-  readonly trace: ReadonlyArray<Entry>
-}
+/** @since 0.1.0 */
+export type { Report } from "./internal/perform.js"
 
 const orderOf = ({ depth = 3, strategy = "random" }: Schedule, choice: Choice): Order.Order =>
   strategy === "random" ? Order.random(choice) : Order.pct(choice, depth)
@@ -111,37 +97,14 @@ const orderOf = ({ depth = 3, strategy = "random" }: Schedule, choice: Choice): 
 const choiceOf = ({ preemption = 1, seed = 1, stall }: RunOptions): Choice =>
   Choices.random(seed, { preempt: preemption, stall: stall?.chance ?? 0 })
 
-const perform = <A, E>(
-  program: Effect.Effect<A, E, Scope.Scope>,
-  options: RunOptions,
-  choice: Choice
-): Effect.Effect<Report<A, E>> =>
-  Effect.async((resume) => {
-    const giveBack = Globals.borrow()
-    let begun: Simulator<A, E> | undefined
-    // the run has its own turn of the event loop: earlier tasks are done, and no other code runs in between
-    const begin = setImmediate(() => {
-      const simulator = new Simulator<A, E>({
-        seed: options.seed ?? 1,
-        choice,
-        order: orderOf(options, choice),
-        stallMillis: options.stall === undefined ? 0 : Math.ceil(Duration.toMillis(options.stall.upTo)),
-        maxTurns: options.maxTurns,
-        isTold: options.trace === true
-      }, (exit) => {
-        giveBack()
-        const { timers, transcript, turns } = simulator
-        resume(Effect.succeed({ exit, turns, millis: timers.now, hash: transcript.hash, trace: transcript.entries }))
-      })
-      begun = simulator
-      simulator.start(program)
-    })
-    return Effect.sync(() => {
-      clearImmediate(begin)
-      begun?.abandon()
-      giveBack()
-    })
-  })
+const setupOf = (options: RunOptions, choice: Choice): Setup => ({
+  seed: options.seed ?? 1,
+  choice,
+  order: orderOf(options, choice),
+  stallMillis: options.stall === undefined ? 0 : Math.ceil(Duration.toMillis(options.stall.upTo)),
+  maxTurns: options.maxTurns,
+  isTold: options.trace === true
+})
 
 /**
  * Runs a program once and returns a report. It never fails: the failure of the program is in `exit`.
@@ -161,7 +124,7 @@ const perform = <A, E>(
 export const run = <A, E>(
   program: Effect.Effect<A, E, Scope.Scope>,
   options: RunOptions = {}
-): Effect.Effect<Report<A, E>> => Effect.suspend(() => perform(program, options, choiceOf(options)))
+): Effect.Effect<Report<A, E>> => Effect.suspend(() => perform(program, setupOf(options, choiceOf(options))))
 
 /**
  * @since 0.1.0
@@ -172,10 +135,24 @@ export interface CheckOptions extends Schedule {
   readonly seeds?: number
   /** The first seed. Defaults to 1. */
   readonly from?: number
+  /**
+   * How long the schedule of a failure is reduced, in real time. Defaults to 10 seconds.
+   *
+   * @since 0.3.0
+   */
+  readonly reduceFor?: Duration.DurationInput
+  /**
+   * Called as soon as a seed fails, before its schedule is reduced. By default the seed and the failure are printed to
+   * standard error.
+   *
+   * @since 0.3.0
+   */
+  readonly onFailure?: (seed: number, failure: Cause.Cause<unknown>) => void
 }
 
 /**
- * A schedule under which the program fails. It is minimized: it contains only choices that the failure needs.
+ * A schedule under which the program fails. It is reduced to the choices that the failure needs, as far as
+ * `reduceFor` allows.
  *
  * @since 0.1.0
  * @category errors
@@ -188,36 +165,32 @@ export class Counterexample extends Data.TaggedError("Counterexample")<{
   readonly failure: Cause.Cause<unknown>
   /** How many choices of the schedule differ from the plain one: first come first served, nobody put aside. */
   readonly choices: number
+  /**
+   * Whether `reduceFor` ended the reduction. The failure may then need fewer choices.
+   *
+   * @since 0.3.0
+   */
+  readonly isOverBudget?: boolean
   readonly trace: ReadonlyArray<Entry>
 }> {
   override get message(): string {
     const { choices, failure, runs, seed } = this
-    const needs = choices === 0 ? "it fails under the plain schedule" : `${choices} of the schedule's choices matter`
+    const needs = choices === 0
+      ? "it fails under the plain schedule"
+      : this.isOverBudget === true
+      ? `${choices} of the schedule's choices were left when \`reduceFor\` ended`
+      : `${choices} of the schedule's choices matter`
     return `fails under seed ${seed}, after ${runs} ${runs === 1 ? "run" : "runs"}; ${needs}:\n${story(this.trace)}\n${
       summary(failure)
     }`
   }
 }
 
-const summary = (cause: Cause.Cause<unknown>): string =>
-  Cause.prettyErrors(cause).map(({ message, name }) => name === "Error" ? message : `${name}: ${message}`).join("\n")
-
-/** The maximum number of printed trace lines. The end of a trace is the most informative part. */
-const shown = 40
-
-/** Formats the logged lines and the interventions of the schedule, or the turns if there are none. */
-const story = (trace: ReadonlyArray<Entry>): string => {
-  const told = trace.filter(({ what }) => what !== "turn")
-  const entries = told.length > 0 ? told : trace
-  const lines = entries.slice(-shown).map(({ millis, text, who }) => `  ${millis} ms  ${who}: ${text}`)
-  return (entries.length > shown ? [`  (${entries.length - shown} lines before)`, ...lines] : lines).join("\n")
-}
-
 /** One in this number of seeds is run twice, to check that nothing outside the simulation affects the program. */
 const doubled = 20
 
 /**
- * Runs a program under many seeds until one fails. Returns the number of runs. Fails with a minimized `Counterexample`,
+ * Runs a program under many seeds until one fails. Returns the number of runs. Fails with a reduced `Counterexample`,
  * or with `NonDeterminism` if a seed gives two different runs.
  *
  * @example
@@ -241,17 +214,21 @@ export const check = <A, E>(
   program: Effect.Effect<A, E, Scope.Scope>,
   options: CheckOptions = {}
 ): Effect.Effect<number, Counterexample | NonDeterminism> =>
-  Effect.scoped(Effect.gen(function*() {
-    // replaces the globals once for all runs (see Globals)
-    yield* Effect.acquireRelease(Effect.sync(Globals.borrow), (giveBack) => Effect.sync(giveBack))
-    const { from = 1, seeds = 100 } = options
+  searching(Effect.gen(function*() {
+    const { from = 1, onFailure = printSeed, seeds = 100 } = options
     for (let seed = from; seed < from + seeds; seed++) {
-      const { exit, hash } = yield* run(program, { ...options, seed })
+      const { exit, hash, turns } = yield* run(program, { ...options, seed })
       const runs = seed - from + 1
-      if (Exit.isFailure(exit)) return yield* counterexample(program, { ...options, seed }, runs)
+      if (Exit.isFailure(exit)) {
+        onFailure(seed, exit.cause)
+        return yield* counterexample(program, { ...options, seed }, runs, { failure: exit.cause, hash, turns })
+      }
       if (runs % doubled !== 1) continue
       const again = yield* run(program, { ...options, seed })
-      if (again.hash !== hash) return yield* new NonDeterminism({ seed, hashes: [hash, again.hash] })
+      const failure = Exit.isFailure(again.exit) ? again.exit.cause : undefined
+      if (again.hash !== hash || failure !== undefined) {
+        return yield* new NonDeterminism({ seed, hashes: [hash, again.hash], failure })
+      }
     }
     return seeds
   }))
@@ -262,39 +239,49 @@ const kindOf = (cause: Cause.Cause<unknown>): unknown => {
   return failure instanceof Error ? failure.name : failure
 }
 
+const printSeed = (seed: number, failure: Cause.Cause<unknown>): void =>
+  void process.stderr.write(`fails under seed ${seed}: ${summary(failure)}\n`)
+
+/** Reduces the schedule of a failing run, and traces the result. */
 const counterexample = <A, E>(
   program: Effect.Effect<A, E, Scope.Scope>,
-  options: RunOptions & { readonly seed: number },
-  runs: number
+  options: CheckOptions & { readonly seed: number },
+  runs: number,
+  found: { readonly failure: Cause.Cause<unknown>; readonly hash: string; readonly turns: number }
 ): Effect.Effect<never, Counterexample | NonDeterminism> =>
   Effect.gen(function*() {
-    const { seed } = options
-    const recorded = Tapes.record(choiceOf(options))
-    const first = yield* perform(program, options, recorded)
-    if (Exit.isSuccess(first.exit)) return yield* new NonDeterminism({ seed, hashes: ["failed", first.hash] })
-    const kind = kindOf(first.exit.cause)
-    const maxTurns = Math.min(options.maxTurns ?? Number.POSITIVE_INFINITY, 1_000 + 10 * first.turns)
-    const attempt = (choice: Choice, trace: boolean) => {
+    const { reduceFor = 10_000, seed } = options
+    const { failure, turns } = found
+    const [began, budget] = [performance.now(), Duration.toMillis(reduceFor)]
+    const spent = () => budget === 0 ? 1 : (performance.now() - began) / budget
+    const attempt = (choice: Choice, limit: number | undefined, trace: boolean) => {
       const followed = Tapes.record(choice)
-      return Effect.map(perform(program, { ...options, maxTurns, trace }, followed), ({ exit, trace }) => ({
-        exit,
-        trace,
-        tape: followed.tape()
-      }))
+      const setup = setupOf({ ...options, ...(limit !== undefined && { maxTurns: limit }), trace }, followed)
+      return Effect.map(perform(program, setup), (report) => ({ ...report, tape: followed.tape() }))
     }
-    const ifSame = ({ exit, tape }: { readonly exit: Exit.Exit<unknown, unknown>; readonly tape: Tape }) =>
-      Exit.isFailure(exit) && kindOf(exit.cause) === kind ? tape : undefined
-    const tape = yield* shrink(
-      recorded.tape(),
-      (turn, operations) => Effect.map(attempt(Order.oneCut(turn, operations), false), ifSame),
-      (candidate) => Effect.map(attempt(Tapes.bend(candidate), false), ifSame)
-    )
-    const { exit, trace } = yield* attempt(Tapes.bend(tape), true)
+    const first = yield* attempt(choiceOf(options), undefined, true)
+    if (Exit.isSuccess(first.exit)) {
+      return yield* new NonDeterminism({ seed, hashes: [found.hash, first.hash], failure })
+    }
+    const kind = kindOf(first.exit.cause)
+    const maxTurns = Math.min(options.maxTurns ?? Number.POSITIVE_INFINITY, 1_000 + 10 * turns)
+    const isSame = (exit: Exit.Exit<unknown, unknown>) => Exit.isFailure(exit) && kindOf(exit.cause) === kind
+    const trial = (choice: Choice) =>
+      Effect.map(attempt(choice, maxTurns, false), ({ exit, tape }) => isSame(exit) ? tape : undefined)
+    const tape = yield* shrink(first.tape, {
+      cut: (turn, operations) => trial(Order.oneCut(turn, operations)),
+      fails: (candidate) => trial(Tapes.bend(candidate)),
+      spent
+    })
+    const isOverBudget = spent() >= 1
+    const reduced = tape === first.tape ? first : yield* attempt(Tapes.bend(tape), maxTurns, true)
+    const shown = isSame(reduced.exit) ? reduced : first
     return yield* new Counterexample({
       seed,
       runs,
-      choices: Tapes.decisions(tape).length,
-      failure: Exit.isFailure(exit) ? exit.cause : first.exit.cause,
-      trace
+      choices: Tapes.decisions(shown.tape).length,
+      isOverBudget,
+      failure: Exit.isFailure(shown.exit) ? shown.exit.cause : failure,
+      trace: shown.trace
     })
   })

@@ -3,8 +3,9 @@
  *
  * @since 0.1.0
  */
-import * as Cause from "effect/Cause"
+import type * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
+import { summary } from "./internal/story.js"
 
 /**
  * The program has not ended, but no fiber is ready and no timer is set. Its fibers wait for each other.
@@ -70,16 +71,21 @@ export class TurnLimit extends Data.TaggedError("TurnLimit")<{
 export class NonDeterminism extends Data.TaggedError("NonDeterminism")<{
   readonly seed: number
   readonly hashes: readonly [first: string, second: string]
+  /**
+   * The failure of one of the two runs, if one failed.
+   *
+   * @since 0.3.0
+   */
+  readonly failure?: Cause.Cause<unknown> | undefined
 }> {
   override get message(): string {
     return `seed ${this.seed} gave two different runs (${
       this.hashes.join(", ")
-    }): does the program keep state between runs?`
+    }): does the program keep state between runs?${
+      this.failure === undefined ? "" : `\none of them failed: ${summary(this.failure)}`
+    }`
   }
 }
-
-const summary = (cause: Cause.Cause<unknown>): string =>
-  Cause.prettyErrors(cause).map(({ message }) => message).join("; ")
 
 /**
  * A simulated node was down when an effect should run in it, or went down before the effect ended. The effect may have

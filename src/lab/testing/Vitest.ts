@@ -7,15 +7,17 @@ import { it as effectIt } from "@effect/vitest"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
+import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import * as Deterministic from "./Deterministic.js"
+import { summary } from "./internal/story.js"
 
 /**
  * @since 0.1.0
  * @category models
  */
 export interface SimOptions extends Deterministic.CheckOptions {
-  /** The timeout for all seeds together, in real milliseconds. Defaults to 60,000. */
+  /** The timeout for all seeds together, in real milliseconds. It ends when a seed fails, and `reduceFor` is at most a quarter of it by default. Defaults to 60,000. */
   readonly timeout?: number
 }
 
@@ -67,14 +69,30 @@ export const replayLine = (seed: number, file: string, name: string): string =>
   `SYNOD_SEED=${seed} npx vitest run ${file} -t ${quoted(name)}`
 
 const sim: Sim = (name, options, program) =>
-  effectIt(name, { timeout: options.timeout ?? 60_000 }, async ({ task }) => {
-    const verdict = await Effect.runPromise(Effect.either(Deterministic.check(program, fromEnvironment(options))))
-    if (Either.isRight(verdict)) return
-    const { left: found } = verdict
-    throw new Error(
-      `${found.message}\nreplay: ${replayLine(found.seed, task.file.name, name)}`,
-      found._tag === "Counterexample" ? { cause: Cause.squash(found.failure) } : {}
-    )
+  // the timeout of vitest is off, because it would replace the report of a failure that is being reduced
+  effectIt(name, { timeout: 0 }, async ({ task }) => {
+    const { timeout = 60_000, ...given } = fromEnvironment(options)
+    const replay = (seed: number) => `replay: ${replayLine(seed, task.file.name, name)}`
+    const search = new AbortController()
+    const timer = timeout > 0 && timeout < 2 ** 31 ? setTimeout(() => search.abort(), timeout) : undefined
+    const check = Deterministic.check(program, {
+      reduceFor: timer === undefined ? 10_000 : Math.min(10_000, timeout / 4),
+      ...given,
+      onFailure: (seed, failure) => {
+        clearTimeout(timer)
+        if (options.onFailure !== undefined) return options.onFailure(seed, failure)
+        process.stderr.write(`"${name}" fails under seed ${seed}: ${summary(failure)}\n${replay(seed)}\n`)
+      }
+    })
+    const verdict = await Effect.runPromiseExit(Effect.either(check), { signal: search.signal })
+    clearTimeout(timer)
+    if (search.signal.aborted) {
+      throw new Error(`timed out after ${timeout} ms, and no seed has failed: raise \`timeout\`, or run fewer seeds`)
+    }
+    if (Exit.isFailure(verdict)) throw Cause.squash(verdict.cause)
+    if (Either.isRight(verdict.value)) return
+    const { left: found } = verdict.value
+    throw new Error(`${found.message}\n${replay(found.seed)}`, found.failure && { cause: Cause.squash(found.failure) })
   })
 
 /**

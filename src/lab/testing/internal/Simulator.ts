@@ -343,7 +343,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
   /** Adds the fiber to the hash, and an entry to the trace if there is one. */
   private tell(fiber: Fiber.RuntimeFiber<unknown, unknown> | undefined, what: Entry["what"], text: () => string): void {
     this.transcript.mix(fiber === undefined ? 0 : this.fibers.numberOf(fiber))
-    if (!this.setup.isTold) return
+    if (!this.setup.isTold || (what === "turn" && this.clusters > 0)) return
     const node = (fiber === undefined ? this.process : fiber.getFiberRef(currentProcess))?.name
     const who = fiber !== undefined ? this.fibers.nameOf(fiber) : node === undefined ? "actors" : `${node} actors`
     this.transcript.entries.push({

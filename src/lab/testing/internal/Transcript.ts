@@ -1,19 +1,24 @@
 /** The record of a run: always a hash, and optionally a trace. */
 
+const changes = [
+  "start",
+  "ready",
+  "fail",
+  "stop",
+  "kill",
+  "pause",
+  "resume",
+  "wipe",
+  "damage",
+  "skew",
+  "disk",
+  "link"
+] as const
+
 /** The kinds of changes of a node. */
-export type Change =
-  | "start"
-  | "ready"
-  | "fail"
-  | "stop"
-  | "kill"
-  | "pause"
-  | "resume"
-  | "wipe"
-  | "damage"
-  | "skew"
-  | "disk"
-  | "link"
+export type Change = typeof changes[number]
+
+export const isChange = (what: string): what is Change => changes.includes(what as Change) // only compared
 
 /**
  * One entry of a trace: a fiber had its turn (`turn`), was interrupted between two operations (`cut`), was delayed

@@ -180,13 +180,13 @@ export const nemesis = (
       return Effect.forkScoped(Effect.map(episode.course ?? Effect.sleep(millis), end))
     }
 
-    // each step has its own stream, so that it draws the same fault when earlier ones are removed
+    // each step has its own stream, so that it draws the same fault at the same time when earlier ones are removed
+    const pauses = source.fork("pauses")
     for (let step = 0, left = duration; left > 0; step++) {
-      const choice = source.fork(`${step}`)
-      const pause = Math.min(left, 1 + (interval + choice.below(2 * interval, "pause")) % (2 * interval))
+      const pause = Math.min(left, 1 + (interval + pauses.below(2 * interval, "pause")) % (2 * interval))
       yield* Effect.sleep(pause)
       left -= pause
-      if (left > 0) yield* Effect.suspend(() => strike(choice))
+      if (left > 0) yield* Effect.suspend(() => strike(source.fork(`${step}`)))
     }
     return drawn
   }))

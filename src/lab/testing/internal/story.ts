@@ -1,0 +1,32 @@
+/** The text of a failure: what happened before it, and its errors. */
+import * as Cause from "effect/Cause"
+import { type Entry, isChange } from "./Transcript.js"
+
+export const summary = (cause: Cause.Cause<unknown>): string =>
+  Cause.prettyErrors(cause).map(({ message, name }) => name === "Error" ? message : `${name}: ${message}`).join("\n")
+
+/** The maximum number of printed trace lines. The end of a trace is the most informative part. */
+const shown = 40
+
+/** Formats the last entries. Faults of nodes are rare and act for long, so as many earlier ones are added. */
+export const lines = (entries: ReadonlyArray<Entry>): string => {
+  const faults = entries.slice(0, -shown).filter(({ what }) => isChange(what)).slice(-shown)
+  const line = ({ millis, text, who }: Entry) => `  ${millis} ms  ${who}: ${text}`
+  const before = entries.length - shown - faults.length
+  return [
+    ...faults.map(line),
+    ...before > 0 ? [`  (${before} lines before)`] : [],
+    ...entries.slice(-shown).map(line)
+  ].join("\n")
+}
+
+/**
+ * Formats the logged lines, the faults and the interventions of the schedule, or the turns if there are none. Shortened
+ * turns are left out if there are too many to read.
+ */
+export const story = (trace: ReadonlyArray<Entry>): string => {
+  const events = trace.filter(({ what }) => what === "log" || what === "stall" || isChange(what))
+  const cuts = trace.filter(({ what }) => what === "cut")
+  const told = new Set(events.length > 0 && cuts.length > shown ? events : [...events, ...cuts])
+  return lines(told.size > 0 ? trace.filter((entry) => told.has(entry)) : trace)
+}
