@@ -37,6 +37,8 @@ import type * as Scope from "effect/Scope"
 import type { Choice } from "../../core/Choice.js"
 import * as Choices from "../../core/Choice.js"
 import * as Tapes from "../../core/Tape.js"
+import * as Html from "../explorer/Html.js"
+import { traceOf } from "./internal/lanes.js"
 import * as Order from "./internal/Order.js"
 import { perform, type Report, searching } from "./internal/perform.js"
 import { shrink } from "./internal/shrink.js"
@@ -232,6 +234,32 @@ export const check = <A, E>(
     }
     return seeds
   }))
+
+/**
+ * Returns a run as an HTML page without further files. It has a lane for each node, or without nodes for each actor and
+ * fiber. It shows all faults, and the last 500 messages and log lines. A `Report` needs the option `trace`.
+ *
+ * @example
+ * ```ts
+ * import { Effect } from "effect"
+ * import { writeFileSync } from "node:fs"
+ * import * as Deterministic from "synod/lab/testing/Deterministic"
+ *
+ * export const verdict = Deterministic.check(Effect.fail("no money")).pipe(
+ *   Effect.tapErrorTag("Counterexample", (found) => Effect.sync(() => writeFileSync("run.html", Deterministic.toHtml(found))))
+ * )
+ * ```
+ *
+ * @since 0.3.0
+ * @category rendering
+ */
+export const toHtml = (
+  run: Report<unknown, unknown> | Pick<Counterexample, "failure" | "trace">,
+  title = "seed" in run ? `seed ${String(run.seed)}` : "run"
+): string => {
+  const failure = "failure" in run ? run.failure : Exit.isFailure(run.exit) ? run.exit.cause : undefined
+  return Html.toHtml(traceOf(run.trace, title, failure && summary(failure)))
+}
 
 /** Returns the kind of a failure, without details that differ between runs. */
 const kindOf = (cause: Cause.Cause<unknown>): unknown => {

@@ -9,6 +9,8 @@ import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
+import { mkdirSync, writeFileSync } from "node:fs"
+import { dirname, resolve } from "node:path"
 import * as Deterministic from "./Deterministic.js"
 import { summary } from "./internal/story.js"
 
@@ -19,6 +21,13 @@ import { summary } from "./internal/story.js"
 export interface SimOptions extends Deterministic.CheckOptions {
   /** The timeout for all seeds together, in real milliseconds. It ends when a seed fails, and `reduceFor` is at most a quarter of it by default. Defaults to 60,000. */
   readonly timeout?: number
+  /**
+   * The file to which a failure is written as an HTML page. Its folder is created. Defaults to the environment
+   * variable `SYNOD_PAGE`. Without both, no page is written.
+   *
+   * @since 0.3.0
+   */
+  readonly page?: string
 }
 
 /**
@@ -68,6 +77,17 @@ const quoted = (name: string): string => `"${name.replaceAll(/[^\w ,:-]/g, ".")}
 export const replayLine = (seed: number, file: string, name: string): string =>
   `SYNOD_SEED=${seed} npx vitest run ${file} -t ${quoted(name)}`
 
+/** Writes a page, and returns a line for the report. An error of the disk must not hide the failure. */
+const writePage = (path: string, html: string): string => {
+  try {
+    mkdirSync(dirname(path), { recursive: true })
+    writeFileSync(path, html)
+    return `page: ${resolve(path)}\n`
+  } catch (error) {
+    return `the page was not written: ${String(error)}\n`
+  }
+}
+
 const sim: Sim = (name, options, program) =>
   // the timeout of vitest is off, because it would replace the report of a failure that is being reduced
   effectIt(name, { timeout: 0 }, async ({ task }) => {
@@ -92,7 +112,14 @@ const sim: Sim = (name, options, program) =>
     if (Exit.isFailure(verdict)) throw Cause.squash(verdict.cause)
     if (Either.isRight(verdict.value)) return
     const { left: found } = verdict.value
-    throw new Error(`${found.message}\n${replay(found.seed)}`, found.failure && { cause: Cause.squash(found.failure) })
+    const { page = process.env["SYNOD_PAGE"] } = options
+    const written = page && found._tag === "Counterexample"
+      ? writePage(page, Deterministic.toHtml(found, `${name}, seed ${found.seed}`))
+      : ""
+    throw new Error(
+      `${found.message}\n${written}${replay(found.seed)}`,
+      found.failure && { cause: Cause.squash(found.failure) }
+    )
   })
 
 /**
