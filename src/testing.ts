@@ -11,5 +11,7 @@ export * as Deterministic from "./lab/testing/Deterministic.js"
 export * as Nodes from "./lab/testing/Nodes.js"
 /** @since 0.1.0 */
 export * as SimulationError from "./lab/testing/SimulationError.js"
+/** @since 0.3.0 */
+export * as Systematic from "./lab/testing/Systematic.js"
 /** @since 0.1.0 */
 export { it } from "./lab/testing/Vitest.js"

@@ -170,7 +170,7 @@ const tick = (soon: typeof queueMicrotask) => (real: Soon): Soon => (run, ...arg
 }
 
 /** Replaces a function by the result of `make`, and returns a function that restores it. */
-const replace = <F extends object>(target: object, key: string, make: (real: F) => F): () => void => {
+export const replace = <F extends object>(target: object, key: string, make: (real: F) => F): () => void => {
   const before = Object.getOwnPropertyDescriptor(target, key)
   const real = Reflect.get(target, key) as F // each line of the table below declares the type of its function
   const value = make(real)
@@ -222,24 +222,27 @@ const replaceAll = (): ReadonlyArray<() => void> => {
   ]
 }
 
-let users = 0
-let restore: ReadonlyArray<() => void> = []
-
 /**
- * Replaces the globals until the returned function is called. If several callers have replaced them, the last one
- * restores them.
+ * Returns a function that makes replacements until the function that it returns is called. If several callers have
+ * made them, the last one undoes them.
  */
-export const borrow = (): () => void => {
-  if (users++ === 0) {
-    restore = replaceAll()
-    syncBuiltinESMExports() // updates the modules that imported a function of Node by name
-  }
-  let isBorrowed = true
+export const shared = (make: () => ReadonlyArray<() => void>): () => () => void => {
+  let users = 0
+  let restore: ReadonlyArray<() => void> = []
   return () => {
-    if (!isBorrowed) return
-    isBorrowed = false
-    if (--users > 0) return
-    for (const undo of restore.toReversed()) undo()
-    syncBuiltinESMExports()
+    if (users++ === 0) restore = make()
+    let isBorrowed = true
+    return () => {
+      if (!isBorrowed) return
+      isBorrowed = false
+      if (--users === 0) { for (const undo of restore.toReversed()) undo() }
+    }
   }
 }
+
+/** Replaces the globals until the returned function is called. */
+export const borrow: () => () => void = shared(() => {
+  const restore = replaceAll()
+  syncBuiltinESMExports() // updates the modules that imported a function of Node by name
+  return [syncBuiltinESMExports, ...restore]
+})

@@ -3,9 +3,11 @@
  * waited longest, for as long as Effect itself would let it run.
  */
 import type * as Fiber from "effect/Fiber"
+import type * as FiberRefs from "effect/FiberRefs"
 import type { Ring } from "../../../actor/internal/Ring.js"
 import type { Choice } from "../../../core/Choice.js"
 import type { Process } from "./Process.js"
+import type { Entry, Transcript } from "./Transcript.js"
 
 /** A ready task: a fiber, or the dispatcher of an actor system. */
 export interface Task {
@@ -19,10 +21,33 @@ export interface Order {
   readonly next: (ready: Ring<Task>) => Task | undefined
   /** Returns the maximum number of Effect operations in the turn of the last task. */
   readonly quota: () => number
+  /** Only for a systematic search. */
+  readonly search?: Search
+}
+
+/** The further functions of an order that chooses among deliveries. */
+export interface Search {
+  /** Called before the run. */
+  readonly attach: (stage: Stage) => void
+  /** Called between two turns. Returns whether the run should be abandoned. */
+  readonly isBlocked: (ready: Ring<Task>) => boolean
+  /** Takes a message of the network that is due. */
+  readonly transmit: (link: string, text: string, deliver: () => void) => void
+}
+
+/** The functions of the simulation that a search uses. */
+export interface Stage {
+  readonly transcript: Transcript
+  /** Adds a task. It belongs to the process of a fiber with these references, or to the test. */
+  readonly soon: (run: () => void, references: FiberRefs.FiberRefs | undefined) => void
+  /** Makes the running fiber yield at its next operation. */
+  readonly endTurn: () => void
+  /** Adds an entry to the trace, and returns its index. `who` defaults to the running fiber. */
+  readonly record: (who: string | undefined, what: Entry["what"], text: () => string, sent?: number) => number
 }
 
 /** The number of operations after which Effect makes a fiber yield. */
-const stock = 2_048
+export const stock = 2_048
 
 /**
  * The maximum number of operations in a shortened turn. One value is drawn for each run, and 0 means that no turn is

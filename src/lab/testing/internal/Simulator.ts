@@ -12,6 +12,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as FiberRef from "effect/FiberRef"
+import * as FiberRefs from "effect/FiberRefs"
 import * as HashSet from "effect/HashSet"
 import * as Inspectable from "effect/Inspectable"
 import * as Logger from "effect/Logger"
@@ -28,7 +29,7 @@ import * as Prng from "../../../core/Prng.js"
 import { Deadlock, Escape, type SimulationError, TurnLimit } from "../SimulationError.js"
 import { Fibers } from "./Fibers.js"
 import * as Globals from "./Globals.js"
-import type { Order, Task } from "./Order.js"
+import type { Order, Search, Stage, Task } from "./Order.js"
 import { currentProcess, type MachineClock, Process } from "./Process.js"
 import { type Cancellable, Timers } from "./Timers.js"
 import { type Entry, Transcript } from "./Transcript.js"
@@ -90,7 +91,8 @@ export type Simulation = Omit<Simulator<never, never>, "start">
 /** Resources that belong to output and to timers of other code. They are not a sign of I/O by the program. */
 const harmless = new Set(["Timeout", "Immediate", "TTYWrap", "WriteWrap", "PipeWrap", "MessagePort"])
 
-export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
+export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stage {
+  readonly search: Search | undefined
   readonly transcript = new Transcript()
   readonly timers = new Timers()
   turns = 0
@@ -122,6 +124,8 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
     this.prng = Prng.make(setup.seed, "program")
     this.stalls = setup.choice.fork("stalls")
     this.maxTurns = setup.maxTurns ?? maxTurns
+    this.search = setup.order.search
+    this.search?.attach(this)
   }
 
   /** Starts immediately. The caller must provide a separate turn of the event loop. */
@@ -218,7 +222,9 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
   }
 
   turnsOf(process: Process | undefined): Turns {
-    return turns(this.setup.choice, (run) => this.schedule({ run, fiber: undefined, process }))
+    const settings = turns(this.setup.choice, (run) => this.schedule({ run, fiber: undefined, process }))
+    // a search takes the ready actors from the dispatcher, so only a timer can tell that all of them have run
+    return this.search === undefined ? settings : { ...settings, later: (turn) => void this.after(0, turn, undefined) }
   }
 
   leaksOf(process: Process): { readonly fibers: ReadonlyArray<string>; readonly timers: ReadonlyArray<string> } {
@@ -245,17 +251,35 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
 
   /** Records an event of a node in the hash and in the trace. Returns the index of its entry. */
   note(node: string, what: Entry["what"], text: () => string, sent?: number): number {
-    const { timers: { now: millis }, transcript } = this
-    if (what !== "log") transcript.mix(millis * 31 + what.length * 7 + node.charCodeAt(node.length - 1))
+    if (what !== "log") this.transcript.mix(this.timers.now * 31 + what.length * 7 + node.charCodeAt(node.length - 1))
+    return this.setup.isTold ? this.add(node, node, what, text(), sent) : 0
+  }
+
+  private add(node: string | undefined, who: string, what: Entry["what"], text: string, sent?: number): number {
+    const optional = { ...(node !== undefined && { node }), ...(sent !== undefined && { sent }) }
+    return this.transcript.entries.push({ millis: this.timers.now, who, what, text, ...optional }) - 1
+  }
+
+  // ---- Stage: called by a systematic search
+
+  readonly soon: Stage["soon"] = (run, references) =>
+    this.schedule({ run, fiber: undefined, process: references && FiberRefs.getOrDefault(references, currentProcess) })
+
+  readonly endTurn = (): void => {
+    this.quota = 0
+  }
+
+  readonly record: Stage["record"] = (who, what, text, sent) => {
+    const fiber = Option.getOrUndefined(Fiber.getCurrentFiber())
+    if (fiber !== undefined) this.fibers.numberOf(fiber) // also without a trace, which must not change the numbers
     if (!this.setup.isTold) return 0
-    return transcript.entries.push({
-      millis,
-      who: node,
+    return this.add(
+      this.process?.name,
+      who ?? (fiber === undefined ? "a callback" : this.fibers.nameOf(fiber)),
       what,
-      text: text(),
-      node,
-      ...(sent !== undefined && { sent })
-    }) - 1
+      text(),
+      sent
+    )
   }
 
   // ---- World: called by plain JavaScript
@@ -300,6 +324,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
           return Globals.microtask(this.drive)
         }
         if (this.exit !== undefined) return this.end(this.exit)
+        if (this.search?.isBlocked(this.ready) === true) return this.end(Exit.failCause(Cause.empty))
         if (this.ready.length > 0 && this.instant < patience) this.turn()
         else {
           this.instant = 0
@@ -346,13 +371,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World {
     if (!this.setup.isTold || (what === "turn" && this.clusters > 0)) return
     const node = (fiber === undefined ? this.process : fiber.getFiberRef(currentProcess))?.name
     const who = fiber !== undefined ? this.fibers.nameOf(fiber) : node === undefined ? "actors" : `${node} actors`
-    this.transcript.entries.push({
-      millis: this.timers.now,
-      who,
-      what,
-      text: text(),
-      ...(node !== undefined && { node })
-    })
+    this.add(node, who, what, text())
   }
 
   // ---- ends

@@ -166,10 +166,16 @@ export class Wires {
       }
     }
     const arrive = () => links.isCut(from, to) || !receiver.isOpen ? lose() : receiver.offer(deliver)
-    if (from === to) return void timers.after(0, arrive)
+    const { search } = simulation
+    const after = (millis: number) => {
+      const onTime = search === undefined ? arrive : () => search.transmit(`${from} -> ${to}`, text(), arrive)
+      if (search !== undefined && millis === 0) onTime()
+      else timers.after(millis, onTime)
+    }
+    if (from === to) return after(0)
     const link = links.link(from, to)
     if (links.isCut(from, to) || link.isLost(links)) return lose()
-    for (let n = link.copies(links); n > 0; n--) timers.after(link.dueAt(links, timers.now) - timers.now, arrive)
+    for (let n = link.copies(links); n > 0; n--) after(link.dueAt(links, timers.now) - timers.now)
   }
 }
 

@@ -11,7 +11,7 @@ import type { Simulation } from "../Simulator.js"
 import { Disk, type DiskOptions } from "./Disk.js"
 import { Machine, type Program, type Surroundings } from "./Machine.js"
 import { type Disturb, nemesis } from "./nemesis.js"
-import type { Cluster, Direction, Event, Group, Node } from "./types.js"
+import type { Cluster, Direction, Event, Group, LinkFaults, Node } from "./types.js"
 import { type Disturbance, Wires } from "./Wires.js"
 
 /** The interfaces declare the services of a layer, and the node provides the rest. So a machine needs no types. */
@@ -51,6 +51,8 @@ const nodeOf = <A>(machine: Machine): Node<A> => {
   return node
 }
 
+const latency: LinkFaults = { delay: { _tag: "Uniform", min: 1, max: 5 } }
+
 const namesOf = (group: Group): ReadonlyArray<NodeId.NodeId> =>
   "name" in group ? [group.name] : group.map(({ name }) => name)
 
@@ -71,7 +73,7 @@ const disturber = ({ report, wires }: Surroundings): Disturb => (from, to, fault
 
 export const make = (simulation: Simulation, options: DiskOptions): Effect.Effect<Cluster, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const { links = { delay: { _tag: "Uniform", min: 1, max: 5 } }, maxSyncMillis = 0, onEvent } = options
+    const { links = simulation.search === undefined ? latency : {}, maxSyncMillis = 0, onEvent } = options
     if (!Number.isSafeInteger(maxSyncMillis) || maxSyncMillis < 0) {
       throw new RangeError(`maxSyncMillis must be an integer of at least 0, got ${maxSyncMillis}`)
     }
@@ -122,6 +124,9 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
       }),
       nemesis: (options) =>
         Effect.suspend(() => {
+          if (simulation.search !== undefined) {
+            return Effect.dieMessage("a nemesis needs a seed: use it with it.sim or Deterministic")
+          }
           const { nodes } = options
           const targets = () =>
             nodes === undefined

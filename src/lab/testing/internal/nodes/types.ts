@@ -25,7 +25,7 @@ export type LinkFaults = Omit<FaultInjection.LinkFaults, "corruption">
  * @category models
  */
 export interface Options {
-  /** The behaviour of a healthy link. Defaults to a delay of 1 to 5 ms. */
+  /** The behaviour of a healthy link. Defaults to a delay of 1 to 5 ms, and to none in `Systematic.explore`. */
   readonly links?: LinkFaults | undefined
   /** The limits of each disk. */
   readonly disks?: Omit<MemoryDisk.Options, "sync"> | undefined

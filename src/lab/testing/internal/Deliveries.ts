@@ -1,0 +1,187 @@
+/**
+ * The schedule of one run of a systematic search. Tasks run in the order in which they became ready. An actor handles
+ * one message in a turn, and a fiber yields after each message that it sends.
+ *
+ * A run differs from this plain schedule by its delays. A delayed turn waits until a turn that conflicts with it has
+ * run. If no such turn comes, the run is equivalent to one without that delay, and is abandoned. These are the sleep
+ * sets of P. Godefroid, "Partial-Order Methods for the Verification of Concurrent Systems", 1996.
+ */
+import { inspect } from "node:util"
+import { CellImpl } from "../../../actor/internal/CellImpl.js"
+import { DispatchLoop } from "../../../actor/internal/DispatchLoop.js"
+import { Ask, Note } from "../../../actor/internal/Envelope.js"
+import type { Ring } from "../../../actor/internal/Ring.js"
+import type { Tagged } from "../../../actor/internal/types.js"
+import * as Mailbox from "../../../actor/Mailbox.js"
+import * as Globals from "./Globals.js"
+import { type Order, type Search, type Stage, stock, type Task } from "./Order.js"
+import { Simulator } from "./Simulator.js"
+
+/** A turn that sends or delivers a message. Other turns are never delayed. */
+export interface Turn {
+  /** Its position among all turns of the run. */
+  readonly index: number
+  /** The hash of the run before it. */
+  readonly hash: string
+  isDelivery: boolean
+  /** The actors and links whose queues it changes. */
+  readonly queues: Set<string>
+}
+
+const conflict = (a: Turn, b: Turn): boolean =>
+  (a.isDelivery && b.isDelivery) || [...a.queues].some((queue) => b.queues.has(queue))
+
+/** Delayed turns continue after this number of turns without a conflict, because a fiber may spin until they have run. */
+const patience = 500
+
+export class Deliveries implements Order, Search {
+  readonly search: Search = this
+  /** The turns after the last delay that a further run can delay. */
+  readonly candidates: Array<Turn> = []
+  /** A line for each delivery. */
+  readonly delivered: Array<string> = []
+  /** The hashes before a delayed turn, if this run differs from the one in which the turn was found. */
+  mismatch: readonly [string, string] | undefined
+  isAbandoned = false
+  private stage!: Stage
+  private turns = 0
+  private lastWake = 0
+  private done = 0
+  private present: { readonly turn: Turn; readonly hasRival: boolean } | undefined
+  private delayed: Array<{ readonly turn: Turn; readonly task: Task }> = []
+  private readonly links = new Map<string, Array<() => void>>()
+  /** The trace entries of the messages in the mailboxes. */
+  private readonly sends = new Map<CellImpl, Map<Tagged, Array<number>>>()
+  private receiver: string | undefined
+
+  constructor(private readonly delays: ReadonlyArray<Turn>) {}
+
+  readonly quota = (): number => stock
+
+  readonly attach = (stage: Stage): void => {
+    this.stage = stage
+  }
+
+  readonly isBlocked = (ready: Ring<Task>): boolean => {
+    this.conclude(ready)
+    return this.isAbandoned = ready.length === 0 && this.delayed.length > 0
+  }
+
+  readonly next = (ready: Ring<Task>): Task | undefined => {
+    const task = ready.shift()
+    const [index, { hash }] = [this.turns++, this.stage.transcript]
+    const delay = this.delays[this.done]
+    if (task === undefined || delay?.index !== index) {
+      this.present = { turn: { index, hash, isDelivery: false, queues: new Set() }, hasRival: ready.length > 0 }
+      return task
+    }
+    if (delay.hash !== hash) this.mismatch ??= [delay.hash, hash]
+    this.done++
+    this.lastWake = index
+    this.delayed.push({ turn: delay, task })
+    return undefined
+  }
+
+  /** Ends a turn, after the microtasks that it has caused. Returns the delayed turns that conflict with it to `ready`. */
+  conclude(ready?: Ring<Task>): void {
+    const { present } = this
+    if (present === undefined) return
+    const { hasRival, turn } = present
+    this.present = undefined
+    const isVisible = turn.isDelivery || turn.queues.size > 0
+    if (isVisible && hasRival && this.done === this.delays.length) this.candidates.push(turn)
+    const isOverdue = this.turns - this.lastWake > patience
+    const woken = this.delayed.filter((other) => isOverdue || conflict(other.turn, turn))
+    if (woken.length === 0) return
+    this.delayed = this.delayed.filter((other) => !woken.includes(other))
+    for (const { task } of woken.toReversed()) ready?.unshift(task)
+  }
+
+  private touch(queue: string | undefined, isDelivery: boolean): void {
+    if (this.present === undefined) return
+    const { turn } = this.present
+    turn.isDelivery ||= isDelivery
+    if (queue !== undefined) turn.queues.add(queue)
+  }
+
+  /** Delivers a message of the network, after the earlier ones of its link. */
+  readonly transmit = (link: string, text: string, deliver: () => void): void => {
+    const queue = this.links.get(link) ?? []
+    const turn = () => {
+      this.touch(undefined, true)
+      queue[0]!()
+      queue.shift()
+      if (queue.length > 0) this.stage.soon(turn, undefined)
+    }
+    this.links.set(link, queue)
+    this.touch(link, false)
+    this.stage.endTurn()
+    const length = queue.push(() => {
+      this.delivered.push(`${link} ${text}`)
+      deliver()
+    })
+    if (length === 1) this.stage.soon(turn, undefined)
+  }
+
+  onSend(cell: CellImpl, entry: Tagged): void {
+    this.touch(nameOf(cell), false)
+    this.stage.endTurn()
+    const index = this.stage.record(this.receiver, "send", () => `to ${cell.path}: ${textOf(entry)}`)
+    const sends = this.sends.get(cell) ?? new Map<Tagged, Array<number>>()
+    this.sends.set(cell, sends.set(entry, [...sends.get(entry) ?? [], index]))
+  }
+
+  /** Gives a ready actor a turn of its own, instead of a place in the queue of its dispatcher. */
+  onReady(cell: CellImpl): void {
+    this.stage.soon(() => {
+      const entry = cell.mailbox.peek()
+      if (entry !== undefined) {
+        // a delivery makes room, which matters to a sender only if the mailbox can fill
+        this.touch(cell.options.mailbox.capacity < Mailbox.standard.capacity ? nameOf(cell) : undefined, true)
+        const text = textOf(entry)
+        this.delivered.push(`${nameOf(cell)} ${text}`)
+        this.stage.record(cell.path, "receive", () => text, this.sends.get(cell)?.get(entry)?.shift())
+      }
+      this.receiver = cell.path
+      cell.run(1)
+      if (cell.endBatch()) this.onReady(cell)
+      this.receiver = undefined
+    }, cell.inherited)
+  }
+}
+
+const nameOf = ({ path, system }: CellImpl): string => `${system.node}${path}`
+
+const textOf = (entry: Tagged): string => {
+  if (entry instanceof Note) return "a timer, a signal or the result of a pipe"
+  const { _tag, ...fields } = entry instanceof Ask ? entry.message : entry
+  return Object.keys(fields).length === 0 ? _tag : `${_tag} ${inspect(fields, { depth: 1, breakLength: Infinity })}`
+}
+
+const current = (): Deliveries | undefined => {
+  const world = Globals.current()
+  return world instanceof Simulator && world.search instanceof Deliveries ? world.search : undefined
+}
+
+type Send = (this: CellImpl, entry: Tagged) => unknown
+type Schedule = (this: DispatchLoop, cell: CellImpl) => void
+
+/**
+ * Reports the messages and the ready actors to the current search. It replaces methods of the actor runtime while a
+ * search runs, so that the paths of production need no hooks.
+ */
+export const observeActors: () => () => void = Globals.shared(() => [
+  ...["tell", "ask", "note"].map((name) =>
+    Globals.replace<Send>(CellImpl.prototype, name, (real) =>
+      function(entry) {
+        current()?.onSend(this, entry)
+        return real.call(this, entry)
+      })
+  ),
+  Globals.replace<Schedule>(DispatchLoop.prototype, "schedule", (real) =>
+    function(cell) {
+      const deliveries = current()
+      if (deliveries === undefined) real.call(this, cell)
+      else deliveries.onReady(cell)
+    })
+])
