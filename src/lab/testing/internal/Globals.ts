@@ -18,7 +18,7 @@ export interface World {
   readonly monotonic: () => number
   /** Returns an integer in [0, 2^32). */
   readonly random: () => number
-  /** `origin` is the callback of the program. */
+  /** `origin` is the callback of the program, or the fiber that sleeps. */
   readonly after: (millis: number, run: () => void, origin: unknown) => Cancellable
   /** Returns a microtask that belongs to the process that creates it. */
   readonly own: (run: () => void) => () => void

@@ -120,7 +120,7 @@ export class Process {
     })
   }
 
-  /** `origin` is the callback of the program, which describes the timer if it leaks. */
+  /** `origin` is the callback of the program, or the fiber that sleeps. It describes the timer if it leaks. */
   after(millis: number, run: () => void, origin?: unknown): Cancellable {
     const timer = new ProcessTimer(this, this.clock.elapsed + Math.max(0, Math.ceil(millis)), run, origin)
     if (this.state === "ended") return timer
@@ -134,12 +134,14 @@ export class Process {
     for (const timer of this.timers) timer.arm()
   }
 
+  /** Leaves out the sleeps of fibers that have ended. Effect does not cancel one that is interrupted as it begins. */
   describeTimers(): ReadonlyArray<string> {
-    return [...this.timers].map(({ at, origin }) => {
-      const what = origin === undefined
-        ? "a sleep"
-        : `a timer for ${String(origin).replaceAll(/\s+/g, " ").slice(0, 100)}`
-      return `${what}, due in ${at - this.clock.elapsed} ms`
+    return [...this.timers].flatMap(({ at, origin }) => {
+      const due = `due in ${at - this.clock.elapsed} ms`
+      if (typeof origin === "function") {
+        return `a timer for ${String(origin).replaceAll(/\s+/g, " ").slice(0, 100)}, ${due}`
+      }
+      return (origin as AnyFiber | undefined)?.unsafePoll() ? [] : `a sleep, ${due}` // see `after`
     })
   }
 

@@ -224,7 +224,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   turnsOf(process: Process | undefined): Turns {
     const settings = turns(this.setup.choice, (run) => this.schedule({ run, fiber: undefined, process }))
     // a search takes the ready actors from the dispatcher, so only a timer can tell that all of them have run
-    return this.search === undefined ? settings : { ...settings, later: (turn) => void this.after(0, turn, undefined) }
+    return this.search === undefined ? settings : { ...settings, later: (turn) => void this.after(0, turn, turn) }
   }
 
   leaksOf(process: Process): { readonly fibers: ReadonlyArray<string>; readonly timers: ReadonlyArray<string> } {
@@ -433,8 +433,11 @@ const clock = ({ after, monotonic, now }: Globals.World): Clock.Clock => {
     currentTimeNanos: Effect.sync(nanos),
     sleep: (duration) =>
       Effect.async<void>((resume) => {
-        const timer = after(Duration.toMillis(duration), () => resume(Effect.void), undefined)
-        return Effect.sync(() => void timer.cancel())
+        const timer = after(Duration.toMillis(duration), () =>
+          resume(Effect.void), Option.getOrUndefined(Fiber.getCurrentFiber()))
+        return Effect.sync(() =>
+          void timer.cancel()
+        )
       })
   }
 }

@@ -225,33 +225,40 @@ export class Machine {
   }
 
   run<A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E | NodeDown> {
-    return Effect.flatMap(Effect.context<never>(), (context) =>
-      Effect.async<A, E | NodeDown>((resume) => {
-        const { present } = this
-        const stopped = () => Effect.fail(new NodeDown({ node: this.name, reason: "stopped" }))
-        if (present === undefined) return resume(Effect.fail(this.down))
-        if (present.isStopping) return resume(stopped())
-        const call: Call = {
-          fiber: undefined,
-          fail: (error) => resume(Effect.fail(error)),
-          begin: (runtime) => {
-            const fiber = present.process.fork(
-              Runtime.updateContext(runtime, (own) => Context.merge(context, own)),
-              effect
-            )
-            call.fiber = fiber
-            fiber.addObserver((exit) => {
-              present.calls.delete(call)
-              resume(present.isStopping && Exit.isInterrupted(exit) ? stopped() : exit)
-            })
-          }
-        }
-        present.calls.add(call)
-        if (present.runtime !== undefined) call.begin(present.runtime)
-        return Effect.sync(() => {
-          if (call.fiber === undefined) present.calls.delete(call)
-          else call.fiber.unsafeInterruptAsFork(FiberId.none)
+    return Effect.flatMap(Effect.context<never>(), (context) => {
+      let cancel: (() => void) | undefined
+      // not the canceler of `async`, which Effect skips if the fiber is interrupted right after the registration
+      return Effect.onInterrupt(
+        Effect.async<A, E | NodeDown>((resume) => void (cancel = this.call(effect, context, resume))),
+        () => Effect.sync(() => cancel?.())
+      )
+    })
+  }
+
+  /** Returns a function that interrupts the call. */
+  private call<A, E>(
+    effect: Effect.Effect<A, E>,
+    context: Context.Context<never>,
+    resume: (result: Effect.Effect<A, E | NodeDown>) => void
+  ): (() => void) | undefined {
+    const { present } = this
+    const stopped = () => Effect.fail(new NodeDown({ node: this.name, reason: "stopped" }))
+    if (present === undefined) return void resume(Effect.fail(this.down))
+    if (present.isStopping) return void resume(stopped())
+    const call: Call = {
+      fiber: undefined,
+      fail: (error) => resume(Effect.fail(error)),
+      begin: (runtime) => {
+        const fiber = present.process.fork(Runtime.updateContext(runtime, (own) => Context.merge(context, own)), effect)
+        call.fiber = fiber
+        fiber.addObserver((exit) => {
+          present.calls.delete(call)
+          resume(present.isStopping && Exit.isInterrupted(exit) ? stopped() : exit)
         })
-      }))
+      }
+    }
+    present.calls.add(call)
+    if (present.runtime !== undefined) call.begin(present.runtime)
+    return () => call.fiber === undefined ? present.calls.delete(call) : call.fiber.unsafeInterruptAsFork(FiberId.none)
   }
 }
