@@ -30,6 +30,8 @@ export interface Surroundings {
   readonly simulation: Simulation
   readonly wires: Wires
   readonly report: (event: Event) => void
+  /** False after the scope of the cluster has closed. */
+  isOpen: boolean
 }
 
 type Down = NodeDown["reason"]
@@ -93,6 +95,7 @@ export class Machine {
   }
 
   restart(disk: RestartOptions<never, never>["disk"] = "same", program: Program = this.program): void {
+    if (!this.surroundings.isOpen) return
     this.kill()
     this.program = program
     if (disk === "blank") {

@@ -80,13 +80,12 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
     const choice = simulation.addCluster()
     const hub = yield* Layer.build(Network.layerMemory({ serialise: true, schedule: (deliver) => deliver() }))
     const wires = new Wires(simulation, Context.get(hub, Network.Network), choice, links)
-    let isOpen = true
     const report = (event: Event): void => {
-      if (!isOpen) return
+      if (!surroundings.isOpen) return
       simulation.note(event.node, event.kind, () => event.text)
       if (onEvent !== undefined) simulation.within(undefined, () => onEvent(event))
     }
-    const surroundings: Surroundings = { simulation, wires, report }
+    const surroundings: Surroundings = { simulation, wires, report, isOpen: true }
     const disturb = disturber(surroundings)
     const machines = new Map<string, Machine>()
     const setLinks = (from: Group, to: Group, faults: Disturbance["faults"], direction?: Direction) =>
@@ -95,7 +94,7 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
 
     yield* Effect.addFinalizer(() =>
       Effect.sync(() => {
-        isOpen = false
+        surroundings.isOpen = false
         for (const machine of machines.values()) machine.kill()
       })
     )

@@ -40,14 +40,22 @@ interface Episode {
 
 const isUp = ({ status }: Machine): boolean => status === "running" || status === "starting"
 
-/** Returns `end`, which does nothing if the machine has received another command in the meantime. */
+/** Returns `end`, which does nothing if the test has given the machine a command in the meantime. */
 const unlessOverruled = (machine: Machine, end: () => void): () => void => {
   const { commands } = machine
-  return () => machine.commands === commands ? end() : undefined
+  return () => machine.commands === commands ? quietly(machine, end) : undefined
+}
+
+/** Gives commands that do not count as those of the test. */
+const quietly = <A>(machine: Machine, command: () => A): A => {
+  const { commands } = machine
+  const result = command()
+  machine.commands = commands
+  return result
 }
 
 const kill = (machine: Machine, disk?: "blank"): Episode => {
-  machine.kill()
+  quietly(machine, () => machine.kill())
   return { end: unlessOverruled(machine, () => machine.restart(disk)) }
 }
 
@@ -72,22 +80,20 @@ const codes = ["ENOSPC", "EIO", "EROFS"] as const
 const episodes: { readonly [F in Fault]: (stage: Stage) => Episode } = {
   "kill": ({ victim }) => kill(victim),
   "kill-all": ({ machines }) => {
-    const all = machines.filter((machine) =>
-      (isUp(machine) || machine.status === "paused") && machine.damage !== "journal"
-    ).map((up) => kill(up))
+    const all = machines.filter((machine) => isUp(machine) || machine.status === "paused").map((up) => kill(up))
     return { end: () => all.forEach(({ end }) => end()) }
   },
   "stop": ({ millis, victim }) => ({
-    course: Effect.zipRight(victim.stop(), Effect.sleep(millis)),
+    course: Effect.zipRight(quietly(victim, () => victim.stop()), Effect.sleep(millis)),
     end: unlessOverruled(victim, () => victim.restart())
   }),
   "pause": ({ victim }) => {
-    victim.pause()
+    quietly(victim, () => victim.pause())
     return { end: unlessOverruled(victim, () => victim.resume()) }
   },
   "wipe": ({ victim }) => kill(victim, "blank"),
   "damage": ({ victim }) => {
-    victim.restart("damaged")
+    quietly(victim, () => victim.restart("damaged"))
     return {
       end: unlessOverruled(victim, () => {
         if (victim.damage === "journal" || victim.status === "failed") victim.restart("blank")
@@ -113,7 +119,8 @@ const episodes: { readonly [F in Fault]: (stage: Stage) => Episode } = {
     return {
       end: () => {
         victim.setDiskFaults({})
-        restart()
+        if (victim.status === "failed") quietly(victim, () => victim.restart())
+        else restart()
       }
     }
   }
