@@ -102,7 +102,7 @@ export class State {
 export class Link {
   faults: LinkFaults | undefined
   /** The latest time at which an ordered message of this link is due. */
-  private lastDue = 0
+  lastDue = 0
   private loss!: Choice
   private duplication!: Choice
   private reordering!: Choice

@@ -13,6 +13,7 @@ import * as Links from "../../../../network/internal/faults/links.js"
 import type { Endpoint, JoinOptions, NetworkService } from "../../../../network/Network.js"
 import type { Process } from "../Process.js"
 import type { Simulation } from "../Simulator.js"
+import type { Timer } from "../Timers.js"
 import type { LinkFaults } from "./types.js"
 
 /** The links from each sender to each receiver. */
@@ -22,6 +23,12 @@ export type Pairs = ReadonlyArray<readonly [from: NodeId, to: NodeId]>
 export interface Disturbance {
   readonly pairs: Pairs
   readonly faults: LinkFaults | "cut"
+}
+
+/** The messages on a slow link, and the time at which the last message before them is due. */
+interface Backlog {
+  readonly after: number
+  readonly timers: Set<Timer>
 }
 
 /** The receiving side of an endpoint. */
@@ -58,6 +65,7 @@ class Receiver<M> {
 export class Wires {
   private readonly links: Links.State
   private readonly disturbances = new Set<Disturbance>()
+  private readonly backlogs = new Map<Links.Link, Backlog>()
   /** Closes the endpoints of a process. */
   private readonly joined = new Map<Process, Set<Effect.Effect<void>>>()
 
@@ -96,6 +104,37 @@ export class Wires {
       }
     }
     links.grudge = Grudge.union(...cuts)
+    for (const [link, backlog] of this.backlogs) if (!this.isSlow(link)) this.hurry(link, backlog)
+  }
+
+  private isSlow({ faults }: Links.Link): boolean {
+    return faults !== undefined && faults.delay !== this.healthy.delay
+  }
+
+  /** Sends the messages of a link that is no longer slow again. Later messages would otherwise wait behind them. */
+  private hurry(link: Links.Link, { after, timers }: Backlog): void {
+    this.backlogs.delete(link)
+    link.lastDue = after
+    for (const timer of timers) {
+      const { run } = timer
+      if (run !== undefined && timer.cancel()) this.delay(link, run)
+    }
+  }
+
+  /** Calls `arrive` after the delay of a link. */
+  private delay(link: Links.Link, arrive: () => void): void {
+    const { search, timers } = this.simulation
+    const { lastDue } = link
+    const millis = link.dueAt(this.links, timers.now) - timers.now
+    if (search !== undefined && millis === 0) return arrive()
+    if (!this.isSlow(link)) return void timers.after(millis, arrive)
+    const backlog = this.backlogs.get(link) ?? { after: lastDue, timers: new Set() }
+    const timer = timers.after(millis, () => {
+      backlog.timers.delete(timer)
+      arrive()
+    })
+    backlog.timers.add(timer)
+    this.backlogs.set(link, backlog)
   }
 
   /** Closes the endpoints that a process has left open, as the kernel closes its sockets. */
@@ -167,15 +206,11 @@ export class Wires {
     }
     const arrive = () => links.isCut(from, to) || !receiver.isOpen ? lose() : receiver.offer(deliver)
     const { search } = simulation
-    const after = (millis: number) => {
-      const onTime = search === undefined ? arrive : () => search.transmit(`${from} -> ${to}`, text(), arrive)
-      if (search !== undefined && millis === 0) onTime()
-      else timers.after(millis, onTime)
-    }
-    if (from === to) return after(0)
+    const onTime = search === undefined ? arrive : () => search.transmit(`${from} -> ${to}`, text(), arrive)
+    if (from === to) return search === undefined ? void timers.after(0, arrive) : onTime()
     const link = links.link(from, to)
     if (links.isCut(from, to) || link.isLost(links)) return lose()
-    for (let n = link.copies(links); n > 0; n--) after(link.dueAt(links, timers.now) - timers.now)
+    for (let n = link.copies(links); n > 0; n--) this.delay(link, onTime)
   }
 }
 
