@@ -279,7 +279,9 @@ describe("each option of a schedule finds a bug that the others miss", () => {
 describe("a counterexample", () => {
   it.effect("contains only the choices that the failure needs", () =>
     Effect.gen(function*() {
-      const found = yield* Effect.flip(Deterministic.check(planted.lostUpdateLogged, { seeds: 1_000 }))
+      const found = yield* Effect.flip(
+        Deterministic.check(planted.lostUpdateLogged, { seeds: 1_000, reduceFor: Infinity })
+      )
       if (found._tag !== "Counterexample") return yield* found
       expect(found.choices).toBeLessThanOrEqual(2)
       expect(found.message).toContain("a deposit is lost")

@@ -122,6 +122,27 @@ describe("a process", () => {
       expect((yield* Effect.flip(a.run(Effect.void))).message).toBe("node a failed to start: no port")
     })))
 
+  it("is interrupted with the caller of `run`, whenever that happens, and leaks nothing by it", async () => {
+    for (const seed of seedsTo(10)) {
+      await simulate(
+        Effect.gen(function*() {
+          const a = yield* (yield* Nodes.make()).start("a", Layer.empty)
+          let ended = 0
+          const call = a.run(Effect.delay(Effect.sync(() => ended++), 5))
+          const interrupted = Effect.flatMap(
+            Effect.fork(call),
+            (fiber) => Effect.zipRight(Effect.yieldNow(), Fiber.interrupt(fiber))
+          )
+          yield* a.run(Effect.replicateEffect(Effect.race(Effect.sleep(100), Effect.yieldNow()), 10))
+          yield* Effect.replicateEffect(interrupted, 20)
+          yield* Effect.sleep(10)
+          expect([ended, yield* a.stop]).toEqual([0, { fibers: [], timers: [] }])
+        }),
+        seed
+      )
+    }
+  })
+
   it("can be killed in a stop that hangs, and by itself", () =>
     simulate(Effect.gen(function*() {
       const cluster = yield* Nodes.make()
@@ -212,6 +233,16 @@ describe("a link", () => {
       expect(got.a).toEqual([1, 3])
     })))
 
+  it("keeps its order when a delay ends, and is fast again at once", () =>
+    simulate(Effect.gen(function*() {
+      const { a, b, cluster, exchange, got } = yield* pair
+      yield* cluster.slow(a, b, "1 hour")
+      for (const n of [1, 2, 3]) yield* exchange(n)
+      yield* cluster.heal
+      yield* exchange(4)
+      expect(got).toEqual({ a: [1, 2, 3, 4], b: [1, 2, 3, 4] })
+    })))
+
   it("delivers after the kill of the sender and after the pause of the receiver, but not to the next process", () =>
     simulate(Effect.gen(function*() {
       const { a, b, got } = yield* pair
@@ -263,6 +294,12 @@ describe("the nemesis", () => {
       for (const fault of faults) all.add(fault)
     }
     expect(all.size).toBe(12)
+  })
+
+  it("heals faults that overlap", async () => {
+    for (const seed of seedsTo(6)) {
+      await simulate(storm({ duration: "2 seconds", faults: ["failing-disk", "kill-all"] }), seed)
+    }
   })
 
   it("draws only the given faults, and equal ones for equal seeds", async () => {
