@@ -46,6 +46,8 @@ export class Ask implements Tagged {
   stashed = false
   /** Whether `self.reply` has answered it. Another answer is then a dead letter. */
   answered = false
+  /** Whether another actor answers it. */
+  isForwarded = false
   /**
    * `held` while it takes a place in a mailbox or stash that it gives up when its asker leaves, and `vacated` afterwards,
    * until it is removed from there. See `Capacity.ts`.

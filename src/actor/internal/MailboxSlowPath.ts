@@ -11,7 +11,7 @@ import { onLeave } from "./actorFiber.js"
 import { admit, hold, observe, release, roomOf } from "./Capacity.js"
 import type { Cell } from "./Cell.js"
 import { Declared } from "./DeclaredFailures.js"
-import { Answered, Ask, Delivery, isLater, Note } from "./Envelope.js"
+import { Answered, Ask, Delivery, isAsked, isLater, Note } from "./Envelope.js"
 import { Ring } from "./Ring.js"
 import type { Tagged } from "./types.js"
 
@@ -60,9 +60,9 @@ export const unstashAll = (cell: Cell): void => {
 export const conclude = (cell: Cell, entry: Tagged, outcome: Answered<unknown, unknown> | Declared): void => {
   if (outcome instanceof Answered && isLater(outcome)) {
     if (!(entry instanceof Ask)) cell.more.lapsed.add(entry) // the request was told, not asked
-    else if (!entry.answered && !entry.stashed) owe(cell, entry)
+    else if (!entry.answered && !entry.isForwarded && !entry.stashed) owe(cell, entry)
   } else if (entry instanceof Ask) {
-    if (entry.answered) deadLetter(cell, entry, "answered-twice")
+    if (entry.answered || entry.isForwarded) deadLetter(cell, entry, "answered-twice")
     else entry.end(outcome instanceof Declared ? Exit.fail(outcome.error) : Exit.succeed(outcome.value))
   }
 }
@@ -79,22 +79,27 @@ const owe = (cell: Cell, ask: Ask): void => {
 }
 
 /**
- * Answers a request whose handler returned `later`, or the request that is being handled. If the same request object
- * was asked several times, this answers the oldest ask. A second answer becomes a dead letter. An answer after the
- * timeout is dropped.
+ * Returns the open ask of a request whose handler returned `later`, or of the request that is being handled. If the same
+ * request object was asked several times, this is the oldest ask. The caller must end it.
  */
-export const reply = (cell: Cell, message: Tagged, exit: Exit.Exit<unknown, unknown>): void => {
+export const takeAsk = (cell: Cell, message: Tagged): Ask | undefined => {
   const same = cell.extras?.owed.get(message)
-  const ask = same?.shift()
-  if (ask !== undefined) {
-    if (same!.length === 0) cell.extras!.owed.delete(message)
-    ask.end(exit)
-    return
+  if (same !== undefined) {
+    if (same.length === 1) cell.extras!.owed.delete(message)
+    return same.shift()
   }
   const { current } = cell
-  if (current instanceof Ask && current.message === message && !current.answered) {
-    current.answered = true
-    current.end(exit)
+  return isAsked(current) && current.message === message && !current.answered && !current.isForwarded
+    ? current
+    : undefined
+}
+
+/** Answers a request. A second answer becomes a dead letter. An answer after the timeout is dropped. */
+export const reply = (cell: Cell, message: Tagged, exit: Exit.Exit<unknown, unknown>): void => {
+  const ask = takeAsk(cell, message)
+  if (ask !== undefined) {
+    ask.answered = ask === cell.current
+    ask.end(exit)
   } else if (cell.extras?.lapsed.has(message) !== true) cell.system.deadLetter(cell, message, "answered-twice")
 }
 
@@ -151,7 +156,7 @@ const dispose = (cell: Cell, entry: Tagged, as: DeadLetterReason, reason: Reason
   if (entry instanceof Ask) release(cell, entry)
   if (entry instanceof Ask && !entry.isWanted()) return entry.deadlines.remove(entry)
   deadLetter(cell, entry, as)
-  if (entry instanceof Ask) endAsk(entry, reason)
+  if (entry instanceof Ask && !entry.isForwarded) endAsk(entry, reason)
 }
 
 export const unknownTag = (message: Tagged): Reason => ({

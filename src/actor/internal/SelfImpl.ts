@@ -10,6 +10,7 @@ import type { Terminated } from "../DeathWatch.js"
 import type { Cell } from "./Cell.js"
 import { Note, type Watcher } from "./Envelope.js"
 import { type AnyFiber, fork, interrupt } from "./fiber.js"
+import { forward } from "./forward.js"
 import { stop } from "./Lifecycle.js"
 import * as SlowPath from "./MailboxSlowPath.js"
 import { textOf } from "./remote/addressCodec.js"
@@ -70,6 +71,10 @@ export class SelfImpl implements Self<Tagged> {
 
   reply(request: Tagged, exit: Exit.Exit<unknown, unknown>): void {
     SlowPath.reply(this.cell, request, exit)
+  }
+
+  forward<N extends Tagged>(to: ActorRef<N>, message: N): void {
+    forward(this.cell, to as unknown as Cell, message) // the cell is the ref (see ActorRef.ts)
   }
 
   spawn<N, E, R>(

@@ -190,6 +190,14 @@ export interface Self<M> {
    */
   readonly reply: <Q extends M & AnyRequest>(request: Q, exit: Exit.Exit<Success<Q>, Failure<Q>>) => void
   /**
+   * Passes the current message on, or a request whose handler returned `Actor.later`. The other actor then answers the
+   * asker, within the original timeout. After forwarding the current request, return `Actor.later(state)`. It never
+   * waits: a full mailbox fails the ask with `MailboxFull`, and drops a told message.
+   *
+   * @since 0.3.0
+   */
+  readonly forward: <N extends M & Tagged>(to: ActorRef<N>, message: N) => void
+  /**
    * Starts a child actor. It is stopped before this actor restarts or terminates. Fails with `SpawnError` while this
    * actor restarts or stops.
    */

@@ -167,6 +167,9 @@ const selfOf = (name: string, deeds: Array<Deed>): Self<never> => {
     },
     unstashAll: () => add({ _tag: "Unstashed" }),
     reply: (request, exit) => add({ _tag: "Replied", request, exit }),
+    forward: (to, message) => {
+      add({ _tag: "Told", to: to.address.path, message })
+    },
     spawn: (behavior, options) =>
       Effect.sync(() => {
         const child = options?.name ?? behavior.name
