@@ -228,6 +228,8 @@ export type { Behavior, Definition } from "./internal/types.js"
 /**
  * Creates a behaviour with the given name. Call `.on(handlers)` on the result to complete it.
  *
+ * - `private` lists further messages, such as those of timers, watches and `pipe`. Only `self` and `self.ref` accept
+ *   them; they are not part of the type of other refs.
  * - `initial` returns the first state, or an Effect of it. It runs at the start and at each restart. Its failure at the
  *   start fails `spawn`.
  * - `stopping` runs once with the last state, before the last Scope closes.
@@ -254,14 +256,20 @@ export type { Behavior, Definition } from "./internal/types.js"
  * @since 0.1.0
  * @category constructors
  */
-export const make = <const Classes extends ReadonlyArray<AnyClass>, I, RS = never>(name: string, options: {
+export const make = <
+  const Classes extends ReadonlyArray<AnyClass>,
+  I,
+  RS = never,
+  const Private extends ReadonlyArray<AnyClass> = []
+>(name: string, options: {
   readonly messages: Classes
-  readonly initial: (self: Self<InstanceType<Classes[number]>>) => I & NotAState<I>
+  readonly private?: Private
+  readonly initial: (self: Self<InstanceType<Classes[number] | Private[number]>>) => I & NotAState<I>
   readonly stopping?: (state: StateOf<I>, reason: Reason) => Effect.Effect<void, never, RS>
   readonly afterBatch?: (state: StateOf<I>) => StateOf<I>
 }): {
-  readonly on: <const H extends Handlers<StateOf<I>, InstanceType<Classes[number]>>>(
-    handlers: H | ((self: Self<InstanceType<Classes[number]>>) => H)
+  readonly on: <const H extends Handlers<StateOf<I>, InstanceType<Classes[number] | Private[number]>>>(
+    handlers: H | ((self: Self<InstanceType<Classes[number] | Private[number]>>) => H)
   ) => Behavior<
     InstanceType<Classes[number]>,
     ErrorOf<I>,
@@ -274,7 +282,7 @@ export const make = <const Classes extends ReadonlyArray<AnyClass>, I, RS = neve
     // the cell passes each handler the state that the last one returned; the type system cannot express this
     definition: {
       name,
-      messages: options.messages,
+      messages: [...options.messages, ...options.private ?? []],
       initial: options.initial,
       handlers,
       stopping: options.stopping,
