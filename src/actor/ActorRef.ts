@@ -180,7 +180,8 @@ const RefFromString = Schema.transformOrFail(Schema.String, RefFromSelf, {
 
 /**
  * Returns the Schema of refs to actors with this behaviour. Use it to put a ref into a message, or to store one. Pass a
- * function if the behaviour is defined later.
+ * function if the behaviour is defined later. If the messages of two actors refer to each other, name the messages
+ * instead: `ActorRef.schema<Ping | Stop>()`.
  *
  * The encoded form is the text `node/path#incarnation`. A decoded ref belongs to the system that decodes it. It is the
  * same object each time. On the actor's own node it is the original ref; on other nodes its messages cross the network. Messages become dead letters
@@ -200,8 +201,8 @@ const RefFromString = Schema.transformOrFail(Schema.String, RefFromSelf, {
  * @since 0.1.0
  * @category schemas
  */
-export const schema = <M, E, R>(
-  _behavior: Behavior<M, E, R> | (() => Behavior<M, E, R>)
+export const schema = <M, E = never, R = never>(
+  _behavior?: Behavior<M, E, R> | (() => Behavior<M, E, R>)
 ): Schema.Schema<ActorRef<M>, string, ActorSystem> =>
   // the behaviour only provides the type; the receiving node checks each message on arrival
   RefFromString as unknown as Schema.Schema<ActorRef<M>, string, ActorSystem>
