@@ -16,11 +16,25 @@ import type { Reason } from "./DeathWatch.js"
 import { Answered, later as makeLater } from "./internal/Envelope.js"
 import { whileAsked } from "./internal/interruption.js"
 import { makeClass } from "./internal/messageClass.js"
-import type { AnyClass, AnyRequest, Asked, Behavior, Definition, Failure, Success, Tagged } from "./internal/types.js"
+import { makeStreamClass } from "./internal/streams.js"
+import type {
+  AnyClass,
+  AnyRequest,
+  Asked,
+  Behavior,
+  Definition,
+  Failure,
+  Streamed,
+  Success,
+  Tagged
+} from "./internal/types.js"
 import type { Self } from "./Self.js"
 
 /** @since 0.1.0 */
 export type { AnyRequest, Asked, Failure, Success, Tagged } from "./internal/types.js"
+
+/** @since 0.3.0 */
+export type { Streamed } from "./internal/types.js"
 
 type Arguments<Fields extends Schema.Struct.Fields> = [keyof Fields] extends [never] ? []
   : [fields: Schema.Struct.Type<Fields>]
@@ -95,6 +109,47 @@ export const Request = <
     success: options.success,
     failure: options.failure ?? Schema.Never
   }) as MessageClass<Tag, Fields, Asked<A, F>>
+
+/**
+ * Creates the class of a request whose answer is a stream. `success` is the Schema of one element. The handler replies
+ * with a `Stream`, and `ActorRef.stream` reads it.
+ *
+ * The stream runs beside the actor, which handles further messages meanwhile. It runs at most 64 elements or one chunk
+ * ahead of its reader, and ends when the reader leaves, or when the actor stops or restarts.
+ *
+ * @example
+ * ```ts
+ * import { Actor } from "synod"
+ * import { Schema, Stream } from "effect"
+ *
+ * class Count extends Actor.StreamRequest("Count", { payload: { to: Schema.Int }, success: Schema.Int }) {}
+ *
+ * export const Counter = Actor.make("Counter", { messages: [Count], initial: () => 0 }).on({
+ *   Count: (readers, { to }) => Actor.reply(Stream.range(1, to), readers + 1)
+ * })
+ * ```
+ *
+ * @since 0.3.0
+ * @category constructors
+ */
+export const StreamRequest = <
+  const Tag extends string,
+  A,
+  I,
+  Fields extends Schema.Struct.Fields = {},
+  F = never,
+  FI = never
+>(tag: Tag, options: {
+  readonly success: Schema.Schema<A, I, unknown>
+  readonly failure?: Schema.Schema<F, FI, unknown>
+  readonly payload?: Fields
+}): MessageClass<Tag, Fields, Streamed<A, F>> =>
+  // the answer exists in the type only; no instance carries it
+  makeStreamClass(tag, options.payload ?? {}, options.success, options.failure ?? Schema.Never) as MessageClass<
+    Tag,
+    Fields,
+    Streamed<A, F>
+  >
 
 /**
  * The result of a request's handler: an answer and the next state. `later` returns one without an answer.
@@ -189,7 +244,7 @@ export const interruptible: <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.
  * @since 0.1.0
  * @category models
  */
-export type Step<S, M> = M extends AnyRequest
+export type Step<S, M> = M extends AnyRequest | Streamed<unknown, unknown>
   ? Reply<Success<M>, S> | Effect.Effect<Reply<Success<M>, S>, Failure<M>, unknown>
   : S | Effect.Effect<S, never, unknown>
 

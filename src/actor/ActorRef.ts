@@ -8,19 +8,23 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { dual } from "effect/Function"
 import * as ParseResult from "effect/ParseResult"
-import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
-import * as Codec from "../network/Codec.js"
+import type * as Sink from "effect/Sink"
+import * as Stream from "effect/Stream"
 import type { ActorTerminated, AskTimeout, MailboxFull } from "./ActorError.js"
 import { ActorSystem } from "./ActorSystem.js"
 import { askFromFiber } from "./internal/actorFiber.js"
 import type { Cell } from "./internal/Cell.js"
-import { exported, parse, refCodec } from "./internal/remote/addressCodec.js"
+import { exported, parse } from "./internal/remote/addressCodec.js"
+import { RefFromSelf } from "./internal/remote/refSchema.js"
+import { sinkOf } from "./internal/sink.js"
+import { read } from "./internal/streams.js"
 import {
   type ActorRef,
   type AnyRequest,
   type Behavior,
   type Failure,
+  type Streamed,
   type Success,
   type Tagged,
   TypeId,
@@ -104,6 +108,11 @@ export const tell: {
  */
 export const defaultTimeoutMillis = 5_000
 
+const timeoutOf = (options: AskOptions | undefined): number =>
+  options?.timeout === undefined ? defaultTimeoutMillis : Duration.toMillis(options.timeout)
+
+const isDataFirst = (args: IArguments): boolean => typeof args[0] === "object" && args[0] !== null && TypeId in args[0]
+
 /**
  * Sends a request and returns its answer. The default timeout is 5 seconds. It fails with the request's declared
  * failure, `ActorTerminated`, `AskTimeout` or `MailboxFull`.
@@ -144,13 +153,13 @@ export const ask: {
     options?: AskOptions
   ): Effect.Effect<Success<Q>, Failure<Q> | ActorTerminated | AskTimeout | MailboxFull>
 } = dual(
-  (args) => typeof args[0] === "object" && args[0] !== null && TypeId in args[0],
+  isDataFirst,
   (ref: ActorRef<never>, request: Tagged, options?: AskOptions) =>
     // the cell returns the result of this request's handler, whose types were checked at its definition
     askFromFiber(
       cellOf(ref),
       request,
-      options?.timeout === undefined ? defaultTimeoutMillis : Duration.toMillis(options.timeout)
+      timeoutOf(options)
     ) as Effect.Effect<never>
 )
 
@@ -162,10 +171,72 @@ export interface AskOptions {
   readonly timeout?: Duration.DurationInput | undefined
 }
 
-const RefFromSelf = Schema.declare(
-  (u): u is ActorRef<never> => Predicate.hasProperty(u, TypeId),
-  { identifier: "ActorRef", [Codec.AnnotationId]: refCodec }
+/**
+ * Sends a request that `Actor.StreamRequest` created, and returns the stream with which the actor answers. Each run of
+ * the stream sends the request again. `timeout` limits only the time until the handler has answered, and defaults to 5
+ * seconds.
+ *
+ * The elements arrive in order, each once. If the actor stops or restarts before the end, or its node cannot be reached,
+ * the stream fails with `ActorTerminated`.
+ *
+ * @example
+ * ```ts
+ * import { Schema, Stream } from "effect"
+ * import { Actor, ActorRef } from "synod"
+ *
+ * class Lines extends Actor.StreamRequest("Lines", { success: Schema.String }) {}
+ *
+ * const head = (file: ActorRef.ActorRef<Lines>) =>
+ *   ActorRef.stream(file, new Lines()).pipe(Stream.take(10), Stream.runCollect)
+ * ```
+ *
+ * @since 0.3.0
+ * @category messaging
+ */
+export const stream: {
+  <Q extends Streamed<unknown, unknown>>(
+    request: Q,
+    options?: AskOptions
+  ): (
+    ref: ActorRef<Q>
+  ) => Stream.Stream<Stream.Stream.Success<Success<Q>>, Failure<Q> | ActorTerminated | AskTimeout | MailboxFull>
+  <Q extends Streamed<unknown, unknown>>(
+    ref: ActorRef<Q>,
+    request: Q,
+    options?: AskOptions
+  ): Stream.Stream<Stream.Stream.Success<Success<Q>>, Failure<Q> | ActorTerminated | AskTimeout | MailboxFull>
+} = dual(
+  isDataFirst,
+  (ref: ActorRef<never>, request: Tagged, options?: AskOptions) =>
+    Stream.unwrap(Effect.map(
+      askFromFiber(cellOf(ref), request, timeoutOf(options)),
+      // the answer is the ref of a source, whose elements have the types of this request
+      (source) => read(cellOf(ref), request, source as Cell) as Stream.Stream<never>
+    ))
 )
+
+/**
+ * Returns a Sink that tells each element to an actor. Like `tell`, it waits while the mailbox is full and has the policy
+ * `suspend`. It fails with `ActorTerminated` if the actor terminates or its node cannot be reached.
+ *
+ * The Sink is done when it has sent the last message. An ask after it returns when the actor has handled them all.
+ *
+ * @example
+ * ```ts
+ * import { Schema, Stream } from "effect"
+ * import { Actor, ActorRef } from "synod"
+ *
+ * class Line extends Actor.Message("Line", { text: Schema.String }) {}
+ *
+ * const copy = (lines: Stream.Stream<string>, writer: ActorRef.ActorRef<Line>) =>
+ *   lines.pipe(Stream.map((text) => new Line({ text })), Stream.run(ActorRef.sink(writer)))
+ * ```
+ *
+ * @since 0.3.0
+ * @category messaging
+ */
+export const sink = <M extends Tagged>(ref: ActorRef<M>): Sink.Sink<void, M, never, ActorTerminated> =>
+  sinkOf(cellOf(ref))
 
 const RefFromString = Schema.transformOrFail(Schema.String, RefFromSelf, {
   strict: true,

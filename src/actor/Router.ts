@@ -12,7 +12,7 @@
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Random from "effect/Random"
-import type { AnyRequest, Behavior } from "./Actor.js"
+import type { AnyRequest, Behavior, Streamed } from "./Actor.js"
 import type { SpawnError } from "./ActorError.js"
 import type { ActorRef } from "./ActorRef.js"
 import * as ActorSystem from "./ActorSystem.js"
@@ -32,7 +32,7 @@ export type { Strategy } from "./internal/Route.js"
  * @since 0.1.0
  * @category models
  */
-export type Routed<M, S> = S extends "broadcast" ? Exclude<M, AnyRequest> : M
+export type Routed<M, S> = S extends "broadcast" ? Exclude<M, AnyRequest | Streamed<unknown, unknown>> : M
 
 /**
  * @since 0.1.0

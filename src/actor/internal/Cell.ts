@@ -5,6 +5,7 @@
 import type * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
+import type * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
 import type { SpawnError } from "../ActorError.js"
 import type { DeadLetterReason } from "../DeadLetters.js"
@@ -151,6 +152,9 @@ export interface GroupLifecycle {
   /** Called when a child has terminated and will not be started again. */
   gone(child: Cell): void
 }
+
+/** Starts the stream with which an actor has answered, and ends the ask with the ref of its source. */
+export type OpenStream = (cell: Cell, ask: Ask, stream: Stream.Stream<unknown, unknown>) => void
 
 export interface Sender {
   readonly message: Tagged

@@ -96,6 +96,9 @@ export class Delivery extends Ask {
   }
 }
 
+/** Marks the prototypes of requests whose answer is a stream. See `streams.ts`. */
+export const streamMark = Symbol.for("synod/StreamRequest")
+
 /** Whether the handler of this entry has an asker, which can receive a failure and can stop waiting. */
 export const isAsked = (entry: Tagged | undefined): entry is Ask =>
   entry instanceof Ask && (!(entry instanceof Delivery) || isRequest(entry.message))

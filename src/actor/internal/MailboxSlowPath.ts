@@ -9,9 +9,9 @@ import type { DeadLetterReason } from "../DeadLetters.js"
 import type { Reason } from "../DeathWatch.js"
 import { onLeave } from "./actorFiber.js"
 import { admit, hold, observe, release, roomOf } from "./Capacity.js"
-import type { Cell } from "./Cell.js"
+import type { Cell, OpenStream } from "./Cell.js"
 import { Declared } from "./DeclaredFailures.js"
-import { Answered, Ask, Delivery, isAsked, isLater, Note } from "./Envelope.js"
+import { Answered, Ask, Delivery, isAsked, isLater, Note, streamMark } from "./Envelope.js"
 import { Ring } from "./Ring.js"
 import type { Tagged } from "./types.js"
 
@@ -63,8 +63,16 @@ export const conclude = (cell: Cell, entry: Tagged, outcome: Answered<unknown, u
     else if (!entry.answered && !entry.isForwarded && !entry.stashed) owe(cell, entry)
   } else if (entry instanceof Ask) {
     if (entry.answered || entry.isForwarded) deadLetter(cell, entry, "answered-twice")
-    else entry.end(outcome instanceof Declared ? Exit.fail(outcome.error) : Exit.succeed(outcome.value))
+    else answer(cell, entry, outcome instanceof Declared ? Exit.fail(outcome.error) : Exit.succeed(outcome.value))
   }
+}
+
+/** Ends an ask with the result of its handler. */
+export const answer = (cell: Cell, ask: Ask, exit: Exit.Exit<unknown, unknown>): void => {
+  const value = exit._tag === "Success" ? exit.value : undefined
+  const open = typeof value === "object" ? (ask.message as { [streamMark]?: OpenStream })[streamMark] : undefined
+  if (open === undefined) ask.end(exit)
+  else if (ask.isWanted()) open(cell, ask, value as Parameters<OpenStream>[2]) // the type of the request demands it
 }
 
 /** Stores a request that will be answered later. */
@@ -99,7 +107,7 @@ export const reply = (cell: Cell, message: Tagged, exit: Exit.Exit<unknown, unkn
   const ask = takeAsk(cell, message)
   if (ask !== undefined) {
     ask.answered = ask === cell.current
-    ask.end(exit)
+    answer(cell, ask, exit)
   } else if (cell.extras?.lapsed.has(message) !== true) cell.system.deadLetter(cell, message, "answered-twice")
 }
 

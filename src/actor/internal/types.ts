@@ -31,6 +31,20 @@ export interface Asked<out A, out F> {
   readonly [Answer]: readonly [A, F]
 }
 
+declare const Elements: unique symbol
+
+/**
+ * A request that the actor answers with a stream of `A`, which can fail with `F`.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Streamed<out A, out F> {
+  readonly _tag: string
+  /** A phantom: it exists in the type only. */
+  readonly [Elements]: readonly [A, F]
+}
+
 /**
  * Any message: an object with a `_tag`.
  *
@@ -48,6 +62,7 @@ export interface Tagged {
  * @category models
  */
 export type Success<M> = M extends Asked<infer A, infer _F> ? A
+  : M extends Streamed<infer A, infer F> ? Stream.Stream<A, F>
   : M extends Schema.WithResult<infer A, infer _I, infer _F, infer _FI, infer _R> ? A
   : never
 
@@ -58,6 +73,7 @@ export type Success<M> = M extends Asked<infer A, infer _F> ? A
  * @category models
  */
 export type Failure<M> = M extends Asked<infer _A, infer F> ? F
+  : M extends Streamed<infer _A, infer F> ? F
   : M extends Schema.WithResult<infer _A, infer _I, infer F, infer _FI, infer _R> ? F
   : never
 
@@ -188,7 +204,10 @@ export interface Self<M> {
    * Answers a request whose handler returned `Actor.later`. Only the first answer counts; a second one is reported as a
    * dead letter.
    */
-  readonly reply: <Q extends M & AnyRequest>(request: Q, exit: Exit.Exit<Success<Q>, Failure<Q>>) => void
+  readonly reply: <Q extends M & (AnyRequest | Streamed<unknown, unknown>)>(
+    request: Q,
+    exit: Exit.Exit<Success<Q>, Failure<Q>>
+  ) => void
   /**
    * Passes the current message on, or a request whose handler returned `Actor.later`. The other actor then answers the
    * asker, within the original timeout. After forwarding the current request, return `Actor.later(state)`. It never
