@@ -31,6 +31,8 @@ export * as Router from "./actor/Router.js"
 export * as Self from "./actor/Self.js"
 /** @since 0.1.0 */
 export * as Supervision from "./actor/Supervision.js"
+/** @since 0.3.0 */
+export * as Topic from "./actor/Topic.js"
 /** @since 0.1.0 */
 export * as Canonical from "./core/Canonical.js"
 /** @since 0.1.0 */

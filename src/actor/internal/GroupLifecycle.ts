@@ -14,6 +14,7 @@ import type { Reason } from "../DeathWatch.js"
 import * as Mailbox from "../Mailbox.js"
 import * as Supervision from "../Supervision.js"
 import { supervise } from "./actorFiber.js"
+import { behaviorOf } from "./behavior.js"
 import type { Cell, GroupLifecycle } from "./Cell.js"
 import { Children } from "./Children.js"
 import { interrupt } from "./fiber.js"
@@ -224,8 +225,4 @@ export const spawnGroup = <const Specs extends ReadonlyArray<AnySpec>>(
   >
 }
 
-const groupBehavior = {
-  name: "group",
-  messages: [],
-  definition: { messages: [], initial: () => undefined, handlers: {}, stopping: undefined, afterBatch: undefined }
-}
+const groupBehavior = behaviorOf("group", { initial: () => undefined })

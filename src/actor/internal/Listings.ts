@@ -165,7 +165,8 @@ export class Listings implements ReceptionistService {
     }
   }
 
-  private add(key: string, ref: Ref): void {
+  /** Registers an actor of this node until it terminates. */
+  add(key: string, ref: Ref): void {
     // a terminated actor is not registered; the ref is the cell (see ActorRef.ts)
     if (ref instanceof RemoteRef || (ref as unknown as Cell).terminated !== undefined) return
     const { own } = this.open(key)

@@ -180,6 +180,13 @@ const toOne = (router: Cell, choose: Choose): Entrance => {
   }
 }
 
+/** Sends a message to each actor. Returns an Effect if the sender has to wait. */
+export const offerToAll = (all: ReadonlyArray<Cell>, message: Tagged): Effect.Effect<void> | undefined => {
+  const waits = all.flatMap((routee) => routee.offer(message) ?? [])
+  // concurrently, so that a full routee does not delay the message to the others
+  return waits.length === 0 ? undefined : Effect.all(waits, { concurrency: "unbounded", discard: true })
+}
+
 const toAll = (router: Cell, routees: Routees): Entrance => {
   const present = () => isThere(router) ? routees().filter((routee) => routee !== router && isThere(routee)) : []
   return {
@@ -191,9 +198,7 @@ const toAll = (router: Cell, routees: Routees): Entrance => {
     offer: (message) => {
       const all = present()
       if (all.length === 0) refuse(router, message)
-      const waits = all.flatMap((routee) => routee.offer(message) ?? [])
-      // concurrently, so that a full routee does not delay the message to the others
-      return waits.length === 0 ? undefined : Effect.all(waits, { concurrency: "unbounded", discard: true })
+      return offerToAll(all, message)
     },
     // the types exclude requests; if one is asked anyway, the first routee answers
     ask: toOne(router, () => present()[0]).ask

@@ -34,7 +34,7 @@ import { type RemoteNodes, RemoteRef, type RemoteSystem } from "./remote/RemoteR
 import { SelfImpl } from "./SelfImpl.js"
 import { GATED, IDLE } from "./Status.js"
 import { TracedCell, tracedTable } from "./Tracing.js"
-import type { ActorRef, Behavior, Definition, LifecycleEvent, SpawnOptions } from "./types.js"
+import type { ActorRef, ActorSystemService, Behavior, Definition, LifecycleEvent, SpawnOptions } from "./types.js"
 
 printAsAddress(CellImpl)
 printAsAddress(RemoteRef)
@@ -90,6 +90,10 @@ const cellOptions = (options: SpawnOptions | undefined): CellOptions =>
 
 /** Returns the system that created or decoded a ref. */
 export const systemOf = (ref: ActorRef<never>): SystemImpl => (ref as unknown as { readonly system: SystemImpl }).system
+
+/** Returns the system that provides a service. */
+export const systemBehind = ({ node, refAt }: ActorSystemService): SystemImpl =>
+  systemOf(refAt({ node, path: "/", incarnation: 0 }))
 
 export class SystemImpl implements RemoteSystem {
   readonly roots = new Children<Cell>()

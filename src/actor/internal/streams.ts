@@ -20,6 +20,7 @@ import * as Codec from "../../network/Codec.js"
 import { ActorTerminated, AskTimeout } from "../ActorError.js"
 import * as Mailbox from "../Mailbox.js"
 import { askFromFiber } from "./actorFiber.js"
+import { behaviorOf } from "./behavior.js"
 import type { Cell, OpenStream } from "./Cell.js"
 import { later, streamMark } from "./Envelope.js"
 import { fork } from "./fiber.js"
@@ -28,7 +29,7 @@ import { endAsk } from "./MailboxSlowPath.js"
 import { makeClass } from "./messageClass.js"
 import { RefFromSelf } from "./remote/refSchema.js"
 import { Ring } from "./Ring.js"
-import type { ActorRef, Behavior, Definition, Self, Tagged } from "./types.js"
+import type { ActorRef, Self, Tagged } from "./types.js"
 
 /** The number of unsent elements at which a stream pauses. */
 const maxAhead = 64
@@ -91,20 +92,6 @@ export const makeStreamClass = (
   Object.defineProperties(Class.prototype, { [streamMark]: { value: open }, [protocolMark]: { value: protocol } })
   return Class
 }
-
-const behaviorOf = (name: string, parts: Partial<Definition>): Behavior<never, never, never> => ({
-  name,
-  messages: [],
-  definition: {
-    name,
-    messages: [],
-    initial: () => 0,
-    handlers: {},
-    stopping: undefined,
-    afterBatch: undefined,
-    ...parts
-  }
-})
 
 const sourceOf = (protocol: Protocol, stream: Stream.Stream<unknown, unknown>) =>
   behaviorOf("stream", {
