@@ -14,7 +14,7 @@ import * as Exit from "effect/Exit"
 import type * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import type { Behavior, Tagged } from "../../actor/Actor.js"
-import { type ActorRef, TypeId } from "../../actor/ActorRef.js"
+import { type ActorRef, TypeId, unsafeTell } from "../../actor/ActorRef.js"
 import { Declared, declared, isRequest } from "../../actor/internal/DeclaredFailures.js"
 import { Answered, isLater } from "../../actor/internal/Envelope.js"
 import { Table } from "../../actor/internal/Handlers.js"
@@ -167,9 +167,7 @@ const selfOf = (name: string, deeds: Array<Deed>): Self<never> => {
     },
     unstashAll: () => add({ _tag: "Unstashed" }),
     reply: (request, exit) => add({ _tag: "Replied", request, exit }),
-    forward: (to, message) => {
-      add({ _tag: "Told", to: to.address.path, message })
-    },
+    forward: (to, message) => void unsafeTell(to, message),
     spawn: (behavior, options) =>
       Effect.sync(() => {
         const child = options?.name ?? behavior.name
