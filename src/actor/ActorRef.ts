@@ -111,6 +111,10 @@ export const defaultTimeoutMillis = 5_000
 const timeoutOf = (options: AskOptions | undefined): number =>
   options?.timeout === undefined ? defaultTimeoutMillis : Duration.toMillis(options.timeout)
 
+type Askable<Q extends Tagged> = Q extends AnyRequest ? Q
+  : Q extends Streamed<unknown, unknown> ? `${Q["_tag"]} is answered with a stream: use ActorRef.stream`
+  : `${Q["_tag"]} has no answer: use ActorRef.tell, or define it with Actor.Request`
+
 const isDataFirst = (args: IArguments): boolean => typeof args[0] === "object" && args[0] !== null && TypeId in args[0]
 
 /**
@@ -150,6 +154,16 @@ export const ask: {
   <Q extends Tagged & AnyRequest>(
     ref: ActorRef<Q>,
     request: Q,
+    options?: AskOptions
+  ): Effect.Effect<Success<Q>, Failure<Q> | ActorTerminated | AskTimeout | MailboxFull>
+  // The compiler explains a wrong call by the last overloads. The first two also accept a type parameter as `Q`.
+  <Q extends Tagged>(
+    request: Askable<Q>,
+    options?: AskOptions
+  ): (ref: ActorRef<Q>) => Effect.Effect<Success<Q>, Failure<Q> | ActorTerminated | AskTimeout | MailboxFull>
+  <Q extends Tagged>(
+    ref: ActorRef<NoInfer<Q>>,
+    request: Askable<Q>,
     options?: AskOptions
   ): Effect.Effect<Success<Q>, Failure<Q> | ActorTerminated | AskTimeout | MailboxFull>
 } = dual(
