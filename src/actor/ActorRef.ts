@@ -233,7 +233,7 @@ export const stream: {
  * Returns a Sink that tells each element to an actor. Like `tell`, it waits while the mailbox is full and has the policy
  * `suspend`. It fails with `ActorTerminated` if the actor terminates or its node cannot be reached.
  *
- * The Sink is done when it has sent the last message. An ask after it returns when the actor has handled them all.
+ * The Sink is done when it has sent the last message. The actor may not have handled it yet.
  *
  * @example
  * ```ts
