@@ -7,6 +7,7 @@ import * as Option from "effect/Option"
 import * as Ref from "effect/Ref"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
 import * as Actor from "synod/actor/Actor"
 import type { ActorTerminated, AskTimeout, MailboxFull, SpawnError, StashFull } from "synod/actor/ActorError"
 import * as ActorRef from "synod/actor/ActorRef"
@@ -298,5 +299,33 @@ describe("Supervision.group", () => {
     expect<Effect.Effect.Error<typeof started>>().type.toBe<SpawnError | "no mint">()
     expect<Effect.Effect.Context<typeof started>>().type.toBe<Mint | ActorSystem.ActorSystem>()
     expect<Scope.Scope>().type.not.toBeAssignableTo<Effect.Effect.Context<typeof started>>()
+  })
+})
+
+describe("streams, private messages and mutual refs", () => {
+  class Lines extends Actor.StreamRequest("Lines", { success: Schema.String, failure: Schema.Literal("gone") }) {}
+  class Tick extends Actor.Message("Tick") {}
+  class Ping extends Actor.Message("Ping", { from: ActorRef.schema<Pong>() }) {}
+  class Pong extends Actor.Message("Pong", { from: ActorRef.schema<Ping>() }) {}
+  const ref = {} as ActorRef.ActorRef<Deposit | Lines>
+
+  test("a stream has the elements and the failure of its request", () => {
+    expect(ActorRef.stream(ref, new Lines()))
+      .type.toBe<Stream.Stream<string, "gone" | ActorTerminated | AskTimeout | MailboxFull>>()
+    const make = Actor.make("file", { messages: [Lines], initial: () => 0 })
+    expect(make.on({ Lines: (n) => Actor.reply(Stream.make(1), n) })).type.toRaiseError()
+  })
+
+  test("an ask says what to use instead", () => {
+    expect(ActorRef.ask(ref, new Deposit({ amount: 1 }))).type.toRaiseError("Deposit has no answer: use ActorRef.tell")
+    expect(ActorRef.ask(ref, new Lines())).type.toRaiseError("use ActorRef.stream")
+  })
+
+  test("only self accepts a private message", () => {
+    const behavior = Actor.make("player", { messages: [Ping], private: [Tick], initial: () => 0 }).on((self) => {
+      expect(self).type.toBe<Self<Ping | Tick>>()
+      return { Ping: (n, { from }) => (ActorRef.unsafeTell(from, new Pong({ from: self.ref })), n), Tick: (n) => n }
+    })
+    expect(behavior).type.toBe<Actor.Behavior<Ping, never, never>>()
   })
 })
