@@ -15,6 +15,8 @@ export * as ActorMetrics from "./actor/ActorMetrics.js"
 export * as ActorRef from "./actor/ActorRef.js"
 /** @since 0.1.0 */
 export * as ActorSystem from "./actor/ActorSystem.js"
+/** @since 0.3.0 */
+export * as ActorThread from "./actor/ActorThread.js"
 /** @since 0.1.0 */
 export * as DeadLetters from "./actor/DeadLetters.js"
 /** @since 0.1.0 */

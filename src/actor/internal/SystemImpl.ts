@@ -43,23 +43,25 @@ printAsAddress(RemoteRef)
  * A stream of events for any number of subscribers. A slow subscriber loses the oldest events. Without subscribers
  * nothing is stored.
  */
-class Topic<A> {
+class Feed<A> {
   private readonly listeners = new Set<(value: A) => void>()
   readonly stream: Stream.Stream<A> = Stream.asyncPush<A>(
     (emit) =>
       Effect.acquireRelease(
-        Effect.sync(() => {
-          const listener = (value: A) => void emit.single(value)
-          this.listeners.add(listener)
-          return listener
-        }),
-        (listener) => Effect.sync(() => this.listeners.delete(listener))
+        Effect.sync(() => this.listen((value) => void emit.single(value))),
+        Effect.sync
       ),
     { bufferSize: 1_024, strategy: "sliding" }
   )
 
   get isHeard(): boolean {
     return this.listeners.size > 0
+  }
+
+  /** Returns the function that removes the listener. */
+  listen(listener: (value: A) => void): () => void {
+    this.listeners.add(listener)
+    return () => void this.listeners.delete(listener)
   }
 
   publish(value: A): void {
@@ -101,8 +103,8 @@ export class SystemImpl implements RemoteSystem {
   readonly dispatch: DispatchLoop
   readonly pace: Pace
   readonly noHandlers = new Table({})
-  readonly deadLetters = new Topic<DeadLetter>()
-  readonly events = new Topic<LifecycleEvent>()
+  readonly deadLetters = new Feed<DeadLetter>()
+  readonly events = new Feed<LifecycleEvent>()
   readonly receptionist = new Listings()
   readonly refs = new KnownRefs()
   readonly counters = { spawned: 0, ended: 0, crashes: 0, deadLetters: 0, undecodable: 0 }

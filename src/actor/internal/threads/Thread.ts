@@ -1,0 +1,124 @@
+/** A worker thread that runs one actor, and the connection to it. See `control.ts`. */
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as FiberId from "effect/FiberId"
+import * as Layer from "effect/Layer"
+import * as Scope from "effect/Scope"
+import { MessageChannel, Worker } from "node:worker_threads"
+import * as NodeId from "../../../core/NodeId.js"
+import { layerWorkers } from "../../../network/Network.js"
+import type { Cell } from "../Cell.js"
+import { connect, type Remote } from "../remote/Remote.js"
+import { type SystemImpl, systemOf } from "../SystemImpl.js"
+import { type Assignment, assignmentKey, type Close, errorOf, link, ownAssignment, type Report } from "./control.js"
+
+const prefixOf = (system: SystemImpl): string => `${system.node.slice(-200)}~thread-`
+
+const remotesBySystem = new WeakMap<SystemImpl, Map<string, Remote>>()
+
+/** Returns the connections of a system to its threads. Refs to other nodes keep using the system's network. */
+const remotesOf = (system: SystemImpl): Map<string, Remote> => {
+  const known = remotesBySystem.get(system)
+  if (known !== undefined) return known
+  const [remotes, others, prefix] = [new Map<string, Remote>(), system.remote, prefixOf(system)]
+  system.remote = { peer: (node) => (remotes.get(node) ?? (node.startsWith(prefix) ? undefined : others))?.peer(node) }
+  remotesBySystem.set(system, remotes)
+  return remotes
+}
+
+export class Thread {
+  /** Ends with the ref of the actor on the thread. */
+  readonly ready = Deferred.unsafeMake<Cell>(FiberId.none)
+  /** Opens when the thread has ended, and its last messages have arrived. */
+  readonly ended = Effect.unsafeMakeLatch()
+  /** Why the thread ended, unless `close` ended it. */
+  error: unknown = undefined
+  why: Close["why"] = "restart"
+  /** Whether a handler may be running. */
+  isBusy = true
+  private isClosing = false
+
+  private constructor(private readonly worker: Worker) {}
+
+  /** Starts a thread for the lifetime of the Scope. `onChange` is called when its actor may have crashed or stopped. */
+  static start(
+    proxy: Cell,
+    what: Pick<Assignment, "behavior" | "module">,
+    onChange: () => void
+  ): Effect.Effect<Thread, never, Scope.Scope> {
+    return Effect.uninterruptible(Effect.gen(function*() {
+      if (ownAssignment()?.module === what.module) {
+        const advice = "Move the behaviour to a module that does not start it"
+        return yield* Effect.die(new Error(`a thread of ${what.module} cannot start another one. ${advice}`))
+      }
+      const system = systemOf(proxy)
+      const node = NodeId.make(`${prefixOf(system)}${system.nextNumber()}`)
+      const { port1, port2: port } = new MessageChannel()
+      const connection = yield* Scope.make()
+      const remote = yield* Layer.build(layerWorkers({ node: system.node, peers: { [node]: port1 } })).pipe(
+        Effect.flatMap((network) => Effect.provide(connect(system, { ...link, nodes: [] }), network)),
+        Scope.extend(connection),
+        Effect.orDie
+      )
+      const remotes = remotesOf(system).set(node, remote)
+      const disconnect = Effect.map(Scope.close(connection, Exit.void), () => void remotes.delete(node))
+
+      const { address, options: { shutdownMillis } } = proxy
+      const assignment: Assignment = { ...what, node, port, proxy: address, shutdownMillis }
+      const options = { workerData: { [assignmentKey]: assignment }, transferList: [port] }
+      const worker = yield* Effect.onError(
+        Effect.sync(() => new Worker(new URL(what.module), options)),
+        () => disconnect
+      )
+      const thread = new Thread(worker)
+      worker.on("message", (report: Report) => thread.onReport(report, system, onChange))
+      worker.on("error", (error) => thread.error ??= error)
+      const exit = new Promise<number>((resolve) => worker.once("exit", resolve))
+      void Promise.all([exit, new Promise((resolve) => port1.once("close", resolve))]).then(([code]) => {
+        thread.onExit(what, code)
+        remote.lose(node)
+        onChange()
+      })
+      // one finalizer, because the deadline of a stop would skip a second one
+      yield* Effect.addFinalizer(() => Effect.ensuring(thread.close(), disconnect))
+      return thread
+    }))
+  }
+
+  private onReport(report: Report, system: SystemImpl, onChange: () => void): void {
+    switch (report._tag) {
+      case "Ready":
+        this.isBusy = false
+        return Deferred.unsafeDone(this.ready, Exit.succeed(system.refAt(report.address) as Cell))
+      case "Failed":
+        return void (this.error ??= errorOf(report.fault))
+      case "Changed":
+        return onChange()
+      case "DeadLetter":
+        return system.deadLetter({ address: report.to }, { _tag: report.tag }, report.reason)
+    }
+  }
+
+  private onExit({ behavior, module }: Pick<Assignment, "behavior" | "module">, code: number): void {
+    const hint = `: does the top level of ${module} call ActorThread.make?`
+    const message = `the thread of ${behavior} exited with code ${code}`
+    Deferred.unsafeDone(this.ready, Exit.die(this.error ?? new Error(code === 0 ? message + hint : message)))
+    if (!this.isClosing) this.error ??= new Error(message)
+    this.ended.unsafeOpen()
+  }
+
+  /** Lets the actor stop and run its finalizers. A thread in a handler or past the deadline is terminated instead. */
+  private close(): Effect.Effect<void> {
+    this.isClosing = true
+    const close: Close = { why: this.why }
+    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread's port has no origin
+    this.worker.postMessage(close)
+    const terminate = Effect.zipRight(Effect.sync(() => void this.worker.terminate()), this.ended.await)
+    if (this.isBusy) return Effect.interruptible(terminate)
+    return Effect.onInterrupt(
+      Effect.interruptible(this.ended.await),
+      () => Effect.sync(() => void this.worker.terminate())
+    )
+  }
+}

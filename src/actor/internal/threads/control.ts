@@ -1,0 +1,65 @@
+/**
+ * What an actor on a thread and its proxy say to each other. The proxy is the actor that users see. It has the mailbox
+ * and the supervision, and passes one message at a time to the thread:
+ *
+ * ```
+ * proxy -> the user's message, Confirm      as actor messages
+ *       <- the answer to Confirm            the handler has returned; it fails if the actor crashed
+ *
+ *       <- Ready | Failed                   on the port of the Worker, like the following
+ *       <- Changed                          the actor crashed or stopped: send a Confirm
+ *       <- DeadLetter
+ *       -> Close
+ * ```
+ */
+import * as Cause from "effect/Cause"
+import * as Inspectable from "effect/Inspectable"
+import * as Schema from "effect/Schema"
+import { type MessagePort, workerData } from "node:worker_threads"
+import type { DeadLetterReason } from "../../DeadLetters.js"
+import type { Address } from "../../DeathWatch.js"
+import { makeClass } from "../messageClass.js"
+import type { Tagged } from "../types.js"
+
+/** What a thread has to run. */
+export interface Assignment {
+  readonly module: string
+  readonly behavior: string
+  readonly node: string
+  readonly proxy: Address
+  readonly port: MessagePort
+  readonly shutdownMillis: number
+}
+
+export const assignmentKey = "synod/ActorThread"
+
+/** Returns the assignment of this thread, if a proxy started it. */
+export const ownAssignment = (): Assignment | undefined => workerData?.[assignmentKey]
+
+const Fault = Schema.Struct({ name: Schema.String, message: Schema.String, stack: Schema.String })
+export type Fault = typeof Fault.Type
+
+export const faultOf = (cause: Cause.Cause<unknown>): Fault => {
+  const error = Cause.squash(cause)
+  return error instanceof Error
+    ? { name: String(error.name), message: String(error.message), stack: String(error.stack) }
+    : { name: "Error", message: Inspectable.toStringUnknown(error, 0), stack: "" }
+}
+
+export const errorOf = (fault: Fault): Error => Object.assign(new Error(fault.message), fault)
+
+export const Confirm = makeClass("synod/Confirm", {}, { success: Schema.Void, failure: Fault }) as new() => Tagged
+
+export type Report =
+  | { readonly _tag: "Ready"; readonly address: Address }
+  | { readonly _tag: "Failed"; readonly fault: Fault }
+  | { readonly _tag: "Changed" }
+  | { readonly _tag: "DeadLetter"; readonly to: Address; readonly tag: string; readonly reason: DeadLetterReason }
+
+/** `restart` skips `stopping`. A fault is the cause of a termination. */
+export interface Close {
+  readonly why: "restart" | "stop" | Fault
+}
+
+/** The options of the connection. The proxy knows when its thread ends, so silence means nothing. */
+export const link = { interval: 1_000, lostAfter: Number.POSITIVE_INFINITY }

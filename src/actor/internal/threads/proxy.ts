@@ -1,0 +1,114 @@
+/** The actor that stands for one on a worker thread. See `control.ts`. */
+import * as Cause from "effect/Cause"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type * as Scope from "effect/Scope"
+import { ActorTerminated } from "../../ActorError.js"
+import type { Reason } from "../../DeathWatch.js"
+import { askFromFiber } from "../actorFiber.js"
+import type { Cell } from "../Cell.js"
+import { isRequest } from "../DeclaredFailures.js"
+import { type Ask, later, Note, streamMark } from "../Envelope.js"
+import { forward } from "../forward.js"
+import { answer, endAsk } from "../MailboxSlowPath.js"
+import { read } from "../streams.js"
+import type { Behavior, Self, Tagged } from "../types.js"
+import { Confirm, errorOf, type Fault, faultOf } from "./control.js"
+import { Thread } from "./Thread.js"
+
+const changed: Tagged = { _tag: "synod/Changed" }
+
+export const proxyOf = (
+  module: string,
+  behavior: Behavior<never, unknown, unknown>
+): Behavior<unknown, never, never> => {
+  const { definition: { messages }, name } = behavior
+  const pass = (proxy: Proxy, message: Tagged) => proxy.pass(message)
+  return {
+    name,
+    messages: behavior.messages,
+    definition: {
+      name,
+      messages,
+      initial: (self) => start(self, module, name),
+      handlers: {
+        ...Object.fromEntries(messages.map((Class) => [Reflect.get(Class, "_tag"), pass])),
+        [changed._tag]: (proxy: Proxy) => Effect.as(proxy.confirm(), proxy)
+      },
+      stopping: (proxy: Proxy, reason) => Effect.sync(() => proxy.setReason(reason)),
+      afterBatch: undefined
+    }
+  }
+}
+
+const start = (self: Self<never>, module: string, behavior: string): Effect.Effect<Proxy, never, Scope.Scope> =>
+  Effect.gen(function*() {
+    const cell = self.ref as Cell // the cell is the ref (see ActorRef.ts)
+    const { instance } = cell
+    const onChange = () => cell.note(new Note(() => cell.instance === instance ? changed : undefined))
+    const thread = yield* Thread.start(cell, { module, behavior }, onChange)
+    return new Proxy(self, cell, thread, yield* Deferred.await(thread.ready))
+  })
+
+class Proxy {
+  private hasStopped = false
+
+  constructor(
+    private readonly self: Self<never>,
+    private readonly cell: Cell,
+    private readonly thread: Thread,
+    private readonly actor: Cell
+  ) {}
+
+  /** Sends a message to the thread, and returns when its handler has returned. */
+  pass(message: Tagged): Effect.Effect<unknown> {
+    if (!isRequest(message)) {
+      return Effect.as(Effect.zipRight(this.actor.offer(message) ?? Effect.void, this.confirm()), this)
+    }
+    forward(this.cell, this.actor, message, this.onOutcome)
+    return Effect.as(this.confirm(), later(this))
+  }
+
+  /** Waits until the actor on the thread has handled its messages. Crashes or stops if that actor did. */
+  confirm(): Effect.Effect<void> {
+    const { thread } = this
+    if (this.hasStopped) return Effect.void
+    thread.isBusy = true
+    return Effect.matchEffect(askFromFiber(this.actor, new Confirm(), Number.POSITIVE_INFINITY), {
+      onSuccess: () => Effect.sync(() => void (thread.isBusy = false)),
+      onFailure: (error) => {
+        thread.isBusy = false
+        if (!(error instanceof ActorTerminated)) return Effect.die(errorOf(error as Fault)) // the declared failure
+        if (error.reason._tag === "NodeLost") return Effect.flatMap(thread.ended.await, () => this.die(thread.error))
+        if (error.reason._tag === "Failed") return this.die(Cause.squash(error.reason.cause))
+        this.hasStopped = true
+        return Effect.sync(() => this.self.stop())
+      }
+    })
+  }
+
+  setReason(reason: Reason): void {
+    this.thread.why = reason._tag === "Failed" ? faultOf(reason.cause) : "stop"
+  }
+
+  /** Crashes after the state was lost. So the actor cannot resume, and terminates instead. */
+  private die(error: unknown): Effect.Effect<never> {
+    const cause = Cause.die(error)
+    if (this.cell.options.supervision.decide(cause) === "resume") this.self.stop()
+    return Effect.failCause(cause)
+  }
+
+  /** Ends an ask as if the proxy had handled it. A stream passes through the proxy, which other nodes can reach. */
+  private readonly onOutcome = (ask: Ask, exit: Exit.Exit<unknown, unknown>): void => {
+    if (exit._tag === "Success" && streamMark in ask.message) {
+      return answer(this.cell, ask, Exit.succeed(read(this.cell, ask.message, exit.value as Cell)))
+    }
+    const error = exit._tag === "Failure" && exit.cause._tag === "Fail" ? exit.cause.error : undefined
+    if (!(error instanceof ActorTerminated) || error.address.node !== this.actor.address.node) return void ask.end(exit)
+    const { reason } = error
+    if (reason._tag !== "NodeLost") return endAsk(ask, reason)
+    const { error: death } = this.thread
+    endAsk(ask, death === undefined ? { _tag: "Stopped" } : { _tag: "Failed", cause: Cause.die(death) })
+  }
+}

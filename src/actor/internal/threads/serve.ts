@@ -1,0 +1,116 @@
+/** The program of a worker thread that runs one actor. See `control.ts`. */
+import * as Cause from "effect/Cause"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import * as LogLevel from "effect/LogLevel"
+import process from "node:process"
+import { parentPort } from "node:worker_threads"
+import { layerWorkers } from "../../../network/Network.js"
+import { SpawnError } from "../../ActorError.js"
+import type { Reason } from "../../DeathWatch.js"
+import * as Mailbox from "../../Mailbox.js"
+import * as Supervision from "../../Supervision.js"
+import { Answered } from "../Envelope.js"
+import { makeLocal } from "../localSystem.js"
+import { textOf } from "../remote/addressCodec.js"
+import { connect } from "../remote/Remote.js"
+import { systemBehind } from "../SystemImpl.js"
+import { ActorSystem, type Behavior, type Definition, type Tagged } from "../types.js"
+import { type Assignment, type Close, Confirm, errorOf, type Fault, faultOf, link, ownAssignment } from "./control.js"
+import type { Report } from "./control.js"
+
+type Served = Behavior<never, unknown, ActorSystem>
+
+let isServing = false
+
+// oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread's port has no origin
+const report = (report: Report): void => parentPort!.postMessage(report)
+
+/** Runs the behaviour if this thread was started for it. */
+export const serveIfChosen = (module: string, behavior: Served): void => {
+  const assignment = ownAssignment()
+  if (assignment?.module !== module || assignment.behavior !== behavior.name) return
+  if (isServing) throw new RangeError(`${module} has two behaviours for threads with the name ${behavior.name}`)
+  isServing = true
+  // the import returns when the rest of the module has run
+  const loaded = Effect.promise(() => import(module))
+  Effect.runCallback(Effect.zipRight(loaded, Effect.scoped(serve(assignment, behavior))), {
+    onExit: (exit) => {
+      if (exit._tag === "Failure") report({ _tag: "Failed", fault: faultOf(exit.cause) })
+      process.exit() // it ends only this thread
+    }
+  })
+}
+
+const serve = ({ node, port, proxy, shutdownMillis }: Assignment, behavior: Served) =>
+  Effect.gen(function*() {
+    const network = yield* Layer.build(layerWorkers({ node, peers: { [proxy.node]: port } }))
+    // the proxy logs the crashes
+    const service = yield* Logger.withMinimumLogLevel(makeLocal({ node }), LogLevel.None)
+    const system = systemBehind(service)
+    const remote = yield* Effect.provide(connect(system, { ...link, nodes: [proxy.node] }), network)
+    system.remote = { peer: (to) => to === proxy.node ? remote.peer(to) : undefined }
+    yield* Effect.addFinalizer(() => system.close(undefined, undefined)) // before the connection closes
+    system.deadLetters.listen(({ message, reason, to }) => {
+      const { _tag: tag } = message as Tagged // only messages become dead letters
+      if (reason !== "poison" && tag !== "synod/Confirm") report({ _tag: "DeadLetter", to, tag, reason })
+    })
+
+    const actor = new Actor(behavior.definition)
+    const options = { mailbox: Mailbox.unbounded, supervision: actor.supervision, shutdown: shutdownMillis }
+    const ref = yield* system.spawn(undefined, { ...behavior, definition: actor.definition }, options, (cell) => {
+      // in messages, `self.ref` stands for the proxy, which all nodes and threads can reach
+      Object.assign(cell, { alias: proxy })
+      system.refs.add(textOf(proxy), cell)
+    }).pipe(
+      Effect.catchAll((error) =>
+        error instanceof SpawnError && error.cause !== undefined ? Effect.failCause(error.cause) : Effect.fail(error)
+      ),
+      Effect.provide(Context.make(ActorSystem, service))
+    )
+    yield* Effect.forkScoped(Effect.map(system.await(ref), () => report({ _tag: "Changed" })))
+    report({ _tag: "Ready", address: ref.address })
+    actor.close = yield* Effect.async<Close>((resume) => {
+      parentPort!.once("message", (close: Close) => resume(Effect.succeed(close)))
+    })
+  })
+
+/** The user's actor with a handler for `Confirm`. After a crash it keeps its state, until the proxy has decided. */
+class Actor {
+  readonly definition: Definition
+  close: Close | undefined = undefined
+  private crash: Fault | undefined = undefined
+
+  readonly supervision: Supervision.Supervision = {
+    ...Supervision.resume,
+    decide: (cause) => {
+      this.crash ??= faultOf(cause)
+      report({ _tag: "Changed" })
+      return "resume"
+    }
+  }
+
+  constructor(definition: Definition) {
+    const { handlers, messages, stopping } = definition
+    this.definition = {
+      ...definition,
+      messages: [...messages, Confirm],
+      handlers: (self) => ({
+        ...typeof handlers === "function" ? handlers(self) : handlers,
+        "synod/Confirm": (state: unknown) => {
+          const { crash } = this
+          this.crash = undefined
+          return crash === undefined ? new Answered(undefined, state) : Effect.fail(crash)
+        }
+      }),
+      stopping: stopping && ((state, reason) => {
+        const why = this.close?.why ?? "stop"
+        if (why === "restart") return Effect.void
+        const given: Reason = why === "stop" ? reason : { _tag: "Failed", cause: Cause.die(errorOf(why)) }
+        return stopping(state, given)
+      })
+    }
+  }
+}
