@@ -237,7 +237,7 @@ export const check = <A, E>(
 
 /**
  * Returns a run as an HTML page without further files. It has a lane for each node, or without nodes for each actor and
- * fiber. It shows all faults, and the last 500 messages and log lines. A `Report` needs the option `trace`.
+ * fiber. It shows all faults, the messages around the last ones, and the end of the run. A `Report` needs the option `trace`.
  *
  * @example
  * ```ts

@@ -4,15 +4,10 @@
  * @since 0.1.0
  */
 import { it as effectIt } from "@effect/vitest"
-import * as Cause from "effect/Cause"
-import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
-import * as Exit from "effect/Exit"
+import type * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
-import { mkdirSync, writeFileSync } from "node:fs"
-import { dirname, resolve } from "node:path"
-import * as Deterministic from "./Deterministic.js"
-import { summary } from "./internal/story.js"
+import type * as Deterministic from "./Deterministic.js"
+import { simulate } from "./internal/simulate.js"
 
 /**
  * @since 0.1.0
@@ -77,49 +72,11 @@ const quoted = (name: string): string => `"${name.replaceAll(/[^\w ,:-]/g, ".")}
 export const replayLine = (seed: number, file: string, name: string): string =>
   `SYNOD_SEED=${seed} npx vitest run ${file} -t ${quoted(name)}`
 
-/** Writes a page, and returns a line for the report. An error of the disk must not hide the failure. */
-const writePage = (path: string, html: string): string => {
-  try {
-    mkdirSync(dirname(path), { recursive: true })
-    writeFileSync(path, html)
-    return `page: ${resolve(path)}\n`
-  } catch (error) {
-    return `the page was not written: ${String(error)}\n`
-  }
-}
-
 const sim: Sim = (name, options, program) =>
   // the timeout of vitest is off, because it would replace the report of a failure that is being reduced
   effectIt(name, { timeout: 0 }, async ({ task }) => {
-    const { timeout = 60_000, ...given } = fromEnvironment(options)
-    const replay = (seed: number) => `replay: ${replayLine(seed, task.file.name, name)}`
-    const search = new AbortController()
-    const timer = timeout > 0 && timeout < 2 ** 31 ? setTimeout(() => search.abort(), timeout) : undefined
-    const check = Deterministic.check(program, {
-      reduceFor: timer === undefined ? 10_000 : Math.min(10_000, timeout / 4),
-      ...given,
-      onFailure: (seed, failure) => {
-        clearTimeout(timer)
-        if (options.onFailure !== undefined) return options.onFailure(seed, failure)
-        process.stderr.write(`"${name}" fails under seed ${seed}: ${summary(failure)}\n${replay(seed)}\n`)
-      }
-    })
-    const verdict = await Effect.runPromiseExit(Effect.either(check), { signal: search.signal })
-    clearTimeout(timer)
-    if (search.signal.aborted) {
-      throw new Error(`timed out after ${timeout} ms, and no seed has failed: raise \`timeout\`, or run fewer seeds`)
-    }
-    if (Exit.isFailure(verdict)) throw Cause.squash(verdict.cause)
-    if (Either.isRight(verdict.value)) return
-    const { left: found } = verdict.value
-    const { page = process.env["SYNOD_PAGE"] } = options
-    const written = page && found._tag === "Counterexample"
-      ? writePage(page, Deterministic.toHtml(found, `${name}, seed ${found.seed}`))
-      : ""
-    throw new Error(
-      `${found.message}\n${written}${replay(found.seed)}`,
-      found.failure && { cause: Cause.squash(found.failure) }
-    )
+    const { page = process.env["SYNOD_PAGE"], ...given } = fromEnvironment(options)
+    await simulate(name, { ...given, page }, program, (seed) => `replay: ${replayLine(seed, task.file.name, name)}`)
   })
 
 /**

@@ -6,7 +6,6 @@
  * run. If no such turn comes, the run is equivalent to one without that delay, and is abandoned. These are the sleep
  * sets of P. Godefroid, "Partial-Order Methods for the Verification of Concurrent Systems", 1996.
  */
-import { inspect } from "node:util"
 import { CellImpl } from "../../../actor/internal/CellImpl.js"
 import { DispatchLoop } from "../../../actor/internal/DispatchLoop.js"
 import { Ask, Note } from "../../../actor/internal/Envelope.js"
@@ -14,6 +13,7 @@ import type { Ring } from "../../../actor/internal/Ring.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import * as Mailbox from "../../../actor/Mailbox.js"
 import * as Globals from "./Globals.js"
+import { messageText } from "./messageText.js"
 import { type Order, type Search, type Stage, stock, type Task } from "./Order.js"
 import { Simulator } from "./Simulator.js"
 
@@ -152,11 +152,10 @@ export class Deliveries implements Order, Search {
 
 const nameOf = ({ path, system }: CellImpl): string => `${system.node}${path}`
 
-const textOf = (entry: Tagged): string => {
-  if (entry instanceof Note) return "a timer, a signal or the result of a pipe"
-  const { _tag, ...fields } = entry instanceof Ask ? entry.message : entry
-  return Object.keys(fields).length === 0 ? _tag : `${_tag} ${inspect(fields, { depth: 1, breakLength: Infinity })}`
-}
+const textOf = (entry: Tagged): string =>
+  entry instanceof Note
+    ? "a timer, a signal or the result of a pipe"
+    : messageText(entry instanceof Ask ? entry.message : entry)
 
 const current = (): Deliveries | undefined => {
   const world = Globals.current()

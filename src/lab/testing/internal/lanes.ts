@@ -5,6 +5,10 @@ import { type Entry, isChange } from "./Transcript.js"
 /** The number of last entries that a page shows. It also shows all earlier faults. */
 const shown = 500
 
+/** The number of entries that it shows before and after each of the last faults, and the number of these faults. */
+const context = 20
+const lastFaults = 25
+
 const kinds: { readonly [What in Entry["what"]]?: Kind } = {
   receive: "deliver",
   loss: "drop",
@@ -29,9 +33,14 @@ export const traceOf = (entries: ReadonlyArray<Entry>, title: string, finding: s
   const hasNodes = entries.some(({ node }) => node !== undefined)
   const laneOf = ({ node, who }: Entry) => node ?? (hasNodes ? "(test)" : who.replace(/^#\d+ (?=\/)/, ""))
   const events = [...entries.entries()].filter(([, { what }]) => what !== "turn" && what !== "cut")
-  const visible = events.filter(([, { what }], i) => i >= events.length - shown || isChange(what))
+  const faults = events.flatMap(([, { what }], i) => isChange(what) ? [i] : []).slice(-lastFaults)
+  const visible = events.filter(([, { what }], i) =>
+    i >= events.length - shown || isChange(what) || faults.some((fault) => Math.abs(fault - i) <= context)
+  )
+  const arrivals = new Set(visible.map(([, { sent }]) => sent))
+  const hiddenArrivals = new Set(events.flatMap(([, { sent }]) => arrivals.has(sent) ? [] : [sent]))
   const hidden = events.length - visible.length
-  const start = hidden === 0 ? "start" : `start; ${hidden} early messages and log lines are not shown`
+  const start = hidden === 0 ? "start" : `start; ${hidden} messages and log lines are not shown`
   const steps: Array<Step> = [{ kind: "start", label: start, headline: start, state: [], claims: [] }]
   const messages = new Map<number, Message>()
   const copies: Array<Message> = []
@@ -48,7 +57,7 @@ export const traceOf = (entries: ReadonlyArray<Entry>, title: string, finding: s
       else halted.set(lane, { kind: "crash", label: `${lane} ${text}`, lane, from: step, until: undefined })
     }
     if (halts.has(what) || revivals.has(what) || what === "ready") statuses.set(lane, text)
-    if (what === "send") {
+    if (what === "send" && !hiddenArrivals.has(index)) {
       const [, to = "", content = ""] = /^to (.*?): (.*)$/s.exec(text) ?? []
       messages.set(index, {
         from: lane,

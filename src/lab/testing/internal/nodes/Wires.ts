@@ -5,12 +5,12 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
-import { inspect } from "node:util"
 import type { Choice } from "../../../../core/Choice.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import * as Grudge from "../../../../network/Grudge.js"
 import * as Links from "../../../../network/internal/faults/links.js"
 import type { Endpoint, JoinOptions, NetworkService } from "../../../../network/Network.js"
+import { messageText } from "../messageText.js"
 import type { Process } from "../Process.js"
 import type { Simulation } from "../Simulator.js"
 import type { Timer } from "../Timers.js"
@@ -193,7 +193,7 @@ export class Wires {
     const { links, simulation } = this
     const { timers } = simulation
     const { channel = "main", node: to, receive } = receiver.options
-    const text = () => `${channel} ${inspect(message, brief)}`
+    const text = () => `${messageText(message)} on ${channel}`
     const sent = simulation.note(from, "send", () => `to ${to}: ${text()}`)
     const lose = () => void simulation.note(to, "loss", () => `from ${from}: ${text()}`, sent)
     const deliver = () => {
@@ -213,5 +213,3 @@ export class Wires {
     for (let n = link.copies(links); n > 0; n--) this.delay(link, onTime)
   }
 }
-
-const brief = { depth: 2, breakLength: Number.POSITIVE_INFINITY, compact: true, maxArrayLength: 4, maxStringLength: 60 }
