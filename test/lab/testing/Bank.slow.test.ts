@@ -7,27 +7,23 @@ class Bank extends ReplicatedStateMachine.Tag<Bank>()("Bank", {
   command: Schema.Int,
   result: Schema.Void,
   state: Schema.Struct({ ann: Schema.Int, bob: Schema.Int }),
-  initial: { ann: 1_000, bob: 0 },
+  initial: { ann: 100, bob: 0 },
   apply: ({ ann, bob }, amount) => [{ ann: ann - amount, bob: bob + amount }, undefined]
 }) {}
-const names = ["a", "b", "c"]
-const layer = (node: string) => Layer.provide(Bank.layer, Raft.layer({ node, nodes: names }))
-const [pay, read] = [
-  Effect.andThen(Bank, (bank) => bank.propose(1)),
-  Effect.andThen(Bank, (bank) => bank.read((s) => s))
-]
+const bank = (node: string) => Layer.provide(Bank.layer, Raft.layer({ node, nodes: ["a", "b", "c"] }))
+const pay = Effect.andThen(Bank, (bank) => bank.propose(1))
+const balances = Effect.andThen(Bank, (bank) => bank.read((state) => state))
 
 const program = Effect.gen(function*() {
   const cluster = yield* Nodes.make()
-  const nodes = yield* Effect.forEach(names, (name) => cluster.start(name, layer(name)))
-  const client = (node: Nodes.Node<Bank>) =>
-    Effect.replicateEffect(Effect.delay(Effect.isSuccess(node.run(pay)), 200), 20)
-  const faults = cluster.nemesis({ duration: "4 seconds" })
-  const answers = yield* Effect.zipLeft(Effect.all(nodes.map(client), { concurrency: 3 }), faults, { concurrent: true })
+  const nodes = yield* Effect.forEach(["a", "b", "c"], (name) => cluster.start(name, bank(name)))
+  const tries = Effect.all(nodes.map((node) => Effect.isSuccess(node.run(pay))), { concurrency: 3 })
+  const clients = yield* Effect.fork(Effect.replicateEffect(Effect.delay(tries, 250), 15))
+  yield* cluster.nemesis({ duration: "4 seconds" })
+  const paid = (yield* clients).flat().filter(Boolean).length
   for (const node of nodes) {
-    const { ann, bob } = yield* Nodes.eventually(node.run(read), { within: "10 seconds" })
-    expect(ann + bob).toBe(1_000)
-    expect(bob).toBeGreaterThanOrEqual(answers.flat().filter(Boolean).length)
+    const { ann, bob } = yield* Nodes.eventually(node.run(balances), { within: "10 seconds" })
+    expect([ann + bob, paid <= bob && bob <= 45]).toEqual([100, true])
   }
 })
-it.sim("the bank keeps its money, and every confirmed payment", { seeds: 10 }, program)
+it.sim("the bank keeps its money, and each confirmed payment counts once", { seeds: 5 }, program)

@@ -1,8 +1,11 @@
 import { Cause, Effect, Layer } from "effect"
+import { mkdtempSync, readFileSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
 import { KeyValue, Raft } from "synod"
 import * as DiskKeyValue from "synod/services/DiskKeyValue"
 import { Deterministic, Nodes } from "synod/testing"
 import { describe, expect, it } from "vitest"
+import { simulate as sim } from "../../../src/lab/testing/internal/simulate.js"
 import { seedsTo } from "../../scale.js"
 import { simulate } from "./nodesSupport.js"
 
@@ -56,6 +59,28 @@ describe("a failure", () => {
       expect(page).toContain(part)
     }
   })
+})
+
+describe("it.sim", () => {
+  const replay = (seed: number) => `replay ${seed}`
+
+  it("reports a failure that it has found, also after its timeout, and writes its page", async () => {
+    const folder = mkdtempSync(`${tmpdir()}/synod-page-`)
+    const page = `${folder}/failures/run.html`
+    const slow = Effect.sync(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 350))
+    try {
+      await expect(
+        sim("slow", { timeout: 300, page, onFailure: () => {} }, Effect.zipRight(slow, Effect.fail("wrong")), replay)
+      )
+        .rejects.toThrow(/^fails under seed 1.*wrong\npage: .*run\.html\nreplay 1$/s)
+      expect(readFileSync(page, "utf8")).toContain("slow, seed 1")
+    } finally {
+      rmSync(folder, { recursive: true })
+    }
+  })
+
+  it("ends a search at its timeout", () =>
+    expect(sim("long", { timeout: 1, seeds: 1e9 }, Effect.void, replay)).rejects.toThrow("no seed has failed"))
 })
 
 describe("replicas on nodes", () => {
