@@ -2,11 +2,13 @@
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as FiberId from "effect/FiberId"
 import * as Layer from "effect/Layer"
 import * as Runtime from "effect/Runtime"
+import * as Scope from "effect/Scope"
 import { Dispatcher } from "../../../../actor/Dispatcher.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { Network } from "../../../../network/Network.js"
@@ -122,8 +124,13 @@ export class Machine {
     const serve = Effect.scoped(Effect.gen(this, function*() {
       const services = yield* Layer.buildWithMemoMap(layer, yield* Layer.makeMemoMap, yield* Effect.scope)
       const { calls } = incarnation
+      // it closes after the calls have ended, and before the layer
+      const scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
       yield* Effect.addFinalizer(() => Fiber.interruptAll([...calls].flatMap(({ fiber }) => fiber ?? [])))
-      const ready = Runtime.updateContext(yield* Effect.runtime<never>(), () => Context.merge(own, services))
+      const ready = Runtime.updateContext(
+        yield* Effect.runtime<never>(),
+        () => Context.add(Context.merge(own, services), Scope.Scope, scope)
+      )
       if (incarnation.isStopping) return yield* Effect.never
       incarnation.runtime = ready
       for (const call of calls) call.begin(ready)

@@ -2,6 +2,7 @@
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
+import type * as Scope from "effect/Scope"
 import type { Choice } from "../../../../core/Choice.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type * as FaultInjection from "../../../../network/FaultInjection.js"
@@ -112,13 +113,13 @@ export interface Node<in A> {
   readonly name: NodeId
   readonly status: Effect.Effect<Status>
   /**
-   * Runs an effect in the process of the node, with its services. It first waits until the layer is built. Fails with
+   * Runs an effect in the process of the node, with its services and its Scope. It first waits until the layer is built. Fails with
    * `NodeDown` if the node is down, or goes down before the effect ends. An interruption is passed on without waiting.
    * Use the services of a node only in this way, because a fiber of the test is not killed or paused with the node.
    */
   readonly run: <B, E, R>(
     effect: Effect.Effect<B, E, R>
-  ) => Effect.Effect<B, E | NodeDown, Exclude<R, A | Network | Storage>>
+  ) => Effect.Effect<B, E | NodeDown, Exclude<R, A | Network | Storage | Scope.Scope>>
   /**
    * Ends the process at once, like SIGKILL with a loss of power. No finalizer runs, and its fibers and timers never run
    * again. The seed decides which unsynced writes are lost. Messages that it has sent may still arrive.
