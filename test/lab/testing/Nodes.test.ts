@@ -143,6 +143,19 @@ describe("a process", () => {
     }
   })
 
+  it("owns what `run` acquires", () =>
+    simulate(Effect.gen(function*() {
+      const a = yield* (yield* Nodes.make()).start("a", Layer.empty)
+      let released = 0
+      const acquire = Effect.zipRight(
+        Effect.forkScoped(Effect.never),
+        Effect.addFinalizer(() => Effect.sync(() => released++))
+      )
+      yield* Effect.scoped(Effect.zipRight(a.run(acquire), a.restart()))
+      yield* a.run(acquire)
+      expect([released, yield* a.stop, released]).toEqual([0, { fibers: [], timers: [] }, 1])
+    })))
+
   it("can be killed in a stop that hangs, and by itself", () =>
     simulate(Effect.gen(function*() {
       const cluster = yield* Nodes.make()
