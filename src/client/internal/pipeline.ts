@@ -218,6 +218,7 @@ export class Pipeline {
     const sender: Sender = { flight, fiber: undefined, wake: () => {} }
     const idle = Effect.async<void>((resume) => {
       sender.wake = () => resume(Effect.void)
+      if (sender.flight !== undefined) sender.wake() // Effect has suspended the fiber on its way here
     })
     const send = ({ batch, member }: Flight) =>
       Effect.map(
@@ -235,6 +236,7 @@ export class Pipeline {
     sender.fiber.addObserver((exit) => {
       this.senders.splice(this.senders.indexOf(sender), 1)
       if (Exit.isFailure(exit)) this.land(sender, Exit.failCause(exit.cause))
+      else if (sender.flight !== undefined) this.addSender(sender.flight) // it was given one on its way out
     })
   }
 
