@@ -79,7 +79,10 @@ export interface Options {
    * ms.
    */
   readonly retryInterval?: Duration.DurationInput | undefined
-  /** Maximum number of transactions that this node knows at a time. No new one begins above it. Defaults to 65,536. */
+  /**
+   * Maximum number of transactions at this node: those in progress, and the recent ones of one coordinator. No new one
+   * begins above it. Defaults to 65,536.
+   */
   readonly maxTransactions?: number | undefined
   /** The seed of random choices. Defaults to a seed from Effect's Random. */
   readonly seed?: number | undefined

@@ -38,16 +38,19 @@ export const participant = <W>(rules: Rules<W>): Participant<W> => new Participa
 class Participant<W> {
   constructor(private readonly rules: Rules<W>) {}
 
-  private isFull({ asked, durable }: State<W>): boolean {
-    return asked.size + durable.outcomes.size + durable.prepared.size >= this.rules.config.maxTransactions
+  /** Only a coordinator can release its outcomes, and it may stay silent. So they do not count against the others. */
+  private isFull({ asked, durable }: State<W>, coordinator: NodeId): boolean {
+    const room = this.rules.config.maxTransactions - asked.size - durable.prepared.size
+    return durable.outcomes.size >= room &&
+      [...durable.outcomes.keys()].filter((one) => coordinatorOf(one) === coordinator).length >= room
   }
 
   onPrepare(state: State<W>, from: NodeId, message: Message<W> & Of<"Prepare">, out: Out<W>): State<W> {
     const { lowest, peers, transaction, work } = message
     const parts = parse(transaction)
     if (parts?.coordinator !== from || !includes(peers, state.self.id)) return state
-    const vote = (vote: Vote): State<W> =>
-      this.rules.tell(state, from, { _tag: "Vote", transaction, vote, life: state.epoch }, out)
+    const vote = (vote: Vote, next = state): State<W> =>
+      this.rules.tell(next, from, { _tag: "Vote", transaction, vote, life: state.epoch }, out)
     const { durable } = state
     if (durable.prepared.has(transaction)) return vote("yes")
     const outcome = durable.outcomes.get(transaction)
@@ -55,10 +58,12 @@ class Participant<W> {
     if (isBelowFloor(durable, transaction)) return state
     const before = state.asked.get(transaction)
     if (before !== undefined) return before.isReadOnly ? vote("read-only") : state
-    if (this.isFull(state)) return vote("no")
+    const floor = { epoch: parts.epoch, sequence: lowest }
+    const freed = this.isFull(state, from) ? raise(state, from, floor, 1, out) : state
+    if (this.isFull(freed, from)) return vote("no", freed)
     const via = state.isOpen ? out.now : out
     via.emit({ _tag: "PrepareWanted", transaction, work })
-    const risen = raise(state, from, { epoch: parts.epoch, sequence: lowest }, out)
+    const risen = raise(freed, from, floor, floorStep, out)
     return { ...risen, asked: set(risen.asked, transaction, { peers, isReadOnly: false }) }
   }
 
@@ -157,7 +162,7 @@ class Participant<W> {
     if (durable.prepared.has(transaction) || !state.self.nodes.includes(from)) return state
     const isFresh = asked.has(transaction)
       ? asked.get(transaction)?.isReadOnly === false
-      : !isBelowFloor(durable, transaction) && !this.isFull(state)
+      : !isBelowFloor(durable, transaction) && !this.isFull(state, coordinatorOf(transaction))
     return isFresh && (epoch === 1 || epoch === incarnation) ? answer(refuse(state, transaction, out), "abort") : state
   }
 
@@ -220,15 +225,16 @@ class Participant<W> {
   }
 }
 
-/** Forgets what no delayed message can ask for any more. It does so at intervals, because it writes a record. */
+/** Forgets what no delayed message can ask for any more. It writes a record, so it waits for `step` transactions. */
 const raise = <W>(
   state: State<W>,
   coordinator: NodeId,
   to: { epoch: number; sequence: number },
+  step: number,
   out: Out<W>
 ): State<W> => {
   const floor = state.durable.floors.get(coordinator) ?? { epoch: to.epoch, sequence: 0 }
-  if (floor.epoch === to.epoch ? to.sequence < floor.sequence + floorStep : to.epoch < floor.epoch) return state
+  if (floor.epoch === to.epoch ? to.sequence < floor.sequence + step : to.epoch < floor.epoch) return state
   const asked = new Map(state.asked)
   for (const [transaction, { isReadOnly }] of asked) {
     const parts = partsOf(transaction)
