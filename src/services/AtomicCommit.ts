@@ -87,7 +87,10 @@ export interface Participant<in P> {
   readonly prepare: (tx: TxId, payload: P) => Effect.Effect<"Prepared" | "ReadOnly", VoteNo>
   readonly commit: (tx: TxId) => Effect.Effect<void, Transient>
   readonly abort: (tx: TxId) => Effect.Effect<void, Transient>
-  /** Prepares and commits as the only participant, without interruption. `Transient`: the outcome is unknown. */
+  /**
+   * Prepares and commits as the only participant. `Transient`: the outcome is unknown. It is interrupted only if it still
+   * runs 5 seconds after its caller was.
+   */
   readonly commitOnePhase?: ((tx: TxId, payload: P) => Effect.Effect<void, VoteNo | Transient>) | undefined
   /** The outcome of a `commitOnePhase` whose answer was lost. Without it the transaction stays in doubt. */
   readonly outcome?: ((tx: TxId) => Effect.Effect<Decision, Transient>) | undefined
@@ -355,8 +358,8 @@ export interface TxScope {
 export interface TwoPhaseCommitService {
   /**
    * Runs a transaction: all work is committed, or none. An interruption aborts it until the decision is written. After
-   * that `run` returns when the outcome is known. An empty list, or a participant that occurs twice, is an
-   * `IllegalTransaction` (a defect).
+   * that `run` returns when the outcome is known, or with `InDoubt` after 5 seconds. An empty list, or a participant that
+   * occurs twice, is an `IllegalTransaction` (a defect).
    */
   readonly run: (
     work: ReadonlyArray<Enlisted>,

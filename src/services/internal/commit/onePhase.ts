@@ -29,7 +29,7 @@ import type { Part } from "./codec.js"
 import { part, refusal, transaction } from "./codec.js"
 import type { CommitNode } from "./node.js"
 import type { Completion } from "./outcome.js"
-import { committed } from "./outcome.js"
+import { briefly, committed } from "./outcome.js"
 import type { Participants } from "./participants.js"
 import { declare } from "./payloads.js"
 
@@ -56,7 +56,24 @@ export const onePhase = (participant: Participant<unknown>, node: NodeId, tx: Tx
         return Effect.succeed(new Aborted({ tx, reason, culprit }))
       }
     }),
-    Effect.uninterruptible
+    (commit) => shielded(tx, commit)
+  )
+
+/** An interruption reaches the commit only if that does not end soon, as when it waits for a lock. */
+const shielded = (tx: TxId, commit: Completion): Completion =>
+  Effect.uninterruptibleMask((restore) =>
+    Effect.flatMap(
+      Effect.forkDaemon(Effect.interruptible(commit)),
+      (fiber) =>
+        Effect.matchCauseEffect(restore(fiber.await), {
+          onSuccess: (exit) => exit,
+          onFailure: () =>
+            Effect.ensuring(
+              Effect.flatten(briefly(tx, fiber.await)),
+              Effect.zipRight(fiber.interruptAsFork(fiber.id()), fiber.await)
+            )
+        })
+    )
   )
 
 /** A transaction at this node for another one. */

@@ -16,6 +16,13 @@ import { ask, pause } from "./node.js"
 /** How a transaction ends for its caller. */
 export type Completion = Effect.Effect<Outcome, InDoubt | CoordinatorUnavailable>
 
+/** How long an interrupted caller waits for the outcome. It may be unknown for ever, and a stop must end. */
+const graceMillis = 5_000
+
+/** Waits for the end of a transaction whose caller was interrupted. */
+export const briefly = <A, E>(tx: TxId, end: Effect.Effect<A, E>): Effect.Effect<A, E | InDoubt> =>
+  Effect.timeoutFail(Effect.interruptible(end), { duration: graceMillis, onTimeout: () => new InDoubt({ tx }) })
+
 /** The transaction is committed now. */
 export const committed = (tx: TxId): Effect.Effect<Outcome> =>
   Effect.map(Clock.currentTimeMillis, (at) => new Committed({ tx, at }))

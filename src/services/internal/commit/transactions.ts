@@ -18,7 +18,7 @@ import { pause } from "./node.js"
 import type { Elsewhere } from "./onePhase.js"
 import { onePhase } from "./onePhase.js"
 import type { Completion } from "./outcome.js"
-import { completionOf } from "./outcome.js"
+import { briefly, completionOf } from "./outcome.js"
 import { Unfit, writePayload } from "./payloads.js"
 
 /**
@@ -143,7 +143,7 @@ export class Runs {
   ): Completion {
     this.node.unsafeAsk({ _tag: "Leave", transaction: tx }, () => undefined)
     return Effect.flatMap(
-      completion,
+      briefly(tx, completion),
       (outcome) => outcome?._tag === "Committed" ? Effect.succeed(outcome) : Effect.interrupt
     )
   }
