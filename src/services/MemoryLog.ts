@@ -48,6 +48,12 @@ export interface Options {
   readonly timeout?: Duration.DurationInput | undefined
   /** How long a leadership outlasts its last sign of life. Defaults to 3 seconds. */
   readonly lease?: Duration.DurationInput | undefined
+  /**
+   * Starts a request that is on its way. Defaults to a fiber that its client forks.
+   *
+   * @internal
+   */
+  readonly fork?: ((request: Effect.Effect<unknown>) => Effect.Effect<unknown>) | undefined
 }
 
 /**
@@ -102,7 +108,7 @@ export const make = (options: Options = {}): MemoryLog => {
   const limits: Limits = { appendBytes: 4_194_304, appendEntries: 1_024, pieceBytes: 262_144, ...options.limits }
   const choice = options.choice ?? Choice.random(0)
   const ledgers = new Map<string, Ledger>()
-  const connections = new Connections(choice, options.timeout ?? "1 second", options.faults ?? {})
+  const connections = new Connections(choice, options.timeout ?? "1 second", options.faults ?? {}, options.fork)
 
   const ledgerOf = (name: string): Ledger => {
     let ledger = ledgers.get(name)
@@ -188,7 +194,8 @@ class Connections {
   constructor(
     private readonly choice: Choice.Choice,
     private readonly timeout: Duration.DurationInput,
-    public faults: Faults
+    public faults: Faults,
+    private readonly fork: NonNullable<Options["fork"]> = Effect.forkDaemon
   ) {}
 
   private readonly way = Effect.suspend(() => {
@@ -203,7 +210,7 @@ class Connections {
     run: Effect.Effect<A, E>,
     lost: (detail: string) => L
   ): Effect.Effect<A, E | L | LogUnavailable> {
-    const { choice, cuts, open, way } = this
+    const { choice, cuts, fork, open, way } = this
     return Effect.suspend((): Effect.Effect<A, E | L | LogUnavailable> => {
       if (cuts.has(client)) return Effect.fail(unavailable("connection refused"))
       const { delay = 0, loss = 0 } = this.faults
@@ -213,7 +220,7 @@ class Connections {
       if (fate === 1) return Effect.zipRight(way, reset)
       return Effect.gen(function*() {
         const answer = yield* Deferred.make<A, E>()
-        yield* Effect.forkDaemon(
+        yield* fork(
           Deferred.complete(answer, Effect.cached(run).pipe(Effect.flatten)).pipe(
             (done) => Effect.zipRight(Effect.zipRight(way, open), done)
           )

@@ -1,9 +1,35 @@
 /** What the swarm draws from. A part that is listed twice is drawn twice as often. */
 import { multiPaxos, pbft, raft } from "./foundations/algorithms.js"
+import { sharedLog } from "./foundations/sharedLog.js"
 import type { Foundation, Workload } from "./Workload.js"
+import { actors } from "./workloads/actors/actors.js"
+import { commit } from "./workloads/commit.js"
+import { http } from "./workloads/http/http.js"
+import { elections } from "./workloads/locks/elections.js"
+import { locks } from "./workloads/locks/locks.js"
 import { machine } from "./workloads/machine.js"
 import { store } from "./workloads/store.js"
 
-export const foundations: ReadonlyArray<Foundation> = [raft, raft, raft, multiPaxos, multiPaxos, multiPaxos, pbft]
+export const foundations: ReadonlyArray<Foundation> = [
+  raft,
+  raft,
+  raft,
+  multiPaxos,
+  multiPaxos,
+  multiPaxos,
+  pbft,
+  sharedLog,
+  sharedLog
+]
 
-export const workloads: ReadonlyArray<Workload> = [store, store, machine, machine]
+export const workloads: ReadonlyArray<Workload> = [
+  store,
+  store,
+  machine,
+  machine,
+  locks,
+  elections,
+  http,
+  commit,
+  actors
+]

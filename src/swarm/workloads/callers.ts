@@ -1,0 +1,19 @@
+/** The loop of the callers of a workload. */
+import * as Effect from "effect/Effect"
+import type { Draws } from "../Draws.js"
+import type { Run } from "../Workload.js"
+
+/** Runs callers until the faults have ended. Each does one operation after the other, with pauses between them. */
+export const callers = <R>(
+  run: Run,
+  count: number,
+  operation: (draws: Draws, caller: number) => Effect.Effect<unknown, never, R>
+): Effect.Effect<void, never, R> =>
+  Effect.forEach(Array.from({ length: count }, (_, caller) => caller), (caller) =>
+    Effect.gen(function*() {
+      const draws = run.draws.fork(`caller ${caller}`)
+      while (!run.isHealed()) {
+        yield* operation(draws, caller)
+        yield* Effect.sleep(draws.chance(0.2) ? 1 : draws.between(1, 2 * run.configuration.tempo))
+      }
+    }), { concurrency: "unbounded", discard: true })

@@ -1,0 +1,244 @@
+/**
+ * Atomic commit over transactional stores, with the decision on the coordinator's disk, in a replicated log, or by Paxos
+ * Commit. A transaction moves money, and adds 1 to a key of its own in each of its stores.
+ *
+ * So the stores show in the end whether each transaction was applied once everywhere or nowhere, and whether that is
+ * what its caller was told. No transaction stays in doubt after the healing, and no key stays locked.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as NodeId from "../../core/NodeId.js"
+import * as TransactionalStore from "../../services/TransactionalStore.js"
+import * as TwoPhaseCommit from "../../services/TwoPhaseCommit.js"
+import type { Draws } from "../Draws.js"
+import { injected } from "../Watchdog.js"
+import type { At, Plan, Run, Workload } from "../Workload.js"
+import { callers } from "./callers.js"
+
+/** The stores that a node hosts. */
+class Stores
+  extends Context.Tag("synod/swarm/Stores")<Stores, ReadonlyArray<TransactionalStore.TransactionalStore>>()
+{}
+
+type Services = Stores | TwoPhaseCommit.TwoPhaseCommit
+
+/** Each node hosts a store with this name, and they are one store. */
+const replicated = "replicated"
+
+interface Transfer {
+  readonly key: string
+  /** A store has the name of its node, unless it is replicated. */
+  readonly stores: ReadonlyArray<string>
+  tx?: TwoPhaseCommit.TxId
+  /** What the caller was told. */
+  outcome?: "Committed" | "Aborted"
+}
+
+const events = {
+  aborted: "commit: a transaction aborts",
+  doubt: "commit: a caller gets InDoubt",
+  orphan: "commit: a transaction commits without its caller",
+  recovered: "commit: a node starts with a transaction in doubt",
+  refused: "commit: a coordinator is unavailable"
+}
+
+export const commit: Workload = {
+  name: "commit",
+  rareEvents: Object.values(events),
+  // the nodes are fixed, and one that has lost its promises must not come back
+  excludes: ["members", "blank disk", "damaged disk"],
+  fits: () => true,
+  draw: (run, use) =>
+    Effect.sync(() => {
+      const bank = new Bank(run)
+      return use<Services>({
+        layer: layerOf(run, bank.stores.includes(replicated)),
+        clients: (at) =>
+          callers(run, run.draws.between(1, 4), (draws) => {
+            const node = draws.pick(run.members())
+            return at(
+              node,
+              draws.chance(0.03) && run.allows("crash of an actor") ? crash(run, draws) : bank.transfer(draws, node)
+            )
+          }),
+        settle: (at) => bank.settle(at),
+        judge: () => {}
+      })
+    })
+}
+
+const layerOf = (run: Run, hasReplicated: boolean): Plan<Services>["layer"] => {
+  const { configuration: { nodes, tempo }, draws } = run
+  const kind = draws.pick(["two-phase commit", "replicated decisions", "Paxos Commit"])
+  const f = draws.between(0, (nodes.length - 1) >> 1)
+  const thresholds = {
+    prepareTimeout: draws.size(tempo / 4, 8 * tempo),
+    retryInterval: draws.size(tempo / 5, tempo),
+    maxTransactions: draws.pick([4, 16, 65_536])
+  }
+  run.used(kind)
+  return ({ node }) =>
+    Layer.unwrapScoped(Effect.gen(function*() {
+      const stores = [yield* TransactionalStore.make({ node, name: node })]
+      if (hasReplicated) stores.push(yield* TransactionalStore.makeReplicated({ node, name: replicated }))
+      const participants = stores.map((store) => TwoPhaseCommit.shared(store, TransactionalStore.payload))
+      const options = { ...thresholds, node, nodes, participants }
+      const layer = kind === "Paxos Commit"
+        ? TwoPhaseCommit.layerPaxosCommit({ ...options, f })
+        : kind === "replicated decisions"
+        ? TwoPhaseCommit.layerReplicated(options)
+        : TwoPhaseCommit.layer(options)
+      return Layer.merge(layer, Layer.succeed(Stores, stores)).pipe(Layer.tap((context) =>
+        Effect.map(
+          Context.get(context, TwoPhaseCommit.TwoPhaseCommit).inDoubt,
+          (doubts) => doubts.length > 0 && run.count(events.recovered)
+        )
+      ))
+    }))
+}
+
+/** Supervision restarts the coordinator or a store, and the process continues. */
+const crash = (run: Run, draws: Draws): Effect.Effect<void, never, Services> =>
+  Effect.gen(function*() {
+    run.used("crash of an actor")
+    yield* draws.pick([yield* TwoPhaseCommit.TwoPhaseCommit, ...yield* Stores]).crash(new Error(injected))
+  })
+
+const accounts = ["ada", "alan"]
+
+class Bank {
+  readonly stores: ReadonlyArray<string>
+  private readonly transfers: Array<Transfer> = []
+
+  constructor(private readonly run: Run) {
+    const hasReplicated = run.allows("replicated participant")
+    if (hasReplicated) run.used("replicated participant")
+    this.stores = [...run.configuration.nodes, ...hasReplicated ? [replicated] : []]
+  }
+
+  transfer(draws: Draws, coordinator: string): Effect.Effect<void, never, Services> {
+    return Effect.gen(this, function*() {
+      const { run, transfers } = this
+      const stores = draws.shuffled(this.stores).slice(0, draws.between(1, 3))
+      const transfer: Transfer = { key: `transfer ${transfers.length}`, stores }
+      transfers.push(transfer)
+      const own = yield* Stores
+      const amount = draws.between(1, 9)
+      const work = stores.map((id, i) => {
+        const node = NodeId.make(id === replicated ? draws.pick(run.members()) : id)
+        const remote = { node, id, payload: TransactionalStore.payload, isOnePhase: draws.chance(0.5) }
+        return TwoPhaseCommit.enlist(node === coordinator ? own.find((store) => store.id === id)! : remote, [
+          { _tag: "Add", key: transfer.key, amount: 1 },
+          {
+            _tag: "Add",
+            key: draws.pick(accounts),
+            amount: i === 0 ? -amount * (stores.length - 1) : amount,
+            least: -20
+          }
+        ])
+      })
+      yield* TwoPhaseCommit.run(work, { await: draws.pick(["decision", "allAcked"]) }).pipe(
+        Effect.match({
+          onSuccess: ({ _tag, tx }) => {
+            Object.assign(transfer, { tx, outcome: _tag })
+            if (_tag === "Aborted") run.count(events.aborted)
+          },
+          onFailure: (error) => {
+            Object.assign(transfer, error._tag === "InDoubt" ? { tx: error.tx } : { outcome: "Aborted" })
+            run.count(error._tag === "InDoubt" ? events.doubt : events.refused)
+          }
+        }),
+        (running) => draws.chance(0.1) ? Effect.ignore(Effect.timeout(running, draws.size(1, 50))) : running
+      )
+      run.tell(`${transfer.key} (${transfer.tx}) from ${coordinator} in ${stores.join(", ")}: ${transfer.outcome}`)
+    })
+  }
+
+  settle(at: At<Services>): Effect.Effect<void> {
+    const { run } = this
+    const holds = (property: string, node: string, check: Effect.Effect<string | undefined, Error, Services>) =>
+      run.eventually(
+        property,
+        Effect.map(
+          at(node, Effect.catchAll(check, ({ message }) => Effect.succeed(`${node}: ${message}`))),
+          Option.getOrElse(() => `${node} is down`)
+        )
+      )
+    return Effect.gen(this, function*() {
+      for (const node of run.members()) yield* holds("a new transaction commits", node, this.probe(node))
+      for (const node of run.members()) yield* holds("every transaction ends", node, doubts(node))
+      const contents = new Map<string, ReadonlyMap<string, number>>()
+      for (const id of this.stores) {
+        const read = Effect.map(this.read(id), (content) => void contents.set(id, content))
+        yield* holds("every key is released", id === replicated ? run.members()[0]! : id, read)
+      }
+      if (contents.size < this.stores.length) return
+      const money = [...contents.values()].flatMap((one) => accounts.map((name) => one.get(name)!))
+      if (money.reduce((a, b) => a + b) !== 0) run.violation("the money does not change", money.join(", "))
+      for (const transfer of this.transfers) {
+        const isApplied = this.judge(transfer, contents)
+        if (transfer.tx === undefined || transfer.outcome !== undefined || transfer.stores.length === 1) continue
+        yield* holds(
+          "every transaction has an outcome",
+          run.draws.pick(run.members()),
+          this.outcome(transfer.tx, isApplied)
+        )
+      }
+    })
+  }
+
+  /** A transaction that takes part everywhere, and changes nothing. */
+  private probe(coordinator: string): Effect.Effect<string | undefined, Error, Services> {
+    const work = this.stores.map((id) =>
+      TwoPhaseCommit.enlist(
+        { node: NodeId.make(id === replicated ? coordinator : id), id, payload: TransactionalStore.payload },
+        accounts.map((key) => ({ _tag: "Add", key, amount: 0 }))
+      )
+    )
+    return Effect.map(
+      TwoPhaseCommit.run(work, { prepareTimeout: "5 seconds" }),
+      (outcome) => outcome._tag === "Committed" ? undefined : new TwoPhaseCommit.TxAborted({ outcome }).message
+    )
+  }
+
+  private read(id: string): Effect.Effect<ReadonlyMap<string, number>, Error, Stores> {
+    const keys = [...accounts, ...this.transfers.map(({ key }) => key)]
+    return Effect.flatMap(Stores, (stores) => stores.find((store) => store.id === id)!.getAll(keys)).pipe(
+      Effect.timeout("5 seconds"),
+      Effect.map((values) => new Map(keys.map((key, i) => [key, Number(Option.getOrElse(values[i]!, () => 0))])))
+    )
+  }
+
+  /** Returns whether the transfer was applied. */
+  private judge(
+    { key, outcome, stores, tx }: Transfer,
+    contents: ReadonlyMap<string, ReadonlyMap<string, number>>
+  ): boolean {
+    const counts = stores.map((id) => contents.get(id)!.get(key)!)
+    const found = `${key} (${tx}, ${outcome}) was applied ${counts.join(", ")} times in ${stores.join(", ")}`
+    const isApplied = counts[0] === 1
+    if (counts.some((count) => count !== Number(isApplied))) this.run.violation("commits are atomic", found)
+    else if (outcome === undefined) void (isApplied && this.run.count(events.orphan))
+    else if (isApplied !== (outcome === "Committed")) this.run.violation("the outcome is true", found)
+    return isApplied
+  }
+
+  private outcome(tx: TwoPhaseCommit.TxId, isApplied: boolean): Effect.Effect<string | undefined, Error, Services> {
+    return Effect.map(Effect.flatMap(TwoPhaseCommit.TwoPhaseCommit, (service) => service.outcome(tx)), (status) => {
+      if (status === "Pending") return `${tx} is pending`
+      if (status === "Forgotten" || isApplied === (status === "Committed")) return undefined
+      return void this.run.violation(
+        "the outcome is true",
+        `${tx} is called ${status}, and was ${isApplied ? "" : "not "}applied`
+      )
+    })
+  }
+}
+
+const doubts = (node: string): Effect.Effect<string | undefined, never, Services> =>
+  Effect.map(
+    Effect.flatMap(TwoPhaseCommit.TwoPhaseCommit, ({ inDoubt }) => inDoubt),
+    (all) => all.length === 0 ? undefined : `${node} is in doubt about ${all.map(({ tx }) => tx).join(", ")}`
+  )
