@@ -105,7 +105,8 @@ export const spawnGroup = <const Children extends ReadonlyArray<ChildSpec<string
 
 /**
  * Stops an actor and waits until it has terminated. The actor completes its current message and disposes of the waiting
- * ones (see `SpawnOptions.drain`). Its children stop in reverse start order. Then `stopping` and the finalizers run.
+ * ones (see `SpawnOptions.drain`). Its children stop in reverse start order; the routees of a pool, and more than
+ * 16 children with one behaviour, stop concurrently. Then `stopping` and the finalizers run.
  *
  * `within` limits the time of the handlers only; a handler that takes longer is interrupted. It defaults to the actor's
  * `shutdown`. The children together, `stopping`, and the finalizers each have the actor's `shutdown`.
