@@ -5,10 +5,20 @@
  */
 import * as Effect from "effect/Effect"
 import type { Turns } from "../Dispatcher.js"
+import { Ring } from "./Ring.js"
+
+/**
+ * The number of waiting fibers that continue between two readings of the clock. If all continued in each turn, most of
+ * them would only wait again.
+ */
+const released = 16
 
 export class Pace {
+  private readonly waiting = new Ring<() => void>()
   /** When this work began in the current turn. */
   private began: number | undefined = undefined
+
+  private isReleasing = false
 
   constructor(private readonly turns: Turns) {}
 
@@ -20,10 +30,23 @@ export class Pace {
     return false
   }
 
-  readonly nextTurn: Effect.Effect<void> = Effect.async((resume) => this.turns.later(() => resume(Effect.void)))
+  readonly nextTurn: Effect.Effect<void> = Effect.async((resume) => {
+    this.waiting.push(() => resume(Effect.void))
+    if (this.isReleasing) return
+    this.isReleasing = true
+    this.turns.later(this.release)
+  })
 
   /** Runs between two steps. Waits for the next turn if the time is used up. */
   readonly step: Effect.Effect<void> = Effect.suspend(() => this.isOver() ? this.nextTurn : Effect.void)
+
+  private readonly release = (): void => {
+    const next = Array.from({ length: Math.min(released, this.waiting.length) }, () => this.waiting.shift()!)
+    const isLast = this.waiting.length === 0
+    this.isReleasing = !isLast
+    for (const resume of next) resume()
+    if (!isLast) this.turns.soon(() => this.isOver() ? this.turns.later(this.release) : this.release())
+  }
 
   private readonly onTurn = (): void => {
     this.began = undefined
