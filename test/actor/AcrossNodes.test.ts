@@ -119,7 +119,7 @@ describe("routers", () => {
   const counters = Receptionist.key("counters", counter())
   let keys = 0
   it.scoped.each(["round-robin", "random", { hash: () => String(keys++) }] as const)(
-    "law 64: a group router prefers routees that it can reach, and reports it if there is none (%#)",
+    "law 64: a group router prefers routees that it can reach, and reports it if it can reach no routee (%#)",
     (strategy) =>
       Effect.gen(function*() {
         let isCut = false

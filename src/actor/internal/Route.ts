@@ -29,7 +29,7 @@ export type Members = ReadonlyArray<ActorRef<never>> | (() => ReadonlyArray<Acto
 
 type Entrance = Pick<Cell, "ask" | "offer" | "tell">
 type Routees = () => ReadonlyArray<Cell>
-/** Returns the routee for a message among those that satisfy `isFit`, or undefined if there is none. */
+/** Returns the routee for a message among those that satisfy `isFit`, or undefined if no routee does. */
 type Choose = (message: Tagged, isFit: (routee: Cell) => boolean) => Cell | undefined
 
 /** Replaces the methods by which a cell receives messages. `messages` decode those from other nodes. */
