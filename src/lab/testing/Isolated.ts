@@ -146,6 +146,7 @@ const refOf = <M>(path: string, hear: (message: M) => void): ActorRef<M> => {
       hear(message)
       return "enqueued"
     },
+    toJSON: () => `isolated${path}#1`,
     offer: (message: M) => void hear(message),
     get system(): never {
       throw new Error(`${path} cannot be asked without an actor system`)
