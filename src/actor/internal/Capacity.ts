@@ -27,6 +27,12 @@ export const roomOf = (cell: Cell): number => {
   return capacityOf(cell.options.mailbox) - (cell.mailbox.length - cell.notes + stash.length - vacated)
 }
 
+/** Returns the number of entries in the mailbox that still count. */
+export const waitingIn = ({ extras, mailbox }: Cell): number =>
+  (extras?.vacated ?? 0) === 0 ? mailbox.length : mailbox.toArray().filter((entry) => !isVacated(entry)).length
+
+const isVacated = (entry: Tagged): entry is Ask => entry instanceof Ask && entry.place === "vacated"
+
 /** Waits until the mailbox has room, and then adds the message. */
 export const enterLater = (cell: Cell, message: Tagged): Effect.Effect<void> =>
   Effect.async<void>((resume) => {
@@ -104,7 +110,7 @@ const vacate = (cell: Cell, ask: Ask): void => {
 
 /** Returns whether an entry counts. If not, the caller removes it. */
 const stays = (entry: Tagged): boolean => {
-  if (!(entry instanceof Ask) || entry.place !== "vacated") return true
+  if (!isVacated(entry)) return true
   entry.place = undefined
   return false
 }

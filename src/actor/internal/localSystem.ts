@@ -9,6 +9,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../core/NodeId.js"
 import { Dispatcher } from "../Dispatcher.js"
+import { waitingIn } from "./Capacity.js"
 import type { Cell } from "./Cell.js"
 import type { Children } from "./Children.js"
 import { type AnyFiber, type FiberClass, fiberClass } from "./fiber.js"
@@ -78,7 +79,7 @@ const describe = (cells: Children<Cell> | undefined): Array<TreeNode> =>
     address: cell.address,
     life: cell.instance,
     does: activityOf(cell),
-    waiting: cell.mailbox.length,
+    waiting: waitingIn(cell),
     children: describe(cell.children)
   }))
 
