@@ -5,6 +5,7 @@
  */
 import type { Behavior } from "./Actor.js"
 import type { ActorSystem } from "./ActorSystem.js"
+import { threaded } from "./internal/behavior.js"
 import { proxyOf } from "./internal/threads/proxy.js"
 import { serveIfChosen } from "./internal/threads/serve.js"
 
@@ -47,5 +48,7 @@ export const make = <M, E>(module: string | URL, behavior: Behavior<M, E, ActorS
     throw new RangeError(`the module must be a file URL such as import.meta.url, got ${url}`)
   }
   serveIfChosen(url, behavior)
-  return proxyOf(url, behavior)
+  const proxy = proxyOf(url, behavior)
+  threaded.add(proxy.definition)
+  return proxy
 }

@@ -14,7 +14,7 @@ import type { Reason } from "../DeathWatch.js"
 import * as Mailbox from "../Mailbox.js"
 import * as Supervision from "../Supervision.js"
 import { supervise } from "./actorFiber.js"
-import { behaviorOf } from "./behavior.js"
+import { behaviorOf, threaded } from "./behavior.js"
 import type { Cell, GroupLifecycle } from "./Cell.js"
 import { Children } from "./Children.js"
 import { interrupt } from "./fiber.js"
@@ -213,7 +213,7 @@ export const spawnGroup = <const Specs extends ReadonlyArray<AnySpec>>(
         (child) => {
           children[spec.id] = child
         }
-      ), { discard: true })
+      ), { concurrency: isPoolOfThreads(group) ? "unbounded" : undefined, discard: true })
     yield* Effect.onError(start, () => system.stop(ref, undefined))
     return { ref, children }
   })
@@ -224,5 +224,10 @@ export const spawnGroup = <const Specs extends ReadonlyArray<AnySpec>>(
     ChildrenContext<Specs>
   >
 }
+
+/** Such children start together, because each takes long, and on another core. */
+const isPoolOfThreads = ({ children, strategy }: Supervision.Group<ReadonlyArray<AnySpec>>): boolean =>
+  strategy === "one-for-one" &&
+  children.every(({ behavior }) => behavior === children[0]!.behavior && threaded.has(behavior.definition))
 
 const groupBehavior = behaviorOf("group", { initial: () => undefined })

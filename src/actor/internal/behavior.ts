@@ -14,3 +14,6 @@ export const behaviorOf = (name: string, parts: Partial<Definition>): Behavior<n
     ...parts
   }
 })
+
+/** The behaviours of actors with a thread of their own. */
+export const threaded = new WeakSet<Definition>()
