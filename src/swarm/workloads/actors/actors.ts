@@ -2,23 +2,40 @@
  * Actors on several nodes. Callers find the desks of the other nodes, tell and ask them, hire workers there, watch these
  * and end them. `Witness` judges what the actors see.
  *
- * After the healing, each node lists all desks and can ask them, and each watch fires when its worker has ended.
+ * After the healing, each node lists all desks and can ask them. Floods, streams and publications arrive completely.
+ * Each watch fires when its worker has ended, and no actor is left of a stream.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
 import * as ActorRef from "../../../actor/ActorRef.js"
 import * as ActorSystem from "../../../actor/ActorSystem.js"
 import * as Mailbox from "../../../actor/Mailbox.js"
 import * as Receptionist from "../../../actor/Receptionist.js"
 import * as Router from "../../../actor/Router.js"
+import * as Topic from "../../../actor/Topic.js"
 import type { Draws } from "../../Draws.js"
 import type { At, Run, Workload } from "../../Workload.js"
 import { callers } from "../callers.js"
 import { atEachMember } from "../clients.js"
 import type { Desk, Worker } from "./cast.js"
-import { desk, desks, Echo, Follow, Hire, Note, Quit } from "./cast.js"
+import {
+  bulletin,
+  Compare,
+  Count,
+  desk,
+  desks,
+  Echo,
+  Follow,
+  Hire,
+  Note,
+  pools,
+  Quit,
+  visitors,
+  worker
+} from "./cast.js"
 import { nameOf, rareEvents, Witness } from "./Witness.js"
 
 /** The Scope of a process, for the fibers that outlive their caller. */
@@ -32,9 +49,11 @@ const events = {
   MailboxFull: "actors: an ask finds a full mailbox"
 }
 
+const brokenStream = "actors: a stream fails"
+
 export const actors: Workload = {
   name: "actors",
-  rareEvents: [...rareEvents, ...Object.values(events)],
+  rareEvents: [...rareEvents, ...Object.values(events), brokenStream],
   fits: () => true,
   draw: (run, use) =>
     Effect.sync(() => {
@@ -49,6 +68,11 @@ export const actors: Workload = {
           const ref = yield* ActorSystem.spawn(desk(witness), { name: "desk", mailbox })
           witness.onStart(ref.address)
           yield* Receptionist.register(desks, ref)
+          yield* Topic.subscribe(bulletin, ref)
+          yield* Receptionist.register(
+            pools,
+            yield* Router.pool(worker(witness), { name: "pool", size: 2, strategy: "round-robin" })
+          )
           yield* Effect.addFinalizer(() => Effect.sync(() => witness.onProcessEnd(node)))
           return yield* Effect.scope
         })
@@ -81,39 +105,120 @@ class Office {
       const found = yield* Receptionist.find(desks)
       if (found.length === 0) return
       const target = draws.pick(found)
+      const optional = (feature: string, operation: () => Effect.Effect<unknown, never, System>) => {
+        const used = () => (this.run.used(feature), operation())
+        return this.run.allows(feature) ? [used] : []
+      }
+      const tell = (note: Note) => ActorRef.tell(target, note)
       yield* draws.pick([
-        () => this.tell(target, draws),
+        () => this.tell(tell, draws),
         () => this.ask(target, draws),
-        () => Effect.all([this.tell(target, draws), this.ask(target, draws)], { concurrency: "unbounded" }),
+        () => Effect.all([this.tell(tell, draws), this.ask(target, draws)], { concurrency: "unbounded" }),
         () => this.employ(target, draws.pick(found), draws),
-        () => this.route(draws)
+        ...optional("group routers", () => this.route(draws)),
+        ...optional(
+          "remote pools",
+          () => Effect.flatMap(Receptionist.find(pools), Effect.forEach((pool) => this.ask(pool, draws)))
+        ),
+        ...optional("forwarded asks", () => this.ask(target, draws, draws.pick(found).address.node)),
+        ...optional("topics", () => this.tell((note) => Topic.publish(bulletin, note), draws)),
+        ...optional("streams of actors", () => this.read(target, draws)),
+        ...optional(
+          "floods",
+          () => Effect.ignore(Effect.timeout(this.flood(target, draws.size(30, 400)), this.patience(draws)))
+        ),
+        ...optional("registrations", () => this.register(draws))
       ])()
     })
   }
 
-  private tell(target: ActorRef.ActorRef<Note>, draws: Draws): Effect.Effect<void> {
+  private tell(
+    send: (note: Note) => Effect.Effect<void, never, System>,
+    draws: Draws
+  ): Effect.Effect<void, never, System> {
     return Effect.gen(this, function*() {
       const { tempo } = this.run.configuration
       const sender = ++this.numbers
       for (let number = 0, count = draws.size(1, 20); number < count; number++) {
-        yield* ActorRef.tell(
-          target,
-          new Note({ sender, number, millis: draws.chance(0.2) ? draws.size(1, tempo / 5) : 0 })
-        )
+        yield* send(new Note({ sender, number, millis: draws.chance(0.2) ? draws.size(1, tempo / 5) : 0 }))
         if (draws.chance(0.2)) yield* Effect.sleep(draws.size(1, tempo))
       }
     })
   }
 
+  /** Tells more notes than a mailbox and a window hold. The first one keeps the receiver busy. Returns the sender. */
+  private flood(target: Desk, count: number): Effect.Effect<number> {
+    const sender = ++this.numbers
+    const notes = Array.from(
+      { length: count },
+      (_, number) => new Note({ sender, number, millis: number === 0 ? 50 : 0 })
+    )
+    return Effect.as(Effect.forEach(notes, (note) => ActorRef.tell(target, note), { discard: true }), sender)
+  }
+
+  /** Reads a stream, or its beginning. Returns why it has failed. */
+  private read(target: Desk, draws: Draws): Effect.Effect<string | undefined> {
+    const { run } = this
+    const length = draws.size(1, 100)
+    const wanted = draws.chance(0.3) ? draws.between(1, length) : length + 1
+    let next = 0
+    const numbers = Stream.take(
+      ActorRef.stream(target, new Count({ length }), { timeout: this.patience(draws) }),
+      wanted
+    )
+    return Stream.runForEach(numbers, (number) =>
+      Effect.sync(() => {
+        if (number !== next++) run.violation("a stream has no gap", `${number} is at the position ${next - 1}`)
+      })).pipe(Effect.match({
+        onSuccess: () =>
+          void (next < Math.min(length, wanted) && run.violation("a stream ends completely", `${next} of ${length}`)),
+        onFailure: ({ message }) => (run.count(brokenStream), message)
+      }))
+  }
+
+  /** Registers many actors for a short time. */
+  private register(draws: Draws): Effect.Effect<unknown, never, System> {
+    const one = Effect.acquireRelease(
+      Effect.orDie(ActorSystem.spawn(worker(this.witness))),
+      (ref) => ActorSystem.stop(ref)
+    )
+    return Effect.flatMap(one, (ref) => Receptionist.register(visitors, ref)).pipe(
+      Effect.repeatN(draws.size(1, 40)),
+      Effect.zipRight(Effect.sleep(draws.size(1, this.run.configuration.tempo))),
+      Effect.scoped
+    )
+  }
+
+  /** Requires that an effect makes a number of notes arrive. It returns their sender. */
+  private arrive(
+    property: string,
+    count: number,
+    send: Effect.Effect<number, never, System>,
+    at: At<System>
+  ): Effect.Effect<void> {
+    const { run, witness } = this
+    // a session that the faults have doomed may still end, and take messages with it
+    return run.eventually(
+      property,
+      Effect.gen(function*() {
+        const sender = yield* at(run.draws.pick(run.members()), send)
+        if (sender._tag === "None") return "the sender is down"
+        const missing = () => count - witness.arrivalsOf(sender.value)
+        for (let i = 0; i < 20 && missing() > 0; i++) yield* Effect.sleep(run.configuration.tempo / 2)
+        return missing() <= 0 ? undefined : `${missing()} of ${count} notes are missing`
+      })
+    )
+  }
+
   /** Returns why there was no answer. */
-  private ask(target: ActorRef.ActorRef<Echo>, draws: Draws): Effect.Effect<string | undefined> {
+  private ask(target: ActorRef.ActorRef<Echo>, draws: Draws, forwardTo?: string): Effect.Effect<string | undefined> {
     const { run } = this
     const [text, fails] = [`request ${++this.numbers}`.padEnd(draws.size(1, 500)), draws.chance(0.2)]
     const answered = (answer: string, isFailure: boolean) => {
       if (answer !== text || isFailure !== fails) run.violation("an ask gets its own answer", `${answer} for ${text}`)
       return undefined
     }
-    return Effect.match(ActorRef.ask(target, new Echo({ text, fails }), { timeout: this.patience(draws) }), {
+    return Effect.match(ActorRef.ask(target, new Echo({ text, fails, forwardTo }), { timeout: this.patience(draws) }), {
       onSuccess: (answer) => answered(answer, false),
       onFailure: (error) => {
         if (typeof error === "string") return answered(error, true)
@@ -121,6 +226,12 @@ class Office {
         return error.message
       }
     })
+  }
+
+  private askAll<M>(key: Receptionist.Key<Echo | M>): Effect.Effect<string | undefined, never, System> {
+    return Effect.flatMap(Receptionist.find(key), Effect.forEach((one) => this.ask(one, this.run.draws))).pipe(
+      Effect.map((obstacles) => obstacles.find((one) => one !== undefined))
+    )
   }
 
   private patience(draws: Draws): number {
@@ -139,7 +250,12 @@ class Office {
         Effect.map(system.await(worker), ({ reason }) => this.witness.onTerminated(watch, reason._tag)),
         yield* Process
       )
-      yield* this.tell(worker, draws)
+      yield* this.tell((note) => ActorRef.tell(worker, note), draws)
+      if (
+        !(yield* ActorRef.ask(watcher, new Compare({ one: worker, other: worker }), { timeout: this.patience(draws) }))
+      ) {
+        this.run.violation("a ref arrives as one object", nameOf(worker.address))
+      }
       if (draws.chance(0.6)) yield* ActorRef.tell(worker, new Quit({ crashes: draws.chance(0.3) }))
       yield* this.ask(worker, draws)
     }).pipe(Effect.catchAll(({ _tag }) => Effect.sync(() => this.run.count(events[_tag]))))
@@ -162,9 +278,6 @@ class Office {
         run.members().every((member) => found.some(({ address }) => address.node === member))
       return isRight ? undefined : `it lists ${found.map(({ address }) => nameOf(address)).join(", ")}`
     })
-    const asking = Effect.flatMap(Receptionist.find(desks), Effect.forEach((one) => this.ask(one, run.draws))).pipe(
-      Effect.map((obstacles) => obstacles.find((one) => one !== undefined))
-    )
     const dismissal = Effect.flatMap(
       ActorSystem.ActorSystem,
       (system) =>
@@ -173,13 +286,42 @@ class Office {
           return system.stop(system.refAt(address))
         })
     )
+    const anyDesk = Effect.map(Receptionist.find(desks), (found) => run.draws.pick(found))
+    const notice = Effect.suspend(() => {
+      const sender = ++this.numbers
+      return Effect.as(Topic.publish(bulletin, new Note({ sender, number: 0, millis: 0 })), sender)
+    })
+    const ifAllowed = (feature: string, check: () => Effect.Effect<void>) =>
+      run.allows(feature) ? Effect.suspend(check) : Effect.void
     return Effect.all([
       atEachMember(run, at, "each node lists all desks", listing),
-      atEachMember(run, at, "each node can ask each desk", asking),
+      atEachMember(run, at, "each node can ask each desk", this.askAll(desks)),
+      ifAllowed(
+        "floods",
+        () => this.arrive("a flood arrives", 200, Effect.flatMap(anyDesk, (one) => this.flood(one, 200)), at)
+      ),
+      ifAllowed("topics", () => this.arrive("each subscriber gets a publication", run.members().length, notice, at)),
+      ifAllowed(
+        "streams of actors",
+        () => atEachMember(run, at, "a stream arrives", Effect.flatMap(anyDesk, (one) => this.read(one, run.draws)))
+      ),
+      ifAllowed("remote pools", () => atEachMember(run, at, "each node can ask each pool", this.askAll(pools))),
       Effect.suspend(() =>
         Effect.forEach(new Set(this.workers.map(({ node }) => node)), (node) => at(node, dismissal))
       ),
-      run.eventually("each watch fires", Effect.sync(() => witness.silentWatch))
+      run.eventually("each watch fires", Effect.sync(() => witness.silentWatch)),
+      atEachMember(run, at, "nothing is left of streams and registrations", leftovers)
     ], { discard: true })
   }
 }
+
+const pathsOf = (nodes: ReadonlyArray<ActorSystem.TreeNode>): ReadonlyArray<string> =>
+  nodes.flatMap(({ address, children }) => [address.path, ...pathsOf(children)])
+
+const leftovers: Effect.Effect<string | undefined, never, System> = Effect.gen(function*() {
+  const streams = pathsOf(yield* (yield* ActorSystem.ActorSystem).tree).filter((path) =>
+    /\/(stream|reader)-/.test(path)
+  )
+  const listed = (yield* Receptionist.find(visitors)).map(({ address }) => nameOf(address))
+  return [...streams, ...listed].join(", ") || undefined
+})

@@ -1,22 +1,28 @@
 /** The actors of the workload. They tell `Witness` what they see. */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
 import * as Actor from "../../../actor/Actor.js"
 import * as ActorRef from "../../../actor/ActorRef.js"
+import type { ActorSystem } from "../../../actor/ActorSystem.js"
 import * as Receptionist from "../../../actor/Receptionist.js"
 import * as Supervision from "../../../actor/Supervision.js"
+import * as Topic from "../../../actor/Topic.js"
 import { injected } from "../../Watchdog.js"
 import type { Witness } from "./Witness.js"
 
 /** A sender numbers its notes. The receiver needs `millis` for one. */
 export class Note extends Actor.Message("Note", { sender: Schema.Int, number: Schema.Int, millis: Schema.Int }) {}
 
-/** The answer is the text, as a failure if `fails`. */
+/** The answer is the text, as a failure if `fails`. A desk passes it on to the desk of the node `forwardTo`. */
 export class Echo extends Actor.Request("Echo", {
-  payload: { text: Schema.String, fails: Schema.Boolean },
+  payload: { text: Schema.String, fails: Schema.Boolean, forwardTo: Schema.optional(Schema.String) },
   success: Schema.String,
   failure: Schema.String
 }) {}
+
+/** The answer is a stream of the numbers from 0 on. */
+export class Count extends Actor.StreamRequest("Count", { payload: { length: Schema.Int }, success: Schema.Int }) {}
 
 export class Quit extends Actor.Message("Quit", { crashes: Schema.Boolean }) {}
 
@@ -25,15 +31,18 @@ const common = (witness: Witness, ref: ActorRef.ActorRef<never>) => ({
     witness.onNote(ref.address, note)
     return note.millis === 0 ? state : Effect.as(Effect.sleep(note.millis), state)
   },
-  Echo: (state: null, { fails, text }: Echo) => {
-    witness.onRequest(text)
-    return fails ? Effect.fail(text) : Actor.reply(text, state)
-  }
+  Count: (state: null, { length }: Count) => Actor.reply(Stream.take(Stream.iterate(0, (n) => n + 1), length), state)
 })
 
+const echo = (witness: Witness, { fails, text }: Echo) => {
+  witness.onRequest(text)
+  return fails ? Effect.fail(text) : Effect.succeed(Actor.reply(text, null))
+}
+
 export const worker = (witness: Witness) =>
-  Actor.make("worker", { messages: [Note, Echo, Quit], initial: () => null }).on((self) => ({
+  Actor.make("worker", { messages: [Note, Echo, Count, Quit], initial: () => null }).on((self) => ({
     ...common(witness, self.ref),
+    Echo: (_, request) => echo(witness, request),
     Quit: (state, { crashes }) => {
       witness.onEnd(self.ref.address)
       if (crashes) throw new Error(injected)
@@ -53,12 +62,29 @@ export class Hire extends Actor.Request("Hire", { success: WorkerRef }) {}
 /** Makes the desk watch a worker. */
 export class Follow extends Actor.Message("Follow", { worker: WorkerRef }) {}
 
+/** Whether two refs arrive as the same object. */
+export class Compare
+  extends Actor.Request("Compare", { payload: { one: WorkerRef, other: WorkerRef }, success: Schema.Boolean })
+{}
+
 class Gone extends Actor.Message("Gone", { watch: Schema.Int, reason: Schema.String }) {}
 
 /** Each process has one desk, which it registers. */
 export const desk = (witness: Witness) =>
-  Actor.make("desk", { messages: [Note, Echo, Hire, Follow, Gone], initial: () => null }).on((self) => ({
+  Actor.make("desk", { messages: [Note, Echo, Count, Hire, Follow, Compare, Gone], initial: () => null }).on((
+    self
+  ) => ({
     ...common(witness, self.ref),
+    Echo: (state, request) =>
+      Effect.flatMap(
+        colleagueAt(request.forwardTo === self.ref.address.node ? undefined : request.forwardTo),
+        (next) => {
+          if (next === undefined) return echo(witness, request)
+          self.forward(next, request)
+          return Effect.succeed(Actor.later(state))
+        }
+      ),
+    Compare: (state, { one, other }) => Actor.reply(one === other, state),
     Hire: (state) =>
       Effect.map(
         Effect.orDie(self.spawn(worker(witness), { supervision: Supervision.stop })),
@@ -80,4 +106,16 @@ export const desk = (witness: Witness) =>
 
 export const desks = Receptionist.key("desks", desk(undefined as never))
 
-export type Desk = ActorRef.ActorRef<Echo | Follow | Hire | Note>
+export type Desk = ActorRef.ActorRef<Compare | Count | Echo | Follow | Hire | Note>
+
+/** Each process also registers a router over a pool of workers. */
+export const pools = Receptionist.key("pools", worker(undefined as never))
+
+/** Actors that are registered for a short time. */
+export const visitors = Receptionist.key("visitors", worker(undefined as never))
+
+/** Each desk subscribes to it. */
+export const bulletin = Topic.make("bulletin", [Note])
+
+const colleagueAt = (node: string | undefined): Effect.Effect<Desk | undefined, never, ActorSystem> =>
+  Effect.map(Receptionist.find(desks), (all) => all.find(({ address }) => address.node === node))
