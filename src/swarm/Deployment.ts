@@ -54,7 +54,7 @@ export class Deployment {
   constructor(
     private readonly run: Run,
     readonly cluster: Cluster,
-    private readonly parts: {
+    readonly parts: {
       readonly ground: Ground
       readonly plans: ReadonlyArray<Plan<never>>
       readonly maxMessageBytes: number | undefined

@@ -115,6 +115,8 @@ export interface Ground {
   readonly layer: (start: Start) => Layer.Layer<Consensus, unknown, Network | Storage>
   /** Injects faults of its own. It is interrupted at the healing, and must then undo them. */
   readonly faults?: Effect.Effect<void>
+  /** Whether a node that stops now may leave requests to an engine behind, because it does not wait for them. */
+  readonly isStalled?: () => boolean
   /** The number of members that may lose their disks at the same time. */
   readonly losses: (members: number) => number
 }

@@ -52,6 +52,8 @@ export class LogEngine {
   private readonly snapshots = new Map<string, { position: number; saves: number }>()
   private hasLateAppends = false
   private losesNews = false
+  /** The time until which requests may be slow, or wait for their timeout. */
+  private stalledUntil = 0
 
   /** `work` runs outside of the nodes, so it continues when a client dies. */
   private constructor(private readonly run: Run, private readonly work: Queue.Queue<Effect.Effect<unknown>>) {
@@ -67,6 +69,10 @@ export class LogEngine {
       timeout: draws.between(tempo, 4 * tempo),
       lease: Math.min(draws.between(3, 8) * tempo, 10_000) // a start waits 15 seconds for its name
     })
+  }
+
+  get isStalled(): boolean {
+    return this.run.now() < this.stalledUntil
   }
 
   connect(node: string): SharedLogService {
@@ -191,6 +197,7 @@ export class LogEngine {
   private begin(fault: typeof faults[number], node: string): Effect.Effect<unknown> {
     const { memory, run: { draws, members } } = this
     const cut = (one: string) => Effect.zipRight(memory.cut(one), memory.cut(leaseOf(one)))
+    if (fault === "log pause" || fault === "log losses") this.stalledUntil = Number.POSITIVE_INFINITY
     switch (fault) {
       case "log outage":
         return Effect.forEach(members(), cut)
@@ -217,6 +224,7 @@ export class LogEngine {
 
   private readonly heal: Effect.Effect<unknown> = Effect.suspend(() => {
     this.run.tell("the engine of the log is healthy")
+    this.stalledUntil = Math.min(this.stalledUntil, this.run.now() + 4 * this.run.configuration.tempo)
     this.refusals.clear()
     this.hasLateAppends = this.losesNews = false
     return Effect.all([this.memory.heal, this.memory.resume, this.memory.setFaults({ delay: this.delay })])

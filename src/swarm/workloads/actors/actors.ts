@@ -286,7 +286,11 @@ class Office {
           return system.stop(system.refAt(address))
         })
     )
-    const anyDesk = Effect.map(Receptionist.find(desks), (found) => run.draws.pick(found))
+    const farDesk = Effect.zipWith(
+      ActorSystem.ActorSystem,
+      Receptionist.find(desks),
+      ({ node }, found) => found.find(({ address }) => address.node !== node) ?? found[0]!
+    )
     const notice = Effect.suspend(() => {
       const sender = ++this.numbers
       return Effect.as(Topic.publish(bulletin, new Note({ sender, number: 0, millis: 0 })), sender)
@@ -298,12 +302,12 @@ class Office {
       atEachMember(run, at, "each node can ask each desk", this.askAll(desks)),
       ifAllowed(
         "floods",
-        () => this.arrive("a flood arrives", 200, Effect.flatMap(anyDesk, (one) => this.flood(one, 200)), at)
+        () => this.arrive("a flood arrives", 200, Effect.flatMap(farDesk, (one) => this.flood(one, 200)), at)
       ),
       ifAllowed("topics", () => this.arrive("each subscriber gets a publication", run.members().length, notice, at)),
       ifAllowed(
         "streams of actors",
-        () => atEachMember(run, at, "a stream arrives", Effect.flatMap(anyDesk, (one) => this.read(one, run.draws)))
+        () => atEachMember(run, at, "a stream arrives", Effect.flatMap(farDesk, (one) => this.read(one, run.draws)))
       ),
       ifAllowed("remote pools", () => atEachMember(run, at, "each node can ask each pool", this.askAll(pools))),
       Effect.suspend(() =>
