@@ -204,11 +204,12 @@ export class DiskHost<T> implements Disk<Held<T>> {
     }).pipe(Effect.uninterruptible, this.deleting.withPermits(1))
   }
 
+  /** An interruption waits, because the operation would go on after the journal has released its lock. */
   private files<A>(run: () => Promise<A>): Effect.Effect<A, StorageFailed> {
-    return Effect.tryPromise({
+    return Effect.uninterruptible(Effect.tryPromise({
       try: run,
       catch: (cause) => new StorageFailed({ operation: "the opening", file: this.root, code: codeOf(cause), cause })
-    })
+    }))
   }
 
   private openFolder(folder: number): Effect.Effect<DiskLedger<T>, OpenError> {
