@@ -41,9 +41,10 @@ export const onDisk = (
   name: string
 ): Effect.Effect<Pick<KeyValueService, "list" | "replica">, StartError, Scope.Scope> =>
   Effect.gen(function*() {
-    const replica = withShortKeys(yield* replicate(consensus, name, definitionOnDisk))
-    const listing = new DiskListing(replica.read)
+    // it ends after the replica, whose last reads may still keep a version
+    const listing: DiskListing = new DiskListing((f, options) => replica.read(f, options))
     yield* Effect.addFinalizer(() => Effect.sync(() => listing.end()))
+    const replica = withShortKeys(yield* replicate(consensus, name, definitionOnDisk))
     return { list: listing.list, replica }
   })
 
