@@ -26,6 +26,9 @@ export const rareEvents = [
 
 const maxMembers = 5
 
+/** The tasks in which most features meet are drawn more often. */
+const weights: { readonly [task: string]: number } = { "members": 3, "upgrade": 4, "damaged disk": 3 }
+
 export class Operator {
   /** What the present task waits for. */
   obstacle: string | undefined
@@ -52,9 +55,9 @@ export class Operator {
       "crash": () => this.crash(),
       "blank disk": () => this.loseDisk("blank"),
       "damaged disk": () => this.loseDisk("damaged")
-    }).filter(([feature]) => allows(feature))
+    }).flatMap((task) => allows(task[0]) ? Array.from({ length: weights[task[0]] ?? 1 }, () => task) : [])
     while (tasks.length > 0) {
-      yield* Effect.sleep(draws.size(tempo, 6 * tempo))
+      yield* Effect.sleep(draws.size(tempo / 2, 4 * tempo))
       if (isHealed()) break
       const [feature, task] = draws.pick(tasks)
       tell(`the operator begins: ${feature}`)

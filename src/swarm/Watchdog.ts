@@ -13,9 +13,10 @@ import type { Run } from "./Workload.js"
 
 export const rareEvents = [
   ...moments,
-  ...["join", "stop", "upgrade"].flatMap((phase) =>
-    ["snapshot transfer", "paged transfer", "snapshot in pages"].map((moment) => `${moment} during a ${phase}`)
+  ...["snapshot transfer", "paged transfer", "transfer of a state on disk", "snapshot in pages"].flatMap((moment) =>
+    ["a join", "an upgrade"].map((phase) => `${moment} during ${phase}`)
   ),
+  "snapshot in pages during a stop",
   "ambush",
   "failed start",
   "halt",
@@ -95,12 +96,12 @@ export class Watchdog implements Listener {
     run.count(moment)
     run.used(moment)
     const phases = {
-      join: host.isJoining,
-      stop: machineOf(host.node).status === "stopping",
-      upgrade: deployment.active.some(({ start }) => start.release < deployment.release)
+      "a join": host.isJoining,
+      "a stop": machineOf(host.node).status === "stopping",
+      "an upgrade": deployment.active.some(({ start }) => start.release < deployment.release)
     }
     for (const [phase, isNow] of Object.entries(phases)) {
-      if (isNow && rareEvents.includes(`${moment} during a ${phase}`)) run.count(`${moment} during a ${phase}`)
+      if (isNow && rareEvents.includes(`${moment} during ${phase}`)) run.count(`${moment} during ${phase}`)
     }
     if (moment !== this.target || run.isHealed() || !run.draws.chance(0.3)) return
     this.ambushes.unsafeOffer(peer !== undefined && run.draws.chance(0.5) ? deployment.hostOf(peer) : host)

@@ -22,7 +22,7 @@ export interface Configuration {
   readonly state: "whole" | "pages" | "packed" | "disk"
   /** The first members. */
   readonly nodes: ReadonlyArray<string>
-  /** About the time in which a foundation replaces its leader, in milliseconds. The faults last for 20 to 40 of these. */
+  /** About the time in which a foundation replaces its leader, in milliseconds. The faults last for 15 to 30 of these. */
   readonly tempo: number
   /** The thresholds of all replicas. */
   readonly options: Omit<ReplicaOptions, "node" | "nodes">

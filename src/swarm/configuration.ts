@@ -31,8 +31,8 @@ export const drawOptions = (
   maxInflight: draws.size(1, 8),
   maxPending: allows("few pending calls") ? draws.size(2, 16) : undefined,
   maxCommandBytes: allows("small commands") ? draws.size(1_024, 4_096) : undefined,
-  maxStateBytes: state !== "disk" && allows("quota") ? draws.size(3_000, 12_000) : undefined,
-  snapshotEvery: draws.size(2, 64),
+  maxStateBytes: state !== "disk" && allows("quota") ? draws.size(1_200, 6_000) : undefined,
+  snapshotEvery: draws.size(2, 32),
   checkpointBytes: allows("checkpoints") ? draws.size(256, 16_384) : undefined,
   pagedImageBytes: state === "pages" || (state === "packed" && draws.chance(0.7)) ? draws.size(16, 2_048) : undefined,
   loadedStateBytes: allows("unloading") ? draws.pick([0, 1_024]) : undefined,
@@ -57,7 +57,7 @@ export interface Hardware extends DiskOptions {
 }
 
 export const drawHardware = (draws: Draws, { tempo }: Configuration, allows: Allows): Hardware => ({
-  maxMessageBytes: allows("small messages") ? draws.size(4_096, 16_384) : undefined,
+  maxMessageBytes: allows("small messages") ? draws.size(3_000, 8_192) : undefined,
   // a frame must hold the descriptions of the Schemas
   disks: allows("small frames") ? { maxFrameBytes: draws.size(2_048, 8_192) } : {},
   maxSyncMillis: draws.size(1, tempo / 10),

@@ -51,9 +51,22 @@ export const runRange = (
 ): Effect.Effect<ReadonlyArray<Outcome>> =>
   Effect.forEach(Array.from({ length: to - from + 1 }), (_, i) => runSeed(from + i, options))
 
+/** Whether a seed draws all these foundations, workloads, states and features. It runs nothing. */
+export const isDrawnBy = (seed: number, names: ReadonlyArray<string>): boolean => {
+  const draws = drawsOf(seed)
+  const observations = new Observations(draws.fork("features"), () => 0, false)
+  draw(draws.fork("configuration"), observations, {})
+  const parts = new Set([...Parts.foundations, ...Parts.workloads].map(({ name }) => name))
+  return names.every((name) =>
+    parts.has(name) || name.startsWith("state: ") ? observations.features.has(name) : observations.allows(name)
+  )
+}
+
+const drawsOf = (seed: number): Draws => new Draws(Choice.random(seed).fork("swarm"))
+
 const runSeed = (seed: number, options: Options = {}): Effect.Effect<Outcome> =>
   Effect.suspend(() => {
-    const draws = new Draws(Choice.random(seed).fork("swarm"))
+    const draws = drawsOf(seed)
     let now = () => 0
     const observations = new Observations(draws.fork("features"), () => now(), options.trace === true)
     const program = Effect.suspend(() => {
@@ -194,7 +207,7 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
 const disturb = ({ allows, configuration: { tempo }, draws, used }: Run, deployment: Deployment): Effect.Effect<void> =>
   Effect.map(
     deployment.cluster.nemesis({
-      duration: tempo * draws.between(20, 40),
+      duration: tempo * draws.between(15, 30),
       interval: tempo * draws.size(1, 5),
       nodes: () => deployment.active.flatMap(({ node }) => node ?? []),
       faults: faults.filter(([feature]) => allows(feature)).map(([, fault]) => fault),

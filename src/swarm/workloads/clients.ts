@@ -47,6 +47,17 @@ export const runClients = <S>(run: Run, at: At<S>, all: ReadonlyArray<Operation<
   return Effect.all(Effect.replicate(client, draws.between(2, 4)), { concurrency: "unbounded", discard: true })
 }
 
+/** Runs an effect at one member after the other, each time until it ends or the member is removed. */
+export const visiting = <S>(run: Run, at: At<S>, effect: Effect.Effect<void, never, S>): Effect.Effect<never> => {
+  const { configuration: { tempo }, draws, members } = run
+  const visit = Effect.suspend(() => {
+    const node = draws.pick(members())
+    const removal = Effect.repeat(Effect.sleep(2 * tempo), { while: () => members().includes(node) })
+    return Effect.raceFirst(at(node, effect), removal)
+  })
+  return Effect.forever(Effect.zipRight(visit, Effect.sleep(tempo / 2)))
+}
+
 /** Reports the outcome of a command to the ledger. Returns the answer, if there is one. */
 export const judged = <A, R, S>(
   run: Run,
@@ -74,7 +85,7 @@ export const drawLevel = (draws: Draws): ReadLevel => draws.pick(levels)
 /** Returns a function that makes unique values. Some are longer than a page, a message or a command may be. */
 export const valuesOf = (run: Run): () => string => {
   const { draws } = run
-  const usual = draws.size(8, 400)
+  const usual = draws.size(20, 600)
   let made = 0
   return () => {
     const isLong = run.allows("long values") && draws.chance(0.06)

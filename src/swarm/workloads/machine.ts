@@ -4,9 +4,10 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
 import type { OutcomeUnknown, ReadLevel, Unavailable } from "../../services/ReplicatedStateMachine.js"
 import { ApplyFailed, Consensus, ResultUnreadable } from "../../services/ReplicatedStateMachine.js"
-import { Ledger, type Model, type Session } from "../judges/Ledger.js"
+import { brief, Ledger, type Model, type Session, textOf } from "../judges/Ledger.js"
 import type { Run, Workload } from "../Workload.js"
 import * as Clients from "./clients.js"
 import type { Account, Accounts, Command, Result } from "./machineReleases.js"
@@ -39,12 +40,17 @@ export const machine: Workload = {
                 release,
                 container,
                 hasNewInitial: run.allows("new initial state"),
+                isCareless: run.allows("changed arguments"),
                 onExecuted: (revision, command, result) => ledger.executed(node, revision, clone(command), result)
               })
               return { ...accounts, release }
             })
           ),
-        clients: (at) => Clients.runClients(run, at, client.operations),
+        clients: (at) =>
+          Effect.zipRight(
+            run.allows("watches") ? Effect.forkScoped(Clients.visiting(run, at, client.watch)) : Effect.void,
+            Clients.runClients(run, at, client.operations)
+          ),
         settle: (at) =>
           Effect.gen(function*() {
             yield* Clients.atEachMember(run, at, "the machine is read", client.readAll)
@@ -173,6 +179,25 @@ class Client {
         onFailure: ({ message }) => message
       }))
   }
+
+  /** Follows the commands from a recent one on. */
+  readonly watch = Effect.flatMap(Bank, ({ replica }) => {
+    const { ledger, run } = this
+    let next = Math.max(1, ledger.last.revision - run.draws.between(0, 8))
+    return Effect.ignore(Stream.runForEach(replica.watch({ from: next }), ({ command, result, revision }) => {
+      run.used("watches")
+      const known = ledger.steps[next]?.executed
+      const [found, expected] = [
+        textOf([revision, command, command._tag === "Fail" || result]),
+        textOf([next++, known?.command, command._tag === "Fail" || known?.result])
+      ]
+      if (found !== expected) run.violation("watches", brief(`a watcher got ${found}, not ${expected}`))
+      if (command._tag === "Add" && run.allows("changed arguments")) {
+        for (const { notes } of [command, result]) notes.push("changed by a watcher")
+      }
+      return Effect.void
+    }))
+  })
 
   readonly readAll = Effect.suspend(() => this.read({ seen: 0 }, undefined, "linearizable"))
 

@@ -133,6 +133,8 @@ export interface Options {
   readonly release: number
   readonly container: ContainerName | "disk"
   readonly hasNewInitial: boolean
+  /** Whether the migration changes its argument. */
+  readonly isCareless: boolean
   readonly onExecuted: (revision: number, command: Command, result: Result) => void
 }
 
@@ -160,7 +162,7 @@ const execute =
   }
 
 const copy = <A, B>(from: Table<A>, source: A, to: Table<B>, target: B): B =>
-  from.keys(source).reduce((state, key) => to.set(state, key, from.get(source, key)), target)
+  from.keys(source).reduce((state, key) => to.set(state, key, structuredClone(from.get(source, key))), target)
 
 // Codecs keep their descriptions, which take long to derive. So all runs share them.
 const commandCodecs = [Codec.fromSchema(FirstCommand), Codec.fromSchema(Command)]
@@ -192,7 +194,11 @@ const inMemory = (options: Options, kind: ContainerName) => {
   const earlier = containerOf(2)
   const migration = {
     from: machine(name, definitionOf(2, earlier)),
-    state: (state: unknown) => copy(earlier, state, table, table.empty)
+    state: (state: unknown) => {
+      const converted = copy(earlier, state, table, table.empty)
+      if (options.isCareless) { for (const key of earlier.keys(state)) earlier.get(state, key)!.notes.push("migrated") }
+      return converted
+    }
   }
   return { table, machine: machine(name, { ...definitionOf(3, table), version: 2, migration }) }
 }

@@ -26,7 +26,6 @@ export const store: Workload = {
     ...Clients.rareEvents,
     "lease expired",
     "listing of several pages",
-    "listing compacted",
     "watch compacted",
     "watch resumed",
     "full store freed"
@@ -42,7 +41,7 @@ export const store: Workload = {
         layer: ({ node }) => Layer.provide(layer, reporting(run, ledger, node)),
         clients: (at) =>
           Effect.zipRight(
-            Effect.forEach(watchers, (watcher) => Effect.forkScoped(watcher.follow(at))),
+            Effect.forEach(watchers, (watcher) => Effect.forkScoped(Clients.visiting(run, at, watcher.watch))),
             Clients.runClients(run, at, client.operations)
           ),
         settle: (at) => settle(run, at, client, watchers),

@@ -161,10 +161,7 @@ export class StoreClient {
       }
       check([count, entries], (state) => [state.list(prefix).length, state.list(prefix)], revision)
       return undefined
-    }).pipe(Effect.catchAll((error) => {
-      if (error._tag === "Compacted") run.count("listing compacted")
-      return Effect.succeed(error.message)
-    }))
+    }).pipe(Effect.catchAll(({ message }) => Effect.succeed(message)))
   }
 
   /** Reads or writes the register, and records this for the judge of linearizability. */

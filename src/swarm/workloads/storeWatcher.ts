@@ -4,7 +4,7 @@ import * as Stream from "effect/Stream"
 import type { Change } from "../../services/KeyValue.js"
 import { KeyValue } from "../../services/KeyValue.js"
 import { brief, textOf } from "../judges/Ledger.js"
-import type { At, Run } from "../Workload.js"
+import type { Run } from "../Workload.js"
 import { prefixes, type StoreLedger } from "./storeClient.js"
 
 export class Watcher {
@@ -16,17 +16,7 @@ export class Watcher {
     this.prefix = run.draws.pick(prefixes)
   }
 
-  follow(at: At<KeyValue>): Effect.Effect<never> {
-    const { configuration: { tempo }, draws, members } = this.run
-    const visit = Effect.suspend(() => {
-      const node = draws.pick(members())
-      const removal = Effect.repeat(Effect.sleep(2 * tempo), { while: () => members().includes(node) })
-      return Effect.raceFirst(at(node, this.watch), removal)
-    })
-    return Effect.forever(Effect.zipRight(visit, Effect.sleep(tempo / 2)))
-  }
-
-  private readonly watch = Effect.gen(this, function*() {
+  readonly watch = Effect.gen(this, function*() {
     const { prefix, run } = this
     const store = yield* KeyValue
     const isResumed = this.revision !== undefined && this.revision > 0
