@@ -1,0 +1,58 @@
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import { describe, expect, it } from "vitest"
+import { Consensus } from "../../src/services/ReplicatedStateMachine.js"
+import { raft } from "../../src/swarm/foundations/algorithms.js"
+import { runRange } from "../../src/swarm/run.js"
+import type { Foundation } from "../../src/swarm/Workload.js"
+import { store } from "../../src/swarm/workloads/store.js"
+import { call } from "../cli/support.js"
+import { scaled } from "../scale.js"
+
+const seeds = scaled(16)
+
+/** Raft whose clients propose each command twice. */
+const doubling: Foundation = {
+  ...raft,
+  draw: (run) =>
+    Effect.map(raft.draw(run), (ground) => ({
+      ...ground,
+      layer: (start) =>
+        Layer.effect(
+          Consensus,
+          Effect.map(Consensus, (consensus) => ({
+            ...consensus,
+            replicate: (machine) =>
+              Effect.map(consensus.replicate(machine), (replica) => ({
+                ...replica,
+                propose: (command) => Effect.zipLeft(replica.propose(command), replica.propose(command))
+              }))
+          }))
+        ).pipe(Layer.provide(ground.layer(start)))
+    }))
+}
+
+describe("synod simulate system", { timeout: 30_000 * seeds }, () => {
+  it("finds no violation, and counts what has happened", async () => {
+    const { status, stdout } = await call(["simulate", "system", "--seeds", `1..${seeds}`, "--json"])
+    const report = JSON.parse(stdout)
+    expect(report).toMatchObject({ seeds, violations: [], traceHash: expect.any(String) })
+    expect(report.events).toBeGreaterThan(1_000 * seeds)
+    expect(report.rareEvents["snapshot transfer"]).toBeGreaterThan(0)
+    expect(Object.keys(report.pairs).length).toBeGreaterThan(100)
+    expect(status).toBe(0)
+  })
+
+  it("gives the same run for a seed, with and without its story", async () => {
+    const run = (trace: boolean) => Effect.runPromise(runRange({ from: 3, to: 3 }, { trace }))
+    const [[plain], [told]] = [await run(false), await run(true)]
+    expect(told!.story.length).toBeGreaterThan(10)
+    expect({ ...told, story: [] }).toEqual(plain)
+  })
+
+  it("reports a foundation that doubles commands", async () => {
+    const parts = { foundations: [doubling], workloads: [store] }
+    const [outcome] = await Effect.runPromise(runRange({ from: 1, to: 1 }, parts))
+    expect(outcome!.violations[0]?.property).toBe("at most once")
+  })
+})
