@@ -1,7 +1,8 @@
-/** The cost of an event in the deterministic runtime of `synod/testing`. */
+/** The cost of an event in the deterministic runtime of `synod/testing`, and of a seed of the swarm. */
 import { versionOf } from "../../harness/Checkout.js"
 import type { Suite } from "../../harness/Suite.js"
 import { expected, simulated, testClock } from "./heartbeats.js"
+import { swarm } from "./swarm.js"
 
 export const runtime: Suite = {
   name: "runtime",
@@ -25,5 +26,15 @@ export const runtime: Suite = {
       },
       { name: "TestClock", role: "peer", version: versionOf("effect"), share: 0.002, start: testClock }
     ]
+  }, {
+    name: "the whole system",
+    unit: "seeds per CPU second",
+    basis: "cpu",
+    operations: 200,
+    quickOperations: 1,
+    atMost: { warmups: 0, rounds: 3 },
+    expected: () => "0 failed seeds",
+    settings: { seeds: "from 1 on" },
+    implementations: [{ name: "synod simulate system", role: "ours", version: versionOf("effect"), start: swarm }]
   }]
 }
