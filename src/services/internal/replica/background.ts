@@ -3,10 +3,13 @@ import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import type * as Scope from "effect/Scope"
 
-export type Fork = (effect: Effect.Effect<void>) => void
+export type Fork = (effect: Effect.Effect<void>) => () => void
 
-/** Returns a function that starts a fiber at once. Closing the Scope interrupts these fibers. */
+/** Returns a function that starts a fiber at once, and returns how to interrupt it. Closing the Scope waits for that. */
 export const makeFork: Effect.Effect<Fork, never, Scope.Scope> = Effect.map(
   FiberSet.makeRuntime<never, void, never>(),
-  (run) => (effect) => void run(Effect.interruptible(effect))
+  (run) => (effect) => {
+    const fiber = run(Effect.interruptible(effect))
+    return () => fiber.unsafeInterruptAsFork(fiber.id())
+  }
 )

@@ -89,8 +89,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
   private lacksFirst = false
   /** The highest folder that was dropped. Its deletion may be in progress, so no later copy takes its number. */
   private dropped = 0
-  /** Held during a deletion. The next lifetime would otherwise open a folder that is being deleted. */
-  private readonly deleting = Effect.unsafeMakeSemaphore(1)
+  /** Held while a folder is opened or deleted. The next lifetime would otherwise open it meanwhile. */
+  private readonly changing = Effect.unsafeMakeSemaphore(1)
   private readonly exchange = new DiskExchange(() => {
     const held = this.held ?? this.initial
     return this.damageOf(held) === undefined ? this.opened.get(held.folder)?.ledger.state : undefined
@@ -157,7 +157,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
             this.opened.clear()
             const { unused } = this
             const removal = unused === undefined ? Effect.void : this.files(() => medium.removeAll(unused))
-            return this.deleting.withPermits(1)(Effect.ignore(removal))
+            return this.changing.withPermits(1)(Effect.ignore(removal))
           })
       )
       yield* Effect.forkScoped(Effect.interruptible(this.exchange.expiring))
@@ -201,7 +201,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       const path = `${this.root}/${folder}`
       if (!this.medium.exists(path)) return undefined
       return yield* this.files(() => this.medium.setAside(path, `${this.root}-${folder}`))
-    }).pipe(Effect.uninterruptible, this.deleting.withPermits(1))
+    }).pipe(Effect.uninterruptible, this.changing.withPermits(1))
   }
 
   /** An interruption waits, because the operation would go on after the journal has released its lock. */
@@ -229,7 +229,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       // also for folders that exist: a crash may have come between their creation and their sync
       for (const one of [path, this.root]) yield* this.files(() => this.medium.syncDirectory(one))
       return ledger
-    })
+    }).pipe(this.changing.withPermits(1))
   }
 
   /** Throws if the state does not belong to the journal. */
@@ -383,7 +383,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
         Scope.close(state.scope, Exit.void),
         this.damaged.has(folder) ? Effect.void : this.files(() => this.medium.removeAll(`${this.root}/${folder}`))
       )
-    }).pipe(Effect.uninterruptible, this.deleting.withPermits(1))
+    }).pipe(Effect.uninterruptible, this.changing.withPermits(1))
   }
 }
 

@@ -9,10 +9,10 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import type { Image, SnapshotArrived, SnapshotLost, SnapshotRestored } from "../../../../protocols/replication/Types.js"
 import { StorageClosed } from "../../../../storage/StorageError.js"
+import { type Fork, makeFork } from "../background.js"
 import type { Made } from "./pagedImages.js"
 import type { Making } from "./writer.js"
 
@@ -61,7 +61,7 @@ export class Restorer<S, R> {
   /** The image for which the protocol waits. */
   private current: Work<S, R> | undefined
 
-  constructor(private readonly port: Port<S, R>, private readonly runtime: Runtime.Runtime<never>) {}
+  constructor(private readonly port: Port<S, R>, private readonly fork: Fork) {}
 
   /** Called for each event of the protocol. */
   heard(event: SnapshotArrived | { readonly _tag: string }): void {
@@ -76,7 +76,7 @@ export class Restorer<S, R> {
     }
     this.current = work
     const next = this.slice(work)
-    if (next !== undefined) work.interrupt = Runtime.runCallback(this.runtime)(this.finish(work, next))
+    if (next !== undefined) work.interrupt = this.fork(this.finish(work, next))
   }
 
   /** Called after each batch of steps with the index of the snapshot for which the protocol waits. */
@@ -159,9 +159,7 @@ const hasArrived = (event: SnapshotArrived | { readonly _tag: string }): event i
 /** Restores images as long as the Scope is open. */
 export const make = <S, R>(port: Port<S, R>): Effect.Effect<Restorer<S, R>, never, Scope.Scope> =>
   Effect.gen(function*() {
-    // not inside `acquireRelease`: its runtime would make fibers that cannot be interrupted, and so no timeout would
-    // end
-    const restorer = new Restorer(port, yield* Effect.runtime<never>())
+    const restorer = new Restorer(port, yield* makeFork)
     yield* Effect.addFinalizer(() => Effect.sync(() => restorer.forget()))
     return restorer
   })
