@@ -50,14 +50,14 @@ export const bugs = [
     file: `${replica}/snapshot/receiver.ts`,
     at: "messageBytes: «limits.resultBytes»",
     bug: "undefined",
-    needs: ["state: pages", "small messages", "members"]
+    needs: ["store", "state: pages", "small messages", "members", "long values"]
   },
   {
     name: "pieces-exceed-a-message",
     file: `${replica}/snapshot/receiver.ts`,
     at: "disk?.connect(links, «limits.resultBytes»)",
     bug: "undefined",
-    needs: ["state: disk", "small messages", "members"]
+    needs: ["store", "state: disk", "small messages", "members", "long values"]
   },
   {
     name: "migration-changes-the-state",
@@ -78,14 +78,14 @@ export const bugs = [
     file: `${replica}/replica.ts`,
     at: "«yield* makeRepair<S, C, R, P>(algorithm, host, port)»",
     bug: "undefined",
-    needs: ["damaged disk", "state: disk"]
+    needs: ["store", "damaged disk", "state: disk"]
   },
   {
     name: "blank-voter-is-not-admitted-first",
     file: `${replica}/interface.ts`,
     at: "«isAdministrable && options?.force !== true»",
     bug: "false",
-    needs: ["raft", "members"]
+    needs: ["store", "raft", "members"]
   },
   {
     name: "read-on-disk-names-an-earlier-revision",
@@ -120,7 +120,7 @@ export const bugs = [
     file: `${replica}/snapshot/receiver.ts`,
     at: "«reply && onReply(reply._tag === \"SnapshotKept\")»",
     bug: "onReply(reply?._tag === \"SnapshotKept\")",
-    needs: ["state: disk", "crash", "members"]
+    needs: ["store", "state: disk", "crash", "members"]
   }
 ]
 
