@@ -27,6 +27,7 @@ import { Ring } from "../../../actor/internal/Ring.js"
 import type { Choice } from "../../../core/Choice.js"
 import * as Prng from "../../../core/Prng.js"
 import { Deadlock, Escape, type SimulationError, TurnLimit } from "../SimulationError.js"
+import { Coordinators, isIndirect } from "./Coordinators.js"
 import { Fibers } from "./Fibers.js"
 import * as Globals from "./Globals.js"
 import type { Order, Search, Stage, Task } from "./Order.js"
@@ -98,6 +99,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   turns = 0
   private readonly ready = new Ring<Task>()
   private readonly fibers = new Fibers()
+  private readonly coordinators = new Coordinators()
   private readonly prng: Prng.Prng
   private readonly stalls: Choice
   private readonly held = process.getActiveResourcesInfo()
@@ -182,6 +184,9 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   }
 
   scheduleTask(run: () => void, _priority: number, fiber?: Fiber.RuntimeFiber<unknown, unknown>): void {
+    if (fiber !== undefined && isIndirect(run, fiber)) {
+      if (this.coordinators.add(Option.getOrUndefined(Fiber.getCurrentFiber()), fiber)) this.endTurn()
+    }
     if (fiber === undefined || this.clusters === 0) return this.schedule({ run, fiber, process: this.process })
     const process = fiber.getFiberRef(currentProcess)
     process?.adopt(fiber)
@@ -343,7 +348,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   private turn(): void {
     this.instant++
     const task = this.setup.order.next(this.ready)
-    if (task === undefined || this.stall(task)) return
+    if (task === undefined || this.coordinators.hold(task) || this.stall(task)) return
     const { fiber, process } = task
     if (process?.isRunning === false) return process.enter(() => this.ready.push(task))
     this.quota = this.setup.order.quota()
@@ -354,7 +359,10 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
     this.tell(fiber, "turn", runs)
     task.run()
     this.switchTo(undefined)
-    if (fiber !== undefined && fiber.unsafePoll() !== null) this.fibers.forget(fiber)
+    if (fiber === undefined) return
+    if (fiber.unsafePoll() !== null) this.fibers.forget(fiber)
+    const released = this.coordinators.release(fiber)
+    if (released !== undefined) this.ready.push(released)
   }
 
   private stall(task: Task): boolean {
