@@ -2,7 +2,7 @@
 %% usage: erl -noshell +S 1:1 -pa DIR -s bench main WORKLOAD
 %% Results are folded over 32-bit integers as there, so that both give the same checksum.
 -module(bench).
--export([main/1]).
+-export([main/1, collect/2, fold/2, int32/1]).
 
 -define(RING, 100).
 -define(JOINERS, 60).
@@ -115,6 +115,12 @@ start(big) ->
 start(ask) ->
     Adder = spawn(fun() -> adder(0) end),
     fun(N) -> asks(Adder, 0, N, 0) end;
+
+%% ---- a server on another node
+
+start(remote_ask) -> remote:asks(1);
+start(remote_asks) -> remote:asks(256);
+start(remote_tells) -> remote:tells();
 
 %% ---- spawn, one message, end; awaited in waves
 

@@ -1,6 +1,8 @@
 /**
  * Erlang as a peer: benchmarks/erlang/bench.erl speaks the worker's line protocol on one scheduler.
  */
+import * as Effect from "effect/Effect"
+import * as Random from "effect/Random"
 import { spawnSync } from "node:child_process"
 import { mkdirSync } from "node:fs"
 import { join } from "node:path"
@@ -19,6 +21,14 @@ const release = (): string => {
 
 let version: string | undefined
 
+/** The arguments of a node that starts a second one. Only that one listens. */
+const distribution = (): ReadonlyArray<string> => {
+  const cookie = Effect.runSync(Random.nextIntBetween(0, 2 ** 52))
+  const port = Effect.runSync(Random.nextIntBetween(10_000, 32_000))
+  return `-name client@127.0.0.1 -setcookie c${cookie} -dist_listen false -start_epmd false -erl_epmd_port ${port}`
+    .split(" ")
+}
+
 export const erlang = (workload: string): Implementation => ({
   name: "Erlang/OTP",
   role: "external",
@@ -30,11 +40,11 @@ export const erlang = (workload: string): Implementation => ({
   command: () => {
     const out = join(root, "build", "erlang")
     mkdirSync(out, { recursive: true })
-    const compiled = spawnSync("erlc", ["-o", out, join(root, "benchmarks", "erlang", "bench.erl")], {
-      encoding: "utf8"
-    })
+    const sources = ["bench.erl", "remote.erl"].map((file) => join(root, "benchmarks", "erlang", file))
+    const compiled = spawnSync("erlc", ["-o", out, ...sources], { encoding: "utf8" })
     if (compiled.status !== 0) throw new Error(`erlc: ${compiled.stdout}${compiled.stderr}`)
-    return ["erl", "-noshell", "+S", "1:1", "-pa", out, "-s", "bench", "main", workload]
+    const nodes = workload.startsWith("remote") ? distribution() : []
+    return ["erl", "-noshell", "+S", "1:1", ...nodes, "-pa", out, "-s", "bench", "main", workload]
   },
   start: () => Promise.reject(new Error("Erlang runs as a program of its own"))
 })

@@ -182,6 +182,41 @@ const each = (n: number): string => {
   return String(sum)
 }
 
+const remote = (pick: (all: typeof import("./remote.js")) => Promise<Started>) => (): Promise<Started> =>
+  import("./remote.js").then(pick)
+
+const remoteAsks = (name: string, width: number, operations: number, erlangName: string): Group => ({
+  name,
+  unit: "asks per CPU second of both processes",
+  basis: "cpu",
+  operations,
+  quickOperations: operations / 10,
+  expected: each,
+  settings: { "under way": width },
+  implementations: [
+    row("ActorRef.ask", "ours", undefined, effect, remote((all) => all.asks(width))),
+    erlang(erlangName)
+  ]
+})
+
+const remoteGroups: ReadonlyArray<Group> = [
+  remoteAsks("remote asks, 256 in flight", 256, 400_000, "remote_asks"),
+  remoteAsks("remote asks, one at a time", 1, 30_000, "remote_ask"),
+  {
+    name: "remote tells",
+    unit: "tells per CPU second of both processes",
+    basis: "cpu",
+    operations: 1_000_000,
+    quickOperations: 100_000,
+    expected: folded,
+    settings: { mailbox: 1_024 },
+    implementations: [
+      row("ActorRef.tell", "ours", undefined, effect, remote((all) => all.tells())),
+      erlang("remote_tells")
+    ]
+  }
+]
+
 const experimental = versionOf("@effect/experimental")
 
 export const actor: Suite = {
@@ -227,6 +262,7 @@ export const actor: Suite = {
         row("Machine.send", "peer", "machine", experimental, ask((all) => all.machine), 0.05)
       ]
     },
+    ...remoteGroups,
     {
       name: "creation",
       unit: "actors per CPU second",
