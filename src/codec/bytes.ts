@@ -1,7 +1,7 @@
 /** The binary writer and reader. `network/Bytes` exports them, and states their formats. */
 import * as Data from "effect/Data"
 import { Buffer } from "node:buffer"
-import { bufferOf, copyOf } from "./slab.js"
+import { bufferOf, copyOf, loopBytes } from "./slab.js"
 
 /**
  * A value that cannot be encoded, or bytes that are not an encoding. `offset` is the position in the frame, or -1 when
@@ -146,8 +146,9 @@ export class Writer {
       let rest = Math.abs(value)
       let size = 0
       do {
-        this.bytes[this.length++] = rest % 256
-        rest = Math.floor(rest / 256)
+        const higher = Math.floor(rest / 256)
+        this.bytes[this.length++] = rest - higher * 256 // `%` on a number above 2^31 calls the C library
+        rest = higher
         size++
       } while (rest > 0)
       this.bytes[at] = (value < 0 ? negativeBase : positiveBase) + size
@@ -167,7 +168,8 @@ export class Writer {
   /** Writes bytes without their length. */
   raw(bytes: Uint8Array): void {
     this.ensure(bytes.length)
-    this.bytes.set(bytes, this.length)
+    if (bytes.length > loopBytes) this.bytes.set(bytes, this.length)
+    else for (let i = 0; i < bytes.length; i++) this.bytes[this.length + i] = bytes[i]!
     this.length += bytes.length
   }
 
@@ -229,7 +231,7 @@ export class Writer {
 
   /** Returns a copy of what was written. */
   finish(): Uint8Array {
-    return this.bytes.slice(0, this.length)
+    return this.length <= loopBytes ? copyOf(this.bytes, 0, this.length) : this.bytes.slice(0, this.length)
   }
 }
 

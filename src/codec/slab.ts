@@ -19,8 +19,16 @@ const heapBytes = 64
 let slab = new Uint8Array(slabBytes)
 let slabUsed = 0
 
+/** Up to this size, a loop copies faster than a method of the array. */
+export const loopBytes = 16
+
 /** `bytes.slice` would return a view for a Buffer. */
 export const copyOf = (bytes: Uint8Array, at: number, n: number): Uint8Array => {
+  if (n <= loopBytes) {
+    const copy = new Uint8Array(n)
+    for (let i = 0; i < n; i++) copy[i] = bytes[at + i]!
+    return copy
+  }
   const source = new Uint8Array(bytes.buffer, bytes.byteOffset + at, n)
   if (n <= heapBytes || n > largestPiece) return source.slice()
   if (slabUsed + n > slabBytes) {

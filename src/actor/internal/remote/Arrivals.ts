@@ -30,13 +30,16 @@ export class Arrivals {
   private readonly backlogs = new Map<Cell, Backlog>()
   /** Counts the sessions. A message that still waits when its session ends has no credit to return. */
   private session = 0
+  /** The actor of the last message, which is often that of the next one. */
+  private last: Cell | undefined = undefined
+  private lastPath = ""
 
   constructor(private readonly link: Link) {}
 
   /** Returns the receiving actor and the decoded message. */
   open(frame: Of<"Tell" | "Ask">, origin: Origin): { readonly cell: Cell; readonly message: Tagged } | Refusal {
     const { system } = this.link.host
-    const cell = system.find(frame)
+    const cell = this.find(frame)
     if (cell === undefined) {
       this.refuse(frame)
       return new Refusal({ _tag: "NotFound" })
@@ -58,7 +61,7 @@ export class Arrivals {
   deliverBatch(frame: Of<"Tells">): void {
     const { link, session } = this
     const { system } = link.host
-    const cell = system.find(frame)
+    const cell = this.find(frame)
     const { leastWindow, largestWindow } = windows
     const window = Math.max(leastWindow, Math.min(largestWindow, cell?.options.mailbox.capacity ?? 0))
     const settle = (count: number): void => {
@@ -97,6 +100,18 @@ export class Arrivals {
   /** Called when the session ends. Messages that have arrived are still delivered. */
   lose(): void {
     this.session++
+    this.last = undefined
+  }
+
+  private find(location: Location): Cell | undefined {
+    const { last } = this
+    if (
+      last?.incarnation === location.incarnation && last.terminated === undefined && this.lastPath === location.path
+    ) {
+      return last
+    }
+    this.lastPath = location.path
+    return this.last = this.link.host.system.find(location)
   }
 
   private deadLetter({ incarnation, path }: Location, message: Written): void {

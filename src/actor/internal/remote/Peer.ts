@@ -9,7 +9,7 @@ import type * as Effect from "effect/Effect"
 import type * as Tracer from "effect/Tracer"
 import type { NodeId } from "../../../core/NodeId.js"
 import { requestId } from "../../../core/Protocol.js"
-import { Recorder } from "../../../core/Recorder.js"
+import { type Effect as StepEffect, Recorder } from "../../../core/Recorder.js"
 import type { Endpoint } from "../../../network/Network.js"
 import { creditOf } from "../../../protocols/actor-session/Credits.js"
 import * as Session from "../../../protocols/actor-session/Session.js"
@@ -235,12 +235,17 @@ export class Peer implements Link, RemoteNode {
     const { out } = this
     // the protocol counts its own numbers, and no later peer for this node may begin with one of them
     for (const own of out.records) this.host.system.incarnations = Math.max(this.host.system.incarnations, own)
-    const effects = out.effects.slice()
+    // an effect may cause another step, so the recorder is cleared first
+    const [first] = out.effects
+    const others = out.effects.length > 1 ? out.effects.slice(1) : undefined
     out.clear()
-    for (const effect of effects) {
-      if (effect._tag === "Send") this.transmit(effect.message)
-      else if (effect._tag === "Emit") this.onEvent(effect.event)
-    }
+    if (first !== undefined) this.apply(first)
+    if (others !== undefined) for (const effect of others) this.apply(effect)
+  }
+
+  private apply(effect: StepEffect<Words<Content>>): void {
+    if (effect._tag === "Send") this.transmit(effect.message)
+    else if (effect._tag === "Emit") this.onEvent(effect.event)
   }
 
   private transmit(message: Message<Content>): void {
