@@ -15,7 +15,8 @@ export interface Content {
 
 /** The frames that open and end a session. */
 export type HandshakeFrame =
-  | { readonly _tag: "Hello" | "Welcome" | "Ready" | "Goodbye" }
+  | { readonly _tag: "Hello" | "Welcome" | "Ready" }
+  | { readonly _tag: "Goodbye" }
   | { readonly _tag: "Over"; readonly session: number }
 
 export type WatchFrame<C extends Content> =

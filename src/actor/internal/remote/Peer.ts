@@ -25,6 +25,7 @@ import type { Envelope, Frame, Payload, Stop } from "./frames.js"
 import { type Host, type Link, windows } from "./Link.js"
 import { MessageSchemas } from "./messageCodec.js"
 import { type Addressee, overflow, unreachable } from "./Obstacle.js"
+import { Receipts } from "./Receipts.js"
 import type { RemoteNode } from "./RemoteRef.js"
 import { Tells } from "./Tells.js"
 import { Watchers } from "./Watchers.js"
@@ -76,6 +77,7 @@ export class Peer implements Link, RemoteNode {
   private readonly arrivals = new Arrivals(this)
   private readonly asks = new Asks(this, this.arrivals)
   private readonly watchers = new Watchers(this)
+  private readonly receipts = new Receipts(this, () => this.send({ _tag: "Receipt", heard: this.heard }))
   private readonly directory: Directory
 
   constructor(readonly host: PeerHost, readonly node: NodeId) {
@@ -188,6 +190,7 @@ export class Peer implements Link, RemoteNode {
       this.directory.release()
       this.request({ _tag: "Repeat" })
       this.directory.repeat()
+      this.receipts.repeat()
     }
     this.onDrain()
   }
@@ -208,8 +211,6 @@ export class Peer implements Link, RemoteNode {
     this.asks.retry()
     this.tells.admitAll()
   }
-
-  private readonly hasCurrentVersion = (): boolean => this.isCurrent
 
   private queue(bytes: Uint8Array, isTold: boolean): void {
     this.queuedBytes += bytes.length + frameBytes
@@ -240,7 +241,7 @@ export class Peer implements Link, RemoteNode {
     const others = out.effects.length > 1 ? out.effects.slice(1) : undefined
     out.clear()
     if (first !== undefined) this.apply(first)
-    if (others !== undefined) for (const effect of others) this.apply(effect)
+    if (others !== undefined) { for (const effect of others) this.apply(effect) }
   }
 
   private apply(effect: StepEffect<Words<Content>>): void {
@@ -250,13 +251,10 @@ export class Peer implements Link, RemoteNode {
 
   private transmit(message: Message<Content>): void {
     const { frame, session, to } = message
-    this.host.endpoint.send(this.node, {
-      session,
-      to,
-      sequence: ++this.sent,
-      frame: toWire(message, this.hasCurrentVersion),
-      parcel: frame._tag === "Data" || frame._tag === "Tells" ? frame.data : undefined
-    })
+    const sequence = ++this.sent
+    const parcel = frame._tag === "Data" || frame._tag === "Tells" ? frame.data : undefined
+    this.host.endpoint.send(this.node, { session, to, sequence, frame: toWire(message, this, this.heard), parcel })
+    if (parcel !== undefined && parcel.isDropped !== true) this.receipts.onSent(sequence, parcel)
   }
 
   private onEvent(event: Event<Content>): void {
@@ -297,7 +295,7 @@ export class Peer implements Link, RemoteNode {
     this.hasQueuedTells = false
     this.isAttended = false
     this.host.detector.forget(this.node)
-    for (const part of [this.schemas, this.arrivals, this.directory, this.tells, this.asks]) part.lose()
+    for (const part of [this.schemas, this.receipts, this.arrivals, this.directory, this.tells, this.asks]) part.lose()
     this.host.onClosed(this, hasLeft)
   }
 
@@ -306,6 +304,9 @@ export class Peer implements Link, RemoteNode {
   receive({ frame, sequence, session: theirs, to }: Envelope): void {
     if (theirs === this.heardIn && sequence <= this.heard) return
     this.tells.flush()
+    if (frame._tag === "Goodbye" && theirs === this.state.theirs && to === this.state.own) {
+      this.receipts.onGoodbye(frame.heard)
+    }
     this.state = session.onMessage(this.state, this.node, { session: theirs, to, frame: fromWire(frame) }, this.out)
     if (theirs === this.state.theirs) {
       this.heardIn = theirs
@@ -318,7 +319,10 @@ export class Peer implements Link, RemoteNode {
   }
 
   private handle(frame: Frame): void {
+    this.receipts.onReceived(frame)
     switch (frame._tag) {
+      case "Receipt":
+        return this.receipts.confirm(frame.heard)
       case "Tells":
         return this.arrivals.deliverBatch(frame)
       case "Tell":

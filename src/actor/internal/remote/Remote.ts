@@ -219,7 +219,11 @@ const prepare = (
       channel: "actors",
       codec,
       receive: (from, envelope) => remote?.receive(from, envelope),
-      onDrop: (_, { parcel }, reason) => parcel?.onDrop?.(obstacleOf(reason, maxMessageBytes))
+      onDrop: (_, { parcel }, reason) => {
+        if (parcel === undefined) return
+        parcel.isDropped = true
+        parcel.onDrop?.(obstacleOf(reason, maxMessageBytes))
+      }
     })
     yield* Effect.addFinalizer(() => remote?.close ?? Effect.void)
     return (system, options) => remote = new Remote(system, endpoint, maxMessageBytes, (run) => soon(run), options)

@@ -93,7 +93,9 @@ const Frame = Schema.Union(
   Schema.TaggedStruct("Hello", {}),
   Schema.TaggedStruct("Welcome", {}),
   Schema.TaggedStruct("Ready", {}),
-  Schema.TaggedStruct("Goodbye", {}),
+  // `heard` is the number of the last frame that has arrived
+  Schema.TaggedStruct("Goodbye", { heard: Id }),
+  Schema.TaggedStruct("Receipt", { heard: Id }),
   // `count` messages of one class for one actor, each with its length in four bytes
   Schema.TaggedStruct("Tells", {
     position: Id,

@@ -7,6 +7,8 @@ import type { Obstacle } from "./Obstacle.js"
 export interface Parcel {
   readonly frame: Frame
   readonly onDrop?: OnDrop
+  /** Whether the network has dropped it, and `onDrop` was called. */
+  isDropped?: boolean
 }
 
 /** Called if this node drops a frame. */
@@ -26,8 +28,12 @@ export const currentVersion = 5
 /** A frame that every release knows, and that has no effect: no ask has this id. */
 const nothing: Frame = { _tag: "Withdraw", id: 0 }
 
-/** A node that is not current gets only frames that it knows. */
-export const toWire = ({ frame, to }: Session.Message<Content>, isCurrent: () => boolean): Frame => {
+/** A node that is not current gets only frames that it knows. `heard` is the number of its last frame. */
+export const toWire = (
+  { frame, to }: Session.Message<Content>,
+  link: { readonly isCurrent: boolean },
+  heard: number
+): Frame => {
   switch (frame._tag) {
     case "Data":
       return frame.data.frame
@@ -41,9 +47,9 @@ export const toWire = ({ frame, to }: Session.Message<Content>, isCurrent: () =>
     case "Over":
       return frame
     case "Goodbye":
-      return isCurrent() ? frame : { _tag: "Over", session: to }
+      return link.isCurrent ? { _tag: "Goodbye", heard } : { _tag: "Over", session: to }
     default:
-      return isCurrent() ? frame : nothing
+      return link.isCurrent ? frame : nothing
   }
 }
 
