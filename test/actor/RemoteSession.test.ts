@@ -13,7 +13,7 @@ import * as Network from "synod/network/Network"
 import { serviceOf } from "../network/support.js"
 import { scaled } from "../scale.js"
 import { isDone, pass, settle } from "./instances.js"
-import { a, Add, b, counter, letters, memory, sent, system, told, Total } from "./remoteSupport.js"
+import { a, Add, b, counter, diary, letters, memory, Note, sent, system, told, Total } from "./remoteSupport.js"
 
 const { ask, tell } = ActorRef
 const counters = Receptionist.key("counters", counter())
@@ -139,6 +139,29 @@ describe("a system that closes", () => {
       yield* Fiber.join(closing)
       expect(dead.map(({ message, reason }) => [message, reason])).toEqual([[new Add({ n: 1 }), "unreachable"]])
     }))
+
+  it.effect.prop(
+    "leaves no message of a sender unaccounted for, whenever it closes",
+    [FastCheck.nat(40), FastCheck.boolean()],
+    ([millis, waits]) =>
+      Effect.gen(function*() {
+        const { control, decorated } = yield* FaultInjection.make(yield* memory())
+        const scope = yield* Scope.make()
+        const [here, there] = [yield* system(decorated, a), yield* Scope.extend(system(decorated, b), scope)]
+        const notes: Array<string> = []
+        const far = sent(yield* there.spawn(diary(notes)), here)
+        const note = new Note({ text: "" })
+        yield* Effect.zipRight(tell(far, note), settle)
+        yield* control.setLink(a, b, { delay: { _tag: "Constant", millis: 20 } })
+        const one = waits ? tell(far, note) : Effect.sync(() => ActorRef.unsafeTell(far, note))
+        const sender = yield* Effect.fork(Effect.repeatN(one, 2_998))
+        yield* pass(millis)
+        yield* Scope.close(scope, Exit.void)
+        yield* Effect.zipRight(Fiber.join(sender), settle)
+        expect(notes.length + (yield* here.stats).deadLetters + (yield* there.stats).deadLetters).toBe(3_000)
+      }).pipe(Effect.scoped),
+    { fastCheck: { numRuns: scaled(4), examples: [[0, true], [0, false]] } }
+  )
 
   it.scoped("costs the other nodes nothing afterwards, and little if it could not say goodbye", () =>
     Effect.gen(function*() {
