@@ -29,7 +29,7 @@ it("only the file system of the storage changes the data of a node", () => {
   const others = ["Datasets.ts", "internal/sort/replaceFile.ts", "internal/sort/scratchFile.ts"].map((name) =>
     `services/${name}`
   )
-  const own = ["FileSystem.ts", "Lock.ts", "ReadWhole.ts"].map((name) => `storage/internal/${name}`)
+  const own = ["FileSystem.ts", "Lock.ts"].map((name) => `storage/internal/${name}`)
   const users = fs.readdirSync("src", { recursive: true }).map(String).filter((name) =>
     /^(codec|network|node|postgres|services|storage)\/.*\.ts$/.test(name) &&
     /^import .*"node:fs/m.test(fs.readFileSync(`src/${name}`, "utf8"))
