@@ -33,6 +33,8 @@ import {
 export {
   ActorSystem,
   type ActorSystemService,
+  type ChildrenContext,
+  type ChildrenError,
   type GroupRef,
   type LifecycleEvent,
   type SpawnOptions,
