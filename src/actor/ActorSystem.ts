@@ -33,8 +33,6 @@ import {
 export {
   ActorSystem,
   type ActorSystemService,
-  type ChildrenContext,
-  type ChildrenError,
   type GroupRef,
   type LifecycleEvent,
   type SpawnOptions,

@@ -350,23 +350,9 @@ export type ChildRefs<Children extends ReadonlyArray<AnySpec>> = {
     ActorRef<M> :
     never
 }
-
-/**
- * The errors with which the children of a group can fail to start.
- *
- * @since 0.3.0
- * @category models
- */
 export type ChildrenError<Children extends ReadonlyArray<AnySpec>> = Children extends readonly [] ? never
   : Children[number] extends ChildSpec<string, infer _M, infer E, infer _R> ? E
   : never
-
-/**
- * The services that the children of a group need.
- *
- * @since 0.3.0
- * @category models
- */
 export type ChildrenContext<Children extends ReadonlyArray<AnySpec>> = Children extends readonly [] ? never
   : Children[number] extends ChildSpec<string, infer _M, infer _E, infer R> ? R
   : never
