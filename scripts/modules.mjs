@@ -24,7 +24,7 @@ export const supportedModules = (page = read("docs/modules.md")) =>
 const isImportable = (exports, path) => {
   const matches = (key) => key.endsWith("*") ? `./${path}`.startsWith(key.slice(0, -1)) : key === `./${path}`
   const [key] = Object.keys(exports).filter(matches).toSorted((a, b) => b.length - a.length)
-  return key !== undefined && exports[key] !== null
+  return key !== undefined && exports[key]?.default !== undefined
 }
 
 /** Returns the module that an entry point exports under a name. */

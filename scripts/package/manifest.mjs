@@ -14,8 +14,13 @@ export const namesIn = (folder, extension) =>
     .map((file) => file.split(sep).join("/").slice(0, -extension.length))
     .toSorted()
 
-/** The folders that the exports exclude. */
-const closed = Object.entries(manifest.exports).filter(([, to]) => to === null).map(([path]) => path.slice(2, -1))
+/**
+ * The folders that the exports exclude. Some of them have only `types`, because TypeScript names their files in the
+ * declarations of a user's library.
+ */
+const closed = Object.entries(manifest.exports)
+  .filter(([path, to]) => path.endsWith("*") && to?.default === undefined)
+  .map(([path]) => path.slice(2, -1))
 
 /** Whether users may import a module. */
 export const isPublic = (name) =>

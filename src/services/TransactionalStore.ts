@@ -106,9 +106,10 @@ export const payload: Codec<ReadonlyArray<Operation>> = operationsCodec
  * @category constructors
  */
 export const make = (
-  { cluster = "synod", name, node: id }: Options
+  options: Options
 ): Effect.Effect<TransactionalStore, StartError, Network | Storage | Scope.Scope> => {
-  const self = NodeId.make(id)
+  const { cluster = "synod", name } = options
+  const self = NodeId.make(options.node)
   return Effect.gen(function*() {
     const system = yield* Layer.build(ActorSystem.layerLocal({ node: self }))
     const node = yield* Effect.provide(
@@ -156,9 +157,10 @@ const patience = Duration.seconds(5)
  * @category constructors
  */
 export const makeReplicated = (
-  { name, node: id }: Pick<Options, "name" | "node">
+  options: Pick<Options, "name" | "node">
 ): Effect.Effect<TransactionalStore, StartError, Consensus | Scope.Scope> => {
-  const self = NodeId.make(id)
+  const { name } = options
+  const self = NodeId.make(options.node)
   return Effect.map(replicate(name), (log) => {
     const store = participant(name, asking(log, self), log.crash)
     const held = Effect.orElseSucceed(
