@@ -2,7 +2,7 @@
 // then checks that
 // 1. internal modules cannot be imported (ERR_PACKAGE_PATH_NOT_EXPORTED), public ones can, and the command can be run;
 // 2. a program that imports all public modules type-checks with both compilers, and with the module resolutions
-//    NodeNext and Bundler; the declarations are complete;
+//    NodeNext and Bundler; the declarations are complete, and so are those of a library that uses them;
 // 3. every link in the package's pages leads to a file of the package;
 // 4. Node.js and bundlers get the same names from their different files, and a bundle has only what it uses;
 // 5. a bundle needs no optional package, unless its module is made for that package;
@@ -26,6 +26,7 @@ import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import process from "node:process"
 import { pathToFileURL } from "node:url"
+import { supportedModules } from "./modules.mjs"
 import { isPublic, manifest, namesIn, root } from "./package/manifest.mjs"
 
 const maxBytes = 20_000_000
@@ -146,6 +147,21 @@ const typeCheck = (compiler, module, moduleResolution, skipLibCheck = true) => {
         skipLibCheck ? "" : ", declarations checked"
       }: ok`
     )}
+}
+
+/** Returns the errors in the declarations of a library that exports our values again. They name private files. */
+const errorsInDeclarations = (specifiers) => {
+  const library = specifiers.map((name, at) =>
+    `import * as M${at} from "${name}"\nexport const m${at} = { ...M${at} }\n`
+  )
+  writeFileSync(join(temporary, "library.ts"), library.join(""))
+  const compiler = join(root, "node_modules/@typescript/native/bin/tsc")
+  const options = "--ignoreConfig --skipLibCheck --strict --module NodeNext --types node".split(" ")
+  const compile = (...args) => run(process.execPath, [compiler, ...options, ...args], temporary).text
+  const errors = compile("--declaration", "--emitDeclarationOnly", "library.ts")
+  // skipLibCheck would skip a .d.ts file
+  copyFileSync(join(temporary, "library.d.ts"), join(temporary, "declarations.ts"))
+  return errors + compile("--noEmit", "declarations.ts")
 }
 
 /** Runs a linter of packages. */
@@ -274,6 +290,9 @@ try {
   writeFileSync(join(temporary, "consumer.ts"), consumer.join(""))
   typeCheck("node_modules/typescript/bin/tsc", "ESNext", "Bundler")
   typeCheck("node_modules/@typescript/native/bin/tsc", "NodeNext", "NodeNext", false)
+
+  const errors = errorsInDeclarations(supportedModules().map(({ path }) => specifier(path)))
+  if (errors !== "") failures.push(`the declarations of a library that uses the package are wrong:\n${errors}`)
 
   lint("publint", installed, "--strict", "--pack", "false")
   // attw creates several programs for each module; these are one for each form of an entry in the exports
