@@ -114,17 +114,17 @@ export const telling = <P extends Vocabulary & { readonly event: never }, E>(
   protocol: Protocol<P>,
   shows: (state: P["state"]) => E | undefined
 ): Protocol<Telling<P, E>> => {
-  type Words = Telling<P, E>
+  type ProtocolTypes = Telling<P, E>
   const { durable, onDurable, onMessage, onRequest, onTimer } = protocol
-  const after = (before: E | undefined, state: P["state"], out: Outbox<Words>): P["state"] => {
+  const after = (before: E | undefined, state: P["state"], out: Outbox<ProtocolTypes>): P["state"] => {
     const shown = shows(state)
     if (shown !== undefined && (before === undefined || encode(before) !== encode(shown))) out.emit(shown)
     return state
   }
   // an outbox that accepts events also serves a protocol without events; TypeScript cannot derive this for an unknown
   // vocabulary
-  const plain = (out: Outbox<Words>): Outbox<P> => out as unknown as Outbox<P>
-  const told: Protocol<Words> = {
+  const plain = (out: Outbox<ProtocolTypes>): Outbox<P> => out as unknown as Outbox<P>
+  const told: Protocol<ProtocolTypes> = {
     name: protocol.name,
     start: (self, durable, out) => after(undefined, protocol.start(self, durable, plain(out)), out),
     onMessage: (state, from, message, out) => after(shows(state), onMessage(state, from, message, plain(out)), out)
@@ -133,15 +133,15 @@ export const telling = <P extends Vocabulary & { readonly event: never }, E>(
     ...told,
     ...(durable && { durable: { empty: durable.empty, fold: durable.fold } }),
     ...(onTimer && {
-      onTimer: (state: P["state"], timer: P["timer"], out: Outbox<Words>) =>
+      onTimer: (state: P["state"], timer: P["timer"], out: Outbox<ProtocolTypes>) =>
         after(shows(state), onTimer(state, timer, plain(out)), out)
     }),
     ...(onRequest && {
-      onRequest: (state: P["state"], id: RequestId, request: P["request"], out: Outbox<Words>) =>
+      onRequest: (state: P["state"], id: RequestId, request: P["request"], out: Outbox<ProtocolTypes>) =>
         after(shows(state), onRequest(state, id, request, plain(out)), out)
     }),
     ...(onDurable && {
-      onDurable: (state: P["state"], durable: P["durable"], out: Outbox<Words>) =>
+      onDurable: (state: P["state"], durable: P["durable"], out: Outbox<ProtocolTypes>) =>
         after(shows(state), onDurable(state, durable, plain(out)), out)
     })
   }

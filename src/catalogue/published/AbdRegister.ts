@@ -57,7 +57,7 @@ interface Server {
   readonly phase: Phase
 }
 
-type Words = RegisterTypes<Server, Message>
+type ProtocolTypes = RegisterTypes<Server, Message>
 
 /** The planted bugs by name. */
 const mutants = {
@@ -67,15 +67,15 @@ const mutants = {
 
 export type Mutant = keyof typeof mutants
 
-const server = (servers: ReadonlyArray<NodeId>, mutant: Mutant | undefined): Protocol<Words> => {
+const server = (servers: ReadonlyArray<NodeId>, mutant: Mutant | undefined): Protocol<ProtocolTypes> => {
   const majority = Math.floor(servers.length / 2) + 1
   const isGreater = (a: Sequencer, b: Sequencer): boolean =>
     a[0] > b[0] || (a[0] === b[0] && a[1] > b[1] && mutant !== "clock-only")
   const later = (a: Copy, b: Copy): Copy => isGreater(b.sequencer, a.sequencer) ? b : a
-  const broadcast = (self: NodeId, message: Message, out: Outbox<Words>): void => {
+  const broadcast = (self: NodeId, message: Message, out: Outbox<ProtocolTypes>): void => {
     for (const peer of servers) if (peer !== self) out.send(peer, { _tag: "Internal", message })
   }
-  const begin = (state: Server, work: Work, write: string | undefined, out: Outbox<Words>): Server => {
+  const begin = (state: Server, work: Work, write: string | undefined, out: Outbox<ProtocolTypes>): Server => {
     if (state.phase._tag !== "Idle") return state
     broadcast(state.self, { _tag: "Query", request: work.request }, out)
     const answers = new Map([[state.self, state.copy]])
@@ -87,7 +87,7 @@ const server = (servers: ReadonlyArray<NodeId>, mutant: Mutant | undefined): Pro
     { request, requester }: Work,
     write: string | undefined,
     answers: ReadonlyMap<NodeId, Copy>,
-    out: Outbox<Words>
+    out: Outbox<ProtocolTypes>
   ): Server => {
     const found = [...answers.values()].reduce(later) // the server's own answer is the copy that it had when it asked
     const copy: Copy = write === undefined
@@ -99,11 +99,11 @@ const server = (servers: ReadonlyArray<NodeId>, mutant: Mutant | undefined): Pro
     const after = { ...state, copy: later(state.copy, copy), phase: recording }
     return mutant === "no-majority" ? end(after, recording, out) : after
   }
-  const end = (state: Server, { read, request, requester }: Recording, out: Outbox<Words>): Server => {
+  const end = (state: Server, { read, request, requester }: Recording, out: Outbox<ProtocolTypes>): Server => {
     out.send(requester, read === undefined ? { _tag: "PutOk", request } : { _tag: "GetOk", request, value: read })
     return { ...state, phase: { _tag: "Idle" } }
   }
-  const onInternal = (state: Server, from: NodeId, message: Message, out: Outbox<Words>): Server => {
+  const onInternal = (state: Server, from: NodeId, message: Message, out: Outbox<ProtocolTypes>): Server => {
     const { copy, phase } = state
     const { request } = message
     switch (message._tag) {
@@ -157,7 +157,7 @@ const maxClock = 3
 /** Builds the model. Each client puts once and then gets. */
 export const abdRegister = (
   options: RegisterSize & { readonly mutant?: Mutant | undefined }
-): SystemModel<Words, RegisterHistory> =>
+): SystemModel<ProtocolTypes, RegisterHistory> =>
   registerSystem<Server, Message>(
     "linearizable-register",
     options,

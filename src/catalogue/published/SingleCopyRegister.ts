@@ -12,7 +12,7 @@ import type { SystemModel } from "../../lab/model/SystemModel.js"
 import type { RegisterHistory, RegisterSize, RegisterTypes } from "./RegisterClients.js"
 import { initialValue, networkOf, registerParameters, registerSystem } from "./RegisterClients.js"
 
-type Words = RegisterTypes<string, never>
+type ProtocolTypes = RegisterTypes<string, never>
 
 /** The planted bugs by name. */
 const mutants = {
@@ -21,7 +21,7 @@ const mutants = {
 
 export type Mutant = keyof typeof mutants
 
-const server = (mutant: Mutant | undefined): Protocol<Words> => ({
+const server = (mutant: Mutant | undefined): Protocol<ProtocolTypes> => ({
   name: "single-copy register",
   start: () => initialValue,
   onMessage: (state, from, message, out) => {
@@ -39,7 +39,7 @@ const server = (mutant: Mutant | undefined): Protocol<Words> => ({
 /** Builds the model. Each client puts once and then gets. */
 export const singleCopyRegister = (
   options: RegisterSize & { readonly mutant?: Mutant | undefined }
-): SystemModel<Words, RegisterHistory> =>
+): SystemModel<ProtocolTypes, RegisterHistory> =>
   registerSystem<string, never>("single-copy-register", options, () => server(options.mutant))
 
 /** The entry for the catalogue. */

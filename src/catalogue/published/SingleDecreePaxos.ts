@@ -41,7 +41,7 @@ interface Server {
   readonly isDecided: boolean
 }
 
-type Words = RegisterTypes<Server, Message>
+type ProtocolTypes = RegisterTypes<Server, Message>
 
 /** The planted bugs by name. */
 const mutants = {
@@ -62,12 +62,12 @@ const highest = (accepted: Iterable<Accepted>): Accepted => {
   return best
 }
 
-const server = (servers: ReadonlyArray<NodeId>, mutant: Mutant | undefined): Protocol<Words> => {
+const server = (servers: ReadonlyArray<NodeId>, mutant: Mutant | undefined): Protocol<ProtocolTypes> => {
   const majority = Math.floor(servers.length / 2) + 1
-  const broadcast = (self: NodeId, message: Message, out: Outbox<Words>): void => {
+  const broadcast = (self: NodeId, message: Message, out: Outbox<ProtocolTypes>): void => {
     for (const peer of servers) if (peer !== self) out.send(peer, { _tag: "Internal", message })
   }
-  const onInternal = (state: Server, from: NodeId, message: Message, out: Outbox<Words>): Server => {
+  const onInternal = (state: Server, from: NodeId, message: Message, out: Outbox<ProtocolTypes>): Server => {
     const order = compare(message.ballot, state.ballot)
     switch (message._tag) {
       case "Prepare":
@@ -152,7 +152,7 @@ const server = (servers: ReadonlyArray<NodeId>, mutant: Mutant | undefined): Pro
 /** Builds the model. Each client puts once and then gets. */
 export const singleDecreePaxos = (
   options: RegisterSize & { readonly mutant?: Mutant | undefined }
-): SystemModel<Words, RegisterHistory> =>
+): SystemModel<ProtocolTypes, RegisterHistory> =>
   registerSystem<Server, Message>("paxos", options, (servers) => server(servers, options.mutant))
 
 /** The entry for the catalogue. */

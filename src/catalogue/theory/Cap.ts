@@ -27,7 +27,7 @@ import type { Outcome, Row } from "./Witness.js"
 import { decided, measured, system } from "./Witness.js"
 
 /** Any register, with any state and messages. */
-type Words = Types<{ state: unknown; message: unknown; timer: unknown; request: Request; reply: Reply }>
+type ProtocolTypes = Types<{ state: unknown; message: unknown; timer: unknown; request: Request; reply: Reply }>
 
 type History = ClientHistory<Exclude<RegisterInput, { readonly _tag: "Cas" }>, Value>
 
@@ -100,7 +100,10 @@ const asking = (client: number) => <P extends Vocabulary>(event: Event<P>): bool
  * partition, and was answered. c gives the same answer in both. So the register has lost consistency, or a client was
  * not answered and it has lost availability.
  */
-const lost = (protocol: Protocol<Words>, isCut: boolean): { readonly property: string; readonly why: string } => {
+const lost = (
+  protocol: Protocol<ProtocolTypes>,
+  isCut: boolean
+): { readonly property: string; readonly why: string } => {
   const model = cluster(protocol, isCut)
   const begin = take(model, Transitions.initial(model)[0]!, ({ _tag }) => _tag === "Partition")
   const silent = rest(model, take(model, begin, asking(1)))
@@ -116,15 +119,15 @@ const lost = (protocol: Protocol<Words>, isCut: boolean): { readonly property: s
     : { property: "consistency", why: `${alike}, and reads the old value after the write was answered` }
 }
 
-const registers: ReadonlyArray<Protocol<Words>> = [
+const registers: ReadonlyArray<Protocol<ProtocolTypes>> = [
   // only requests and replies of the register matter here
-  quorumRegister() as unknown as Protocol<Words>,
-  localRegister() as unknown as Protocol<Words>,
-  quorumRegister({ quorum: 1 }) as unknown as Protocol<Words>,
-  quorumRegister({ quorum: 3 }) as unknown as Protocol<Words>
+  quorumRegister() as unknown as Protocol<ProtocolTypes>,
+  localRegister() as unknown as Protocol<ProtocolTypes>,
+  quorumRegister({ quorum: 1 }) as unknown as Protocol<ProtocolTypes>,
+  quorumRegister({ quorum: 3 }) as unknown as Protocol<ProtocolTypes>
 ]
 
-const twoWorlds = (isCut: boolean, protocols: ReadonlyArray<Protocol<Words>>): Outcome => {
+const twoWorlds = (isCut: boolean, protocols: ReadonlyArray<Protocol<ProtocolTypes>>): Outcome => {
   const losses = protocols.map((protocol) => ({ name: protocol.name, ...lost(protocol, isCut) }))
   return decided(
     losses.every(({ property }) => property === "nothing"),

@@ -16,7 +16,9 @@ import type { Local, SystemModel } from "../../lab/model/SystemModel.js"
 import { make, noHistory } from "../../lab/model/SystemModel.js"
 
 /** `heard` is the number of the last received message, from 1. */
-type Words = Types<{ state: { readonly heard: number; readonly isBegun: boolean }; message: number; timer: "begin" }>
+type ProtocolTypes = Types<
+  { state: { readonly heard: number; readonly isBegun: boolean }; message: number; timer: "begin" }
+>
 
 const sides = ["a", "b"].map((name) => NodeIds.make(name)) as [NodeId, NodeId]
 
@@ -27,15 +29,15 @@ const sides = ["a", "b"].map((name) => NodeIds.make(name)) as [NodeId, NodeId]
  * @since 0.1.0
  * @category constructors
  */
-export const generals = (messages: number, isLossy: boolean): SystemModel<Words, undefined> => {
+export const generals = (messages: number, isLossy: boolean): SystemModel<ProtocolTypes, undefined> => {
   /** Returns the last message for this side. Odd ones are for the second side. */
   const last = (place: number): number => messages % 2 === place ? messages : messages - 1
-  const attacks = (nodes: ReadonlyArray<Local<Words>>): ReadonlyArray<boolean> =>
+  const attacks = (nodes: ReadonlyArray<Local<ProtocolTypes>>): ReadonlyArray<boolean> =>
     nodes.map(({ state }, place) => state !== undefined && (place === 1 || state.isBegun) && state.heard >= last(place))
-  return make<Words, undefined>({
+  return make<ProtocolTypes, undefined>({
     name: `two generals, ${messages} messages`,
     nodes: sides,
-    protocol: (id): Protocol<Words> => ({
+    protocol: (id): Protocol<ProtocolTypes> => ({
       name: "general",
       start: (_, __, out) => {
         if (id === sides[0]) out.setTimer("begin", 1)

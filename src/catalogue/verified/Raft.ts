@@ -25,7 +25,7 @@ import * as Election from "../packs/Election.js"
 import * as Observer from "../packs/Observer.js"
 import { system } from "../packs/Rows.js"
 
-type Words = Types.Raft<KeyValue.Store, KeyValue.Command, KeyValue.Result>
+type ProtocolTypes = Types.Raft<KeyValue.Store, KeyValue.Command, KeyValue.Result>
 
 /** The planted bugs by name: rules that differ from those of Raft. */
 const mutants = {
@@ -76,7 +76,7 @@ const raft = (
     heartbeatInterval: 1,
     rules: rulesOf(mutant as keyof typeof mutants | undefined) // the verifier has checked the name
   })
-  const model = make<Words, Seen>({
+  const model = make<ProtocolTypes, Seen>({
     name: "raft",
     nodes,
     protocol: Raft.protocol(config),
@@ -108,7 +108,7 @@ const raft = (
 }
 
 /** The supporters of a leader are the nodes whose disks contain a vote for it, and those in a later term. */
-const observation = (nodes: ReadonlyArray<NodeId>): Election.Observation<System<Words, Seen>> => ({
+const observation = (nodes: ReadonlyArray<NodeId>): Election.Observation<System<ProtocolTypes, Seen>> => ({
   nodes,
   led: ({ history }, node) => Observer.by(history, node),
   hasQuorum: (system, node, term) =>

@@ -57,14 +57,14 @@ const act = "act"
  * import { NodeId, Protocol } from "synod"
  * import { Adversary } from "synod/lab"
  *
- * type Words = Protocol.Types<{ state: number; message: "yes" | "no" }>
+ * type ProtocolTypes = Protocol.Types<{ state: number; message: "yes" | "no" }>
  * const [a, b, c] = [NodeId.make("a"), NodeId.make("b"), NodeId.make("c")]
- * const honest = Protocol.make<Words>({
+ * const honest = Protocol.make<ProtocolTypes>({
  *   name: "count votes",
  *   start: () => 0,
  *   onMessage: (votes, _, vote) => vote === "yes" ? votes + 1 : votes
  * })
- * const faulty = Adversary.protocol<Words>({ alphabet: ["yes", "no"], sends: 2, targets: [a, b] })
+ * const faulty = Adversary.protocol<ProtocolTypes>({ alphabet: ["yes", "no"], sends: 2, targets: [a, b] })
  * // for the `protocol` of a system model: c may send different votes to a and b
  * const protocol = (node: NodeId.NodeId) => node === c ? faulty : honest
  * ```
@@ -73,11 +73,15 @@ const act = "act"
  * @category constructors
  */
 export const protocol = <P extends Vocabulary>(powers: Powers<P["message"]>): Protocol<P> => {
-  type Words = Vocabulary & { readonly state: Known; readonly message: P["message"]; readonly timer: typeof act }
+  type ProtocolTypes = Vocabulary & {
+    readonly state: Known
+    readonly message: P["message"]
+    readonly timer: typeof act
+  }
   const { alphabet, inRounds = false, sends, targets } = powers
   const signatures = powers.signatures ?? (() => [])
   const wait = inRounds ? 1 : 0
-  const adversary: Protocol<Words> = {
+  const adversary: Protocol<ProtocolTypes> = {
     name: "adversary",
     start: (_, __, out) => {
       if (sends > 0 && alphabet.length > 0) out.setTimer(act, wait)
@@ -120,9 +124,9 @@ export const protocol = <P extends Vocabulary>(powers: Powers<P["message"]>): Pr
  * import { NodeId, Protocol } from "synod"
  * import { Adversary } from "synod/lab"
  *
- * type Words = Protocol.Types<{ state: boolean; message: "ping" | "pong" }>
+ * type ProtocolTypes = Protocol.Types<{ state: boolean; message: "ping" | "pong" }>
  * const [a, b] = [NodeId.make("a"), NodeId.make("b")]
- * const honest = Protocol.make<Words>({
+ * const honest = Protocol.make<ProtocolTypes>({
  *   name: "ping",
  *   start: ({ id }, _, out) => {
  *     if (id === a) out.send(b, "ping")

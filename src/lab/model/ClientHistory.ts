@@ -47,9 +47,9 @@ export type Meaning<O> =
  * import type { Specification } from "synod/lab"
  * import { ClientHistory } from "synod/lab"
  *
- * type Words = Protocol.Types<{ request: "read" | { write: number }; reply: number | null }>
+ * type ProtocolTypes = Protocol.Types<{ request: "read" | { write: number }; reply: number | null }>
  * // for the `history` of a system model whose clients use a register
- * const history = ClientHistory.record<Words, Specification.RegisterInput, Specification.Value>({
+ * const history = ClientHistory.record<ProtocolTypes, Specification.RegisterInput, Specification.Value>({
  *   input: (request) => request === "read" ? { _tag: "Read" } : { _tag: "Write", value: request.write },
  *   meaning: (reply) => ({ _tag: "Ok", output: reply })
  * })

@@ -238,12 +238,12 @@ type Optional = "faults" | "time" | "durability" | "partitions" | "forgetful" | 
  * import { NodeId, Protocol } from "synod"
  * import { Checker, NetworkModel, SystemModel } from "synod/lab"
  *
- * type Words = Protocol.Types<{ state: number; message: "token" }>
+ * type ProtocolTypes = Protocol.Types<{ state: number; message: "token" }>
  * const [a, b] = [NodeId.make("a"), NodeId.make("b")]
- * const model = SystemModel.make<Words, undefined>({
+ * const model = SystemModel.make<ProtocolTypes, undefined>({
  *   name: "a token that is passed on once",
  *   nodes: [a, b],
- *   protocol: Protocol.make<Words>({
+ *   protocol: Protocol.make<ProtocolTypes>({
  *     name: "token",
  *     start: ({ id }, _, out) => {
  *       if (id === a) out.send(b, "token")

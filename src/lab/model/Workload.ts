@@ -57,9 +57,9 @@ export interface ClientLocal<P extends Vocabulary> {
  * import { NodeId } from "synod"
  * import { Workload } from "synod/lab"
  *
- * type Words = Protocol.Types<{ request: "lock"; reply: "granted" | "busy" }>
+ * type ProtocolTypes = Protocol.Types<{ request: "lock"; reply: "granted" | "busy" }>
  * // asks until it has the lock, at most three times
- * const client = Workload.client<Words, number>({
+ * const client = Workload.client<ProtocolTypes, number>({
  *   initial: 3,
  *   asks: (left) => left === 0 ? [] : [{ node: NodeId.make("a"), request: "lock" }],
  *   onReply: (left, reply) => reply === "granted" ? 0 : left - 1,

@@ -99,7 +99,7 @@ export const lying = <P extends Vocabulary>(
   alter: Alter<P["message"]> = altered,
   choose?: Choose | undefined
 ): Protocol<P> => {
-  type Words = {
+  type ProtocolTypes = {
     readonly state: Liar<P>
     readonly message: P["message"]
     readonly timer: P["timer"] | typeof hold
@@ -109,7 +109,11 @@ export const lying = <P extends Vocabulary>(
     readonly record: P["record"]
     readonly durable: P["durable"]
   }
-  const step = (liar: Liar<P>, out: Outbox<Words>, act: (state: P["state"], out: Outbox<P>) => P["state"]): Liar<P> => {
+  const step = (
+    liar: Liar<P>,
+    out: Outbox<ProtocolTypes>,
+    act: (state: P["state"], out: Outbox<P>) => P["state"]
+  ): Liar<P> => {
     const draw: Choose = choose ?? ((n, label) => out.choose(n, label))
     // it sets only timers that `out` knows
     const tongue = new Tongue<P>(liar, habits, alter, draw, out as unknown as Outbox<P>)
@@ -119,7 +123,7 @@ export const lying = <P extends Vocabulary>(
     return { ...liar, inner, lies: tongue.lies, stories: tongue.stories, said: tongue.said, held: tongue.held }
   }
   const { onDurable, onRequest, onTimer } = honest
-  const liar: Protocol<Words> = {
+  const liar: Protocol<ProtocolTypes> = {
     name: `lying ${honest.name}`,
     ...(honest.durable === undefined ? {} : { durable: { empty: honest.durable.empty, fold: honest.durable.fold } }),
     start: (self, durable, out) => {

@@ -82,7 +82,7 @@ const patience = 4
 const pageEntries = 4
 
 /** The protocol of the log. `elects`: the log names a leader, and tells all nodes when it has grown. */
-const keeper = <S, C, R>(config: Config<S, C, R>, elects: boolean): Protocol<KeeperWords<S, C, R>> => ({
+const keeper = <S, C, R>(config: Config<S, C, R>, elects: boolean): Protocol<KeeperTypes<S, C, R>> => ({
   name: "the log",
   durable: { empty: { entries: [], head: 0, floor: 0, snapshot: undefined, term: 0 }, fold },
   start: ({ id, nodes }, ledger, out) => {
@@ -150,7 +150,7 @@ const keeper = <S, C, R>(config: Config<S, C, R>, elects: boolean): Protocol<Kee
   }
 })
 
-type KeeperWords<S, C, R> = Types<
+type KeeperTypes<S, C, R> = Types<
   Omit<SharedLog<S, C, R>, "durable" | "record" | "state"> & {
     readonly state: KeeperState<S, C>
     readonly record: Kept<C>

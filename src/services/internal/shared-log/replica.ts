@@ -8,7 +8,7 @@ import type { Protocol, Types } from "../../../core/Protocol.js"
 import type { Codec, Reader } from "../../../network/Codec.js"
 import { CodecError } from "../../../network/Codec.js"
 import * as SharedLog from "../../../protocols/shared-log/SharedLog.js"
-import type { SharedLog as Words, State } from "../../../protocols/shared-log/Types.js"
+import type { SharedLog as ProtocolTypes, State } from "../../../protocols/shared-log/Types.js"
 import type { Algorithm } from "../replica/algorithm.js"
 import type { Batch, Results, Versioned } from "../replica/batch.js"
 import type { Capacity } from "../replica/client/Capacity.js"
@@ -18,7 +18,7 @@ import type { Contact, Received } from "./link.js"
 /** The id of the log on the network of a node. Nodes cannot have it. */
 export const logId = NodeIds.make("(log)")
 
-type Plain<S, C, R> = Words<Versioned<S>, Batch<C>, Results<R>>
+type Plain<S, C, R> = ProtocolTypes<Versioned<S>, Batch<C>, Results<R>>
 
 /** The vocabulary of a node that its log can stop. */
 type Linked<S, C, R> = Types<
