@@ -38,7 +38,7 @@ import { layerMemory, Storage } from "../storage/Storage.js"
 import * as Durations from "../time/Durations.js"
 import type { Settings } from "./internal/replica/algorithm.js"
 import { replicate } from "./internal/replica/replica.js"
-import { Written } from "./internal/replica/upgrade/schemaReader.js"
+import { SchemaReader } from "./internal/replica/upgrade/schemaReader.js"
 import { Entries } from "./internal/shared-log/entries.js"
 import { importInto } from "./internal/shared-log/import.js"
 import { keepCampaigning } from "./internal/shared-log/leadership.js"
@@ -163,7 +163,7 @@ const start = <S, C, R>(
   machine: Machine<S, C, R>
 ): Effect.Effect<Replica<S, C, R>, StartError, ActorSystem.ActorSystem | Scope.Scope | SharedLog> =>
   Effect.gen(function*() {
-    const written = new Written(machine)
+    const written = new SchemaReader(machine)
     const contact: Contact = { problem: undefined, members: () => [settings.node] }
     const { entries, logs } = yield* open(yield* SharedLog, settings, machine, written)
     const appendBytes = logs.commands.limits.appendBytes - entryOverhead
@@ -182,7 +182,7 @@ const open = <S, C, R>(
   service: SharedLogService,
   settings: Settings,
   machine: Machine<S, C, R>,
-  written: Written<S, C, R>
+  written: SchemaReader<S, C, R>
 ) =>
   Effect.mapError(
     logsOf(service, settings, machine, written),
@@ -193,7 +193,7 @@ const logsOf = <S, C, R>(
   service: SharedLogService,
   { cluster, timeout }: Pick<Settings, "cluster" | "timeout">,
   machine: Machine<S, C, R>,
-  written: Written<S, C, R>
+  written: SchemaReader<S, C, R>
 ) => {
   const log = (part: string) => persistently(service.open(nameOf(cluster, machine.name, part)), timeout)
   return Effect.gen(function*() {
@@ -256,7 +256,7 @@ export const importState = <S, C, R>({ cluster, machine, state }: {
   readonly state: NoInfer<S>
 }): Effect.Effect<void, LogCompacted | LogError | LogOutcomeUnknown, SharedLog> =>
   Effect.scoped(Effect.gen(function*() {
-    const written = new Written(machine)
+    const written = new SchemaReader(machine)
     const { entries, logs } = yield* logsOf(yield* SharedLog, { cluster, timeout: 5_000 }, machine, written)
     yield* importInto(logs.commands, entries, machine, state)
   }))

@@ -238,7 +238,7 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
 // Chooses the Byzantine nodes of a run.
 
 /**
- * Draws the Byzantine nodes, and returns the protocol of each. The benign choice is that there are none. Throws a
+ * Draws the Byzantine nodes, and returns the protocol of each. The simplest choice draws none. Throws a
  * `RangeError` if the plan has Byzantine nodes but the scenario does not support them.
  *
  * @internal

@@ -17,7 +17,7 @@ import type { Configurations } from "./origin.js"
 import type { Guard } from "./repair/Guard.js"
 import type { PagedImages } from "./snapshot/pagedImages.js"
 import type { Waiting } from "./status/obstacle.js"
-import type { Layout } from "./upgrade/schemaReader.js"
+import type { Layout } from "./upgrade/layout.js"
 
 /** The options with their defaults. */
 export interface Settings {

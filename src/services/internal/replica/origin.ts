@@ -19,7 +19,8 @@ import type { Configuration } from "../../../protocols/raft/Configuration.js"
 import { members } from "../../../protocols/raft/Configuration.js"
 import type { Origin, Remembering } from "../../../protocols/replication/Origin.js"
 import { isOrigin, remembering } from "../../../protocols/replication/Origin.js"
-import { isSameSchemas, type Layout } from "./upgrade/schemaReader.js"
+import { isSameSchemas } from "./upgrade/descriptions.js"
+import type { Layout } from "./upgrade/layout.js"
 
 /**
  * The kinds of record that contain an origin: without a layout, with one, and with several. No protocol uses these

@@ -15,7 +15,7 @@ import type { Operation } from "../../../protocols/replication/Types.js"
 import type { Entry as Written } from "../../../protocols/shared-log/Types.js"
 import { operationCodec } from "../replica/algorithms/clientCodec.js"
 import { type Batch, executable } from "../replica/batch.js"
-import type { Written as Layout } from "../replica/upgrade/schemaReader.js"
+import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
 import type { Read, Schemas } from "./schemas.js"
 import type { Entry, Snapshot } from "./types.js"
 
@@ -34,7 +34,7 @@ export class Entries<S, C, R> {
 
   constructor(
     private readonly machine: string,
-    private readonly layout: Layout<S, C, R>,
+    private readonly layout: SchemaReader<S, C, R>,
     private readonly schemas: Schemas
   ) {
     this.codec = layout.messages((command) => codecOf(command))

@@ -12,7 +12,7 @@ import type { SharedLog as ProtocolTypes, State } from "../../../protocols/share
 import type { Algorithm } from "../replica/algorithm.js"
 import type { Batch, Results, Versioned } from "../replica/batch.js"
 import type { Capacity } from "../replica/client/Capacity.js"
-import type { Written } from "../replica/upgrade/schemaReader.js"
+import type { SchemaReader } from "../replica/upgrade/schemaReader.js"
 import type { Contact, Received } from "./link.js"
 
 /** The id of the log on the network of a node. Nodes cannot have it. */
@@ -32,7 +32,7 @@ interface LogSettings {
 
 export const sharedLog = <S, C, R>(
   { appendBytes, snapshotEvery }: LogSettings,
-  written: Written<S, C, R>,
+  written: SchemaReader<S, C, R>,
   contact: Contact,
   { limits, size }: Capacity
 ): Algorithm<Linked<S, C, R>> => {

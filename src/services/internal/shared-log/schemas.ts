@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import type { Reader } from "../../../network/Codec.js"
 import { NodeHalted } from "../../../node/NodeError.js"
 import type { LogCompacted, LogError, LogOutcomeUnknown } from "../../SharedLogError.js"
-import type { Layout } from "../replica/upgrade/schemaReader.js"
+import type { Layout } from "../replica/upgrade/layout.js"
 import type { Log } from "./types.js"
 
 /** Reads a value that this node or another one wrote. */

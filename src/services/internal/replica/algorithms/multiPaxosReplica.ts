@@ -23,7 +23,7 @@ import { durableSize } from "../snapshot/durableSize.js"
 import { PagedImages } from "../snapshot/pagedImages.js"
 import { assertSameStore } from "../snapshot/storeKind.js"
 import { membersOf, waitingOf } from "../status/members.js"
-import { decodedBy, Written } from "../upgrade/schemaReader.js"
+import { decodedBy, SchemaReader } from "../upgrade/schemaReader.js"
 import { durableCodec, entryCodec, messageCodec, recordCodec } from "./multiPaxosCodec.js"
 
 /** The settings of Multi-Paxos, with all defaults filled. */
@@ -41,7 +41,7 @@ export const multiPaxos = <S, C, R>(
   machine: Machine<S, C, R>,
   { limits, size } = new Capacity(limitsOf())
 ): OpenAlgorithm<S, C, R, MultiPaxos<Versioned<S>, Batch<C>, Results<R>>> => {
-  const written = new Written(machine)
+  const written = new SchemaReader(machine)
   const images = new PagedImages(pagedImageBytes, loadedStateBytes)
   const entry = entryCodec(written.batches)
   const guard = new Guard<S>()

@@ -18,7 +18,7 @@ import { type Batch, batchCodec, type Results, resultsCodec, type Versioned } fr
 import type { Capacity } from "../client/Capacity.js"
 import { Guard } from "../repair/Guard.js"
 import { PagedImages } from "../snapshot/pagedImages.js"
-import { Written } from "../upgrade/schemaReader.js"
+import { SchemaReader } from "../upgrade/schemaReader.js"
 import type { Keys } from "./identity.js"
 import { identify } from "./identity.js"
 import { durableCodec, messageCodec, recordCodec } from "./pbftCodec.js"
@@ -51,7 +51,7 @@ export const pbft = <S, C, R>(
   const command = batchCodec(machine.command)
   const results = resultsCodec(machine.result)
   const message = messageCodec(command)
-  const written = new Written(machine, true)
+  const written = new SchemaReader(machine, true)
   const identity = identify(node, nodes, keys, `${cluster}/${machine.name}`)
   // a size that no state reaches means that this node must not use pages, nor a digest that Synod 0.1.0 does not
   // know

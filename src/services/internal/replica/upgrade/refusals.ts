@@ -14,7 +14,7 @@ import type { Endpoint } from "../../../../network/Network.js"
 import type { MemberStatus } from "../../../ReplicatedStateMachine.js"
 import { Unavailable } from "../../../ReplicatedStateMachine.js"
 import type { Machine } from "../machine.js"
-import type { Layout, Loss } from "./schemaReader.js"
+import type { Layout, Loss } from "./layout.js"
 import { firstDeclaring } from "./undeclaredMembers.js"
 
 /** How long a node waits for voters that have not connected. */

@@ -10,8 +10,7 @@
  * @internal
  */
 import * as Either from "effect/Either"
-import type { Codec } from "../../../../network/Codec.js"
-import { CodecError, Reader } from "../../../../network/Codec.js"
+import { type Codec, CodecError, Reader } from "../../../../network/Codec.js"
 import { shortened } from "../../../../network/internal/channels/declarations.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
@@ -28,13 +27,13 @@ import {
 } from "../batch.js"
 import { batched, headCodec, imageCodec } from "../batchMachine.js"
 import { schemasIn } from "../divergence/messages.js"
-import type { Logged } from "../recovery.js"
-import { advising, lastForeign, withReadableLog } from "../recovery.js"
-import type { Decode, PagedImages, ReadUnder, Reference } from "../snapshot/pagedImages.js"
-import { isReference } from "../snapshot/pagedImages.js"
+import { advising, lastForeign, type Logged, withReadableLog } from "../recovery.js"
+import { type Decode, isReference, type PagedImages, type ReadUnder, type Reference } from "../snapshot/pagedImages.js"
 import type { StateSize } from "../snapshot/StateSize.js"
+import { type Descriptions, isSameSchemas, type Name, parse, type Part, partOf, textOf } from "./descriptions.js"
 import { beginning, belowMinimum } from "./firstVersion.js"
 import { InitialState } from "./InitialState.js"
+import type { Layout, Loss } from "./layout.js"
 import {
   describe,
   fillerOf,
@@ -50,80 +49,12 @@ import {
   unsafety
 } from "./otherSchema.js"
 import type { Unsaved } from "./PromptSnapshot.js"
-import type { SchemaHistory } from "./schemaHistory.js"
 import { merged } from "./schemaHistory.js"
 import { applyOfStages, commandReaderOf, versionCodec } from "./stagedCodecs.js"
 import { machineAt, minVersionOf, stagesOf } from "./stages.js"
 import { compareStates, markWith, splitMark, type StateTypes } from "./stateTypes.js"
 
-/** What the journal of a node needs to know about the Schemas of its values. */
-export interface Layout extends SchemaHistory {
-  /** The descriptions of the machine's Schemas, as text. */
-  readonly text: string
-  /** The descriptions before the last start, if they were different. */
-  readonly previous: string | undefined
-  /**
-   * The following records were written under this text. If it is `undefined`, they are read under the current Schemas.
-   * `known` contains the texts that these data have had, in the order of their first use.
-   */
-  readonly follows: (text: string | undefined, known?: ReadonlyArray<string>) => void
-  /**
-   * What a command of this node would lose at a node that declares this text, as a sentence. `undefined` if nothing is
-   * lost.
-   */
-  readonly lossAt: (declaration: string) => Loss | undefined
-  /**
-   * The mark for the batches of this node while members with these declarations have a narrower Schema of the state, or
-   * while its version is assumed.
-   */
-  readonly narrowest: (
-    declared: ReadonlyArray<readonly [node: unknown, declaration: string]>,
-    at: Omit<Versioned<unknown>, "state"> | undefined
-  ) => Foreign<unknown> | undefined
-  /** Reads an image from its pages. */
-  readonly imageOf: (images: PagedImages, reference: Reference) => unknown
-  /** Returns the image of another node, which declared this text, in the layout of this node. */
-  readonly renewed: (data: Uint8Array, declaration: string, index: number) => Uint8Array
-  /** Whether these data contain values of other Schemas, or may contain them because of other nodes. */
-  readonly isMixed: boolean
-  /** Whether the Schemas are still the first ones of these data. */
-  readonly isFirst: boolean
-  /** The record of the initial state, which is stored with a text. */
-  readonly initial: Pick<InitialState<unknown>, "isMissing" | "note" | "problem" | "reset" | "stored">
-  /** Returns why the state needs a snapshot, once for each time that it was read. */
-  readonly takeUnsaved: () => Unsaved | undefined
-  /** Requests a snapshot if this node fills or removes parts of the commands that were written under a text. */
-  readonly noteConversion: (text: string) => void
-}
-
 type ImageOf<S, R> = Image<Versioned<S>, Results<R>>
-
-/** Reads one command. */
-export type Loss = (command: Reader) => string | undefined
-
-/**
- * The descriptions of a machine's Schemas, each as text. Null for a codec that was written by hand and has no format.
- */
-interface Descriptions {
-  readonly command: string | null
-  readonly result: string | null
-  /** The state before the first migration. */
-  readonly state: string | null
-  /** The state after each migration, with the version that it begins. */
-  readonly migrations: ReadonlyArray<readonly [version: number, state: string | null]>
-  readonly minVersion: number
-}
-
-type Name = "command" | "result" | "state"
-
-/** The commands, or the state while a version is in force. */
-type Part = "command" | number
-
-const partOf = ({ command, migrations, state }: Descriptions, part: Part): string | null => {
-  if (part === "command") return command
-  const last = migrations.findLast(([version]) => version <= part)
-  return last === undefined ? state : last[1]
-}
 
 /** How a machine reads values of other Schemas. */
 interface Reading<C, R> {
@@ -147,7 +78,7 @@ const cached = <A>(known: Map<string, A>, key: string, make: () => A): A => {
   return made
 }
 
-export class Written<S, C, R> implements Layout {
+export class SchemaReader<S, C, R> implements Layout {
   readonly text: string
   readonly initial: InitialState<Versioned<S>>
   private readonly own: Descriptions
@@ -679,52 +610,3 @@ export const decodedBy = <A, Of extends Codec<A>>(codec: Of & Codec<A>, f: (valu
 const signed = (part: Name): string =>
   `the Schema of the ${part} lays out its values in another way than the one that wrote them, and the replicas have ` +
   "signed those bytes. Start this node with the earlier Schemas, or begin a new cluster with the new ones"
-
-/** The versions that begin with a migration, in the text of a machine's Schemas. `undefined` if it is cut short. */
-export const versionsIn = (
-  text: string
-): { readonly migrations: ReadonlyArray<number>; readonly minVersion: number } | undefined =>
-  Either.getOrUndefined(Either.try(() => {
-    const { migrations, minVersion } = parse(text)
-    return { migrations: migrations.map(([version]) => version), minVersion }
-  }))
-
-/** Whether two texts describe the same Schemas. One may say more about them than the other. */
-export const isSameSchemas = (a: string, b: string): boolean =>
-  a === b || Either.getOrElse(
-    Either.try(() => {
-      const [one, other] = [parse(a), parse(b)]
-      return (["command", "result", "state"] as const).every((part) => isSameDescription(one[part], other[part])) &&
-        [...one.migrations, ...other.migrations].every(([at]) => isSameDescription(partOf(one, at), partOf(other, at)))
-    }),
-    () => false
-  )
-
-/** Returns JSON. A release without migrations sees the state that it has itself, and ignores the others. */
-const textOf = ({ command, migrations, minVersion, result, state }: Descriptions): string => {
-  const later = migrations.map(([version, description]) => `[${version},${description}]`).join()
-  const rest = `${later && `,"migrations":[${later}]`}${minVersion > 1 ? `,"minVersion":${minVersion}` : ""}`
-  return `{"command":${command},"result":${result},"state":${state}${rest}}`
-}
-
-const parse = (text: string): Descriptions => {
-  try {
-    // written by `textOf`; the parts are checked when they are used
-    const found = JSON.parse(text) as Record<Name, unknown> & {
-      readonly migrations?: Array<[number, unknown]>
-      readonly minVersion?: number
-    }
-    const part = (value: unknown) => value === null ? null : JSON.stringify(value)
-    const migrations = (found.migrations ?? []).map(([version, state]) => [version, part(state)] as const)
-    const { minVersion = 1 } = found
-    return {
-      command: part(found.command),
-      result: part(found.result),
-      state: part(found.state),
-      migrations,
-      minVersion
-    }
-  } catch (error) {
-    throw new CodecError({ reason: `the description of their Schemas cannot be read: ${String(error)}`, offset: -1 })
-  }
-}

@@ -8,7 +8,8 @@ import type { NodeId } from "../../../../core/NodeId.js"
 import type { Endpoint } from "../../../../network/Network.js"
 import type { MemberStatus } from "../../../ReplicaStatus.js"
 import { schemasIn } from "../divergence/messages.js"
-import { isSameSchemas, type Layout } from "./schemaReader.js"
+import { isSameSchemas } from "./descriptions.js"
+import type { Layout } from "./layout.js"
 
 /** The members, with their latest declarations. */
 export const introduced = (

@@ -8,7 +8,7 @@
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Endpoint, NetworkService } from "../../../../network/Network.js"
-import type { Layout } from "./schemaReader.js"
+import type { Layout } from "./layout.js"
 
 /** The first version of the network protocol in which nodes declare their Schemas. */
 export const firstDeclaring = 4

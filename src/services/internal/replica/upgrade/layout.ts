@@ -1,0 +1,50 @@
+/** The interface between the journal of a node and the reader of other Schemas. */
+import { Reader } from "../../../../network/Codec.js"
+import type { Foreign, Versioned } from "../batch.js"
+import type { PagedImages, Reference } from "../snapshot/pagedImages.js"
+import { InitialState } from "./InitialState.js"
+import type { Unsaved } from "./PromptSnapshot.js"
+import type { SchemaHistory } from "./schemaHistory.js"
+
+/** What the journal of a node needs to know about the Schemas of its values. */
+export interface Layout extends SchemaHistory {
+  /** The descriptions of the machine's Schemas, as text. */
+  readonly text: string
+  /** The descriptions before the last start, if they were different. */
+  readonly previous: string | undefined
+  /**
+   * The following records were written under this text. If it is `undefined`, they are read under the current Schemas.
+   * `known` contains the texts that these data have had, in the order of their first use.
+   */
+  readonly follows: (text: string | undefined, known?: ReadonlyArray<string>) => void
+  /**
+   * What a command of this node would lose at a node that declares this text, as a sentence. `undefined` if nothing is
+   * lost.
+   */
+  readonly lossAt: (declaration: string) => Loss | undefined
+  /**
+   * The mark for the batches of this node while members with these declarations have a narrower Schema of the state, or
+   * while its version is assumed.
+   */
+  readonly narrowest: (
+    declared: ReadonlyArray<readonly [node: unknown, declaration: string]>,
+    at: Omit<Versioned<unknown>, "state"> | undefined
+  ) => Foreign<unknown> | undefined
+  /** Reads an image from its pages. */
+  readonly imageOf: (images: PagedImages, reference: Reference) => unknown
+  /** Returns the image of another node, which declared this text, in the layout of this node. */
+  readonly renewed: (data: Uint8Array, declaration: string, index: number) => Uint8Array
+  /** Whether these data contain values of other Schemas, or may contain them because of other nodes. */
+  readonly isMixed: boolean
+  /** Whether the Schemas are still the first ones of these data. */
+  readonly isFirst: boolean
+  /** The record of the initial state, which is stored with a text. */
+  readonly initial: Pick<InitialState<unknown>, "isMissing" | "note" | "problem" | "reset" | "stored">
+  /** Returns why the state needs a snapshot, once for each time that it was read. */
+  readonly takeUnsaved: () => Unsaved | undefined
+  /** Requests a snapshot if this node fills or removes parts of the commands that were written under a text. */
+  readonly noteConversion: (text: string) => void
+}
+
+/** Reads one command. */
+export type Loss = (command: Reader) => string | undefined
