@@ -116,7 +116,7 @@ const actions = {
       overwrite: Options.boolean("overwrite").pipe(Options.withDescription("replace FILE if it exists")),
       stale: Options.boolean("stale").pipe(
         Options.withDescription(
-          "copy the state of the member without asking the others; for a cluster that has lost its majority"
+          "copy the state and the log of the member without asking the others; for a cluster that has lost its majority"
         )
       )
     }),

@@ -87,7 +87,7 @@ export const backups = HttpApiGroup.make("backups")
     HttpApiEndpoint.get("backup", "/backup").setUrlParams(Reading)
       .annotate(
         OpenApi.Description,
-        "Lines of JSON: a head, the leases, the keys, and a last line with the SHA-256 of those before it. `synod admin restore` reads them."
+        "Lines of JSON: a head, the leases, the keys, and a last line with the SHA-256 of those before it. `synod admin restore` reads them. With `level=stale` it includes the commands in the log of the member whose commit is unknown."
       )
       .addSuccess(HttpApiSchema.Text({ contentType: "application/x-ndjson" })).addError(NotExecuted)
   )

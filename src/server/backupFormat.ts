@@ -24,7 +24,9 @@ export const Head = Schema.Struct({
   revision: Schema.Number,
   keys: Schema.Number,
   /** The revision with which the store began to keep revisions of single keys, if it does. */
-  begun: Schema.optional(Schema.Number)
+  begun: Schema.optional(Schema.Number),
+  /** Of a stale backup: the last entry of the member's log, and the number of commands whose commit it did not know. */
+  log: Schema.optional(Schema.Struct({ term: Schema.Number, index: Schema.Number, unconfirmed: Schema.Number }))
 })
 
 export interface Head extends Schema.Schema.Type<typeof Head> {}
@@ -35,10 +37,10 @@ const pieceCharacters = 65_536
 /** Yields a backup in pieces. */
 export function* backupOf(
   snapshot: KeySnapshot,
-  about: Pick<Head, "cluster" | "keys" | "node">
+  about: Pick<Head, "cluster" | "keys" | "log" | "node">
 ): Generator<Uint8Array> {
   const { begun, entries, leases, revision } = snapshot
-  const { keys, ...source } = about
+  const { keys, log, ...source } = about
   const hash = createHash("sha256")
   let text = ""
   const take = (): Uint8Array => {
@@ -47,7 +49,7 @@ export function* backupOf(
     text = ""
     return bytes
   }
-  text = lineOf({ synod: "backup/1", ...source, revision, keys, begun } satisfies Head)
+  text = lineOf({ synod: "backup/1", ...source, revision, keys, begun, log } satisfies Head)
   for (const lease of leases) {
     text += lineOf(lease)
     if (text.length >= pieceCharacters) yield take()

@@ -3,14 +3,20 @@ import * as NodeHttpServerRequest from "@effect/platform-node/NodeHttpServerRequ
 import * as HttpApiBuilder from "@effect/platform/HttpApiBuilder"
 import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Stream from "effect/Stream"
 import * as Api from "../../contract/api.js"
 import * as NodeId from "../../core/NodeId.js"
-import { snapshotOf } from "../../services/internal/key-value/snapshot.js"
+import type { Command, Store } from "../../protocols/key-value/KeyValue.js"
+import type { KeySnapshot } from "../../services/internal/key-value/snapshot.js"
+import { snapshotAfter, snapshotOf } from "../../services/internal/key-value/snapshot.js"
+import type { HasTail } from "../../services/internal/replica/logTail.js"
+import { readTail } from "../../services/internal/replica/logTail.js"
 import type { KeyValueService } from "../../services/KeyValue.js"
 import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
 import { AdministrationRefused } from "../../services/ReplicatedStateMachine.js"
 import { turn } from "../../time/EventLoop.js"
+import type { Head } from "../backupFormat.js"
 import { backupOf } from "../backupFormat.js"
 import { failure, notExecuted } from "../http/refusals.js"
 
@@ -72,6 +78,29 @@ const tooMany = new Api.NotExecuted({
   message: `this member is sending ${maxBackups} backups; nothing was executed`
 })
 
+interface Taken {
+  readonly snapshot: KeySnapshot
+  readonly log?: Head["log"]
+}
+
+type Take = (store: Store, revision: number) => Either.Either<Taken, string>
+
+const applied: Take = (store, revision) => Either.right({ snapshot: snapshotOf(store, revision) })
+
+const tailOf = (replica: KeyValueService["replica"] & HasTail<Command>) =>
+  replica[readTail]?.() ??
+    Either.left("this store has no log")
+
+/** Takes all that a member holds. Without a leader it applies nothing, so its state alone may lack acknowledged writes. */
+const held = (replica: KeyValueService["replica"]): Take => (store) =>
+  Either.map(tailOf(replica), (tail) => ({
+    snapshot: snapshotAfter(store, tail),
+    log: { term: tail.term, index: tail.index, unconfirmed: tail.unconfirmed }
+  }))
+
+const incomplete = (why: string) =>
+  new Api.NotExecuted({ executed: false, reason: "NoLeader", message: `${why}; nothing was executed` })
+
 export const backupRoutes = ({ cluster = "synod", store: { replica } }: Options) => {
   let backups = 0
   const admitted = Effect.acquireRelease(
@@ -86,16 +115,22 @@ export const backupRoutes = ({ cluster = "synod", store: { replica } }: Options)
         Effect.gen(function*() {
           yield* admitted
           const { node } = yield* replica.status
+          const isLocal = urlParams.level === "stale" || urlParams.level === "sequential"
+          const take = isLocal ? held(replica) : applied
           // a refusal needs a status, and the snapshot is taken when the client reads: then the local state has at
           // least this
-          yield* Effect.mapError(replica.read(() => undefined, urlParams), notExecuted)
-          const taken = Effect.orDie(replica.read(snapshotOf, { level: "stale" }))
+          const refused = replica.read(
+            (): Either.Either<unknown, string> => isLocal ? tailOf(replica) : Either.void,
+            urlParams
+          )
+          yield* Effect.flatMap(Effect.mapError(refused, notExecuted), (tail) => Either.mapLeft(tail, incomplete))
+          const taken = Effect.orDie(Effect.flatten(replica.read(take, { level: "stale" })))
           let isWhole = false
           // the server would end a failed stream like a complete one, and `curl` would report success
           const breakOff = () => isWhole || NodeHttpServerRequest.toServerResponse(request).destroy()
-          const pieces = Stream.acquireRelease(taken, ({ close }) => Effect.sync(close)).pipe(
-            Stream.mapEffect((snapshot) =>
-              Effect.map(snapshot.count, (keys) => backupOf(snapshot, { cluster, node, keys }))
+          const pieces = Stream.acquireRelease(taken, ({ snapshot }) => Effect.sync(snapshot.close)).pipe(
+            Stream.mapEffect(({ log, snapshot }) =>
+              Effect.map(snapshot.count, (keys) => backupOf(snapshot, { cluster, node, keys, log }))
             ),
             Stream.flatMap((backup) => Stream.fromIteratorSucceed(backup, 1)),
             Stream.tap(() => turn),

@@ -9,12 +9,15 @@ import { printJson, printLine, status } from "../../Output.js"
 import type { Output } from "../output/outputs.js"
 import { checkOutput, isStandardOutput, writeFile } from "../output/outputs.js"
 import { withFile } from "../output/withFile.js"
-import { ignored, Reader } from "./backupReader.js"
+import { ignored, Reader, unconfirmedNote } from "./backupReader.js"
 import type { Endpoint, Failure } from "./connection.js"
 import { askAny, reasonOf } from "./connection.js"
 
 /** The mode of the file, because it holds all data. */
 const ownerOnly = 0o600
+
+const withoutLog = "a stale backup of Synod 0.2.0 may lack writes that the member has in its log; start the member " +
+  "with this version, or omit --stale"
 
 interface Options {
   readonly json: boolean
@@ -63,6 +66,7 @@ export const backup = (
           Effect.gen(function*() {
             yield* Stream.runForEach(received, (piece) => step((handle) => handle.writeFile(piece)))
             if (reader.finish() !== undefined) yield* lost("the answer ended too soon")
+            if (stale && reader.head?.log === undefined) yield* lost(withoutLog)
             yield* step((handle) => handle.sync())
             yield* isTaken
           }),
@@ -70,10 +74,13 @@ export const backup = (
         ownerOnly
       )
     yield* writeFile(output, write).pipe(Effect.ensuring(Effect.sync(progress.done)))
-    const { cluster, keys, node, revision } = reader.head! // a whole backup has a head
+    const { cluster, keys, log, node, revision } = reader.head! // a whole backup has a head
     const line = `${file}: ${keys} keys of cluster ${cluster} at revision ${revision}, from ${node}, ${bytes} bytes`
-    if (json) printJson({ file, cluster, node, revision, keys, bytes, sha256: hash.digest("hex") })
-    else printLine(line)
+    if (json) return printJson({ file, cluster, node, revision, keys, bytes, sha256: hash.digest("hex"), log })
+    printLine(line)
+    if (log === undefined) return
+    printLine(`It has the whole log of ${node}, up to term ${log.term}, index ${log.index}.`)
+    if (log.unconfirmed > 0) printLine(unconfirmedNote(log.unconfirmed))
   })
 
 const ask = (endpoint: Endpoint, stale: boolean) =>

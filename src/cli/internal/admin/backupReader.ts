@@ -16,6 +16,10 @@ const maxLineBytes = 16 * 1024 * 1024
 /** Takes a backup and does nothing with it. */
 export const ignored: Sink = { begin: () => {}, lease: () => {}, entry: () => {} }
 
+/** Tells the operator what a stale backup has taken from the log. */
+export const unconfirmedNote = (commands: number): string =>
+  `The backup includes ${commands} commands whose commit is unknown, because they may have been acknowledged.`
+
 /** Hands the content to a sink. It fails at the first line that is not that of a whole backup. */
 export const readBackup = (file: string, sink: Sink): Effect.Effect<Head & { readonly sha256: string }, BadInput> =>
   Effect.gen(function*() {

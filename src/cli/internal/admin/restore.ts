@@ -19,7 +19,7 @@ import type { StorageError } from "../../../storage/StorageError.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { printJson, printLine } from "../../Output.js"
 import { stopSignal } from "../process/signals.js"
-import { ignored, readBackup } from "./backupReader.js"
+import { ignored, readBackup, unconfirmedNote } from "./backupReader.js"
 import { unfinished } from "./folder.js"
 
 interface Options extends Bootstrap {
@@ -55,6 +55,7 @@ export const restore = (file: string, options: Options): Effect.Effect<void, Bad
     yield* fillFolder(data, Effect.zipRight(write, writeIdentity(join(data, unfinished), { backup })))
     if (json) return printJson({ data, node, cluster, nodes, keys, revision })
     printLine(`${data}: ${keys} keys at revision ${revision}, for ${node} of the new cluster ${cluster}`)
+    if (head.log !== undefined && head.log.unconfirmed > 0) printLine(unconfirmedNote(head.log.unconfirmed))
     if (nodes.length > 1) printLine(`Restore the same file for ${nodes.filter((id) => id !== node).join(", ")}.`)
     printLine(`Then start each member with --cluster ${cluster}.`)
   })

@@ -6,9 +6,11 @@
 import * as Effect from "effect/Effect"
 import type { Entry, Lease } from "../../../protocols/key-value/Entries.js"
 import { entryOf, ledgerOf } from "../../../protocols/key-value/Entries.js"
-import type { Store } from "../../../protocols/key-value/KeyValue.js"
+import type { Command, Store } from "../../../protocols/key-value/KeyValue.js"
+import type { LogTail } from "../replica/logTail.js"
 import { begunOf, DiskStore, entriesIn, leasesIn } from "./diskStore.js"
 import { inSlices } from "./listing.js"
+import { definition } from "./machine.js"
 
 /** A lease. Its keys name it. */
 export interface LeaseEntry {
@@ -57,6 +59,22 @@ export const snapshotOf = (store: Store, revision: number): KeySnapshot => {
     },
     close: version.close
   }
+}
+
+/** Returns the content that a store has after the tail of its log. The store does not change. */
+export const snapshotAfter = (store: Store, { batches, rehearse, revision: last }: LogTail<Command>): KeySnapshot => {
+  if (!(store instanceof DiskStore)) {
+    const series = {}
+    let after = store
+    for (const { commands, revision } of batches) after = definition.applyAll(after, commands, 1, revision, series)[0]
+    return snapshotOf(after, last)
+  }
+  let snapshot: KeySnapshot | undefined
+  rehearse(() => {
+    for (const { commands, revision } of batches) commands.forEach((command, i) => store.execute(command, revision + i))
+    snapshot = snapshotOf(store, last)
+  })
+  return snapshot! // the rehearsal has not thrown
 }
 
 const entriesOf = (store: Store): Iterable<Entry> => ({

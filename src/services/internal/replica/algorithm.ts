@@ -3,10 +3,12 @@
  *
  * @internal
  */
+import type { Log } from "../../../core/Log.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../../../core/Protocol.js"
 import type { Quorum } from "../../../core/Quorum.js"
 import type * as Node from "../../../node/ProtocolNode.js"
+import type { Entry } from "../../../protocols/replication/Applying.js"
 import type { Execution } from "../../../protocols/replication/Execution.js"
 import type { Sessions } from "../../../protocols/replication/Sessions.js"
 import type { Answered, Applied, Asked } from "../../../protocols/replication/Types.js"
@@ -69,6 +71,10 @@ export interface Algorithm<P extends Vocabulary> {
   readonly recovered?: (durable: P["durable"]) => P["durable"]
   /** Whether there are commands that the node has not applied. Absent if it takes no snapshot on request. */
   readonly isBehind?: (state: P["state"]) => boolean
+  /** Returns the log, whose entries the node applies in order. Only for an `OpenAlgorithm`. */
+  readonly logOf?: (state: P["state"]) => Log<Entry<unknown>>
+  /** Without `logOf`: whether the node has executed every command that it holds. */
+  readonly hasExecutedAll?: (state: P["state"]) => boolean
   /** Set if its snapshots may refer to pages of its journal. */
   readonly images?: PagedImages
   /** Set if the node can continue without its state, and get that of another member. */

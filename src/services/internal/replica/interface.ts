@@ -26,6 +26,7 @@ import type { Feed } from "./client/Feed.js"
 import type { BriefOptions } from "./client/Reads.js"
 import { backoff } from "./client/timing.js"
 import type { LiveMajority } from "./liveMajority.js"
+import { type HasTail, type ReadTail, readTail } from "./logTail.js"
 import type { Changes } from "./status/changes.js"
 
 // Sends the request of an operator through the local node until it is done or refused. A change has an id and is made
@@ -83,6 +84,7 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly changes: Changes
   readonly liveMajority: LiveMajority
   readonly status: () => Status
+  readonly tail: ReadTail<C>
 }
 
 const millisOf = (timeout: Duration.DurationInput | undefined) =>
@@ -91,8 +93,8 @@ const millisOf = (timeout: Duration.DurationInput | undefined) =>
 export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
   { attemptMillis, timeout: patience }: Pick<Settings, "attemptMillis" | "timeout">,
   { isAdministrable }: Pick<Algorithm<P>, "isAdministrable">,
-  { changes, client, feed, liveMajority, node, status }: Parts<S, C, R, P>
-): Replica<S, C, R> => {
+  { changes, client, feed, liveMajority, node, status, tail }: Parts<S, C, R, P>
+): Replica<S, C, R> & HasTail<C> => {
   const operate = (request: Administration, timeout: Duration.DurationInput | undefined) =>
     isAdministrable
       ? administer(node.unsafeRequest, request, { attemptMillis, timeoutMillis: millisOf(timeout) ?? patience })
@@ -138,6 +140,7 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
       ...client.counters,
       pending: client.size
     })),
-    crash: node.crash
+    crash: node.crash,
+    [readTail]: tail
   }
 }

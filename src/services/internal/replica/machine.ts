@@ -38,6 +38,10 @@ export interface Disk<S> {
    * already has later commands.
    */
   readonly marked: (state: S, index: number) => S | undefined
+  /** Returns the log index of the last entry that a state has. After a crash it may be above the applied one. */
+  readonly position: (state: S) => number
+  /** Runs changes of a state, and takes them back. */
+  readonly rehearse: (state: S, change: () => void) => void
   /** Whether the digest of a state covers its data. */
   readonly hasDigest: () => boolean
   /** Whether a state descends from a copy of rows without checksums, and no comparison has confirmed it since. */

@@ -36,6 +36,7 @@ import { condemn } from "./divergence/verdict.js"
 import { Host } from "./host.js"
 import { replicaOf } from "./interface.js"
 import { liveMajorityOf } from "./liveMajority.js"
+import { tailReader } from "./logTail.js"
 import { clusterOf, nodeOptionsOf } from "./nodeOptions.js"
 import type { Repair } from "./repair/Repair.js"
 import { make as makeRepair, refusingJournal } from "./repair/Repair.js"
@@ -148,7 +149,8 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     // a stop waits until the data have the verdict
     yield* afterEnd(node.await, statusSource, () => Effect.zipRight(condemned(settings, machine, divergence), stop))
     yield* Effect.forkScoped(ticking(alarm, client))
-    const replica = replicaOf(settings, algorithm, { changes, client, feed, liveMajority, node, status })
+    const tail = tailReader(machine, algorithm, host.state)
+    const replica = replicaOf(settings, algorithm, { changes, client, feed, liveMajority, node, status, tail })
     return yield* guarded(replica, machine, settings, { isSaving: keeper.isSaving, host, skip, status, now })
   })
 

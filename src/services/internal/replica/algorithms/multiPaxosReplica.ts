@@ -83,6 +83,7 @@ export const multiPaxos = <S, C, R>(
       return { promised: ballot, log, snapshot: { index: 1, term: ballot, epoch, data } }
     },
     isBehind,
+    logOf: ({ durable }) => durable.log,
     keep: config.machine.keep,
     images,
     guard,

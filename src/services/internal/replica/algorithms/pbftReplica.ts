@@ -95,6 +95,9 @@ export const pbft = <S, C, R>(
       if (durable.image !== undefined || durable.slots.length === 0) written.initial.reset()
       return durable
     },
+    hasExecutedAll: ({ durable: { checkpoint, slots }, executed }) =>
+      executed >= checkpoint.sequence &&
+      slots.slice(executed - checkpoint.sequence).every(({ batches }) => batches.length === 0),
     images,
     guard,
     later: ({ durable: { checkpoint } }) =>

@@ -86,6 +86,7 @@ export const raft = <S, C, R>(
       snapshot: { index: 1, term: 1, placed: { index: 0, configuration: Configuration.make(nodes), changes: [] }, data }
     }),
     isBehind,
+    logOf: ({ durable }) => durable.log,
     keep: config.machine.keep,
     measuresSilence: (timer) => timer === "election",
     images,

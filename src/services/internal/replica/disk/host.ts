@@ -66,6 +66,9 @@ const head = new Uint8Array(8).fill(255)
 /** Whether a reference to a state on disk comes next. */
 export const isHeldNext = ({ bytes, offset }: Reader): boolean => head.every((byte, i) => bytes[offset + i] === byte)
 
+/** Ends a transaction without a change. */
+const undo = Symbol("undo")
+
 interface Opened<T> {
   readonly ledger: DiskLedger<T>
   readonly scope: Scope.CloseableScope
@@ -274,6 +277,21 @@ export class DiskHost<T> implements Disk<Held<T>> {
   marked(held: Held<T>, index: number): Held<T> | undefined {
     const { position, state } = held.ledger
     return position > index ? undefined : new Held(this, held.folder, held.least, held.bytes, state.digest?.())
+  }
+
+  position(held: Held<T>): number {
+    return held.ledger.position
+  }
+
+  readonly rehearse = (held: Held<T>, change: () => void): void => {
+    try {
+      held.write(() => {
+        change()
+        throw undo
+      })
+    } catch (error) {
+      if (error !== undo) throw error
+    }
   }
 
   hasDigest(): boolean {

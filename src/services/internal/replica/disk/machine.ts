@@ -18,20 +18,6 @@ export const diskMachine = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
   definition: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
 ): Machine<Held<T>, C, R> => machineOn(new DiskHost<T>(definition.engine), name, definition)
 
-/** Ends a transaction without a change. */
-const undo = Symbol("undo")
-
-const rehearse = <T>(held: Held<T>, change: () => void): void => {
-  try {
-    held.write(() => {
-      change()
-      throw undo
-    })
-  } catch (error) {
-    if (error !== undo) throw error
-  }
-}
-
 /** The machines before and after a migration share their state on disk. */
 const machineOn = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
   disk: DiskHost<T>,
@@ -46,7 +32,7 @@ const machineOn = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
       held.write(migration.state)
       return held
     },
-    rehearse
+    rehearse: disk.rehearse
   }
   const made: Machine<Held<T>, C, R> = machine(name, {
     migration: step,
