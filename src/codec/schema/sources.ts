@@ -16,7 +16,7 @@ export interface Source {
 export class View {
   /** Brands, and the identifiers of transformations. */
   readonly markers: Array<Rule> = []
-  /** The filters that the codec of an encoded side lacks. */
+  /** The filters that the codec of an encoded side lacks, and the parameters that the names of filters lack. */
   readonly filters: Array<Rule> = []
   /** The sources of the parts by their places, such as `.name` or `element 0`. */
   readonly parts = new Map<string, Array<Source>>()
@@ -44,6 +44,7 @@ export class View {
     switch (ast._tag) {
       case "Refinement":
         if (isEncoded) this.filters.push(ruleOf(ast))
+        this.filters.push(...parametersOf(ast))
         return this.add(ast.from, isEncoded, named)
       case "Suspend":
         return this.add(unfolded(ast), isEncoded, named)
@@ -165,6 +166,20 @@ const withSources = (container: AST.Declaration, from: AST.AST): AST.AST => {
     ? container
     : new AST.Declaration(parameters, container.decodeUnknown, container.encodeUnknown, container.annotations)
 }
+
+/** Effect keeps the parameters of its filters under such keys. The other filters have numeric limits, or none. */
+const withParameters = /^effect\/SchemaId\/(\w+(Big[iI]nt|BigDecimal|Duration)|(Less|Greater|Between)\w*Date|Pattern)$/
+
+/** The name of a filter never has the flags of a pattern. It lacks all parameters if the application has chosen it. */
+const parametersOf = (ast: AST.Refinement): ReadonlyArray<Rule> =>
+  Object.getOwnPropertySymbols(ast.annotations).flatMap((key) => {
+    const [, kind] = withParameters.exec(key.description ?? "") ?? []
+    if (kind === undefined) return []
+    const values = Object.values(Object(ast.annotations[key]) as object)
+    return {
+      name: `${kind} ${values.map((value) => value instanceof Date ? value.toJSON() : String(value)).join(" ")}`
+    }
+  })
 
 /** The transformations of Effect itself. They give the same values in other encodings, so they count as unnamed. */
 const ofEffect = new RegExp(
