@@ -73,6 +73,11 @@ export class View {
           ? this.add(members[0]!, isEncoded, named)
           : void this.others.push(AST.Union.make(members))
       }
+      case "Enums":
+        // a number means what its name says
+        return ast.enums.forEach(([name, value], i) => {
+          if (typeof value === "number") put(`member ${i}`, new AST.Literal(value, { [AST.BrandAnnotationId]: [name] }))
+        })
       case "Declaration": {
         const fields = Option.getOrUndefined(AST.getSurrogateAnnotation(ast))
         const whole = fields ?? (this.shape.kind === "encoded" ? schemaOf(ast) : undefined)
