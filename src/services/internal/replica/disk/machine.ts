@@ -3,6 +3,11 @@
  *
  * @internal
  */
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import { constVoid } from "effect/Function"
+import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
 import { Writer } from "../../../../network/Codec.js"
 import { machine } from "../../../StateMachine.js"
 import { encodeResult } from "../batch.js"
@@ -18,6 +23,18 @@ export const diskMachine = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
   definition: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
 ): Machine<Held<T>, C, R> => machineOn(new DiskHost<T>(definition.engine), name, definition)
 
+/** The transaction ends when the function returns, so later changes would be lost. */
+const assertFinished = (returned: unknown): void => {
+  const isPromise = Predicate.isPromiseLike(returned)
+  if (isPromise) returned.then(constVoid, constVoid) // its next write throws, which must not end the process
+  const isLazy = Effect.isEffect(returned) && !Option.isOption(returned) && !Either.isEither(returned)
+  if (isPromise || isLazy || Object.prototype.toString.call(returned) === "[object Generator]") {
+    throw new TypeError(
+      "a migration must change the data before it returns; it returned a Promise, an Effect or a generator"
+    )
+  }
+}
+
 /** The machines before and after a migration share their state on disk. */
 const machineOn = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
   disk: DiskHost<T>,
@@ -29,7 +46,7 @@ const machineOn = <T, C, R, CI, RI, C0, R0, CI0, RI0>(
     ...migration,
     from: machineOn(disk, name, migration.from as Definition<T, C0, R0, CI0, RI0>), // its migration had its own types
     state: (held: Held<T>) => {
-      held.write(migration.state)
+      held.write((data) => assertFinished(migration.state(data)))
       return held
     },
     rehearse: disk.rehearse
