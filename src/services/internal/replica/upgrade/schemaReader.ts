@@ -171,7 +171,8 @@ export class SchemaReader<S, C, R> implements Layout {
         return image
       },
       ...(!isSigned && { renewed: this.renewed }),
-      mayInitialChange: !initial.isFixed,
+      // a later release may lack the migration, and could not apply the whole log
+      mayInitialChange: !initial.isFixed || machine.migration !== undefined,
       get initial() {
         return first()
       }
