@@ -73,11 +73,6 @@ export class View {
           ? this.add(members[0]!, isEncoded, named)
           : void this.others.push(AST.Union.make(members))
       }
-      case "Enums":
-        // a number means what its name says
-        return ast.enums.forEach(([name, value], i) => {
-          if (typeof value === "number") put(`member ${i}`, new AST.Literal(value, { [AST.BrandAnnotationId]: [name] }))
-        })
       case "Declaration": {
         const fields = Option.getOrUndefined(AST.getSurrogateAnnotation(ast))
         const whole = fields ?? (this.shape.kind === "encoded" ? schemaOf(ast) : undefined)
@@ -193,8 +188,13 @@ const ofEffect = new RegExp(
     "Uint8Array|TimeZone(Named|Offset)?|Capitalize|Uncapitalize|Lowercase|Uppercase|Trim|Defect|FiberId|Symbol|URL)$"
 )
 
+/** A number of an enum means what its name says. Like a brand, a name may come or go, and must not be replaced. */
+const namesOfNumbers = ({ enums }: AST.Enums): ReadonlyArray<Rule> =>
+  enums.flatMap(([name, value]) => typeof value === "number" ? { brand: `${name} = ${value}` } : [])
+
 /** The markers of a Schema, without those of its parts. */
 const markersOf = (ast: AST.AST): ReadonlyArray<Rule> => {
+  if (ast._tag === "Enums") return [...brandsIn(ast), ...namesOfNumbers(ast)]
   let inner = ast
   while (inner._tag === "Refinement") inner = inner.from
   const isMarked = inner._tag === "Transformation" && !isStructural(inner)
