@@ -54,6 +54,8 @@ const level = (identifier: string) =>
   }).annotations({ identifier })
 const boxed = (inner: Schema.Schema<number, string>) =>
   Schema.transform(Struct({ n: inner }), Schema.Number, { decode: ({ n }) => n, encode: (n) => ({ n }) })
+const before = (millis: number) =>
+  Schema.DateFromSelf.pipe(Schema.lessThanDate(new Date(millis), { identifier: "Past" }))
 const orZero = optionalWith(Int, { default: () => 0 })
 const sums = Record({ key: Schema.String, value: Int })
 const [Credit, Debit] = [TaggedStruct("Credit", { n: Int }), TaggedStruct("Debit", { n: Int })]
@@ -117,6 +119,18 @@ export const leaves: Readonly<Record<string, Edit>> = {
     digit,
     (value) => Number(value) <= 5 ? value : lose()
   ),
+  "a pattern that loses a flag": unsafe(
+    [Schema.String.pipe(Schema.pattern(/^a/i)), Schema.String.pipe(Schema.pattern(/^a/))],
+    (choice) => choice.below(2, "case") === 0 ? "A" : "a",
+    (value) => value === "a" ? value : lose()
+  ),
+  "a narrower bound with the same identifier": unsafe(
+    [before(10), before(6)],
+    (choice) => new Date(digit(choice)),
+    (value) => Number(value) <= 5 ? value : lose()
+  ),
+  "a new last member of an enum": safe([Schema.Enums({ A: 0, B: 1 }), Schema.Enums({ A: 0, B: 1, C: 2 })], () => 1),
+  "a new first member of an enum": unsafe([Schema.Enums({ A: 0, B: 1 }), Schema.Enums({ Z: 0, A: 1, B: 2 })], () => 1),
   "a record that becomes a struct": unsafe(
     [sums, Struct({ eur: orZero, usd: orZero })],
     (choice) => ({ ...amounts(choice), ...(choice.below(2, "pounds") === 1 && { gbp: 1 }) }),

@@ -32,7 +32,7 @@ const inCents = (after: (map: Data) => void = () => {}) =>
       from: adding(1),
       state: (map) => {
         for (const [key, value] of Array.from(map.entries())) map.set(key, String(100 * Number(value)))
-        after(map)
+        return after(map)
       }
     }
   })
@@ -72,4 +72,20 @@ it.scopedLive("a migration on disk changes the data once, also after a crash, an
         fs.cpSync(folder, crashed, { recursive: true })
       }))
     for (const directory of [folder, crashed]) expect(yield* at(directory, inCents(), sumOf)).toBe("900")
+  }))
+
+it.scopedLive("a migration on disk fails if it returns before it has finished", () =>
+  Effect.gen(function*() {
+    const folder = yield* temporary
+    yield* at(folder, Euros, (replica) => replica.propose(7))
+    const late = (map: Data) => map.set("sum", "0")
+    for (const after of [(map: Data) => Promise.resolve(map).then(late), (map: Data) => Effect.sync(() => late(map))]) {
+      yield* at(folder, inCents(after), (replica) =>
+        Effect.gen(function*() {
+          yield* replica.propose(1)
+          const refused = yield* Effect.flip(replica.read((map) => map.get("sum"), { timeout: 100 }))
+          expect(refused.message).toContain("before it returns")
+        }))
+    }
+    expect(yield* at(folder, Euros, sumOf)).toBe("9")
   }))

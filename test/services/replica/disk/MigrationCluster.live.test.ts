@@ -92,3 +92,24 @@ it.scopedLive(
     })),
   120_000
 )
+
+it.scopedLive("a blank member without the migration joins a leader that has just run it", () =>
+  quiet(Effect.gen(function*() {
+    const folder = yield* temporary
+    const network = yield* Layer.build(Network.layerMemory({ serialise: true }))
+    const start = (node: string, release: Release) =>
+      Raft.layer({ node, nodes: ["a"], joins: node !== "a", timeout: "1 minute" }).pipe(
+        Layer.provide([
+          Storage.layerFile({ directory: `${folder}/${node}`, segmentBytes: 65_536 }),
+          Layer.succeedContext(network)
+        ]),
+        Layer.build,
+        Effect.flatMap((built) => DiskState.replicate(Context.get(built, Consensus), "account", release))
+      )
+    yield* Effect.scoped(Effect.flatMap(start("a", euros), (replica) => replica.propose(7)))
+    const a = yield* start("a", migrating)
+    assert.equal(yield* a.read((map) => map.get("the sum")), "700")
+    const d = yield* start("d", cents)
+    yield* a.changeMembership([{ _tag: "AddLearner", id: id("d") }])
+    assert.equal(yield* d.read((map) => map.get("the sum")), "700")
+  })))
