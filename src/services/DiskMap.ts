@@ -8,7 +8,7 @@
  *
  * Damage: each row has a checksum. A read that finds damage throws `StorageCorrupt`, and the node stops using the state.
  *
- * Limits: an encoded key has at most 1,900 bytes. `set` refuses a longer one with a `RangeError`, and reads do not find it.
+ * Limits: an encoded key has at most 1,899 bytes. `set` refuses a longer one with a `RangeError`, and reads do not find it.
  *
  * @since 0.2.0
  */
