@@ -44,7 +44,7 @@ export class View {
     switch (ast._tag) {
       case "Refinement":
         if (isEncoded) this.filters.push(ruleOf(ast))
-        this.filters.push(...parametersOf(ast))
+        for (const rule of parametersOf(ast)) this.filters.push(rule)
         return this.add(ast.from, isEncoded, named)
       case "Suspend":
         return this.add(unfolded(ast), isEncoded, named)
@@ -195,7 +195,7 @@ const namesOfNumbers = ({ enums }: AST.Enums): ReadonlyArray<Rule> =>
 /** The markers of a Schema, without those of its parts. */
 const markersOf = (ast: AST.AST): ReadonlyArray<Rule> => {
   if (ast._tag === "Enums") return [...brandsIn(ast), ...namesOfNumbers(ast)]
-  let inner = ast
+  let inner: AST.AST = ast
   while (inner._tag === "Refinement") inner = inner.from
   const isMarked = inner._tag === "Transformation" && !isStructural(inner)
   // the identifier of any other filter is its name
