@@ -13,7 +13,6 @@ import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Fiber from "effect/Fiber"
 import * as FiberSet from "effect/FiberSet"
 import { constUndefined, constVoid } from "effect/Function"
 import type * as Scope from "effect/Scope"
@@ -136,7 +135,7 @@ export const make = <E>(
     const isBusy = () => pending.size > 0 || hasWork(cellOf(actor))
     const progress = Effect.suspend(() => pending.size > 0 ? isSettled.await : endOfMailbox(cellOf(actor)))
     const { handler, occupy } = yield* Occupancy.make(isBusy, progress)
-    const tell = yield* makeTell(deliver, occupy, Fiber.join(replacer))
+    const tell = yield* makeTell(deliver, occupy, replacer)
     const occupyAfter = afterLast(Effect.when(occupy, isBusy))
     const serve = (request: Effect.Effect<unknown, unknown>) => occupyAfter(untilStop(request))
     return {
@@ -175,9 +174,11 @@ const makeTell = (deliver: Deliver, occupy: Effect.Effect<boolean>, closing: Eff
       const delivery = runFork(Effect.interruptible(Effect.ignore(deliver(message, () => hasEntered.unsafeOpen()))))
       delivery.addObserver(() => hasEntered.unsafeOpen())
       return hasEntered.await.pipe(
-        Effect.zipRight(Effect.flatMap(occupy, (isOccupied) => isOccupied ? Effect.void : Fiber.await(delivery))),
+        Effect.zipRight(Effect.flatMap(occupy, (isOccupied) => isOccupied ? Effect.void : delivery.await)),
         Effect.flatMap(() => refusal ?? Effect.void),
-        Effect.onInterrupt(() => Fiber.interrupt(delivery))
+        Effect.onInterrupt(() =>
+          Effect.zipRight(Effect.fiberIdWith((id) => delivery.interruptAsFork(id)), delivery.await)
+        )
       )
     }
     return (message: Tagged) => Effect.suspend(() => refusal ?? tell(message))
