@@ -158,7 +158,7 @@ const Resume = Rpc.make("resume", { payload: {}, primaryKey: () => "" })
 /**
  * Returns a storage that stores the request to resume a parent for a child whose runner has given up its shard.
  *
- * A child that ends or is interrupted looks for that request, and sends it if there is none. It cannot be interrupted
+ * A child that ends or is interrupted looks for that request, and sends it if it is missing. It cannot be interrupted
  * meanwhile, and waits until the shard of the parent is held. After an outage its runner acquires no shard before all
  * its entities have stopped, so each would wait for the other.
  */
