@@ -17,6 +17,7 @@ import { pathProblem } from "../../contract/terms.js"
 import * as Durations from "../../time/Durations.js"
 import type { ReadError, WriteError } from "../ClientError.js"
 import { BadRequest, LeaseNotFound, LockLost, LockTimeout } from "../ClientError.js"
+import * as check from "./arguments.js"
 import { onlyRead } from "./failures.js"
 import { hold, secondsOf } from "./lease.js"
 import type { Members } from "./members.js"
@@ -118,6 +119,7 @@ const claim = (
 ) =>
   Effect.gen(function*() {
     const path = { key: yield* nameOf(key) }
+    yield* check.text("value", value) ?? Effect.void
     const limit = timeout === undefined ? Infinity : Duration.toMillis(timeout)
     const { lease, lost } = yield* hold(members, secondsOf(ttl))
     const payload = new Claim({ lease, keepPlace: true, value })
@@ -164,6 +166,8 @@ const removal = (store: Pick<Store, "entry">, { key, lease, token }: Held, milli
 
 /** Returns a name that can be a segment of a path. The routes of the contract encode it. */
 export const nameOf = (key: string): Effect.Effect<string, BadRequest> => {
+  const refusal = check.text("the name of a lock", key)
+  if (refusal !== undefined) return refusal
   const problem = pathProblem(key)
   return problem === undefined
     ? Effect.succeed(key)

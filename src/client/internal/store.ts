@@ -13,13 +13,21 @@ import type * as Stream from "effect/Stream"
 import type { Change, Leased, Listed, Transacted } from "../../contract/keys.js"
 import { Transaction } from "../../contract/keys.js"
 import type { Level } from "../../contract/terms.js"
-import type { Compacted, Forbidden, LeaseNotFound, ReadError, Unauthorized, WriteError } from "../ClientError.js"
-import { BadRequest } from "../ClientError.js"
+import type {
+  BadRequest,
+  Compacted,
+  Forbidden,
+  LeaseNotFound,
+  ReadError,
+  Unauthorized,
+  WriteError
+} from "../ClientError.js"
+import * as check from "./arguments.js"
 import { withTag } from "./batch.js"
 import { onlyRead } from "./failures.js"
 import { grant, secondsOf } from "./lease.js"
 import type { Members } from "./members.js"
-import type { Pipeline } from "./pipeline.js"
+import type { Kind, Pipeline } from "./pipeline.js"
 import { reading, writing } from "./pipeline.js"
 import type { WatchOptions } from "./watch.js"
 import { watch } from "./watch.js"
@@ -117,16 +125,12 @@ const comparisons = writing((done): Comparison => {
   return { written, found: Option.fromNullable(found) }
 })
 
-/** A URL would hold U+FFFD instead of half of a surrogate pair, and so name other keys. */
-const queryRefusal = (...names: ReadonlyArray<string | undefined>): Effect.Effect<never, BadRequest> | undefined => {
-  const name = names.find((one) => one?.isWellFormed() === false)
-  return name === undefined
-    ? undefined
-    : Effect.fail(new BadRequest({ executed: false, message: `${JSON.stringify(name)} has half of a surrogate pair` }))
-}
-
 export const make = (members: Members, pipeline: Pipeline): Store => {
-  const entry: Store["entry"] = (key, { level } = {}) => pipeline.execute({ _tag: "Get", key, level }, entries)
+  const read = <A, E>(kind: Kind<A, E>) => (key: string, options?: ReadOptions): Effect.Effect<A, E | BadRequest> => {
+    const level = options?.level
+    return check.text("key", key) ?? check.level(level) ?? pipeline.execute({ _tag: "Get", key, level }, kind)
+  }
+  const entry: Store["entry"] = read(entries)
   const transact: Store["transact"] = (transaction) =>
     members.ask(
       ({ api }) =>
@@ -136,14 +140,18 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
   return {
     entry,
     transact,
-    get: (key, { level } = {}) => pipeline.execute({ _tag: "Get", key, level }, values),
-    put: (key, value) => pipeline.execute({ _tag: "Put", key, value }, puts),
-    delete: (key) => pipeline.execute({ _tag: "Delete", key }, deletions),
+    get: read(values),
+    put: (key, value) =>
+      check.text("key", key) ?? check.text("value", value) ?? pipeline.execute({ _tag: "Put", key, value }, puts),
+    delete: (key) => check.text("key", key) ?? pipeline.execute({ _tag: "Delete", key }, deletions),
     compareAndSet: (key, expected, value) =>
-      pipeline.execute({ _tag: "CompareAndSet", key, expected, value }, comparisons),
+      check.text("key", key) ?? check.textOrNull("expected", expected) ?? check.text("value", value) ??
+        pipeline.execute({ _tag: "CompareAndSet", key, expected, value }, comparisons),
     getBytes: (key, options) => Effect.map(entry(key, options), Option.map(contentOf)),
-    putBytes: (key, content) => transact({ success: [{ _tag: "Put", key, ...valueOf(content) }] }),
-    list: (prefix, { after, level, limit, revision } = {}) => {
+    putBytes: (key, content) =>
+      check.bytes(content?.bytes) ?? transact({ success: [{ _tag: "Put", key, ...valueOf(content) }] }),
+    list: (prefix, options) => {
+      const { after, level, limit, revision } = options ?? {}
       const urlParams = {
         prefix,
         ...after !== undefined && { after },
@@ -151,10 +159,12 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
         ...limit !== undefined && { limit },
         ...revision !== undefined && { revision }
       }
-      return queryRefusal(prefix, after) ??
+      return check.text("prefix", prefix) ?? check.inQuery("prefix", prefix) ?? check.inQuery("after", after) ??
         onlyRead(members.ask(({ api }) => api.keys.list({ urlParams }), { isRepeatable: true }))
     },
-    watch: (options) => queryRefusal(options?.key, options?.prefix) ?? watch(members, options),
+    watch: (options) =>
+      check.inQuery("key", options?.key) ?? check.inQuery("prefix", options?.prefix) ??
+        check.revision("from", options?.from) ?? watch(members, options ?? {}),
     leases: {
       grant: (ttl) => grant(members, secondsOf(ttl)),
       keepAlive: (lease) =>
