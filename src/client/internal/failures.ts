@@ -70,13 +70,25 @@ const isForeign = <E>(error: E | Foreign): error is Foreign => foreign.some((tag
 
 const Refused = Schema.Union(BadRequest, Forbidden, TooLarge, Unauthorized, Unavailable)
 
+/** The refusal of a path or a query. */
+const Undecoded = Schema.transform(
+  Schema.TaggedStruct("HttpApiDecodeError", { message: Schema.String }),
+  Schema.typeSchema(BadRequest),
+  {
+    decode: ({ message }) => new BadRequest({ executed: false, message }),
+    encode: ({ message }) => ({ _tag: "HttpApiDecodeError" as const, message })
+  }
+)
+
+const readRefusal = Schema.decodeUnknown(Schema.Union(Refused, Undecoded))
+
 /** Returns a response with status 200. Any other one is a refusal. */
 export const accepted = (response: HttpClientResponse.HttpClientResponse) =>
   response.status === 200 ? Effect.succeed(response) : refusalIn(response)
 
 /** Fails with the refusal in the body of a response, or with an error with its status. */
 const refusalIn = (response: HttpClientResponse.HttpClientResponse) =>
-  Effect.matchEffect(Effect.flatMap(response.json, Schema.decodeUnknown(Refused)), {
+  Effect.matchEffect(Effect.flatMap(response.json, readRefusal), {
     onFailure: () =>
       Effect.fail(new HttpClientError.ResponseError({ request: response.request, response, reason: "StatusCode" })),
     onSuccess: (refusal): Effect.Effect<never, typeof Refused.Type> => Effect.fail(refusal)
@@ -156,7 +168,8 @@ export const wasClosed = (cause: unknown): boolean =>
 const ofTransport = (url: string, cause: unknown): OutcomeUnknown | Unavailable => {
   const roots = rootsOf(cause)
   if (roots.length === 0 || !roots.every((root) => isTls(root) || isUnconnected(root))) {
-    return unknown("ConnectionLost", `the connection to ${url} was lost`, cause)
+    const hint = url.startsWith("http:") ? ", as it is if that port expects HTTPS or other members" : ""
+    return unknown("ConnectionLost", `the connection to ${url} was lost${hint}`, cause)
   }
   return roots.some(isTls)
     ? unavailable("Tls", `the TLS handshake with ${url} failed`, cause)
