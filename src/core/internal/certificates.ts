@@ -40,7 +40,7 @@ export interface Mistake {
 export const certificatesIn = (text: string): ReadonlyArray<string> =>
   text.split(/(?=-----BEGIN)/).filter((block) =>
     /^-----BEGIN (TRUSTED |X509 )?CERTIFICATE-----/.test(block) || /^-----BEGIN(?![^]*-----END)/.test(block)
-  )
+  ).concat(/\n(?:-{1,5}|-----(?:B|BE|BEG|BEGI))$/.exec(text) ?? [])
 
 /** Returns the first mistake. `now` is the real time in milliseconds, because TLS knows no virtual one. */
 export const mistakeIn = <Key>(crypto: Crypto<Key>, { ca, cert, key }: Texts, now: number): Mistake | undefined => {
