@@ -5,12 +5,14 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
+import { existsSync } from "node:fs"
 import { join } from "node:path"
 import type { FaultControl } from "../network/FaultInjection.js"
 import * as FaultInjection from "../network/FaultInjection.js"
 import type { NetworkListenError, NetworkService } from "../network/Network.js"
 import * as Network from "../network/Network.js"
 import * as DiskKeyValue from "../services/DiskKeyValue.js"
+import { journal } from "../services/internal/key-value/identityFile.js"
 import { Restore } from "../services/internal/replica/revisionSkip.js"
 import type { KeyValueService } from "../services/KeyValue.js"
 import { KeyValue } from "../services/KeyValue.js"
@@ -21,6 +23,7 @@ import type { StartError } from "../services/ReplicatedStateMachine.js"
 import * as Storage from "../storage/Storage.js"
 import type { NodeConfig } from "./config.js"
 import * as Identity from "./identity.js"
+import * as Releases from "./releases.js"
 import * as WatchedStorage from "./watchedStorage.js"
 import { Failure } from "./watchedStorage.js"
 
@@ -28,6 +31,8 @@ import { Failure } from "./watchedStorage.js"
 export interface Member {
   readonly store: KeyValueService
   readonly network: NetworkService
+  /** Returns the members that may run Synod 0.2.0 or an earlier release. */
+  readonly earlierMembers: Effect.Effect<ReadonlyArray<string>>
   /** Why its storage failed, if it did. The member has then ended. */
   readonly failure: Failure
   /** Ends with the reason if the majority has another algorithm, kind of store or backup. */
@@ -59,6 +64,7 @@ export const makeFaulty = (
 const start = (config: MemberConfig, whole: NetworkService): Effect.Effect<Member, StartError, Scope.Scope> =>
   Effect.gen(function*() {
     const failure = new Failure()
+    const hadData = existsSync(join(config.data, journal))
     const identity = yield* Identity.make(config, whole)
     const network = identity.filter(whole)
     const context = yield* Layer.build(store(config, failure)).pipe(
@@ -78,6 +84,8 @@ const start = (config: MemberConfig, whole: NetworkService): Effect.Effect<Membe
         replica: { ...service.replica, status: Effect.map(status, (one) => identity.explain(one)) }
       },
       network,
+      // an earlier release cannot run a cluster whose restore has left an identity
+      earlierMembers: yield* Releases.follow({ ...config, isNew: !hadData || identity.backup !== undefined }, status),
       failure,
       outvoted: Deferred.await(outvoted)
     }

@@ -54,6 +54,8 @@ export interface Options {
   readonly tokens?: Tokens | undefined
   /** Says whether this member was removed. */
   readonly removal?: Removal | undefined
+  /** Returns the members that may run a release without owners of leases. */
+  readonly earlierMembers?: Effect.Effect<ReadonlyArray<string>> | undefined
   /** For HTTPS. */
   readonly certificates?: Certificates | undefined
   /** Maximum number of requests in flight. Further ones are refused immediately with 503. */
@@ -94,7 +96,7 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
     )
     const may = mayOf(options.tokens)
     const store = guardClaims(guardResults(options.store))
-    const leases = leaseAccessOf(store, options.tokens)
+    const leases = leaseAccessOf(store, options.tokens, options.earlierMembers)
     const source = { replica: store.replica, gate, freshness: yield* Freshness.make(store.replica, gate.removed) }
     const executeBatch = executing(store, options.maxValueBytes, may)
     const routes = HttpApiBuilder.api(Api.api).pipe(

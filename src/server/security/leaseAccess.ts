@@ -8,7 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Api from "../../contract/api.js"
 import { EntryStore } from "../../protocols/key-value/Entries.js"
 import type { Store } from "../../protocols/key-value/KeyValue.js"
-import { grantTo } from "../../services/internal/key-value/leases.js"
+import { grantTo, isEarlier } from "../../services/internal/key-value/leases.js"
 import type { KeyValueService, Leased } from "../../services/KeyValue.js"
 import { LeaseNotFound } from "../../services/KeyValue.js"
 import type { ProposeOptions } from "../../services/ReplicatedStateMachine.js"
@@ -36,8 +36,27 @@ export interface LeaseAccess {
   ) => Effect.Effect<void, Refusal | Api.NotExecuted>
 }
 
-/** Without tokens leases have no owners, and everybody may use them. */
-export const leaseAccessOf = (store: KeyValueService, tokens: Tokens | undefined): LeaseAccess => {
+/**
+ * Without tokens leases have no owners, and everybody may use them. New leases have none either while there are
+ * `earlierMembers`. These default to the members that have declared an earlier release since the start.
+ */
+export const leaseAccessOf = (
+  store: KeyValueService,
+  tokens: Tokens | undefined,
+  earlierMembers: Effect.Effect<ReadonlyArray<string>> = Effect.map(
+    store.replica.status,
+    ({ members }) => members.filter(isEarlier).map(({ node }) => node)
+  )
+): LeaseAccess => {
+  let reported = ""
+  const ownerOf = ({ name }: Token): Effect.Effect<string | undefined> =>
+    Effect.flatMap(earlierMembers, (earlier) => {
+      const isNews = reported !== earlier.join(", ")
+      reported = earlier.join(", ")
+      if (earlier.length === 0) return Effect.succeed(name)
+      const warning = `new leases have no owners until ${reported} run 0.3.0 or later, or are removed`
+      return Effect.as(isNews ? Effect.logWarning(warning) : Effect.void, undefined)
+    })
   const writerOf = (headers: Headers): Effect.Effect<Token, Api.Forbidden> => {
     const token = tokens?.find(headers["authorization"])
     return token !== undefined && permits(token.grants, "write") ? Effect.succeed(token) : Effect.fail(noWriter)
@@ -47,8 +66,8 @@ export const leaseAccessOf = (store: KeyValueService, tokens: Tokens | undefined
       tokens === undefined
         ? Effect.mapError(store.leases.grant(ttl * 1_000, options), failure)
         : Effect.flatMap(
-          writerOf(headers),
-          ({ name }) => Effect.mapError(grantTo(store.replica, name, ttl, options), failure)
+          Effect.flatMap(writerOf(headers), ownerOf),
+          (owner) => Effect.mapError(grantTo(store.replica, owner, ttl, options), failure)
         ),
     check: (headers, named, { timeout }) => {
       const leases = [...new Set(named)].filter((lease) => lease !== undefined)

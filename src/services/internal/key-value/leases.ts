@@ -14,7 +14,13 @@ import { EntryStore } from "../../../protocols/key-value/Entries.js"
 import type { Command, Result, Store } from "../../../protocols/key-value/KeyValue.js"
 import type { Leased, LeaseRequest } from "../../../protocols/key-value/Leases.js"
 import * as Durations from "../../../time/Durations.js"
-import type { OutcomeUnknown, ProposeOptions, Replica, Unavailable } from "../../ReplicatedStateMachine.js"
+import type {
+  MemberStatus,
+  OutcomeUnknown,
+  ProposeOptions,
+  Replica,
+  Unavailable
+} from "../../ReplicatedStateMachine.js"
 import { LeaseNotFound } from "./transactions.js"
 
 type StoreReplica = Replica<Store, Command, Result>
@@ -55,12 +61,7 @@ export interface Leases {
 }
 
 export const leasesOf = (replica: Pick<StoreReplica, "propose">): Leases => ({
-  grant: (ttl, options) =>
-    Effect.catchTag(
-      ask(replica, { _tag: "Grant", ttl: Math.max(1, Math.ceil(Duration.toSeconds(ttl))) }, options),
-      "LeaseNotFound",
-      Effect.die // a new lease exists
-    ),
+  grant: (ttl, options) => grantTo(replica, undefined, Math.max(1, Math.ceil(Duration.toSeconds(ttl))), options),
   keepAlive: (lease, options) => ask(replica, { _tag: "Renew", lease }, options),
   revoke: (lease, options) => ask(replica, { _tag: "Revoke", lease }, options)
 })
@@ -68,25 +69,21 @@ export const leasesOf = (replica: Pick<StoreReplica, "propose">): Leases => ({
 /** The first version of the network protocol whose members know the owners of leases. */
 const firstWithOwners = 5
 
-/**
- * Grants a lease of `ttl` seconds to an owner. A member of Synod 0.2.0 would stop at that command. So the lease has no
- * owner unless every other member has declared a later release to this one.
- */
+/** Whether a member has declared a release that would stop at a lease with an owner. */
+export const isEarlier = ({ protocol = firstWithOwners }: MemberStatus): boolean => protocol < firstWithOwners
+
+/** Grants a lease of `ttl` seconds. Name an owner only if no member runs an earlier release. */
 export const grantTo = (
-  replica: Pick<StoreReplica, "propose" | "status">,
-  owner: string,
+  replica: Pick<StoreReplica, "propose">,
+  owner: string | undefined,
   ttl: number,
   options?: ProposeOptions
 ): Effect.Effect<Leased, Unavailable | OutcomeUnknown> =>
-  Effect.flatMap(replica.status, ({ members, node }) => {
-    const isKnown = members.length > 0 &&
-      members.every((member) => member.node === node || (member.protocol ?? 0) >= firstWithOwners)
-    return Effect.catchTag(
-      ask(replica, { _tag: "Grant", ttl, ...isKnown && { owner } }, options),
-      "LeaseNotFound",
-      Effect.die // a new lease exists
-    )
-  })
+  Effect.catchTag(
+    ask(replica, { _tag: "Grant", ttl, ...owner !== undefined && { owner } }, options),
+    "LeaseNotFound",
+    Effect.die // a new lease exists
+  )
 
 const lookMillis = 500
 
