@@ -31,8 +31,9 @@ import { keysRoutes } from "../routes/keys.js"
 import { lockRoutes } from "../routes/locks.js"
 import { backupRoutes, memberRoutes } from "../routes/operations.js"
 import { guardResults } from "../routes/resultGuard.js"
+import type { Refuse } from "../security/access.js"
 import { mayOf, refuseBy, whilePermitted } from "../security/access.js"
-import { leaseAccessOf } from "../security/leaseAccess.js"
+import { foreignClaims, leaseAccessOf } from "../security/leaseAccess.js"
 import type { Certificates } from "../security/secrets.js"
 import type { Tokens } from "../security/tokens.js"
 import { createServer, maxDescriptors } from "./connections.js"
@@ -94,7 +95,7 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
         (status) => Effect.map(Clock.currentTimeMillis, (millis) => log.see(status, millis))
       )
     )
-    const may = mayOf(options.tokens)
+    const may = mayOf(options.tokens, foreignClaims(options.store))
     const store = guardClaims(guardResults(options.store))
     const leases = leaseAccessOf(store, options.tokens, options.earlierMembers)
     const source = { replica: store.replica, gate, freshness: yield* Freshness.make(store.replica, gate.removed) }
@@ -118,7 +119,11 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
         Layer.provide(routes),
         Layer.provide(exactRoutes),
         Layer.provide([
-          behind(Direct.make(store, options.maxValueBytes, gate, executeBatch), server, gate, options.tokens),
+          behind(
+            Direct.make(store, options.maxValueBytes, gate, executeBatch),
+            server,
+            options.tokens && refuseBy(options.tokens, gate, may)
+          ),
           NodeHttpServer.layerContext
         ])
       )
@@ -140,8 +145,7 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
 const behind = (
   direct: Direct.Serve,
   server: ReturnType<typeof createServer>,
-  gate: RequestGate,
-  tokens: Tokens | undefined
+  isRefused: Refuse | undefined
 ) =>
   Layer.succeed(
     HttpServer.HttpServer,
@@ -150,7 +154,6 @@ const behind = (
       address: { _tag: "TcpAddress", hostname: "localhost", port: 0 },
       serve: (app, middleware) =>
         Effect.map(NodeHttpServer.makeHandler(app, middleware!), (handle) => {
-          const isRefused = tokens && refuseBy(tokens, gate)
           server.on("request", (request, answer) => {
             if (isRefused?.(request, answer) === true) return
             if (!direct(request, answer)) handle(request, answer)

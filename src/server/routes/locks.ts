@@ -34,11 +34,12 @@ export const lockRoutes = (options: Options) => {
       onFailure: notExecuted,
       onSuccess: ([holder = null, ...waiting]) => new Api.LockState({ key, holder, waiting: waiting.length })
     })
-  const leave = (key: string, lease: number, options: ProposeOptions) =>
-    Effect.mapBoth(queue.leave(key, lease, options), {
-      onFailure: failure,
-      onSuccess: (released) => new Api.Released({ key, released })
-    })
+  const leave = (key: string, lease: number, headers: Headers, options: ProposeOptions) =>
+    leases.check(headers, [lease], options).pipe(
+      Effect.flatMap(() => Effect.mapError(queue.leave(key, lease, options), failure)),
+      Effect.catchTag("LeaseNotFound", () => Effect.succeed(false)),
+      Effect.map((released) => new Api.Released({ key, released }))
+    )
   const locks = HttpApiBuilder.group(Api.api, "locks", (handlers) =>
     handlers
       .handleRaw("acquire", ({ path: { key }, request, urlParams }) => claim(key, request, urlParams))
@@ -57,13 +58,19 @@ export const lockRoutes = (options: Options) => {
           )
           return new Api.Held({ key, ...holder })
         }))
-      .handle("release", ({ path: { key, lease }, urlParams }) => leave(key, lease, urlParams)))
+      .handle(
+        "release",
+        ({ path: { key, lease }, request, urlParams }) => leave(key, lease, request.headers, urlParams)
+      ))
   const elections = HttpApiBuilder.group(Api.api, "elections", (handlers) =>
     handlers
       .handleRaw("campaign", ({ path: { key }, request, urlParams }) => claim(key, request, urlParams))
       .handle("leader", ({ path: { key }, urlParams }) => look(key, urlParams))
       .handleRaw("observe", ({ path: { key }, request }) => observe(source, request, queue, key))
-      .handle("resign", ({ path: { key, lease }, urlParams }) => leave(key, lease, urlParams)))
+      .handle(
+        "resign",
+        ({ path: { key, lease }, request, urlParams }) => leave(key, lease, request.headers, urlParams)
+      ))
   return [locks, elections] as const
 }
 

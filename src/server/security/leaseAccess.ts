@@ -1,19 +1,21 @@
 /**
- * Decides who may use a lease: renew it, end it, attach a key to it, or claim a lock with it.
+ * Decides who may use a lease: renew it, end it, attach a key to it, or claim or release a lock with it.
  *
  * Its owner may, and so may an administrator. Another token must be allowed to write all keys of the lease, and a lease
  * with an owner must have some. The owner is the name of a token, so a lease outlives the replacement of the secret.
  */
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Api from "../../contract/api.js"
-import { EntryStore } from "../../protocols/key-value/Entries.js"
+import { entryOf, EntryStore } from "../../protocols/key-value/Entries.js"
 import type { Store } from "../../protocols/key-value/KeyValue.js"
+import { isClaim } from "../../services/internal/key-value/claimMarks.js"
 import { grantTo, isEarlier } from "../../services/internal/key-value/leases.js"
 import type { KeyValueService, Leased } from "../../services/KeyValue.js"
 import { LeaseNotFound } from "../../services/KeyValue.js"
 import type { ProposeOptions } from "../../services/ReplicatedStateMachine.js"
 import { failure, notExecuted } from "../http/refusals.js"
-import type { May } from "./access.js"
+import type { IsForeignClaim, May } from "./access.js"
 import type { Token, Tokens } from "./tokens.js"
 import { permits } from "./tokens.js"
 
@@ -84,6 +86,19 @@ export const leaseAccessOf = (
       })
     }
   }
+}
+
+/** Checks the copy of this member, so that writes wait for nothing and keep their order. */
+export const foreignClaims = ({ replica }: KeyValueService): IsForeignClaim => (token, key) => {
+  const lease = Number(/\/([1-9]\d{0,15})$/.exec(key)?.[1])
+  if (Number.isNaN(lease) || permits(token.grants, "admin", "")) return false
+  let isForeign = false
+  replica.unsafeRead(
+    (data) => isClaim(entryOf(data, key), lease) && refusalOf(token, lease, data, Infinity) !== undefined,
+    (found) => isForeign = Exit.isSuccess(found) && found.value,
+    "stale"
+  )
+  return isForeign
 }
 
 const refusalOf = ({ grants, name }: Token, lease: number, store: Store, revision: number): Refusal | undefined => {
