@@ -48,13 +48,20 @@ const respond = ({ gate }: Source, request: Request, events: Stream.Stream<strin
 
 const ticks = Stream.fromSchedule(Schedule.spaced(progressMillis))
 
+const refuse = (message: string) =>
+  Effect.succeed(HttpServerResponse.unsafeJson({ _tag: "BadRequest", executed: false, message }, { status: 400 }))
+
 /** Answers `GET /watch`. */
 export const watch = (source: Source, request: Request, options: WatchOptions) => {
-  const last = /^\d{1,16}$/.exec(request.headers["last-event-id"] ?? "")?.[0]
+  const last = request.headers["last-event-id"] || undefined
   const from = last === undefined ? options.from : Number(last) + 1
+  if (last !== undefined && !(/^\d+$/.test(last) && Number.isSafeInteger(from))) {
+    return refuse("Last-Event-ID is the id of an event: a whole number")
+  }
+  if (options.key?.startsWith(options.prefix ?? "") === false) return refuse("a watch has a key or a prefix, not both")
   return Effect.matchEffect(source.freshness.confirm, {
     onSuccess: (revision) =>
-      Effect.succeed(respond(source, request, changes(source, { ...options, from: from ?? revision + 1 }))),
+      Effect.succeed(respond(source, request, changes(source, { ...options, from: from ?? revision + 1 }, revision))),
     // the `EventSource` of a browser connects again after the end of a stream, and gives up after a status 503
     onFailure: (refusal) =>
       last === undefined
@@ -82,14 +89,19 @@ class Position {
   private report = Infinity
   private close = Infinity
 
-  constructor(public reached: number) {}
+  /** `latest` is the highest revision that is known to exist. A watch may begin after it. */
+  constructor(public reached: number, private latest: number) {}
 
   progress(): string {
+    // with an id, a browser would continue before the first revision of the watch
+    if (this.latest < this.reached) return event("progress", { revision: this.latest })
     return event("progress", { revision: this.reached }, this.reached)
   }
 
   textOf(signal: Signal): string {
     if (this.isOver) return ""
+    const revision = signal._tag === "Change" ? signal.change.revision : signal._tag === "End" ? 0 : signal.revision
+    this.latest = Math.max(this.latest, revision)
     switch (signal._tag) {
       case "Change": {
         const { change } = signal
@@ -127,9 +139,13 @@ const hasTold = ({ replica }: Source, revision: number): boolean => {
   return isTold
 }
 
-const changes = (source: Source, options: WatchOptions & { readonly from: number }): Stream.Stream<string> => {
+const changes = (
+  source: Source,
+  options: WatchOptions & { readonly from: number },
+  latest: number
+): Stream.Stream<string> => {
   const { freshness, gate, replica } = source
-  const position = new Position(options.from - 1)
+  const position = new Position(options.from - 1, latest)
   const applied = progressing(replica, options).pipe(
     Stream.map((change): Signal => ({ _tag: "Change", change })),
     Stream.concat(Stream.succeed<Signal>({ _tag: "Close", revision: -1 })), // the member has stopped
