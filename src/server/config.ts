@@ -14,6 +14,7 @@ import { isNodeId } from "../core/NodeId.js"
 import { formatAddress, isLoopback, parseAddress } from "../input/address.js"
 import { BadInput } from "../input/BadInput.js"
 import type { Address } from "../network/Network.js"
+import { repeatsField } from "./http/json.js"
 
 /** The algorithms that a node can run. */
 export const algorithms = ["raft", "multi-paxos", "pbft"] as const
@@ -126,7 +127,10 @@ export const parseFile = (name: string, text: string): Effect.Effect<ConfigFile,
       catch: (error) => new BadInput({ message: `${name}: ${syntax(text, String(error))}` })
     })
     const decoded = decodeFile(json)
-    if (Either.isRight(decoded)) return decoded.right
+    if (Either.isRight(decoded)) {
+      if (!repeatsField(text, json)) return decoded.right
+      return yield* new BadInput({ message: `${name}: has an object with two fields of the same name` })
+    }
     const issue = ParseResult.ArrayFormatter.formatErrorSync(decoded.left)[0]
     const field = issue === undefined || issue.path.length === 0 ? "" : `${issue.path.join(".")}: `
     return yield* new BadInput({ message: `${name}: ${field}${issue?.message ?? "is not a configuration"}` })

@@ -24,10 +24,13 @@ export const parseJson = (body: string): Either.Either<unknown, string> => {
   return fieldsIn(value) === fields ? Either.right(value) : Either.left("an object has two fields with the same name")
 }
 
+/** Whether an object in a text of valid JSON has two fields with one name. `value` is what `JSON.parse` made of it. */
+export const repeatsField = (text: string, value: unknown): boolean => measure(text, Infinity) !== fieldsIn(value)
+
 const [quote, backslash, comma, colon] = [0x22, 0x5c, 0x2c, 0x3a]
 
 /** Returns the number of fields in a text, or the limit that it exceeds. */
-const measure = (text: string): number | string => {
+const measure = (text: string, most = maxValues): number | string => {
   let depth = 0
   let values = 0
   let fields = 0
@@ -42,7 +45,7 @@ const measure = (text: string): number | string => {
       values++
     }
   }
-  return values > maxValues ? `a body has at most ${maxValues} elements and fields` : fields
+  return values > most ? `a body has at most ${most} elements and fields` : fields
 }
 
 /** Returns the position of the quote that ends a string, or the end of the text. */

@@ -3,6 +3,7 @@ import * as Either from "effect/Either"
 import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
 import { createHash } from "node:crypto"
+import { repeatsField } from "../http/json.js"
 
 /** Each role includes those before it. */
 const roles = ["read", "write", "admin"] as const
@@ -41,6 +42,7 @@ const parse = (text: string): Either.Either<ReadonlyMap<string, Token>, string> 
     }),
     (tokens) => {
       const found = new Map(tokens.map(({ token, ...rest }) => [hashOf(token), rest]))
+      if (repeatsField(text, tokens)) return Either.left("has an object with two fields of the same name")
       if (tokens.length === 0) return Either.left("has no token")
       return found.size === tokens.length ? Either.right(found) : Either.left("has the same token twice")
     }
