@@ -185,7 +185,7 @@ export const keys = HttpApiGroup.make("keys")
   .add(
     HttpApiEndpoint.get("getBytes", "/kv/:key/bytes").setPath(keyPath).setUrlParams(Reading)
       .annotate(OpenApi.Description, "The value alone, with the content type that it was written with.")
-      .addSuccess(HttpApiSchema.Uint8Array()).addError(KeyNotFound).addError(NotExecuted)
+      .addSuccess(HttpApiSchema.Uint8Array()).addError(BadRequest).addError(KeyNotFound).addError(NotExecuted)
   )
   .add(
     HttpApiEndpoint.put("putBytes", "/kv/:key/bytes").setPath(keyPath).setUrlParams(Writing)

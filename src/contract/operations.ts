@@ -36,6 +36,14 @@ const Member = Schema.String.pipe(
 
 const memberPath = Schema.Struct({ node: inPath(Member) }).annotations({ title: "path" })
 
+const NewMember = Member.pipe(
+  Schema.filter((node): boolean => node.trim() === node, {
+    message: () => "the name of a new member does not begin or end with a space"
+  })
+)
+
+const newMemberPath = Schema.Struct({ node: inPath(NewMember) }).annotations({ title: "path" })
+
 const Changing = Schema.Struct({
   ...Deadline.fields,
   force: Schema.optionalWith(Schema.BooleanFromString.annotations(says("force is true or false")), { exact: true })
@@ -59,7 +67,7 @@ const Transfer = Schema.Struct({
 export const members = HttpApiGroup.make("members")
   .annotate(OpenApi.Description, "The members of the cluster, which /status lists, and its leader.")
   .add(
-    HttpApiEndpoint.put("add", "/members/:node").setPath(memberPath).setUrlParams(Adding)
+    HttpApiEndpoint.put("add", "/members/:node").setPath(newMemberPath).setUrlParams(Adding)
       .annotate(
         OpenApi.Description,
         "Admits a node, which receives the log from then on. `synod node --join` does it by itself."

@@ -44,6 +44,10 @@ const levels: ReadonlySet<unknown> = new Set([undefined, ...Level.literals])
 export const level = (given: unknown): Refusal =>
   levels.has(given) ? undefined : wrong("level", "linearizable, sequential or stale", given)
 
+/** A value that is read as bytes. */
+export const asBytes = (value = ""): Refusal =>
+  value.isWellFormed() ? undefined : refuse("this value has half of a surrogate pair, which UTF-8 cannot hold")
+
 /** `instanceof` would refuse the arrays of another realm. */
 export const bytes = (given: unknown): Refusal =>
   ArrayBuffer.isView(given) ? undefined : wrong("bytes", "a Uint8Array", given)

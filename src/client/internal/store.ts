@@ -147,7 +147,11 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
     compareAndSet: (key, expected, value) =>
       check.text("key", key) ?? check.textOrNull("expected", expected) ?? check.text("value", value) ??
         pipeline.execute({ _tag: "CompareAndSet", key, expected, value }, comparisons),
-    getBytes: (key, options) => Effect.map(entry(key, options), Option.map(contentOf)),
+    getBytes: (key, options) =>
+      Effect.flatMap(
+        entry(key, options),
+        (found) => check.asBytes(Option.getOrUndefined(found)?.value) ?? Effect.succeed(Option.map(found, contentOf))
+      ),
     putBytes: (key, content) =>
       check.bytes(content?.bytes) ?? transact({ success: [{ _tag: "Put", key, ...valueOf(content) }] }),
     list: (prefix, options) => {

@@ -174,7 +174,10 @@ export const claimOf = (body: string): Either.Either<Api.Claim, Api.BadRequest> 
   )
 
 const sentence = (what: string, error: ParseResult.ParseError): string => {
-  const [issue] = ParseResult.ArrayFormatter.formatErrorSync(error)
+  const issues = ParseResult.ArrayFormatter.formatErrorSync(error)
+  // a union reports each of its forms, and the one with the right `target` has the mistake
+  const [first] = issues
+  const issue = first?.path.at(-1) === "target" ? issues.find(({ path }) => path.at(-1) !== "target") ?? first : first
   return issue === undefined || issue.path.length === 0
     ? `the body is not a ${what}: ${issue?.message}`
     : `${issue.path.join(".")} ${issue.message}`

@@ -4,10 +4,19 @@ import * as HttpServerResponse from "@effect/platform/HttpServerResponse"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Api from "../../contract/api.js"
+import { contentOf } from "../../services/internal/key-value/bytes.js"
 import type { KeyValueService, Leased, LeaseNotFound } from "../../services/KeyValue.js"
-import type { OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
+import type { Compacted, OutcomeUnknown, Unavailable } from "../../services/ReplicatedStateMachine.js"
 import type { Transaction } from "../http/refusals.js"
-import { failure, leaseOf, maxComparisonBytes, notExecuted, tooLarge, transactionOf } from "../http/refusals.js"
+import {
+  badRequest,
+  failure,
+  leaseOf,
+  maxComparisonBytes,
+  notExecuted,
+  tooLarge,
+  transactionOf
+} from "../http/refusals.js"
 import { bytes, text } from "../http/requestText.js"
 import type { May, Need } from "../security/access.js"
 import { forbidden } from "../security/access.js"
@@ -29,7 +38,7 @@ export const keysRoutes = (
           Effect.mapBoth({
             onFailure: (error) =>
               error._tag === "Compacted"
-                ? new Api.Compacted({ wanted: error.wanted, floor: error.floor, message: error.message })
+                ? compacted(error)
                 : notExecuted(error),
             onSuccess: (page) => new Api.Listed(page)
           })
@@ -53,9 +62,10 @@ export const keysRoutes = (
         }))
       .handleRaw("getBytes", ({ path: { key }, urlParams }) =>
         Effect.gen(function*() {
-          const found = yield* Effect.mapError(store.getBytes(key, urlParams), notExecuted)
+          const found = yield* Effect.mapError(store.entry(key, urlParams), notExecuted)
           if (Option.isNone(found)) return yield* new Api.KeyNotFound({ key })
-          const { bytes, contentType = "" } = found.value
+          if (!found.value.value.isWellFormed()) return yield* halfValue
+          const { bytes, contentType = "" } = contentOf(found.value)
           return HttpServerResponse.uint8Array(bytes, {
             contentType: isHeader(contentType) ? contentType : "application/octet-stream",
             headers: inert
@@ -91,6 +101,15 @@ export const keysRoutes = (
         )))
 
 export const denied = new Api.Forbidden({ executed: false, message: forbidden })
+
+const compacted = ({ floor, message, wanted }: Compacted): Api.Compacted =>
+  new Api.Compacted({
+    wanted,
+    floor,
+    message: wanted > floor + 1 ? `revision ${wanted} is ahead of this node, which is at ${floor + 1}` : message
+  })
+
+const halfValue = badRequest("this value has half of a surrogate pair, which UTF-8 cannot hold; read it as text")
 
 /** What a transaction needs, whichever of its lists is executed. */
 const needsOf = ({ compare = [], failure = [], success = [] }: Transaction): ReadonlyArray<Need> => [
