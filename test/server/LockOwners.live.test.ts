@@ -153,6 +153,27 @@ describe("leases and tokens", () => {
       assert.strictEqual((yield* operator("DELETE", `/leases/${empty}`)).status, 200)
     })))
 
+  it.scopedLive("law: only a token that may use the lease releases its lock", () =>
+    quiet(Effect.gen(function*() {
+      const { as, operator } = yield* serve
+      const teller = as("teller")
+      const { lease } = yield* as("bank")("POST", "/locks/bank%2Fa", { ttl: 60 })
+      yield* operator("PUT", `/kv/other/bytes?lease=${lease}`, "") // the teller may not write this key
+      const deletion = [{ _tag: "Delete", key: `bank/a/${lease}` }]
+      const refusals = [
+        yield* teller("DELETE", `/locks/bank%2Fa/${lease}`),
+        yield* teller("DELETE", `/elections/bank%2Fa/${lease}`),
+        yield* teller("DELETE", `/kv/bank%2Fa%2F${lease}`),
+        yield* teller("POST", "/txn", { success: deletion }),
+        (yield* teller("POST", "/batch", { operations: deletion })).outcomes[0]
+      ]
+      for (const refusal of refusals) assert.strictEqual(refusal._tag, "Forbidden")
+      assert.isFalse((yield* teller("DELETE", "/locks/bank%2Fa/99999")).released)
+      assert.isTrue((yield* as("bank")("DELETE", `/locks/bank%2Fa/${lease}`)).released)
+      yield* as("bank")("POST", "/locks/bank%2Fa", { lease })
+      assert.isTrue((yield* operator("DELETE", `/locks/bank%2Fa/${lease}`)).released)
+    })))
+
   it.scopedLive("a token that is revoked, or loses its grant, loses its streams and waits", () =>
     quiet(Effect.gen(function*() {
       const { as, operator, origin, queued, tokens } = yield* serve
