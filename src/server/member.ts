@@ -29,10 +29,8 @@ import { Failure } from "./watchedStorage.js"
 
 /** A running member. */
 export interface Member {
-  readonly store: KeyValueService
+  readonly store: KeyValueService & Releases.Releases
   readonly network: NetworkService
-  /** Returns the members that may run Synod 0.2.0 or an earlier release. */
-  readonly earlierMembers: Effect.Effect<ReadonlyArray<string>>
   /** Why its storage failed, if it did. The member has then ended. */
   readonly failure: Failure
   /** Ends with the reason if the majority has another algorithm, kind of store or backup. */
@@ -81,11 +79,11 @@ const start = (config: MemberConfig, whole: NetworkService): Effect.Effect<Membe
     return {
       store: {
         ...service,
+        // an earlier release cannot run a cluster whose restore has left an identity
+        earlierMembers: yield* Releases.follow({ ...config, isNew: !hadData || identity.backup !== undefined }, status),
         replica: { ...service.replica, status: Effect.map(status, (one) => identity.explain(one)) }
       },
       network,
-      // an earlier release cannot run a cluster whose restore has left an identity
-      earlierMembers: yield* Releases.follow({ ...config, isNew: !hadData || identity.backup !== undefined }, status),
       failure,
       outvoted: Deferred.await(outvoted)
     }

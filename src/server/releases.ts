@@ -24,6 +24,11 @@ const lookMillis = 250
 /** The time after a start in which the running members declare their releases. */
 const meetingMillis = 2_000
 
+export interface Releases {
+  /** Returns the members that may run Synod 0.2.0 or an earlier release. */
+  readonly earlierMembers: Effect.Effect<ReadonlyArray<string>>
+}
+
 interface Options {
   readonly data: string
   /** Whether no earlier release has had these data. */

@@ -23,6 +23,7 @@ import { EventLog } from "../monitoring/eventLog.js"
 import { nodeFamilies } from "../monitoring/metrics.js"
 import * as Prometheus from "../monitoring/prometheus.js"
 import * as StatusPage from "../monitoring/statusPage.js"
+import type { Releases } from "../releases.js"
 import type { Removal } from "../removal.js"
 import { batchRoutes, executing } from "../routes/batch.js"
 import { guardClaims } from "../routes/claimGuard.js"
@@ -48,15 +49,13 @@ export interface Options {
   /** The name of the cluster. Defaults to `synod`. */
   readonly cluster?: string | undefined
   readonly algorithm: string
-  readonly store: KeyValueService
+  readonly store: KeyValueService & Partial<Releases>
   readonly network: NetworkService
   readonly maxValueBytes: number
   /** Without tokens everybody may do everything. */
   readonly tokens?: Tokens | undefined
   /** Says whether this member was removed. */
   readonly removal?: Removal | undefined
-  /** Returns the members that may run a release without owners of leases. */
-  readonly earlierMembers?: Effect.Effect<ReadonlyArray<string>> | undefined
   /** For HTTPS. */
   readonly certificates?: Certificates | undefined
   /** Maximum number of requests in flight. Further ones are refused immediately with 503. */
@@ -97,7 +96,7 @@ export const make = (options: Options): Effect.Effect<Server, BadInput, Scope.Sc
     )
     const may = mayOf(options.tokens, foreignClaims(options.store))
     const store = guardClaims(guardResults(options.store))
-    const leases = leaseAccessOf(store, options.tokens, options.earlierMembers)
+    const leases = leaseAccessOf(store, options.tokens, options.store.earlierMembers)
     const source = { replica: store.replica, gate, freshness: yield* Freshness.make(store.replica, gate.removed) }
     const executeBatch = executing(store, options.maxValueBytes, may)
     const routes = HttpApiBuilder.api(Api.api).pipe(
