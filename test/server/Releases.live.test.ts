@@ -34,7 +34,7 @@ it.scopedLive("a new member that restarts takes no member that it has never met 
   quiet(Effect.gen(function*() {
     const { start } = yield* makeCluster("ab")
     yield* (yield* start("a")).stop
-    expect(yield* (yield* start("a")).earlierMembers).toEqual([])
+    expect(yield* (yield* start("a")).store.earlierMembers).toEqual([])
   })))
 
 it.scopedLive("a lease has an owner only without earlier members", () =>
@@ -42,7 +42,8 @@ it.scopedLive("a lease has an owner only without earlier members", () =>
     const file = ["x", "y"].map((name) => ({ name, token: name.repeat(16), grants: [{ role: "write" }] }))
     const tokens = Either.getOrThrow(Tokens.parse(JSON.stringify(file)))
     const earlier = ["b"]
-    const { ask } = yield* serveStore({}, { tokens, earlierMembers: Effect.succeed(earlier) })
+    const store = { ...(yield* serveStore()).store, earlierMembers: Effect.succeed(earlier) }
+    const { ask } = yield* serveStore({}, { tokens, store })
     const as = (name: string) => ({ authorization: `Bearer ${name.repeat(16)}` })
     for (const status of [200, 403]) {
       const { lease } = (yield* ask("POST", "/leases", `{"ttl":60}`, as("x"))).json()
