@@ -17,7 +17,9 @@ const refuse = (problem: string): Refusal =>
 /** Shows no text and no object, because they may be secret. */
 const wrong = (name: string, expected: string, given: unknown): Refusal =>
   refuse(
-    `${name} must be ${expected}, got ${given == null || typeof given === "number" ? given : `this ${typeof given}`}`
+    `${name} must be ${expected}, got ${
+      given === null || given === undefined || typeof given === "number" ? given : `this ${typeof given}`
+    }`
   )
 
 export const text = (name: string, given: unknown): Refusal =>
