@@ -23,6 +23,7 @@ import { EventLog } from "../monitoring/eventLog.js"
 import { nodeFamilies } from "../monitoring/metrics.js"
 import * as Prometheus from "../monitoring/prometheus.js"
 import * as StatusPage from "../monitoring/statusPage.js"
+import type { Releases } from "../releases.js"
 import type { Removal } from "../removal.js"
 import { batchRoutes, executing } from "../routes/batch.js"
 import { guardClaims } from "../routes/claimGuard.js"
@@ -31,8 +32,9 @@ import { keysRoutes } from "../routes/keys.js"
 import { lockRoutes } from "../routes/locks.js"
 import { backupRoutes, memberRoutes } from "../routes/operations.js"
 import { guardResults } from "../routes/resultGuard.js"
+import type { Refuse } from "../security/access.js"
 import { mayOf, refuseBy, whilePermitted } from "../security/access.js"
-import { leaseAccessOf } from "../security/leaseAccess.js"
+import { foreignClaims, leaseAccessOf } from "../security/leaseAccess.js"
 import type { Certificates } from "../security/secrets.js"
 import type { Tokens } from "../security/tokens.js"
 import { createServer, maxDescriptors } from "./connections.js"
@@ -47,7 +49,7 @@ export interface Options {
   /** The name of the cluster. Defaults to `synod`. */
   readonly cluster?: string | undefined
   readonly algorithm: string
-  readonly store: KeyValueService
+  readonly store: KeyValueService & Partial<Releases>
   readonly network: NetworkService
   readonly maxValueBytes: number
   /** Without tokens everybody may do everything. */
@@ -103,9 +105,9 @@ export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unb
         (status) => Effect.map(Clock.currentTimeMillis, (millis) => log.see(status, millis))
       )
     )
-    const may = mayOf(options.tokens)
+    const may = mayOf(options.tokens, foreignClaims(options.store))
     const store = guardClaims(guardResults(options.store))
-    const leases = leaseAccessOf(store, options.tokens)
+    const leases = leaseAccessOf(store, options.tokens, options.store.earlierMembers)
     const source = { replica: store.replica, gate, freshness: yield* Freshness.make(store.replica, gate.removed) }
     const executeBatch = executing(store, options.maxValueBytes, may)
     const routes = HttpApiBuilder.api(Api.api).pipe(
@@ -127,7 +129,11 @@ export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unb
         Layer.provide(routes),
         Layer.provide(exactRoutes),
         Layer.provide([
-          behind(Direct.make(store, options.maxValueBytes, gate, executeBatch), server, gate, options.tokens),
+          behind(
+            Direct.make(store, options.maxValueBytes, gate, executeBatch),
+            server,
+            options.tokens && refuseBy(options.tokens, gate, may)
+          ),
           NodeHttpServer.layerContext
         ])
       )
@@ -149,8 +155,7 @@ export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unb
 const behind = (
   direct: Direct.Serve,
   server: ReturnType<typeof createServer>,
-  gate: RequestGate,
-  tokens: Tokens | undefined
+  isRefused: Refuse | undefined
 ) =>
   Layer.succeed(
     HttpServer.HttpServer,
@@ -159,7 +164,6 @@ const behind = (
       address: { _tag: "TcpAddress", hostname: "localhost", port: 0 },
       serve: (app, middleware) =>
         Effect.map(NodeHttpServer.makeHandler(app, middleware!), (handle) => {
-          const isRefused = tokens && refuseBy(tokens, gate)
           server.on("request", (request, answer) => {
             if (isRefused?.(request, answer) === true) return
             if (!direct(request, answer)) handle(request, answer)
