@@ -10,12 +10,9 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { isEarlier } from "../services/internal/key-value/leases.js"
+import { readReleases, releasesName, writeReleases } from "../services/internal/key-value/releasesFile.js"
 import type { Status } from "../services/ReplicatedStateMachine.js"
-import { nodeFileSystem, replaceFile } from "../storage/internal/FileSystem.js"
-import { readIfThere } from "../storage/internal/Recovery.js"
 import * as Durations from "../time/Durations.js"
-
-const name = "releases.json"
 
 const decode = Schema.decodeUnknownOption(Schema.parseJson(Schema.Struct({ earlier: Schema.Array(Schema.String) })))
 
@@ -42,9 +39,9 @@ export const follow = (
 ): Effect.Effect<Effect.Effect<ReadonlyArray<string>>, never, Scope.Scope> =>
   Effect.gen(function*() {
     const now = yield* Durations.makeStopwatch
-    const read = Effect.tryPromise(() => readIfThere(nodeFileSystem, `${data}/${name}`))
+    const read = Effect.tryPromise(() => readReleases(data))
     // without a readable file, the declarations are collected again
-    let written = (yield* Effect.orElseSucceed(read, () => undefined))?.toString()
+    let written = yield* Effect.orElseSucceed(read, () => undefined)
     let earlier = isNew ? [] : Option.getOrUndefined(decode(written))?.earlier
     const look = Effect.map(status, ({ members, node, role }) => {
       const others = members.filter((member) => member.node !== node)
@@ -58,13 +55,13 @@ export const follow = (
     const save = Effect.flatMap(look, () => {
       const text = `${JSON.stringify({ earlier })}\n`
       if (earlier === undefined || text === written) return Effect.void
-      return Effect.tryPromise(() => replaceFile(nodeFileSystem, data, name, Buffer.from(text))).pipe(
+      return Effect.tryPromise(() => writeReleases(data, text)).pipe(
         Effect.matchEffect({
           onSuccess: () => Effect.sync(() => void (written = text)),
           onFailure: ({ error }) => {
             if (isReported) return Effect.void
             isReported = true
-            return Effect.logWarning(`${data}/${name} cannot be written: ${String(error)}`)
+            return Effect.logWarning(`${data}/${releasesName} cannot be written: ${String(error)}`)
           }
         }),
         Effect.uninterruptible
