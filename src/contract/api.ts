@@ -111,6 +111,9 @@ export class MemberStatus extends Schema.Class<MemberStatus>("MemberStatus")({
       description:
         "the version of the network protocol that the member speaks; 3 is Synod 0.1.0, 4 is 0.2.0 and 5 is 0.3.0"
     }),
+    isForeign: Schema.optional(Schema.Boolean).annotations({
+      description: "set if its data belong to another cluster of the same name"
+    }),
     hasSameSchemas: Schema.optional(Schema.Boolean).annotations({
       description: "whether its Schemas are those of the member that answers"
     }),

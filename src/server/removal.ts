@@ -54,6 +54,7 @@ export const follow = (
     const serve = Effect.gen(function*() {
       const [from, message] = yield* Queue.take(inbox)
       const status = yield* replica.status
+      if (status.members.some((member) => member.node === from && member.isForeign === true)) return
       if (message === "removed") return yield* learn(status)
       if (message === "member") return void (removedAt = undefined)
       if (status.role !== "leader") return

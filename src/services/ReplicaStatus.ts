@@ -40,6 +40,12 @@ export interface MemberStatus {
    * declared them. Synod 0.1.0 does not declare them.
    */
   readonly hasSameSchemas?: boolean | undefined
+  /**
+   * Set if the data of the member belong to another cluster of the same name. This node ignores its messages.
+   *
+   * @since 0.3.0
+   */
+  readonly isForeign?: true | undefined
 }
 
 /**

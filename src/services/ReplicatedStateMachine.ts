@@ -166,19 +166,28 @@ export class ResultUnreadable extends Data.TaggedError("ResultUnreadable")<{ rea
  * @category errors
  */
 export class AdministrationRefused extends Data.TaggedError("AdministrationRefused")<{
-  readonly reason: Exclude<Refusal, "NotReady"> | "NoMajority" | "Unsupported"
+  readonly reason: Exclude<Refusal, "NotReady"> | "ForeignData" | "NoMajority" | "Unsupported"
   /** @since 0.3.0 */
   readonly silent?: ReadonlyArray<NodeId> | undefined
+  /**
+   * With `ForeignData`: the nodes whose data belong to another cluster of the same name.
+   *
+   * @since 0.3.0
+   */
+  readonly foreign?: ReadonlyArray<NodeId> | undefined
 }> {
   override get message(): string {
     const advice = this.silent === undefined ? "" : `, because ${this.silent.join(", ")} did not answer; start or ` +
       "remove these first, or force the change (--force, or the option force)"
-    return `the members and the leader have not changed: ${refusals[this.reason]}${advice}`
+    const blank = this.foreign === undefined ? "" : `; move the data folder of ${this.foreign.join(", ")} away, and ` +
+      "start it with --join (the option `joins`)"
+    return `the members and the leader have not changed: ${refusals[this.reason]}${advice}${blank}`
   }
 }
 
 const refusals = {
   Busy: "another change or transfer is in progress",
+  ForeignData: "a new member has the data of another cluster of the same name",
   NoVoters: "no voter would be left",
   NoMajority: "no majority of the voters would be running",
   NotAVoter: "only a voter can lead",

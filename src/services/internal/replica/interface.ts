@@ -25,6 +25,7 @@ import type { Client } from "./client/Client.js"
 import type { Feed } from "./client/Feed.js"
 import type { BriefOptions } from "./client/Reads.js"
 import { backoff } from "./client/timing.js"
+import type { Separation } from "./history/Separation.js"
 import type { LiveMajority } from "./liveMajority.js"
 import { type HasTail, type ReadTail, readTail } from "./logTail.js"
 import type { Changes } from "./status/changes.js"
@@ -83,6 +84,7 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly feed: Feed<C, R>
   readonly changes: Changes
   readonly liveMajority: LiveMajority
+  readonly separation: Separation<P> | undefined
   readonly status: () => Status
   readonly tail: ReadTail<C>
 }
@@ -93,7 +95,7 @@ const millisOf = (timeout: Duration.DurationInput | undefined) =>
 export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
   { attemptMillis, timeout: patience }: Pick<Settings, "attemptMillis" | "timeout">,
   { isAdministrable }: Pick<Algorithm<P>, "isAdministrable">,
-  { changes, client, feed, liveMajority, node, status, tail }: Parts<S, C, R, P>
+  { changes, client, feed, liveMajority, node, separation, status, tail }: Parts<S, C, R, P>
 ): Replica<S, C, R> & HasTail<C> => {
   const operate = (request: Administration, timeout: Duration.DurationInput | undefined) =>
     isAdministrable
@@ -117,6 +119,8 @@ export const replicaOf = <S, C, R, P extends Replicating<S, C, R>>(
     unsafeWatch: (from, onApplied, onEnd) => feed.listen(from, onApplied, onEnd),
     changeMembership: (changes, options) =>
       Effect.gen(function*() {
+        const foreign = separation?.foreignIn(changes) ?? []
+        if (foreign.length > 0) return yield* new AdministrationRefused({ reason: "ForeignData", foreign })
         const id = options?.id ?? String(yield* Random.next)
         const timeout = millisOf(options?.timeout) ?? patience
         const invite = (nodes: ReadonlyArray<NodeId>, millis: number) => {

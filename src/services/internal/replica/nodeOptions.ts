@@ -17,6 +17,7 @@ import { withPieces } from "./disk/messages.js"
 import type { DivergenceCheck } from "./divergence/divergenceCheck.js"
 import { Report, withReports } from "./divergence/messages.js"
 import { refuseCondemned } from "./divergence/verdict.js"
+import type { Separation } from "./history/Separation.js"
 import type { LiveMajority } from "./liveMajority.js"
 import { withProbes } from "./liveMajority.js"
 import { withOrigin } from "./origin.js"
@@ -35,6 +36,7 @@ interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly liveMajority: LiveMajority
   readonly readiness: Pick<Readiness, "heard">
   readonly repair: Repair<S, C, R, P> | undefined
+  readonly separation: Separation<P> | undefined
   readonly skip: RevisionSkip | undefined
   readonly onBatch: (state: P["state"]) => void
   readonly onIncarnationEnd: () => void
@@ -44,10 +46,18 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   settings: Settings,
   machine: Machine<S, C, R>,
   algorithm: Algorithm<P>,
-  { feed, keeper, liveMajority, onBatch, onIncarnationEnd, divergence, readiness, repair, skip }: Parts<S, C, R, P>
+  { feed, keeper, liveMajority, onBatch, onIncarnationEnd, divergence, readiness, repair, separation, skip }: Parts<
+    S,
+    C,
+    R,
+    P
+  >
 ): NodeOptions<Remembering<P>> => {
   const { images, onEvent } = algorithm
-  const hosted = withOrigin(algorithm, settings)
+  const hosted = withOrigin(
+    { ...algorithm, protocol: separation?.protocol(algorithm.protocol) ?? algorithm.protocol },
+    settings
+  )
   const { codecs } = hosted
   const hasPages = images !== undefined && images.threshold < Infinity
   return {
@@ -69,7 +79,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
         }
       },
       aside: (from, message) => {
-        if (liveMajority.received(from, message)) return true
+        if (separation?.refuses(from, message) === true || liveMajority.received(from, message)) return true
         if (!(message instanceof Report)) {
           readiness.heard(message)
           return repair?.received(from, message) === true || keeper.received(from, message)

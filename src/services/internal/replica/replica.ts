@@ -10,6 +10,7 @@
  * | `DivergenceCheck` | compares the states of the members |
  * | `Repair` | replaces a damaged state by that of another member |
  * | `LiveMajority` | checks a change of the members |
+ * | `Separation` | ignores the nodes of another cluster of the same name |
  * | `RevisionSkip` | the first revision of a restored cluster |
  * | `StatusSource`, `StatusLog`, `Changes` | the status, also as log messages and as a stream |
  *
@@ -25,7 +26,7 @@ import { RecoveryFailed } from "../../../node/NodeError.js"
 import * as Node from "../../../node/ProtocolNode.js"
 import type { Storage } from "../../../storage/Storage.js"
 import * as Durations from "../../../time/Durations.js"
-import type { Machine, Replica, StartError } from "../../ReplicatedStateMachine.js"
+import type { Machine, Replica, StartError, Status } from "../../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "./algorithm.js"
 import type { Capacity } from "./client/Capacity.js"
 import { make as makeCapacity } from "./client/Capacity.js"
@@ -33,6 +34,8 @@ import { Feed } from "./client/Feed.js"
 import { Alarm, clientOf, ticking } from "./client/proposals.js"
 import { oversee } from "./divergence/divergenceCheck.js"
 import { condemn } from "./divergence/verdict.js"
+import type { Separation } from "./history/Separation.js"
+import { make as makeSeparation } from "./history/Separation.js"
 import { Host } from "./host.js"
 import { replicaOf } from "./interface.js"
 import { liveMajorityOf } from "./liveMajority.js"
@@ -86,10 +89,11 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       () => ({ repair: repair?.status, problem: repair?.problem(keeper.progress()?.problem) }),
       readiness
     )
-    const { status } = statusSource
+    const status = (): Status => separation?.explain(statusSource.status()) ?? statusSource.status()
     const runtime = yield* Effect.runtime<never>()
     const named = { node: settings.node, machine: machine.name }
     const statusLog: StatusLog = new StatusLog(runtime, named, status, now, settings.attemptMillis)
+    const separation: Separation<P> | undefined = yield* makeSeparation(settings, machine, algorithm, host, statusLog)
     const port = { node: settings.node, disk: machine.disk, limits: capacity.limits, statusLog, now }
     const repair: Repair<S, C, R, P> | undefined = yield* makeRepair<S, C, R, P>(algorithm, host, port)
     const changes = new Changes(status, () => client.kick())
@@ -114,6 +118,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
         liveMajority,
         readiness,
         repair,
+        separation,
         skip,
         onBatch: (state) => {
           repair?.see()
@@ -124,6 +129,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
           const leadership = statusSource.relied(algorithm.leadership(state))
           changes.see(leadership)
           statusLog.see(leadership)
+          separation?.see(now())
           capacity.see(client.counters.largestCommandBytes, (text) => statusLog.warn(text), keeper.measure)
         },
         onIncarnationEnd: () => {
@@ -150,7 +156,16 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     yield* afterEnd(node.await, statusSource, () => Effect.zipRight(condemned(settings, machine, divergence), stop))
     yield* Effect.forkScoped(ticking(alarm, client))
     const tail = tailReader(machine, algorithm, host.state)
-    const replica = replicaOf(settings, algorithm, { changes, client, feed, liveMajority, node, status, tail })
+    const replica = replicaOf(settings, algorithm, {
+      changes,
+      client,
+      feed,
+      liveMajority,
+      node,
+      separation,
+      status,
+      tail
+    })
     return yield* guarded(replica, machine, settings, { isSaving: keeper.isSaving, host, skip, status, now })
   })
 
