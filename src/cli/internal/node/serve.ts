@@ -14,7 +14,7 @@ import * as Member from "../../../server/member.js"
 import * as Removal from "../../../server/removal.js"
 import * as Secrets from "../../../server/security/secrets.js"
 import type { StartError } from "../../../services/ReplicatedStateMachine.js"
-import { BadInput, CheckFailed } from "../../Errors.js"
+import { BadInput, type CheckFailed } from "../../Errors.js"
 import { printNote } from "../../Output.js"
 import { refuseUnfinished } from "../admin/folder.js"
 import { type StopSignal, stopSignal } from "../process/signals.js"
@@ -107,18 +107,15 @@ const run = (
 const outvoted = (member: Member.Member): Effect.Effect<never, BadInput> =>
   Effect.flatMap(member.outvoted, (message) => new BadInput({ message }))
 
-/** A node whose disk failed stops serving. */
-const stopped = ({ failure, store }: Member.Member): Effect.Effect<never, BadInput | CheckFailed> =>
+/** A node that cannot continue from its data stops serving. */
+const stopped = ({ failure, store }: Member.Member): Effect.Effect<never, BadInput> =>
   store.replica.statusChanges.pipe(
     Stream.filter(({ role }) => role === "stopped"),
     Stream.take(1),
     Stream.runDrain,
-    Effect.flatMap(() =>
-      Effect.fail(
-        failure.error === undefined
-          ? new CheckFailed({ message: "the node has stopped, and its log says why" })
-          : new BadInput({ message: `--data: ${failure.error.message}` })
-      )
+    Effect.zipRight(store.replica.status),
+    Effect.flatMap(({ problem = "the node has stopped, and its log says why" }) =>
+      new BadInput({ message: failure.error === undefined ? problem : `--data: ${failure.error.message}` })
     )
   )
 
