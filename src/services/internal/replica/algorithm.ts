@@ -64,6 +64,8 @@ export interface Algorithm<P extends Vocabulary> {
   /** Returns the configurations in the data. Absent if members never change. */
   readonly configurations?: (durable: P["durable"]) => Configurations
   readonly protocol: Protocol<P>
+  /** Adds the precautions against data that are older than what the node has acknowledged. */
+  readonly withOlderData?: (protocol: Protocol<P>, warn: (text: string) => void) => Protocol<P>
   readonly codecs: Node.NodeOptions<P>["codecs"]
   /** The layout of the machine's values in the data. */
   readonly layout: Layout

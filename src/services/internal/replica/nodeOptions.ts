@@ -55,7 +55,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
 ): NodeOptions<Remembering<P>> => {
   const { images, onEvent } = algorithm
   const hosted = withOrigin(
-    { ...algorithm, protocol: separation?.protocol(algorithm.protocol) ?? algorithm.protocol },
+    { ...algorithm, protocol: separation?.protocol(algorithm) ?? algorithm.protocol },
     settings
   )
   const { codecs } = hosted

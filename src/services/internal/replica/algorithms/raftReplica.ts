@@ -23,6 +23,7 @@ import { PagedImages } from "../snapshot/pagedImages.js"
 import { assertSameStore } from "../snapshot/storeKind.js"
 import { membersOf, waitingOf } from "../status/members.js"
 import { decodedBy, SchemaReader } from "../upgrade/schemaReader.js"
+import { withOlderData } from "./olderData.js"
 import { durableCodec, entryCodec, messageCodec, recordCodec } from "./raftCodec.js"
 
 /** The settings of Raft, with all defaults filled. */
@@ -62,6 +63,7 @@ export const raft = <S, C, R>(
     protocol: admitting(config, adopting(guard.protocol(Protocol.protocol(config)), guard.isLost), {
       joins: isJoining
     }),
+    withOlderData,
     codecs: {
       message: written.messages<Message<Batch<C>, Results<R>>>((command, result, layout) =>
         messageCodec(command, result, layout, limits.resultBytes)

@@ -24,7 +24,7 @@ import type { StatusLog } from "../status/logMessages.js"
 import * as Declarations from "./declarations.js"
 import { areApart, type History, isUnchanged, withHistory } from "./history.js"
 
-type Log = Pick<StatusLog, "alarm" | "tell">
+type Log = Pick<StatusLog, "alarm" | "tell" | "warn">
 
 /** Whether the sender of a message treats the receiver as a member. Side messages have no tag. */
 const isWork = (message: unknown): boolean => {
@@ -57,8 +57,8 @@ export class Separation<P extends Vocabulary> {
     private readonly log: Log
   ) {}
 
-  protocol(inner: Protocol<P>): Protocol<P> {
-    return withHistory(inner, {
+  protocol({ protocol, withOlderData }: Pick<Algorithm<P>, "protocol" | "withOlderData">): Protocol<P> {
+    return withHistory(withOlderData?.(protocol, (text) => this.log.warn(text)) ?? protocol, {
       configurations: this.configurations,
       onHistory: (history) => this.declarations.declare(this.own = history),
       onAlone: () => this.isAlone = true,

@@ -1,0 +1,73 @@
+/**
+ * Raft for nodes whose data may be older than what they have acknowledged: a copy of their folder, or a restored backup.
+ *
+ * ```
+ * leader --Heartbeat(commit beyond the log)--> follower --Hello(return)--> leader     as after a lost disk
+ * ```
+ * A leader lets a follower commit only what that follower has acknowledged. So such a heartbeat shows that the follower
+ * has forgotten entries. It stops voting, and is admitted again with the log that it has. A late heartbeat for an
+ * earlier disk causes only a needless admission.
+ *
+ * A node that has only its backup may have been restored a second time. It does not vote for a candidate that has
+ * worked since the backup, and waits for a leader. With an even number of voters it may vote, because two majorities
+ * then share another member.
+ * Non-goal: to notice an older copy before a leader that knows better has reached it.
+ *
+ * @internal
+ */
+import type { Protocol } from "../../../../core/Protocol.js"
+import { newest } from "../../../../protocols/raft/Membership.js"
+import { copy } from "../../../../protocols/raft/Node.js"
+import type { Raft, State } from "../../../../protocols/raft/Types.js"
+
+/** Whether the log is that of `founded`, and the node has not voted. */
+const hasOnlyBackup = ({ durable: { log, votedFor }, membership }: State<unknown, unknown, unknown>): boolean => {
+  const { configuration, index } = newest(membership)
+  return log.floor === 1 && log.last === 1 && votedFor === undefined && index === 0 &&
+    configuration.voters.length % 2 === 1
+}
+
+/** A blank node ignores its timers, so none of them may have work left. */
+const isIdle = ({ applied, arrived, commit, role }: State<unknown, unknown, unknown>): boolean =>
+  role._tag !== "Leader" && applied === commit && arrived === undefined
+
+/** `raft` admits blank nodes. */
+export const withOlderData = <S, C, R>(
+  raft: Protocol<Raft<S, C, R>>,
+  warn: (text: string) => void
+): Protocol<Raft<S, C, R>> => {
+  let hasWarned = false
+  return {
+    ...raft,
+    onMessage: (state, from, message, out) => {
+      const { durable: { log, term }, peers, role } = state
+      if (message._tag === "RequestVote" && message.lastIndex > 1 && hasOnlyBackup(state)) {
+        if (!hasWarned) {
+          warn(
+            `this node has only the backup, and the cluster of ${from} has already run: it votes when a leader has ` +
+              "sent it the log. Start the other members"
+          )
+        }
+        hasWarned = true
+        return state
+      }
+      if (message._tag === "Welcome" && message.term < term) return state // the term of a node never falls
+      const isBeyond = message._tag === "Heartbeat" && message.term >= term && message.commit > log.last
+      if (!isBeyond || role._tag === "Newcomer") return raft.onMessage(state, from, message, out)
+      if (!isIdle(state)) return state
+      warn(
+        `this node has acknowledged the log up to ${message.commit}, and its data end at ${log.last}: they are an ` +
+          "older copy. It does not vote until the cluster has admitted it again"
+      )
+      const others = peers.includes(from) ? peers : [...peers, from]
+      const draft = copy(state)
+      const disk = 1 + out.choose(2 ** 32, "disk")
+      draft.role = { _tag: "Newcomer", disk, others, known: new Map(others.map((node) => [node, false])) }
+      draft.leader = undefined
+      draft.leased = false
+      draft.match = 0
+      out.setTimer("election", 0) // sends the greeting
+      return draft
+    }
+  }
+}
