@@ -35,7 +35,7 @@ import { Alarm, clientOf, ticking } from "./client/proposals.js"
 import { oversee } from "./divergence/divergenceCheck.js"
 import { condemn } from "./divergence/verdict.js"
 import type { Separation } from "./history/Separation.js"
-import { make as makeSeparation } from "./history/Separation.js"
+import { make as separate } from "./history/Separation.js"
 import { Host } from "./host.js"
 import { replicaOf } from "./interface.js"
 import { liveMajorityOf } from "./liveMajority.js"
@@ -93,7 +93,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const runtime = yield* Effect.runtime<never>()
     const named = { node: settings.node, machine: machine.name }
     const statusLog: StatusLog = new StatusLog(runtime, named, status, now, settings.attemptMillis)
-    const separation: Separation<P> | undefined = yield* makeSeparation(settings, machine, algorithm, host, statusLog)
+    const separation: Separation<P> | undefined = yield* separate(settings, machine, algorithm, host, statusLog)
     const port = { node: settings.node, disk: machine.disk, limits: capacity.limits, statusLog, now }
     const repair: Repair<S, C, R, P> | undefined = yield* makeRepair<S, C, R, P>(algorithm, host, port)
     const changes = new Changes(status, () => client.kick())
@@ -110,16 +110,10 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     })
     const keeper: SnapshotKeeper = yield* makeKeeper(machine, algorithm, capacity, host, { ...port, status, client })
     const liveMajority = liveMajorityOf(algorithm, host, status, now)
+    const listeners = { divergence, feed, keeper, liveMajority, readiness, repair, separation, skip }
     const node = yield* Effect.provideService(
       Node.make(nodeOptionsOf(settings, machine, algorithm, {
-        feed,
-        keeper,
-        divergence,
-        liveMajority,
-        readiness,
-        repair,
-        separation,
-        skip,
+        ...listeners,
         onBatch: (state) => {
           repair?.see()
           if (repair?.isDamaged() !== true) client.reads.advanced(state.applied)
@@ -156,16 +150,8 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     yield* afterEnd(node.await, statusSource, () => Effect.zipRight(condemned(settings, machine, divergence), stop))
     yield* Effect.forkScoped(ticking(alarm, client))
     const tail = tailReader(machine, algorithm, host.state)
-    const replica = replicaOf(settings, algorithm, {
-      changes,
-      client,
-      feed,
-      liveMajority,
-      node,
-      separation,
-      status,
-      tail
-    })
+    const parts = { changes, client, feed, liveMajority, node, separation, status, tail }
+    const replica = replicaOf(settings, algorithm, parts)
     return yield* guarded(replica, machine, settings, { isSaving: keeper.isSaving, host, skip, status, now })
   })
 
