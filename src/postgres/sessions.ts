@@ -148,22 +148,37 @@ export const pooled = (
   }
 }
 
+const queryCanceled = "57014"
+
+/**
+ * A commit whose wait for a synchronous standby is cancelled succeeds with a warning. Here it fails, with a code that
+ * leaves its outcome open.
+ */
 const ownSession = (client: Pg.PoolClient): Session => {
   let isOver = false
+  let warning: Error | undefined
+  const onNotice = (notice: { readonly message: string | undefined; readonly routine: string | undefined }): void => {
+    if (notice.routine !== "SyncRepWaitForLSN") return
+    warning = Object.assign(new Error(notice.message), { code: queryCanceled })
+  }
+  client.on("notice", onNotice)
   const end = (isDropped: boolean): void => {
-    if (!isOver) client.release(isDropped)
+    if (!isOver) client.off("notice", onNotice).release(isDropped)
     isOver = true
   }
   return {
     query: (query, values, done) =>
       client.query<Row>(
         { ...query, values: [...values] },
-        (cause: Error | null, result: Pg.QueryResult<Row> | Array<Pg.QueryResult<Row>>) =>
+        (error: Error | null, result: Pg.QueryResult<Row> | Array<Pg.QueryResult<Row>>) => {
+          const cause = error ?? warning
+          warning = undefined
           done(
             cause
               ? Either.left(new SqlError({ cause, message: "Failed to execute statement" }))
               : Either.right((Array.isArray(result) ? result.at(-1)! : result).rows)
           )
+        }
       ),
     release: () => end(false),
     drop: () => end(true)
