@@ -42,6 +42,23 @@ export const standby = "pg_is_in_recovery() AS standby"
 /** One row with that column. A read joins its tables to it, so that it finds a standby also where they have no row. */
 export const server = `(SELECT ${standby}) AS server`
 
+/** Whether the server has synchronous standbys, and this session is not exempt from waiting for them. */
+export const waitsForStandby =
+  "(current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') <> 'local')"
+
+/**
+ * An expression that delays the answer of its statement until the synchronous standbys have all that the statement
+ * read. PostgreSQL shows a commit that they lack if its wait for them was cut short, as by a restart.
+ *
+ * Only a transaction that has written to the WAL waits, so this writes an empty message, which needs no table. A
+ * standby cannot write one.
+ */
+export const replicationBarrier = (condition: string): string =>
+  `CASE WHEN ${waitsForStandby} AND NOT pg_is_in_recovery() THEN CASE WHEN ${condition} THEN
+    set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)
+      || pg_logical_emit_message(true, 'synod', '')
+  END END`
+
 /** The SQLSTATE of an error, wherever in it. */
 export const codeOf = (error: unknown): string | undefined => {
   for (let at = error; typeof at === "object" && at !== null; at = "cause" in at ? at.cause : undefined) {

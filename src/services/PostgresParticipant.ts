@@ -4,6 +4,7 @@
  *
  * Guarantee: prepared work survives crashes of the node and of the server, keeps its locks, and ends as the coordinator
  * decides. After a crash, the restarted node rolls back what it had prepared without promising to commit it.
+ * With a synchronous standby, this includes a failover: votes and acknowledgements wait for the standby.
  * Requirements: `max_prepared_transactions` above 0, which is not PostgreSQL's default, and the package `@effect/sql`
  * with a client for PostgreSQL. Because of this package, import the module by its path.
  * Connections: the work uses the pool of the client. The participant opens up to four more, which end branches.
@@ -34,12 +35,10 @@ import * as SqlClient from "@effect/sql/SqlClient"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
-import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
-import { codeOf, quoted, reasonOf, server, unquoted } from "../postgres/sql.js"
 import type { Participant, TxId } from "./AtomicCommit.js"
-import { Transient, VoteNo } from "./AtomicCommit.js"
-import { backendOf, code, prepare, preparing } from "./internal/commit/postgres/branch.js"
+import { VoteNo } from "./AtomicCommit.js"
+import { Branches } from "./internal/commit/postgres/branches.js"
 import { make as branchNames, maxBytes } from "./internal/commit/postgres/branchNames.js"
 import type { Access } from "./internal/commit/postgres/connections.js"
 import { accessOf } from "./internal/commit/postgres/connections.js"
@@ -123,124 +122,18 @@ export const make = <P>(
 
 const participant = <P>(access: Access, role: string, { id, owner, work }: Options<P>): Participant<P> => {
   const names = branchNames(owner, id)
-  /** The branches that PostgreSQL has prepared, and that have not ended. */
-  const prepared = new Set<TxId>()
-  /** The branches whose connection broke during the preparation, with the backend that may still complete it. */
-  const unsure = new Map<TxId, string>()
-
-  /** Why the last attempt to end a branch failed. */
-  let problem: string | undefined
-
-  /** Warns once for each cause, because the caller repeats the attempt in silence. */
-  const report = (name: string, { reason }: Transient): Effect.Effect<void> => {
-    if (reason === problem) return Effect.void
-    problem = reason
-    return Effect.logWarning(`PostgreSQL cannot end the prepared transaction ${name} yet: ${reason}`)
-  }
-
-  /** Ends a branch. Returns whether it existed. */
-  const end = (command: "COMMIT" | "ROLLBACK", tx: TxId): Effect.Effect<boolean, Transient> =>
-    Effect.exists(names.all(tx), (name) =>
-      Effect.matchEffect(endPrepared(access, command, name), {
-        onSuccess: () => Effect.succeed(true),
-        onFailure: (error) =>
-          codeOf(error) === code.undefinedObject ? Effect.succeed(false) : Effect.fail(transient(error))
-      })).pipe(
-        Effect.tapBoth({
-          onFailure: (error) => report(names.of(tx), error),
-          onSuccess: () => Effect.sync(() => problem = undefined)
-        })
-      )
-
-  const commit = (tx: TxId): Effect.Effect<void, Transient> =>
-    Effect.flatMap(end("COMMIT", tx), (isThere) => {
-      access.ended(names.of(tx))
-      return prepared.delete(tx) && !isThere ? Effect.logWarning(vanished(names.of(tx))) : Effect.void
-    })
-
-  const abort = (tx: TxId): Effect.Effect<void, Transient> =>
-    Effect.suspend(() => {
-      const stopped = unsure.has(tx)
-        ? terminate(access, `${backendOf("pid", "xact_start")} = $1`, unsure.get(tx))
-        : Effect.void
-      return Effect.map(Effect.zipRight(stopped, end("ROLLBACK", tx)), () => {
-        access.ended(names.of(tx))
-        unsure.delete(tx)
-        prepared.delete(tx)
-      })
-    })
-
-  /** The preparations that a former process of this node started, and that may still run. */
-  const leftRunning = Effect.map(
-    access.run(
-      "SELECT pid, query FROM pg_stat_activity WHERE datname = current_database() AND state = 'active' AND query LIKE $1",
-      `${preparing}%`
-    ),
-    (rows) => rows.filter(({ query }) => names.txOf(unquoted(String(query).slice(preparing.length))) !== undefined)
-  )
-
+  const branches = new Branches(access, names)
   return {
     id,
     prepare: (tx, payload) => {
       const name = names.of(tx)
-      if (Buffer.byteLength(name) > maxBytes) {
-        return Effect.fail(new VoteNo({ reason: `PostgreSQL accepts names of at most ${maxBytes} bytes, got ${name}` }))
-      }
-      const onUnsure = (backend: string) => unsure.set(tx, backend)
-      return prepare(access, { name, tx, role, work: Effect.suspend(() => work(payload, tx)), onUnsure }).pipe(
-        Effect.tap((answer) => Effect.sync(() => answer === "Prepared" ? prepared.add(tx) : access.ended(name))),
-        Effect.tapError(() =>
-          unsure.has(tx) ? Effect.orDie(Effect.retry(abort(tx), patience)) : Effect.sync(() => access.ended(name))
-        )
-      )
+      return Buffer.byteLength(name) > maxBytes
+        ? Effect.fail(new VoteNo({ reason: `PostgreSQL accepts names of at most ${maxBytes} bytes, got ${name}` }))
+        : branches.prepare(tx, role, Effect.suspend(() => work(payload, tx)))
     },
-    commit,
-    abort,
-    recover: Stream.unwrap(
-      Effect.gen(function*() {
-        yield* access.examine
-        const left = yield* leftRunning
-        if (left.length > 0) yield* terminate(access, "pid = ANY($1::int[])", left.map(({ pid }) => pid))
-        const rows = yield* access.run(
-          `SELECT standby, gid FROM ${server} LEFT JOIN pg_prepared_xacts ON database = current_database() AND gid LIKE 'synod%'`
-        )
-        const all = rows.flatMap(({ gid }) => names.txOf(String(gid)) ?? [])
-        for (const tx of all) {
-          prepared.add(tx)
-          access.found(names.of(tx), tx)
-        }
-        return Stream.fromIterable(all)
-      }).pipe(Effect.mapError((error) => error instanceof Transient ? error : transient(error)))
-    )
+    commit: (tx) => branches.commit(tx),
+    abort: (tx) => branches.abort(tx),
+    recover: Stream.fromIterableEffect(branches.recover()),
+    attend: () => branches.watch()
   }
 }
-
-/** A branch that version 0.1.0 or 0.2.0 prepared belongs to the role that its work had set, and is ended as that role. */
-const endPrepared = (access: Access, command: string, name: string): Effect.Effect<unknown, SqlError> => {
-  const statement = `${command} PREPARED ${quoted(name)}`
-  return Effect.catchIf(access.run(statement), (error) => codeOf(error) === code.notAllowed, (error) =>
-    Effect.flatMap(
-      access.run("SELECT owner FROM pg_prepared_xacts WHERE gid = $1", name),
-      ([row]) => typeof row?.["owner"] === "string" ? access.runAs(row["owner"], statement) : Effect.fail(error)
-    ))
-}
-
-/** The delay between attempts to roll back a branch: 50 ms, doubling up to 1 second. */
-const patience = Schedule.union(Schedule.exponential(50), Schedule.spaced(1_000))
-
-/** Terminates backends, and returns when they have ended. */
-const terminate = (access: Access, which: string, value: unknown): Effect.Effect<void, Transient> =>
-  access.run(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE ${which}`, value).pipe(
-    Effect.mapError(transient),
-    Effect.flatMap((rows) =>
-      rows.length === 0
-        ? Effect.void
-        : Effect.fail(new Transient({ reason: "PostgreSQL is still closing a connection" }))
-    ),
-    Effect.retry({ schedule: Schedule.spaced(20), times: 250 })
-  )
-
-const vanished = (name: string): string =>
-  `PostgreSQL has no prepared transaction ${name}, which was to be committed. Either it was committed and the answer was lost, or somebody else ended it: then check its data.`
-
-const transient = (cause: SqlError): Transient => new Transient({ reason: reasonOf(cause), cause })

@@ -9,7 +9,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type { Row, Rows } from "../../../../postgres/sessions.js"
 import { terminateSelf } from "../../../../postgres/sessions.js"
-import { codeOf, identifier, quoted, readOnly, reasonOf, standby } from "../../../../postgres/sql.js"
+import { codeOf, identifier, quoted, readOnly, reasonOf, standby, waitsForStandby } from "../../../../postgres/sql.js"
 import * as Durations from "../../../../time/Durations.js"
 import type { TxId } from "../../../AtomicCommit.js"
 import { VoteNo } from "../../../AtomicCommit.js"
@@ -39,7 +39,8 @@ const ownBackend = `${backendOf("pg_backend_pid()", "now()")} AS backend`
  * transactions of one request have the same start.
  */
 const begin =
-  `BEGIN; SELECT ${ownBackend}, ${standby}, ${database}, session_user AS login, current_setting('role') AS role;
+  `BEGIN; SELECT ${ownBackend}, ${standby}, ${database}, session_user AS login, current_setting('role') AS role,
+    ${waitsForStandby} AS replicated;
   COMMIT; BEGIN`
 
 /** @internal */
@@ -70,6 +71,7 @@ export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared
         const [begun] = (yield* run(connection, begin)).flat()
         const backend = String(begun?.["backend"])
         isStandby = begun?.["standby"] === true
+        access.isReplicated = begun?.["replicated"] === true
         const own = cancellable(connection, access, backend)
         const work = new Work(access.sql, own, String(begun?.["database"]))
         const answer = yield* work.run(restore(branch.work))

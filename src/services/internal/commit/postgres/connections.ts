@@ -10,16 +10,25 @@
  */
 import type { SqlClient } from "@effect/sql/SqlClient"
 import type { Connection } from "@effect/sql/SqlConnection"
-import type { SqlError } from "@effect/sql/SqlError"
+import { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
+import type * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
+import { randomInt } from "node:crypto"
 import { driverOf, sharing } from "../../../../postgres/driver.js"
 import { Runner } from "../../../../postgres/runner.js"
 import type { Done, Rows, Session, Sessions } from "../../../../postgres/sessions.js"
 import { borrowed, pooled, reserve, tooManyConnections } from "../../../../postgres/sessions.js"
-import { codeOf, identifier, isSqlState } from "../../../../postgres/sql.js"
+import {
+  codeOf,
+  identifier,
+  isSqlState,
+  replicationBarrier,
+  standby,
+  waitsForStandby
+} from "../../../../postgres/sql.js"
 import type { TxId } from "../../../AtomicCommit.js"
 
 const timeoutMillis = 10_000
@@ -27,7 +36,36 @@ const timeoutMillis = 10_000
 /** A participant has no Scope, so its connections end by themselves, and do not keep the process alive. */
 const limits = { idleTimeoutMillis: 2_000, allowExitOnIdle: true }
 
+const branches =
+  `SELECT ${standby}, ARRAY(SELECT gid FROM pg_prepared_xacts WHERE database = current_database() AND gid LIKE 'synod%') AS names`
+
+/**
+ * A backend keeps waiting for a standby after its client has left. The lock $1 lets each client have only one such
+ * backend.
+ */
+const durableBranches = `${branches}, ${waitsForStandby} AS replicated,
+  ${replicationBarrier("pg_try_advisory_xact_lock($1::bigint)")} AS barrier`
+
+const namesOf = ([row]: Rows) => row?.["names"] as ReadonlyArray<string>
+
+/** Callers share a run of the effect that starts after their call. One run is under way at a time. */
+const coalesced = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> => {
+  let last: Promise<unknown> = Promise.resolve()
+  let next: Promise<Exit.Exit<A, E>> | undefined
+  const start = () => {
+    next = undefined
+    return Effect.runPromiseExit(effect)
+  }
+  return Effect.flatten(Effect.promise(() => {
+    next ??= last.then(start)
+    last = next
+    return next
+  }))
+}
+
 export class Access {
+  /** Whether the server had synchronous standbys when it was asked last. */
+  isReplicated = true
   /** The branches that may hold locks or wait for them, by name. */
   private readonly branches = new Map<string, { readonly tx: TxId; isWorking: boolean }>()
   private readonly spare: Spare
@@ -44,6 +82,20 @@ export class Access {
 
   /** Runs a statement that must not wait for work. */
   readonly run = new Runner(this.sessions, timeoutMillis).run
+
+  /** The names of the prepared branches of the database. */
+  readonly prepared = Effect.map(this.run(branches), namesOf)
+
+  /** The same, once a failover to a synchronous standby can neither remove one of them nor bring an earlier one back. */
+  readonly durable: Effect.Effect<ReadonlyArray<string>, SqlError> = coalesced(
+    Effect.flatMap(this.run(durableBranches, randomInt(2 ** 47)), (rows) => {
+      this.isReplicated = rows[0]?.["replicated"] === true
+      const message = "no synchronous standby has confirmed it"
+      return this.isReplicated && rows[0]?.["barrier"] === null
+        ? Effect.fail(new SqlError({ cause: new Error(message), message }))
+        : Effect.succeed(namesOf(rows))
+    })
+  )
 
   constructor(readonly sql: SqlClient) {
     this.source = borrowed(sql)

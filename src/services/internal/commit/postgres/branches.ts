@@ -1,0 +1,222 @@
+/**
+ * The branches of one participant, from their preparation to their end.
+ *
+ * The server may show a preparation or an end that no synchronous standby has, and a failover takes that back. So with
+ * such standbys, each step is checked against `Access.durable` before it counts.
+ *
+ * @internal
+ */
+import type { SqlError } from "@effect/sql/SqlError"
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import { codeOf, quoted, reasonOf, unquoted } from "../../../../postgres/sql.js"
+import * as Durations from "../../../../time/Durations.js"
+import type { TxId } from "../../../AtomicCommit.js"
+import { Transient, VoteNo } from "../../../AtomicCommit.js"
+import { backendOf, code, prepare, preparing } from "./branch.js"
+import type { BranchNames } from "./branchNames.js"
+import type { Access } from "./connections.js"
+
+type Command = "COMMIT" | "ROLLBACK"
+
+/** The time between two searches for branches that have reappeared. */
+const watchMillis = 5_000
+
+/** The least number of branches whose outcome is remembered. */
+const keptOutcomes = 20_000
+
+export class Branches {
+  /** The branches that have begun, and whose decision has not arrived. */
+  private readonly undecided = new Set<TxId>()
+  /** The branches that PostgreSQL has prepared, and that have not ended. */
+  private readonly prepared = new Set<TxId>()
+  /** The branches whose connection broke during the preparation, with the backend that may still complete it. */
+  private readonly unsure = new Map<TxId, string>()
+  /** The decisions of recent branches, in two generations. */
+  private outcomes = new Map<TxId, Command>()
+  private olderOutcomes = new Map<TxId, Command>()
+  private isRecovered = false
+  /** Why the last attempt to end a branch failed. */
+  private problem: string | undefined
+
+  constructor(private readonly access: Access, private readonly names: BranchNames) {}
+
+  prepare(
+    tx: TxId,
+    role: string,
+    work: Effect.Effect<unknown, unknown>
+  ): Effect.Effect<"Prepared" | "ReadOnly", VoteNo> {
+    const { access, prepared, undecided, unsure } = this
+    const name = this.names.of(tx)
+    const release = Effect.sync(() => {
+      undecided.delete(tx)
+      access.ended(name)
+    })
+    return Effect.sync(() => undecided.add(tx)).pipe(
+      Effect.zipRight(prepare(access, { name, tx, role, work, onUnsure: (backend) => unsure.set(tx, backend) })),
+      Effect.tap((answer) => {
+        if (answer === "ReadOnly") return release
+        prepared.add(tx)
+        return access.isReplicated ? this.confirmPrepared(name) : Effect.void
+      }),
+      Effect.tapError(() =>
+        unsure.has(tx) || prepared.has(tx) ? Effect.orDie(Effect.retry(this.abort(tx), patience)) : release
+      )
+    )
+  }
+
+  commit(tx: TxId): Effect.Effect<void, Transient> {
+    return this.end("COMMIT", tx)
+  }
+
+  abort(tx: TxId): Effect.Effect<void, Transient> {
+    return Effect.suspend(() => {
+      const stopped = this.unsure.has(tx)
+        ? terminate(this.access, `${backendOf("pid", "xact_start")} = $1`, this.unsure.get(tx))
+        : Effect.void
+      return Effect.map(Effect.zipRight(stopped, this.end("ROLLBACK", tx)), () => void this.unsure.delete(tx))
+    })
+  }
+
+  /** Returns the branches of former processes of this node. Their preparations that still run are ended first. */
+  recover(): Effect.Effect<ReadonlyArray<TxId>, Transient> {
+    const { access, names } = this
+    return Effect.gen(this, function*() {
+      yield* access.examine
+      const running = yield* access.run(
+        "SELECT pid, query FROM pg_stat_activity WHERE datname = current_database() AND state = 'active' AND query LIKE $1",
+        `${preparing}%`
+      )
+      const left = running.filter(({ query }) =>
+        names.txOf(unquoted(String(query).slice(preparing.length))) !== undefined
+      )
+      if (left.length > 0) yield* terminate(access, "pid = ANY($1::int[])", left.map(({ pid }) => pid))
+      const all = this.own(yield* access.durable)
+      for (const tx of all) {
+        this.undecided.add(tx)
+        this.prepared.add(tx)
+        access.found(names.of(tx), tx)
+      }
+      this.isRecovered = true
+      return all
+    }).pipe(Effect.mapError((error) => error instanceof Transient ? error : transient(error)))
+  }
+
+  /**
+   * Ends branches again that a server without their end has brought back, such as an asynchronous standby. One whose
+   * decision is not remembered stays prepared, because the coordinator answers "abort" for a commit that it has forgotten.
+   */
+  watch(): Effect.Effect<never> {
+    const reported = new Set<TxId>()
+    const settle = (tx: TxId): Effect.Effect<void, SqlError> => {
+      if (this.undecided.has(tx) || this.prepared.has(tx)) return Effect.void
+      const name = this.names.of(tx)
+      const command = this.outcomes.get(tx) ?? this.olderOutcomes.get(tx)
+      if (command !== undefined) {
+        return Effect.flatMap(
+          this.send(command, tx),
+          (isThere) => isThere ? Effect.logWarning(reappeared(name, command)) : Effect.void
+        )
+      }
+      if (reported.has(tx)) return Effect.void
+      reported.add(tx)
+      return Effect.logError(forgotten(name))
+    }
+    const search = Effect.flatMap(
+      this.access.prepared,
+      (all) => Effect.forEach(this.own(all), (tx) => Effect.ignore(settle(tx)), { discard: true })
+    )
+    return Effect.forever(
+      Effect.zipRight(Durations.sleep(watchMillis), Effect.ignore(Effect.when(search, () => this.isRecovered)))
+    )
+  }
+
+  private own(all: ReadonlyArray<string>): ReadonlyArray<TxId> {
+    return all.flatMap((name) => this.names.txOf(name) ?? [])
+  }
+
+  private confirmPrepared(name: string): Effect.Effect<void, VoteNo> {
+    return Effect.matchEffect(this.access.durable, {
+      onFailure: (error) => new VoteNo({ reason: reasonOf(error) }),
+      onSuccess: (all) =>
+        all.includes(name) ? Effect.void : new VoteNo({ reason: "the server has lost the prepared transaction" })
+    })
+  }
+
+  /** Ends a branch for good. */
+  private end(command: Command, tx: TxId): Effect.Effect<void, Transient> {
+    const name = this.names.of(tx)
+    return Effect.gen(this, function*() {
+      if (this.undecided.delete(tx)) this.remember(tx, command)
+      const isThere = yield* this.send(command, tx)
+      if (isThere) this.prepared.delete(tx)
+      const isMissed = !isThere && command === "COMMIT"
+      if ((isMissed || this.access.isReplicated) && this.own(yield* this.access.durable).includes(tx)) {
+        return yield* new Transient({ reason: "it is prepared again, as after a failover" })
+      }
+      this.problem = undefined
+      this.access.ended(name)
+      if (this.prepared.delete(tx) && isMissed) yield* Effect.logWarning(vanished(name))
+    }).pipe(
+      Effect.mapError((error) => error instanceof Transient ? error : transient(error)),
+      Effect.tapError((error) => this.report(name, error))
+    )
+  }
+
+  /** Returns whether the branch existed. */
+  private send(command: Command, tx: TxId): Effect.Effect<boolean, SqlError> {
+    return Effect.exists(this.names.all(tx), (name) =>
+      Effect.matchEffect(endPrepared(this.access, command, name), {
+        onSuccess: () => Effect.succeed(true),
+        onFailure: (error) => codeOf(error) === code.undefinedObject ? Effect.succeed(false) : Effect.fail(error)
+      }))
+  }
+
+  private remember(tx: TxId, command: Command): void {
+    if (this.outcomes.size >= keptOutcomes) [this.olderOutcomes, this.outcomes] = [this.outcomes, new Map()]
+    this.outcomes.set(tx, command)
+  }
+
+  /** Warns once for each cause, because the caller repeats the attempt in silence. */
+  private report(name: string, { reason }: Transient): Effect.Effect<void> {
+    if (reason === this.problem) return Effect.void
+    this.problem = reason
+    return Effect.logWarning(`PostgreSQL cannot end the prepared transaction ${name} yet: ${reason}`)
+  }
+}
+
+/** A branch that version 0.1.0 or 0.2.0 prepared belongs to the role that its work had set, and is ended as that role. */
+const endPrepared = (access: Access, command: string, name: string): Effect.Effect<unknown, SqlError> => {
+  const statement = `${command} PREPARED ${quoted(name)}`
+  return Effect.catchIf(access.run(statement), (error) => codeOf(error) === code.notAllowed, (error) =>
+    Effect.flatMap(
+      access.run("SELECT owner FROM pg_prepared_xacts WHERE gid = $1", name),
+      ([row]) => typeof row?.["owner"] === "string" ? access.runAs(row["owner"], statement) : Effect.fail(error)
+    ))
+}
+
+/** The delay between attempts to roll back a branch: 50 ms, doubling up to 1 second. */
+const patience = Schedule.union(Schedule.exponential(50), Schedule.spaced(1_000))
+
+/** Terminates backends, and returns when they have ended. */
+const terminate = (access: Access, which: string, value: unknown): Effect.Effect<void, Transient> =>
+  access.run(`SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE ${which}`, value).pipe(
+    Effect.mapError(transient),
+    Effect.flatMap((rows) =>
+      rows.length === 0
+        ? Effect.void
+        : Effect.fail(new Transient({ reason: "PostgreSQL is still closing a connection" }))
+    ),
+    Effect.retry({ schedule: Schedule.spaced(20), times: 250 })
+  )
+
+const vanished = (name: string): string =>
+  `PostgreSQL has no prepared transaction ${name}, which was to be committed. Either it was committed and the answer was lost, or somebody else ended it: then check its data.`
+
+const reappeared = (name: string, command: Command): string =>
+  `PostgreSQL had the ended transaction ${name} prepared again, as after a failover. It was ended with ${command} as before. The server may have lost other transactions.`
+
+const forgotten = (name: string): string =>
+  `PostgreSQL has the prepared transaction ${name}, whose outcome this node does not know. It keeps its locks. Look at the other participants, and end it with COMMIT PREPARED or ROLLBACK PREPARED. Do this before the node restarts, which may roll it back.`
+
+const transient = (cause: SqlError): Transient => new Transient({ reason: reasonOf(cause), cause })
