@@ -3,8 +3,8 @@
  * `@effect/sql-pg`; so import this module by its path.
  *
  * Guarantee: that of `SharedLog`, as far as the server keeps what it has committed. With a synchronous standby this
- * includes its failure. An asynchronous standby that is promoted may lack confirmed commands: nodes that have seen them
- * stop with `LogWentBack`.
+ * includes its failure, and reads return only what the standby has. An asynchronous standby that is promoted may lack
+ * confirmed commands: nodes that have seen them stop with `LogWentBack`.
  *
  * Rights: the first start creates the schema and its tables, which needs `CREATE` on the database. Later starts need
  * `USAGE` on the schema, and `SELECT`, `INSERT`, `UPDATE` and `DELETE` on its tables. An administrator can create them

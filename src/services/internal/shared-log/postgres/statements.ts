@@ -10,7 +10,7 @@ import type * as Effect from "effect/Effect"
 import { createHash } from "node:crypto"
 import type { Statement } from "../../../../postgres/runner.js"
 import type { Query, Row, Rows } from "../../../../postgres/sessions.js"
-import { server } from "../../../../postgres/sql.js"
+import { replicationBarrier, server } from "../../../../postgres/sql.js"
 import type { LogError } from "../../../SharedLogError.js"
 import type { Tables } from "./tables.js"
 
@@ -62,6 +62,13 @@ const hasSeen = (entry: string, position: string, mark: string): string =>
         AND mark >> ${markBits} = ${mark}::bigint >> ${markBits})
     END`
 
+/**
+ * A column that holds the answer back until the synchronous standbys have the entries up to the head. They have those
+ * that the client has seen.
+ */
+const barrier = (log: string, seen: string): string =>
+  `(SELECT ${replicationBarrier(`head > ${seen}::bigint`)} FROM ${log} WHERE id = $1) AS barrier`
+
 const logStatements = ({ entry, lease, log, piece, snapshot }: Tables) => ({
   find: `SELECT standby, name FROM ${server} LEFT JOIN ${log} ON id = $1`,
   create: `INSERT INTO ${log} (id, name) VALUES ($1, $2) ON CONFLICT DO NOTHING`,
@@ -94,13 +101,14 @@ const logStatements = ({ entry, lease, log, piece, snapshot }: Tables) => ({
 
   /** $1 log, $2 and $3 what was seen. */
   head: prepared(
-    `SELECT standby, head, ${hasSeen(entry, "$2", "$3")} AS seen FROM ${server} LEFT JOIN ${log} AS log ON id = $1`
+    `SELECT standby, head, ${hasSeen(entry, "$2", "$3")} AS seen, ${barrier(log, "$2")}
+    FROM ${server} LEFT JOIN ${log} AS log ON id = $1`
   ),
 
   /** $1 log, $2 after, $3 limit, $4 and $5 what was seen. At least one row, all from one moment. */
   read: prepared(
     `SELECT standby, log.head, log.floor, ${hasSeen(entry, "$4", "$5")} AS seen, base.mark AS base,
-      page.position, page.mark, page.data, page.count
+      page.position, page.mark, page.data, page.count, ${barrier(log, "$4")}
     FROM ${server}
     LEFT JOIN ${log} AS log ON log.id = $1
     LEFT JOIN ${entry} AS base ON base.log = log.id AND base.position = $2
@@ -176,7 +184,9 @@ const snapshotStatements = ({ piece, snapshot }: Tables) => ({
     `SELECT (SELECT position FROM ${snapshot} WHERE log = $1),
       set_config('synchronous_commit', replace(current_setting('synchronous_commit'), 'off', 'on'), true)`
   ],
-  load: `SELECT standby, position, id, pieces, ${isWhole(piece)} AS whole
+  load: `SELECT standby, position, id, pieces, ${isWhole(piece)} AS whole, ${
+    replicationBarrier("id IS NOT NULL")
+  } AS barrier
     FROM ${server} LEFT JOIN ${snapshot} AS kept ON log = $1`,
   /** $1 log, $2 id, $3 number */
   loadPiece: `SELECT standby, data, EXISTS (SELECT FROM ${snapshot} WHERE log = $1 AND id = $2) AS newest
