@@ -5,7 +5,8 @@
  * and the new head, in one transaction. So a repeated request finds another head and has no effect, and its batch,
  * whose name is unique, shows whether the first one was executed.
  *
- * One transaction is under way at a time, and appends that come meanwhile share the next one.
+ * One transaction is under way at a time, and appends that come meanwhile share the next one. Clients that keep losing
+ * against others take turns (`turns.ts`).
  *
  * @internal
  */
@@ -20,6 +21,7 @@ import type { Appended, Limits, Log } from "../types.js"
 import { engine, type EtcdClient, refusal, Unanswered, unavailable, unknownOr } from "./client.js"
 import { type Keys, makeUnique, nameAt, positionOf } from "./keys.js"
 import { countOf, exists, get, is, type Operation, put, textOf, type Txn, type TxnResponse } from "./requests.js"
+import { type Turn, Turns } from "./turns.js"
 import { type View, viewed } from "./view.js"
 
 // Tells other clients of the batches that this client has written. They watch its key in `keys.news`.
@@ -103,6 +105,7 @@ const committing = (
   keys: Keys,
   view: View,
   news: Notifications,
+  turns: Turns,
   run: (effect: Effect.Effect<void>) => void
 ) => {
   /** As the next append expects it. */
@@ -114,12 +117,20 @@ const committing = (
   let contended = 1
   let abort = (): void => {}
 
-  const commit = (value: Uint8Array, count: number, onDone: (outcome: Outcome) => void): void => {
+  /** `begun` is the time of the first try. */
+  const commit = (
+    value: Uint8Array,
+    count: number,
+    onDone: (outcome: Outcome) => void,
+    begun?: number,
+    hasTurn = false
+  ): void => {
+    const sent = client.now()
     if (positionOf(view.seen) > positionOf(head)) head = view.seen // the comparison fails if the log has lost it
-    const before = positionOf(head)
+    const [expected, before] = [head, positionOf(head)]
     const batch = nameAt(before + count, `${writer}-${batches++}`)
     const { check, operations } = view.look()
-    const looks = () => [...operations(), exists(keys.batches + batch)]
+    const looks = () => [...operations(), exists(keys.batches + batch), turns.look]
     const isContended = contended > 0
     const told = news.with(batch, isContended)
     const wrote = (): void => {
@@ -128,33 +139,38 @@ const committing = (
       head = batch
       view.saw(batch)
     }
-    /** Succeeds with whether the batch was written. */
-    const conclude = (written: TxnResponse): Effect.Effect<boolean, LogError | LogOutcomeUnknown> =>
+    /** Succeeds with undefined if the batch was written, and otherwise when the next try may start. */
+    const conclude = (written: TxnResponse): Effect.Effect<Turn | undefined, LogError | LogOutcomeUnknown> =>
       Effect.gen(function*() {
-        if (written.succeeded) {
-          wrote()
-          return true
-        }
+        if (written.succeeded) return void wrote()
+        const tryMillis = client.now() - sent
         contended = contendedAppends
         if (written.isRepeated) writer = makeUnique()
         const answer = isContended ? written : yield* lookAfter(client, written, looks())
         const now = yield* Effect.mapError(
           check(answer),
-          (error) =>
-            written.isRepeated && error._tag !== "LogWentBack"
-              ? new LogOutcomeUnknown({ engine, detail: error.detail, cause: error })
-              : error
+          (error) => written.isRepeated ? unknownUnlessLost(error) : error
         )
         head = now.head
-        if (!written.isRepeated) return false
-        if (countOf(answer, viewed) > 0) return true // an earlier try of this request has written it
-        if (now.floor < before + count) return false
-        return yield* new LogOutcomeUnknown({ engine, detail: "the log has been compacted at this position" })
+        if (written.isRepeated) {
+          if (countOf(answer, viewed) > 0) return undefined // an earlier try of this request has written it
+          if (now.floor >= before + count) return yield* unknown("the log has been compacted at this position")
+          // only the queue has stopped this try, so a delayed one can still succeed
+          if (head === expected) return yield* unknown("an earlier try may still arrive")
+        }
+        const queue = (answer.found[viewed + 1]?.pairs ?? []).filter(({ key }) => !hasTurn || key !== turns.key)
+        return yield* turns.await(head, queue, begun ?? sent, tryMillis)
       })
+    const leave = hasTurn ? [turns.leave] : []
     abort = client.tryTxn({
-      compare: [is(keys.head, head)],
-      success: [put(keys.head, batch), put(keys.batches + batch, value), ...(told === undefined ? [] : [told])],
-      ...(isContended && { failure: looks() })
+      compare: hasTurn ? [is(keys.head, head)] : [is(keys.head, head), turns.isFree],
+      success: [
+        put(keys.head, batch),
+        put(keys.batches + batch, value),
+        ...(told === undefined ? [] : [told]),
+        ...leave
+      ],
+      ...(isContended && { failure: [...looks(), ...leave] })
     }, (rest) => {
       if (isSucceeded(rest)) {
         wrote()
@@ -167,16 +183,20 @@ const committing = (
           return error._tag === "Unanswered" ? unknownOr(error) : error
         }
       )
-      run(
-        Effect.map(
-          Effect.exit(Effect.flatMap(written, conclude)),
-          (exit) => Exit.isSuccess(exit) && !exit.value ? commit(value, count, onDone) : onDone(Exit.as(exit, before))
-        )
-      )
+      run(Effect.map(Effect.exit(Effect.flatMap(written, conclude)), (exit) => {
+        if (Exit.isFailure(exit) || exit.value === undefined) return onDone(Exit.as(exit, before))
+        head = exit.value.head
+        commit(value, count, onDone, begun ?? sent, exit.value.isOwn)
+      }))
     })
   }
   return { commit, abort: () => abort() }
 }
+
+const unknown = (detail: string) => new LogOutcomeUnknown({ engine, detail })
+
+const unknownUnlessLost = (error: LogError): LogError | LogOutcomeUnknown =>
+  error._tag === "LogWentBack" ? error : new LogOutcomeUnknown({ engine, detail: error.detail, cause: error })
 
 const isSucceeded = (rest: Effect.Effect<TxnResponse, unknown>): boolean =>
   Exit.isExit(rest) && Exit.isSuccess(rest) && (rest.value as TxnResponse).succeeded
@@ -203,7 +223,7 @@ export const makeAppend = (
     }
     const news = new Notifications(keys.news + own, client.now, (told) =>
       run(Effect.ignore(client.txn({ success: [told] }))))
-    const { abort, commit } = committing(client, keys, view, news, run)
+    const { abort, commit } = committing(client, keys, view, news, new Turns(client, view, keys, own), run)
 
     const next = (): void => {
       isBusy = waiting.length > 0

@@ -22,6 +22,8 @@ export const keysOf = (prefix: string, log: string) => {
     batches: `${root}entries/`,
     /** Before the names of clients. Each has the last batch that its client reported. */
     news: `${root}news/`,
+    /** Before the names of clients that wait for their turn to append (`turns.ts`). */
+    turns: `${root}turns/`,
     /** Names the newest snapshot, and says how many pieces it has. */
     snapshot: `${root}snapshot`,
     pieces: `${root}pieces/`,

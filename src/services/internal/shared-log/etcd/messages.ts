@@ -62,9 +62,9 @@ export interface Answers {
 export type Method = keyof Answers
 
 /** Equality is the default of `result`. */
-const comparison = ({ key, value }: Comparison, encode: Encode) =>
+const comparison = ({ end, key, value }: Comparison, encode: Encode) =>
   value === undefined
-    ? { key: encode(key), target: "CREATE", create_revision: "0" }
+    ? { key: encode(key), range_end: end && encode(end), target: "CREATE", create_revision: "0" }
     : { key: encode(key), target: "VALUE", value: encode(value) }
 
 const operation = (asked: Operation, encode: Encode) => {

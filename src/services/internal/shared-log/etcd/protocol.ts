@@ -36,7 +36,8 @@ const etcdserverpb = {
     target: [2, "CompareTarget"],
     key: [3, "bytes"],
     create_revision: [5, "int64"],
-    value: [7, "bytes"]
+    value: [7, "bytes"],
+    range_end: [64, "bytes"]
   }),
   RangeRequest: message({
     key: [1, "bytes"],

@@ -21,6 +21,8 @@ export type Operation =
 export interface Comparison {
   readonly key: string
   readonly value: string | undefined
+  /** Without a value: no key from `key` up to and without this one exists. */
+  readonly end?: string
 }
 
 export interface Txn {
@@ -65,7 +67,7 @@ export const get = (key: string): Operation => ({ _tag: "Range", key })
 /** Counts a key without reading its value. */
 export const exists = (key: string): Operation => ({ _tag: "Range", key, isCountOnly: true })
 
-/** At most `limit` keys from `first` on that begin with `prefix`. */
+/** At most `limit` keys from `first` on that begin with `prefix`. 0 is no limit. */
 export const scan = (prefix: string, first: string, limit: number): Operation => ({
   _tag: "Range",
   key: first,
@@ -91,6 +93,9 @@ export const remove = (first: string, end: string): Operation => ({ _tag: "Delet
 export const removeAll = (prefix: string): Operation => remove(prefix, endOf(prefix))
 
 export const is = (key: string, value: string | undefined): Comparison => ({ key, value })
+
+/** Holds if no key begins with `prefix`. */
+export const isEmpty = (prefix: string): Comparison => ({ key: prefix, value: undefined, end: endOf(prefix) })
 
 /** The only key that the operation at `index` may have found. */
 export const pairOf = ({ found }: TxnResult, index: number): KeyValue | undefined => found[index]?.pairs[0]
