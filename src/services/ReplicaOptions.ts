@@ -47,8 +47,8 @@ export interface ReplicaOptions {
   readonly maxStateBytes?: number | undefined
   /**
    * The number of log entries (batches of commands) between two snapshots. A snapshot is also taken after 8 MiB of
-   * entries. Raft and Multi-Paxos wait until at least as many bytes were applied as the last snapshot has. Defaults to
-   * 4,096.
+   * entries. Raft, Multi-Paxos and `LogConsensus` wait until at least as many bytes were applied as the last snapshot
+   * has. Defaults to 4,096.
    */
   readonly snapshotEvery?: number | undefined
   /**
