@@ -175,9 +175,11 @@ describe.skipIf(!isInstalled)(`a branch in PostgreSQL${isInstalled ? "" : " (not
       yield* connection.executeUnprepared("BEGIN; INSERT INTO item VALUES ('x')", [], undefined)
       const left = yield* Effect.fork(Effect.exit(connection.executeRaw("PREPARE TRANSACTION 'synod:a:p:a:1:1'", [])))
       yield* Effect.repeat(preparedIn(sql), { until: (all) => all.length > 0, schedule: Schedule.spaced(10) })
-      expect([...yield* Stream.runCollect(participant.recover)]).toEqual([tx])
-      expect(yield* sql`SELECT 1 FROM pg_stat_activity WHERE query LIKE ${"PREPARE%"} AND state = 'active'`).toEqual([])
-      yield* standby("")
+      const recovery = yield* Effect.fork(Stream.runCollect(participant.recover))
+      const preparing = sql`SELECT 1 FROM pg_stat_activity WHERE query LIKE ${"PREPARE%"} AND state = 'active'`
+      yield* Effect.repeat(preparing, { until: (rows) => rows.length === 0, schedule: Schedule.spaced(10) })
+      yield* standby("") // the recovery waits for it too
+      expect([...yield* Fiber.join(recovery)]).toEqual([tx])
       yield* participant.abort(tx)
       expect(yield* preparedIn(sql)).toEqual([])
       yield* Fiber.join(left)
