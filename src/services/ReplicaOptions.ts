@@ -102,7 +102,8 @@ export const decide = (
   const node = NodeId.make(options.node)
   if (nodes.includes(node) === joins) {
     const place = joins ? "joins, and is among nodes" : "is not among nodes"
-    throw new RangeError(`${algorithm}: node ${JSON.stringify(node)} ${place}`)
+    const advice = joins ? "list only the other members" : "add it, or keep `joins` if it has joined"
+    throw new RangeError(`${algorithm}: node ${JSON.stringify(node)} ${place}; ${advice}`)
   }
   if (new Set(nodes).size < nodes.length) throw new RangeError(`${algorithm}: a node is listed twice`)
   return {
