@@ -158,19 +158,17 @@ const committing = (
           // only the queue has stopped this try, so a delayed one can still succeed
           if (head === expected) return yield* unknown("an earlier try may still arrive")
         }
-        const queue = (answer.found[viewed + 1]?.pairs ?? []).filter(({ key }) => !hasTurn || key !== turns.key)
-        return yield* turns.await(head, queue, begun ?? sent, tryMillis)
+        return yield* turns.await(head, answer.found[viewed + 1]?.pairs ?? [], begun ?? sent, tryMillis)
       })
-    const leave = hasTurn ? [turns.leave] : []
     abort = client.tryTxn({
       compare: hasTurn ? [is(keys.head, head)] : [is(keys.head, head), turns.isFree],
       success: [
         put(keys.head, batch),
         put(keys.batches + batch, value),
         ...(told === undefined ? [] : [told]),
-        ...leave
+        ...(hasTurn ? [turns.leave] : [])
       ],
-      ...(isContended && { failure: [...looks(), ...leave] })
+      ...(isContended && { failure: looks() })
     }, (rest) => {
       if (isSucceeded(rest)) {
         wrote()

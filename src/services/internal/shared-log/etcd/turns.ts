@@ -3,7 +3,7 @@
  *
  * An append needs a head that stays the same for a round trip, so a near client would always beat a distant one. A
  * client that has lost for a while writes a key in `keys.turns`. Other appends fail while such a key exists, and the
- * client with the oldest key appends next. That append removes the key, whatever its outcome is.
+ * client with the oldest key appends next. That append removes the key when it succeeds.
  *
  * A key says how long its client needs. The others remove it when it has been the oldest for that long, because its
  * client may have crashed. The order of entries never depends on the queue. Versions 0.1.0 and 0.2.0 ignore it.
@@ -45,7 +45,7 @@ export class Turns {
   readonly look: Operation
   /** Takes this client out of the queue. */
   readonly leave: Operation
-  readonly key: string
+  private readonly key: string
   /** The first of the queue, by the revision that created its key, and since when this client has seen it there. */
   private first = { revision: 0, since: 0 }
 
