@@ -56,24 +56,28 @@ describe.skipIf(!isInstalled)("turns in etcd", { concurrent: false }, () => {
   const enqueue = (log: string, millis: number) =>
     etcd.ask("/v3/kv/put", { key: base64(`synod/${log}/turns/crashed`), value: base64(String(millis)) })
 
-  it.scopedLive.each([true, false])("law: distant clients append while a near one does (gRPC: %s)", (grpc) =>
-    Effect.gen(function*() {
-      const name = `distances-${grpc}`
-      const near = yield* open(etcd.url, name, grpc)
-      const others = yield* Effect.forEach([10, 20, 40], (millis) => distant(etcd.port, millis))
-      const logs = yield* Effect.forEach(others, (url) => open(url, name, grpc), { concurrency: "unbounded" })
-      const confirmed: Array<readonly [number, string]> = []
-      let [count, isOver] = [0, false]
-      const write = (log: Log) => Effect.suspend(() => Effect.map(append(log, `${count++}`), (one) => confirmed.push(one)))
-      const most = 2_000
-      const writing = yield* Effect.fork(Effect.repeat(write(near), { until: () => isOver || count >= most }))
-      yield* Effect.forEach(logs, (log) => Effect.repeatN(write(log), 2), { concurrency: "unbounded" })
-      isOver = true
-      yield* Fiber.join(writing)
-      expect(count).toBeLessThan(most)
-      expect(count).toBeGreaterThan(3 * logs.length + 1)
-      expect(yield* readAll(near)).toEqual(confirmed.toSorted(([a], [b]) => a - b))
-    }))
+  it.scopedLive.each([true, false])(
+    "law: distant clients append while a near one does (gRPC: %s)",
+    (grpc) =>
+      Effect.gen(function*() {
+        const name = `distances-${grpc}`
+        const near = yield* open(etcd.url, name, grpc)
+        const others = yield* Effect.forEach([10, 20, 40], (millis) => distant(etcd.port, millis))
+        const logs = yield* Effect.forEach(others, (url) => open(url, name, grpc), { concurrency: "unbounded" })
+        const confirmed: Array<readonly [number, string]> = []
+        let [count, isOver] = [0, false]
+        const write = (log: Log) =>
+          Effect.suspend(() => Effect.map(append(log, `${count++}`), (one) => confirmed.push(one)))
+        const most = 2_000
+        const writing = yield* Effect.fork(Effect.repeat(write(near), { until: () => isOver || count >= most }))
+        yield* Effect.forEach(logs, (log) => Effect.repeatN(write(log), 2), { concurrency: "unbounded" })
+        isOver = true
+        yield* Fiber.join(writing)
+        expect(count).toBeLessThan(most)
+        expect(count).toBeGreaterThan(3 * logs.length + 1)
+        expect(yield* readAll(near)).toEqual(confirmed.toSorted(([a], [b]) => a - b))
+      })
+  )
 
   it.scopedLive("a client that crashed in the queue loses its turn", () =>
     Effect.gen(function*() {
