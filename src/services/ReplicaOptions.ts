@@ -47,8 +47,8 @@ export interface ReplicaOptions {
   readonly maxStateBytes?: number | undefined
   /**
    * The number of log entries (batches of commands) between two snapshots. A snapshot is also taken after 8 MiB of
-   * entries. Raft and Multi-Paxos wait until at least as many bytes were applied as the last snapshot has. Defaults to
-   * 4,096.
+   * entries. Raft, Multi-Paxos and `LogConsensus` wait until at least as many bytes were applied as the last snapshot
+   * has. Defaults to 4,096.
    */
   readonly snapshotEvery?: number | undefined
   /**
@@ -104,7 +104,8 @@ export const decide = (
   const node = NodeId.make(options.node)
   if (nodes.includes(node) === joins) {
     const place = joins ? "joins, and is among nodes" : "is not among nodes"
-    throw new RangeError(`${algorithm}: node ${JSON.stringify(node)} ${place}`)
+    const advice = joins ? "list only the other members" : "add it, or keep `joins` if it has joined"
+    throw new RangeError(`${algorithm}: node ${JSON.stringify(node)} ${place}; ${advice}`)
   }
   if (new Set(nodes).size < nodes.length) throw new RangeError(`${algorithm}: a node is listed twice`)
   return {
