@@ -193,8 +193,17 @@ export const abandon = (cells: Children<Cell> | undefined): Effect.Effect<void> 
   Effect.forEach(cells?.inStopOrder() ?? [], (cell) =>
     abandon(cell.children).pipe(
       Effect.zipRight(cell.system.pace.step),
-      Effect.zipRight(Effect.sync(() => stop(cell, 0)))
+      Effect.zipRight(Effect.sync(() => stopNow(cell)))
     ), { discard: true })
+
+/** Also shortens the deadline of a stop that has begun. */
+const stopNow = (cell: Cell): void => {
+  const deadline = cell.extras?.deadline
+  if (deadline === undefined || cell.status === CLOSED) return stop(cell, 0)
+  interrupt(deadline)
+  cell.more.deadline = undefined
+  armDeadline(cell, 0)
+}
 
 const closeScope = (cell: Cell, exit: Exit.Exit<unknown, unknown>): Effect.Effect<void> =>
   Effect.suspend(() => {
