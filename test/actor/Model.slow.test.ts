@@ -114,6 +114,7 @@ class Model {
 
   send(actor: ModelActor, mail: Mail, ask?: ModelAsk): void {
     if (!actor.alive || actor.stopping) return this.letter(mail, "terminated", ask)
+    actor.mailbox = actor.mailbox.filter((entry) => entry.ask?.pending !== false) // they take no room
     if (actor.mailbox.filter(({ isNews }) => isNews !== true).length >= actor.capacity) {
       if (actor.overflow !== "drop-oldest") return this.letter(mail, "overflow", ask)
       const oldest = actor.mailbox.splice(actor.mailbox.findIndex(({ isNews }) => isNews !== true), 1)[0]!
