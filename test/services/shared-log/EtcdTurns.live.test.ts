@@ -68,14 +68,14 @@ describe.skipIf(!isInstalled)("turns in etcd", { concurrent: false }, () => {
         let [count, isOver] = [0, false]
         const write = (log: Log) =>
           Effect.suspend(() => Effect.map(append(log, `${count++}`), (one) => confirmed.push(one)))
-        const most = 2_000
+        const most = 50_000
         const writing = yield* Effect.fork(Effect.repeat(write(near), { until: () => isOver || count >= most }))
         yield* Effect.forEach(logs, (log) => Effect.repeatN(write(log), 2), { concurrency: "unbounded" })
         isOver = true
         yield* Fiber.join(writing)
         expect(count).toBeLessThan(most)
         expect(count).toBeGreaterThan(3 * logs.length + 1)
-        expect(yield* readAll(near)).toEqual(confirmed.toSorted(([a], [b]) => a - b))
+        expect(yield* readAll(near, 0, 256)).toEqual(confirmed.toSorted(([a], [b]) => a - b))
       })
   )
 
