@@ -53,7 +53,12 @@ export const imagesOfStages = <S, C, R>(
     paged: {
       write: (image, writer, pages) => at(image.state.version).paged.write(image, writer, pages),
       read: (reader, pages) => at(version.paged.read(rest(reader), pages)).paged.read(reader, pages),
-      unload: (image, pages, keep) => at(image.state.version).paged.unload!(image, pages, keep) // `combine` has it
+      ...[own, ...earlier.values()].some(({ paged }) => paged.unload !== undefined) && {
+        *unload(image, pages, keep) {
+          const { unload } = at(image.state.version).paged
+          return unload === undefined ? 0 : yield* unload(image, pages, keep)
+        }
+      }
     }
   }
 }
