@@ -66,6 +66,6 @@ export const drawHardware = (draws: Draws, { tempo }: Configuration, allows: All
     checksAtStart: draws.chance(0.5),
     collectMillis: draws.size(1, tempo),
     groupWeight: draws.size(1, 64),
-    pieceBytes: draws.size(64, 8_192)
+    pieceBytes: draws.pick([draws.size(64, 8_192), 262_144])
   }
 })

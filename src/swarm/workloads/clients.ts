@@ -85,12 +85,12 @@ export const drawLevel = (draws: Draws): ReadLevel => draws.pick(levels)
 /** Returns a function that makes unique values. Some are longer than a page, a message or a command may be. */
 export const valuesOf = (run: Run): () => string => {
   const { draws } = run
-  const usual = draws.size(20, 600)
+  const usual = run.allows("small messages") ? draws.size(400, 2_000) : draws.size(20, 600)
   let made = 0
   return () => {
     const isLong = run.allows("long values") && draws.chance(0.06)
     if (isLong) run.used("long values")
-    return `v${++made}`.padEnd(isLong ? draws.size(1_000, 9_000) : draws.size(1, usual), draws.pick(["x", "x", "ü"]))
+    return `v${++made}`.padEnd(isLong ? draws.size(1_000, 9_000) : draws.between(1, usual), draws.pick(["x", "x", "ü"]))
   }
 }
 
