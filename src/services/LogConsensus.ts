@@ -167,11 +167,16 @@ const start = <S, C, R>(
     const contact: Contact = { problem: undefined, members: () => [settings.node] }
     const { entries, logs } = yield* open(yield* SharedLog, settings, machine, written)
     const appendBytes = logs.commands.limits.appendBytes - entryOverhead
+    const sizes = {
+      snapshotEvery: settings.snapshotEvery,
+      appendBytes,
+      appendEntries: logs.commands.limits.appendEntries
+    }
     const storage = yield* Layer.build(layerMemory)
     return yield* replicate(
       { ...settings, largestEntry: { bytes: appendBytes, option: "the largest append of the shared log" } },
       machine,
-      (capacity) => sharedLog({ snapshotEvery: settings.snapshotEvery, appendBytes }, written, contact, capacity)
+      (capacity) => sharedLog(sizes, written, contact, capacity)
     ).pipe(
       Effect.provideService(Network, logNetwork(logs, entries, contact)),
       Effect.provideService(Storage, Context.get(storage, Storage))

@@ -52,7 +52,7 @@ class Peers {
   private greetAt = 0
   private newest = 0
   private told: { readonly leader: NodeId | undefined; readonly term: number } = { leader: undefined, term: 0 }
-  private outgoing: Array<Note> = []
+  private readonly outgoing: Array<Note> = []
 
   constructor(
     private log: Log,
@@ -124,9 +124,9 @@ class Peers {
 
   /** Writes the waiting notes. Mail may be lost, and a greeting stays due until the log has it. */
   private readonly write: Effect.Effect<void> = Effect.suspend(() => {
-    const notes = this.outgoing
-    this.outgoing = []
     const isGreeting = this.now() >= this.greetAt
+    const notes = this.outgoing.splice(0, this.log.limits.appendEntries - Number(isGreeting))
+    if (this.outgoing.length > 0) Queue.unsafeOffer(this.wake, 0)
     if (isGreeting) {
       notes.push(this.greeting())
       this.greetAt = this.now() + greetMillis

@@ -25,13 +25,17 @@ type Linked<S, C, R> = Types<
   Omit<Plain<S, C, R>, "message"> & { readonly message: Received<C> }
 >
 
+/** Maximum number of entries of one append, unless the engine has a lower limit. */
+const maxEntries = 512
+
 interface LogSettings {
   readonly snapshotEvery: number
   readonly appendBytes: number
+  readonly appendEntries: number
 }
 
 export const sharedLog = <S, C, R>(
-  { appendBytes, snapshotEvery }: LogSettings,
+  { appendBytes, appendEntries, snapshotEvery }: LogSettings,
   written: SchemaReader<S, C, R>,
   contact: Contact,
   { limits, size }: Capacity
@@ -40,6 +44,7 @@ export const sharedLog = <S, C, R>(
     machine: written.executor(size),
     log: logId,
     maxBytes: appendBytes,
+    maxEntries: Math.min(appendEntries, maxEntries),
     snapshotEvery,
     snapshotBytes: limits.logBytes,
     sizeOf: ({ bytes, foreign }) => bytes.length + (foreign?.mark.length ?? 0)
