@@ -17,3 +17,13 @@ export const callers = <R>(
         yield* Effect.sleep(draws.chance(0.2) ? 1 : draws.between(1, 2 * run.configuration.tempo))
       }
     }), { concurrency: "unbounded", discard: true })
+
+/**
+ * Runs effects at the same time, at a node. `Effect.all` with `concurrency` never ends if it is interrupted before its
+ * first fiber has run, which the random order of a simulation allows.
+ */
+export const together = <E, R>(effects: ReadonlyArray<Effect.Effect<unknown, E, R>>): Effect.Effect<void, E, R> =>
+  Effect.flatMap(
+    Effect.forEach(effects, Effect.fork),
+    (fibers) => Effect.forEach(fibers, (fiber) => Effect.flatten(fiber.await), { discard: true })
+  )

@@ -18,7 +18,7 @@ import * as Router from "../../../actor/Router.js"
 import * as Topic from "../../../actor/Topic.js"
 import type { Draws } from "../../Draws.js"
 import type { At, Run, Workload } from "../../Workload.js"
-import { callers } from "../callers.js"
+import { callers, together } from "../callers.js"
 import { atEachMember } from "../clients.js"
 import type { Desk, Worker } from "./cast.js"
 import {
@@ -113,7 +113,7 @@ class Office {
       yield* draws.pick([
         () => this.tell(tell, draws),
         () => this.ask(target, draws),
-        () => Effect.all([this.tell(tell, draws), this.ask(target, draws)], { concurrency: "unbounded" }),
+        () => together([this.tell(tell, draws), this.ask(target, draws)]),
         () => this.employ(target, draws.pick(found), draws),
         ...optional("group routers", () => this.route(draws)),
         ...optional(

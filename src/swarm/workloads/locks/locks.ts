@@ -7,7 +7,7 @@ import { DistributedLock } from "../../../services/DistributedLock.js"
 import type { LockError, SessionLost } from "../../../services/LockError.js"
 import type { Draws } from "../../Draws.js"
 import type { At, Run, Workload } from "../../Workload.js"
-import { callers } from "../callers.js"
+import { callers, together } from "../callers.js"
 import { atEachMember } from "../clients.js"
 import { Holds, rareEvents } from "./Holds.js"
 
@@ -92,7 +92,7 @@ class Attempt implements Record<typeof forms[number], () => Outcome> {
   /** A cohort needs several fibers. */
   cohort(): Outcome {
     const fairness = { cohort: this.draws.between(1, 3) }
-    return Effect.forEach([1, 2, 3], () => this.holding(this.name, { fairness }), { concurrency: "unbounded" })
+    return together([1, 2, 3].map(() => this.holding(this.name, { fairness })))
   }
 
   try(): Outcome {
@@ -108,7 +108,11 @@ class Attempt implements Record<typeof forms[number], () => Outcome> {
     const granted = new Map(wanted.map((name) => [name, this.ask(name, 1)]))
     return Effect.scoped(Effect.flatMap(
       this.service.acquireAll(wanted, this.patience()),
-      Effect.forEach((grant) => this.untilLost(grant, granted.get(grant.name)!), { concurrency: "unbounded" })
+      (grants) =>
+        this.untilLost(grants[0]!, () => {
+          const uses = grants.map(({ name, token }) => granted.get(name)!(token))
+          return () => uses.forEach((use) => use())
+        })
     ))
   }
 
