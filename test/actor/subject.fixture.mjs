@@ -80,7 +80,8 @@ const subject = (test) => {
       Open: does((state) => {
         state.isOpen = true
         self.unstashAll()
-        for (const owed of state.owed) for (const answer of ["first", "second"]) self.reply(owed, Exit.succeed(answer))
+        for (const owed of state.owed) self.reply(owed, Exit.succeed("first"))
+        for (const owed of state.owed.slice(-1)) self.reply(owed, Exit.succeed("second"))
       }),
       Toggle: does(({ refs }, { ref }) => refs.delete(ref) || refs.add(ref)),
       Watch: does((_, { ref }) => self.watch(ref, ({ reason }) => new Private({ text: reason._tag }))),
