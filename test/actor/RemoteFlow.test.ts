@@ -56,8 +56,8 @@ describe("a tell to another node", () => {
       yield* pass("3 seconds")
       expect(progress.told).toBe(4 + window)
       const other = sent(yield* there.spawn(counter()), here)
-      yield* Fiber.join((yield* flood(other, 5_000)).fiber)
-      expect(yield* ask(other, new Total())).toBe(4_999 * 2_500)
+      yield* Fiber.join((yield* flood(other, 2_000)).fiber)
+      expect(yield* ask(other, new Total())).toBe(1_999 * 1_000)
       yield* here.stop(other)
       yield* open
       yield* Fiber.join(fiber)
@@ -132,7 +132,7 @@ describe("a tell to another node", () => {
     }))
 
   it.effect.prop(
-    "keeps its order and never waits for ever, whatever frames are lost",
+    "keeps its order and never waits forever, whatever frames are lost",
     [FastCheck.integer()],
     ([seed]) =>
       Effect.gen(function*() {

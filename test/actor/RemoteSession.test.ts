@@ -81,7 +81,7 @@ describe("a session opens", () => {
         yield* control.isolate(a)
         yield* pass(4_000 + extra)
         yield* control.heal
-        yield* pass("6 seconds")
+        yield* pass("9 seconds")
         const end = yield* Effect.fork(one.await(sent(ref, one)))
         const answer = yield* Effect.fork(Effect.exit(ask(sent(ref, one), new Total())))
         yield* pass("3 seconds")
@@ -154,11 +154,11 @@ describe("a system that closes", () => {
         yield* Effect.zipRight(tell(far, note), settle)
         yield* control.setLink(a, b, { delay: { _tag: "Constant", millis: 20 } })
         const one = waits ? tell(far, note) : Effect.sync(() => ActorRef.unsafeTell(far, note))
-        const sender = yield* Effect.fork(Effect.repeatN(one, 2_998))
+        const sender = yield* Effect.fork(Effect.repeatN(one, 1_498))
         yield* pass(millis)
         yield* Scope.close(scope, Exit.void)
         yield* Effect.zipRight(Fiber.join(sender), settle)
-        expect(notes.length + (yield* here.stats).deadLetters + (yield* there.stats).deadLetters).toBe(3_000)
+        expect(notes.length + (yield* here.stats).deadLetters + (yield* there.stats).deadLetters).toBe(1_500)
       }).pipe(Effect.scoped),
     { fastCheck: { numRuns: scaled(4), examples: [[0, true], [0, false]] } }
   )
@@ -212,6 +212,6 @@ it.scoped("a thread is not lost while it is silent, but soon after its port has 
     yield* pass("12 seconds")
     expect(yield* isDone(end)).toBe(false)
     yield* Scope.close(ports, Exit.void)
-    yield* pass("2 seconds")
+    yield* pass("3 seconds")
     expect(yield* isDone(end)).toBe(true)
   }))

@@ -9,7 +9,7 @@ import { fold } from "./state.js"
 
 export class Mix extends Actor.Request("Mix", { payload: { n: Schema.Int }, success: Schema.Int }) {}
 export class Note extends Actor.Message("Note", { n: Schema.Int }) {}
-/** Returns the fold of the notes after the last report. */
+/** Returns the fold of the numbers that were told after the last report. */
 export class Report extends Actor.Request("Report", { success: Schema.Int }) {}
 
 export const Server = Actor.make("server", { messages: [Mix, Note, Report], initial: () => 0 }).on({

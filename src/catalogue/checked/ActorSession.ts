@@ -4,7 +4,7 @@
  * node restarts.
  *
  * A node repeats and sends a heartbeat whenever the links are empty, and a few times while they are not, as on slow
- * links. After each step, the numbers of sessions are replaced by their ranks. So sessions that are renewed for ever
+ * links. After each step, the numbers of sessions are replaced by their ranks. So sessions that are renewed forever
  * are a cycle, which the checker finds.
  */
 import * as NodeIds from "../../core/NodeId.js"

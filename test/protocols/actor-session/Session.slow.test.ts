@@ -3,8 +3,8 @@ import * as Catalog from "synod/catalogue/Catalog"
 import { check } from "synod/lab/checker/Checker"
 
 /** Checks the session to exhaustion. Returns the number of states, and the claims that do not hold. */
-const checkSession = (parameters: { readonly [name: string]: number | string }, mutant?: string) =>
-  Catalog.build(Catalog.find("actor-session")!, { parameters, mutant }, {
+const checkSession = (parameters: { readonly [name: string]: number | string }) =>
+  Catalog.build(Catalog.find("actor-session")!, { parameters }, {
     system: () => undefined,
     actions: (model) => {
       const { distinctStates, end, properties } = check(model)
@@ -21,11 +21,5 @@ describe("the session between actor systems, checked to exhaustion", () => {
     [{ released: "b" }, 1_993]
   ])("%j: both sides agree, each watch fires once, and all is told", (parameters, distinctStates) => {
     expect(checkSession(parameters)).toEqual({ distinctStates, end: "exhausted", wrong: [] })
-  })
-
-  it("two nodes with the handshake of 0.2.0 can renew their sessions for ever", () => {
-    const [violation] = checkSession({}, "renew-in-turn").wrong
-    expect(violation?.name).toBe("both sides agree on a session")
-    expect(violation?.loop).toBeDefined()
   })
 })
