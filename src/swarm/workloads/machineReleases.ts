@@ -109,7 +109,7 @@ const containers = {
 
 export type ContainerName = keyof typeof containers
 
-/** On disk the first two releases store units, and the third one cents. */
+/** On disk releases 1 and 2 store units, and release 3 cents. */
 const onDisk = (release: number): Table<DiskMap.DiskMap> => {
   const factor = release < 3 ? 1 : 100
   return {
@@ -169,7 +169,7 @@ const commandCodecs = [Codec.fromSchema(FirstCommand), Codec.fromSchema(Command)
 const resultCodec = Codec.fromSchema(Result)
 const shared = Record.map(containers, (make) => forms.map((form) => make(form) as unknown as Container<unknown>))
 
-// clients of the first release send none of the later commands
+// clients of release 1 send none of the later commands
 const commandOf = (release: number) => commandCodecs[Math.min(release, 2) - 1] as Codec.Codec<Command>
 
 const name = "accounts"
