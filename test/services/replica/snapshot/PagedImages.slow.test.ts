@@ -212,7 +212,7 @@ describe.each(algorithms)("large images over %s", (name, algorithm) => {
       yield* Effect.sleep(1_000)
       last.reads = 0
       yield* replica.propose({ key: 7, value: "changed" })
-      assert.isAtMost(last.reads, 1)
+      assert.isAtMost(last.reads, 2) // if the last image has the last write, the pages of this key were unloaded too
       const found = yield* replica.read((state) => Array.from({ length: 400 }, (_, key) => state.get(String(key))))
       assert.deepStrictEqual(found, Array.from({ length: 400 }, (_, key) => key === 7 ? "changed" : valueOf(key)))
       assert.isAbove(last.reads, 20)
