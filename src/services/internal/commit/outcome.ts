@@ -16,7 +16,7 @@ import { ask, pause } from "./node.js"
 /** How a transaction ends for its caller. */
 export type Completion = Effect.Effect<Outcome, InDoubt | CoordinatorUnavailable>
 
-/** How long an interrupted caller waits for the outcome. It may be unknown for ever, and a stop must end. */
+/** How long an interrupted caller waits for the outcome. It may be unknown forever, and a stop must end. */
 const graceMillis = 5_000
 
 /** Waits for the end of a transaction whose caller was interrupted. */
