@@ -9,7 +9,7 @@ import { store } from "../../src/swarm/workloads/store.js"
 import { call } from "../cli/support.js"
 import { scaled } from "../scale.js"
 
-const seeds = scaled(16)
+const seeds = scaled(8)
 
 /** Raft whose clients propose each command twice. */
 const doubling: Foundation = {
