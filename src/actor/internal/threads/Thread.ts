@@ -2,7 +2,6 @@
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as FiberId from "effect/FiberId"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import { MessageChannel, Worker } from "node:worker_threads"
@@ -28,8 +27,6 @@ const remotesOf = (system: SystemImpl): Map<string, Remote> => {
 }
 
 export class Thread {
-  /** Ends with the ref of the actor on the thread. */
-  readonly ready = Deferred.unsafeMake<Cell>(FiberId.none)
   /** Opens when the thread has ended, and its last messages have arrived. */
   readonly ended = Effect.unsafeMakeLatch()
   /** Why the thread ended, unless `close` ended it. */
@@ -39,7 +36,8 @@ export class Thread {
   isBusy = true
   private isClosing = false
 
-  private constructor(private readonly worker: Worker) {}
+  /** `ready` ends with the ref of the actor on the thread. */
+  private constructor(private readonly worker: Worker, readonly ready: Deferred.Deferred<Cell>) {}
 
   /** Starts a thread for the lifetime of the Scope. `onChange` is called when its actor may have crashed or stopped. */
   static start(
@@ -55,6 +53,7 @@ export class Thread {
       const system = systemOf(proxy)
       const node = NodeId.make(`${prefixOf(system)}${system.nextNumber()}`)
       const { port1, port2: port } = new MessageChannel()
+      const ready = yield* Deferred.make<Cell>()
       const connection = yield* Scope.make()
       const remote = yield* Layer.build(layerWorkers({ node: system.node, peers: { [node]: port1 } })).pipe(
         Effect.flatMap((network) => Effect.provide(connect(system, { ...link, nodes: [] }), network)),
@@ -71,7 +70,7 @@ export class Thread {
         Effect.sync(() => new Worker(new URL(what.module), options)),
         () => disconnect
       )
-      const thread = new Thread(worker)
+      const thread = new Thread(worker, ready)
       worker.on("message", (report: Report) => thread.onReport(report, system, onChange))
       worker.on("error", (error) => thread.error ??= error)
       const exit = new Promise<number>((resolve) => worker.once("exit", resolve))
