@@ -2,7 +2,7 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Fiber from "effect/Fiber"
+import type * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Choice from "../core/Choice.js"
 import * as Deterministic from "../lab/testing/Deterministic.js"
@@ -174,10 +174,14 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
     const operator = new Operator(runOf("operator"), deployment, ground, plans)
     const watchdog = new Watchdog(runOf("watchdog"), deployment)
     for (const node of nodes) yield* deployment.add({ node, nodes, joins: false, cluster: "swarm" })
-    const ends = (property: string, fiber: Fiber.Fiber<unknown>, obstacle: () => string) =>
+    const ends = (
+      property: string,
+      fiber: { readonly poll: Effect.Effect<Option.Option<Exit.Exit<unknown>>> },
+      obstacle: () => string
+    ) =>
       run.eventually(
         property,
-        Effect.flatMap(Fiber.poll(fiber), (exit) =>
+        Effect.flatMap(fiber.poll, (exit) =>
           exit._tag === "None" ? Effect.sync(obstacle) : Effect.as(exit.value, undefined))
       )
 

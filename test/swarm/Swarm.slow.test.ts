@@ -6,10 +6,6 @@ import { raft } from "../../src/swarm/foundations/algorithms.js"
 import { runRange } from "../../src/swarm/run.js"
 import type { Foundation } from "../../src/swarm/Workload.js"
 import { store } from "../../src/swarm/workloads/store.js"
-import { call } from "../cli/support.js"
-import { scaled } from "../scale.js"
-
-const seeds = scaled(8)
 
 /** Raft whose clients propose each command twice. */
 const doubling: Foundation = {
@@ -32,17 +28,7 @@ const doubling: Foundation = {
     }))
 }
 
-describe("synod simulate system", { timeout: 30_000 * seeds }, () => {
-  it("finds no violation, and counts what has happened", async () => {
-    const { status, stdout } = await call(["simulate", "system", "--seeds", `1..${seeds}`, "--json"])
-    const report = JSON.parse(stdout)
-    expect(report).toMatchObject({ seeds, violations: [], traceHash: expect.any(String) })
-    expect(report.events).toBeGreaterThan(1_000 * seeds)
-    expect(report.rareEvents["snapshot transfer"]).toBeGreaterThan(0)
-    expect(Object.keys(report.pairs).length).toBeGreaterThan(100)
-    expect(status).toBe(0)
-  })
-
+describe("the swarm", () => {
   it("gives the same run for a seed, with and without its story", async () => {
     const run = (trace: boolean) => Effect.runPromise(runRange({ from: 3, to: 3 }, { trace }))
     const [[plain], [told]] = [await run(false), await run(true)]

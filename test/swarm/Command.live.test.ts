@@ -1,0 +1,21 @@
+import { describe, expect, it } from "vitest"
+import { buildFirst, synod } from "../cli/support.js"
+import { scaled } from "../scale.js"
+
+const seeds = scaled(8)
+
+buildFirst()
+
+describe("synod simulate system", { timeout: 60_000 * seeds }, () => {
+  it("finds no violation, and counts what has happened", async () => {
+    const { status, stdout } = await synod(["simulate", "system", "--seeds", `1..${seeds}`, "--json"], {
+      timeout: 60_000 * seeds
+    })
+    const report = JSON.parse(stdout)
+    expect(report).toMatchObject({ seeds, violations: [], traceHash: expect.any(String) })
+    expect(report.events).toBeGreaterThan(1_000 * seeds)
+    expect(report.rareEvents["snapshot transfer"]).toBeGreaterThan(0)
+    expect(Object.keys(report.pairs).length).toBeGreaterThan(100)
+    expect(status).toBe(0)
+  })
+})
