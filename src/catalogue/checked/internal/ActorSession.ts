@@ -7,15 +7,15 @@
  * links. After each step, the numbers of sessions are replaced by their ranks. So sessions that are renewed forever
  * are a cycle, which the checker finds.
  */
-import * as NodeIds from "../../core/NodeId.js"
-import { requestId } from "../../core/Protocol.js"
-import { Recorder } from "../../core/Recorder.js"
-import type { Action, ActionModel, Property } from "../../lab/model/ActionModel.js"
-import { actionEntry, type Entry, whole, word } from "../../lab/model/Entry.js"
-import { each } from "../../lab/model/Fairness.js"
-import { creditOf } from "../../protocols/actor-session/Credits.js"
-import { protocol, type Session } from "../../protocols/actor-session/Session.js"
-import type { Event, Message, Out, Request, State, Words } from "../../protocols/actor-session/Words.js"
+import * as NodeIds from "../../../core/NodeId.js"
+import { requestId } from "../../../core/Protocol.js"
+import { Recorder } from "../../../core/Recorder.js"
+import type { Action, ActionModel, Property } from "../../../lab/model/ActionModel.js"
+import { actionEntry, type Entry, whole, word } from "../../../lab/model/Entry.js"
+import { each } from "../../../lab/model/Fairness.js"
+import { creditOf } from "../../../protocols/actor-session/Credits.js"
+import { protocol, type Session } from "../../../protocols/actor-session/Session.js"
+import type { Event, Message, Out, Request, State, Words } from "../../../protocols/actor-session/Words.js"
 import { mutants, planted, released } from "./ActorSessionBugs.js"
 
 interface Plain {
