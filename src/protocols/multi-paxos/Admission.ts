@@ -85,6 +85,10 @@ export const admitting = <S, C, R>(
     }
     if (role._tag === "Newcomer") {
       if (message._tag === "Known") return onKnown(config, state, role, from, message, out)
+      if (message._tag === "Beat" && !role.others.includes(from)) {
+        // all nodes that this one was started with may have left the cluster
+        out.send(from, { _tag: "Hello", node: state.self, disk: role.disk, wish: "return" })
+      }
       if (message._tag !== "Welcome" || message.disk !== role.disk) return state
       const draft = copy(state)
       persist(config, draft, { _tag: "Promise", ballot: message.ballot }, out)

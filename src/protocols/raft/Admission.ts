@@ -93,6 +93,10 @@ export const admitting = <S, C, R>(
       if (message._tag === "Known" && message.disk === role.disk) {
         return onKnown(config, state, role, from, message, out)
       }
+      if (message._tag === "Heartbeat" && !role.others.includes(from)) {
+        // all nodes that this one was started with may have left the cluster
+        out.send(from, { _tag: "Hello", node: state.self, disk: role.disk, wish: "return" })
+      }
       if (message._tag !== "Welcome" || message.disk !== role.disk) return state
       const draft = copy(state)
       persist(config, draft, { _tag: "Term", term: message.term, votedFor: from }, out)
