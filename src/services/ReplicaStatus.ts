@@ -8,7 +8,7 @@ import type { NodeStats } from "../node/ProtocolNode.js"
 
 /**
  * The progress of a peer, as the leader knows it. The peer has the log up to the index `match`, and lacks `lag`
- * entries.
+ * entries. A peer that is not connected has the mode `probe`, and the numbers of its last answer.
  *
  * @since 0.1.0
  * @category models

@@ -48,6 +48,8 @@ export class StatusSource<P extends Vocabulary & { readonly state: { readonly ap
       ...known,
       ...(repair !== undefined && { repair }),
       members: introduced(known.members, settings.node, algorithm.layout, links),
+      // the progress of a peer changes only with its answers
+      peers: known.peers.map((peer) => links?.reachable(peer.node) === false ? { ...peer, mode: "probe" } : peer),
       problem: halt ?? (this.isStopped ? undefined : problem) ??
         obstacleOf(known, waiting, links, algorithm.quorum, algorithm.hasNodeList) ??
         this.readiness.problem(known, detailed?.catchUp),
