@@ -95,6 +95,8 @@ export interface Algorithm<P extends Vocabulary> {
   readonly progress: (state: P["state"]) => Pick<Status, "commitIndex" | "members" | "peers">
   /** Returns what the node waits for before it takes part. */
   readonly waiting?: (state: P["state"]) => Waiting | undefined
+  /** Whether the node started blank, and is not known to have the state of the others yet. */
+  readonly lacksState?: (state: P["state"]) => boolean
   /** Set if it can change its members and transfer the leadership. */
   readonly isAdministrable?: true
   /**

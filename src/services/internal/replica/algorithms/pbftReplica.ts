@@ -22,6 +22,7 @@ import { SchemaReader } from "../upgrade/schemaReader.js"
 import type { Keys } from "./identity.js"
 import { identify } from "./identity.js"
 import { durableCodec, messageCodec, recordCodec } from "./pbftCodec.js"
+import { PbftReadiness } from "./pbftReadiness.js"
 import type { SealedVocabulary } from "./seals.js"
 import { sealed, sealedCodec } from "./seals.js"
 
@@ -74,9 +75,10 @@ export const pbft = <S, C, R>(
     encodeCommand: ({ bytes }) => bytes,
     encodeResult: (result) => encodeSync(results, result)
   })
+  const readiness = new PbftReadiness(config.quorum, faults)
   return {
     name: faults === Math.floor((nodes.length - 1) / 3) ? "pbft" : `pbft with f = ${faults}`,
-    protocol: sealed(guard.protocol(Protocol.protocol(config)), {
+    protocol: sealed(readiness.protocol(guard.protocol(Protocol.protocol(config))), {
       codec: message,
       needsSeal,
       // an answer refers to a request of its receiver, and could be mistaken for an answer to another node's request
@@ -108,6 +110,7 @@ export const pbft = <S, C, R>(
       leader: state.durable.leaving === undefined ? primaryOf(config, state.durable.view) : undefined
     }),
     quorum: config.quorum,
+    lacksState: readiness.lacksState,
     isSelfChecking: true,
     measuresSilence: (timer) => timer === "progress",
     progress: (state) => ({

@@ -43,9 +43,13 @@ export class Readiness {
     this.isLate ||= waiting?._tag === "Admission"
   }
 
-  problem({ applied, incarnation, role }: Status, catchUp: CatchUp | undefined): string | undefined {
+  problem(
+    { applied, incarnation, role }: Status,
+    catchUp: CatchUp | undefined,
+    lacksState = false
+  ): string | undefined {
     const isBlank = this.isLed && applied === 0 && role === "follower" && (this.isLate || incarnation > 1)
-    if (!isBlank && applied >= this.target && this.skip?.isDue() !== true) return undefined
+    if (!isBlank && !lacksState && applied >= this.target && this.skip?.isDue() !== true) return undefined
     const goal = this.target > applied ? ` up to log index ${this.target}` : ""
     return catchUp?.problem === undefined
       ? `this node is still receiving the state of the cluster${goal}`

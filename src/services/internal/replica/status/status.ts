@@ -52,7 +52,7 @@ export class StatusSource<P extends Vocabulary & { readonly state: { readonly ap
       peers: known.peers.map((peer) => links?.reachable(peer.node) === false ? { ...peer, mode: "probe" } : peer),
       problem: halt ?? (this.isStopped ? undefined : problem) ??
         obstacleOf(known, waiting, links, algorithm.quorum, algorithm.hasNodeList) ??
-        this.readiness.problem(known, detailed?.catchUp),
+        this.readiness.problem(known, detailed?.catchUp, state !== undefined && algorithm.lacksState?.(state)),
       ...detailed
     }
   }
