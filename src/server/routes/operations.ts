@@ -57,6 +57,8 @@ export const memberRoutes = ({ algorithm, store: { replica } }: Options) =>
         Effect.gen(function*() {
           const next = to === undefined ? undefined : NodeId.make(to)
           yield* Effect.mapError(replica.transferLeadership({ ...options, to: next }), refusal)
+          // the transfer ends when the election begins, and a read waits for its winner
+          yield* Effect.ignore(replica.read(() => undefined, options))
           const { leader = null, term } = yield* replica.status
           return new Api.Transferred({ leader, term })
         })))
