@@ -48,10 +48,14 @@ export const memberRoutes = ({ algorithm, store: { replica } }: Options) =>
         }))
       .handle("remove", ({ path: { node }, urlParams }) =>
         Effect.gen(function*() {
-          const existed = yield* isMember(replica, node)
+          if (!(yield* isMember(replica, node))) {
+            // this member may not have heard of the last change yet
+            yield* Effect.mapError(replica.read(() => undefined, urlParams), notExecuted)
+            if (!(yield* isMember(replica, node))) return new Api.Removed({ node, existed: false })
+          }
           const change = { _tag: "Remove", id: NodeId.make(node) } as const
           yield* Effect.mapError(replica.changeMembership([change], urlParams), refusal)
-          return new Api.Removed({ node, existed })
+          return new Api.Removed({ node, existed: true })
         }))
       .handle("transfer", ({ urlParams: { to, ...options } }) =>
         Effect.gen(function*() {
