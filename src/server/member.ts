@@ -14,6 +14,7 @@ import * as Network from "../network/Network.js"
 import * as DiskKeyValue from "../services/DiskKeyValue.js"
 import { journal } from "../services/internal/key-value/identityFile.js"
 import { Restore } from "../services/internal/replica/revisionSkip.js"
+import { RemovalNotice } from "../services/internal/replica/status/removalNotice.js"
 import type { KeyValueService } from "../services/KeyValue.js"
 import { KeyValue } from "../services/KeyValue.js"
 import * as MultiPaxos from "../services/MultiPaxos.js"
@@ -24,6 +25,7 @@ import * as Storage from "../storage/Storage.js"
 import type { NodeConfig } from "./config.js"
 import * as Identity from "./identity.js"
 import * as Releases from "./releases.js"
+import * as Removal from "./removal.js"
 import * as WatchedStorage from "./watchedStorage.js"
 import { Failure } from "./watchedStorage.js"
 
@@ -31,6 +33,8 @@ import { Failure } from "./watchedStorage.js"
 export interface Member {
   readonly store: KeyValueService & Releases.Releases
   readonly network: NetworkService
+  /** Whether it was removed. `undefined` if the members never change. */
+  readonly removal: Removal.Removal | undefined
   /** Why its storage failed, if it did. The member has then ended. */
   readonly failure: Failure
   /** Ends with the reason if the majority has another algorithm, kind of store or backup. */
@@ -65,8 +69,10 @@ const start = (config: MemberConfig, whole: NetworkService): Effect.Effect<Membe
     const hadData = existsSync(join(config.data, journal))
     const identity = yield* Identity.make(config, whole)
     const network = identity.filter(whole)
+    let removal: Removal.Removal | undefined
     const context = yield* Layer.build(store(config, failure)).pipe(
       Effect.provideService(Network.Network, network),
+      Effect.provideService(RemovalNotice, () => removal?.()),
       Effect.provideService(Restore, {
         revision: () => identity.backup?.revision,
         onSkip: (to) => identity.skipped(to)
@@ -74,6 +80,7 @@ const start = (config: MemberConfig, whole: NetworkService): Effect.Effect<Membe
     )
     const service = Context.get(context, KeyValue)
     const { status } = service.replica
+    if (config.algorithm !== "pbft") removal = yield* Removal.follow(service.replica, network)
     const outvoted = yield* Deferred.make<string>()
     yield* Effect.forkScoped(Effect.intoDeferred(identity.outvoted(status), outvoted))
     return {
@@ -84,6 +91,7 @@ const start = (config: MemberConfig, whole: NetworkService): Effect.Effect<Membe
         replica: { ...service.replica, status: Effect.map(status, (one) => identity.explain(one)) }
       },
       network,
+      removal,
       failure,
       outvoted: Deferred.await(outvoted)
     }

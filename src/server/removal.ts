@@ -1,10 +1,11 @@
 /**
- * Tells a member of Raft that it was removed. A leader sends nothing more to such a member, not even the entry that
- * removes it. So a member without a leader asks the others every second, and the leader answers.
+ * Tells a member of Raft or Multi-Paxos that it was removed. A leader of Raft sends nothing more to such a member, not
+ * even the entry that removes it. So a member without a leader asks the others every second, and the leader answers.
  *
  * ```
  * member --"am I a member?"--> all that it knows
  * leader --"member" or "removed"--> member
+ * member that has removed it --"removed"--> member
  * ```
  * Lost messages are replaced by the next question. Members of 0.2.0 lack the channel, and are not asked.
  */
@@ -18,8 +19,12 @@ import type { NetworkService } from "../network/Network.js"
 import type { KeyValueService } from "../services/KeyValue.js"
 import type { Status } from "../services/ReplicatedStateMachine.js"
 
-/** Returns a sentence for the operator while this member knows that it was removed. */
-export type Removal = () => string | undefined
+export interface Removal {
+  /** Returns a sentence for the operator while this member knows that it was removed. */
+  (): string | undefined
+  /** Tells a node that this member has removed it, before that node misses its leader. */
+  readonly announce: (removed: NodeId) => Effect.Effect<void>
+}
 
 const Message = Schema.Literal("question", "member", "removed")
 
@@ -77,5 +82,9 @@ export const follow = (
     })
     yield* Effect.forkScoped(Effect.forever(Effect.ignore(serve)))
     yield* Effect.forkScoped(Effect.forever(Effect.delay(ask, askMillis)))
-    return () => removedAt === undefined ? undefined : sentence
+    const announce = (removed: NodeId): Effect.Effect<void> =>
+      removed === node ? Effect.flatMap(replica.status, learn) : Effect.sync(() => {
+        if (endpoint.peer?.(removed)?.declaration !== undefined) endpoint.send(removed, "removed")
+      })
+    return Object.assign(() => removedAt === undefined ? undefined : sentence, { announce })
   })

@@ -12,7 +12,6 @@ import * as Effect from "effect/Effect"
 import type * as Http from "node:http"
 import { NotExecuted } from "../../contract/api.js"
 import type { Family } from "../monitoring/prometheus.js"
-import type { Removal } from "../removal.js"
 import type { Answer } from "./answer.js"
 
 /** How long streams may take for their last events. */
@@ -45,7 +44,7 @@ export class RequestGate {
   constructor(
     private readonly server: Http.Server,
     private readonly maxInFlight: number,
-    private readonly removal: Removal = () => undefined
+    private readonly removal: () => string | undefined = () => undefined
   ) {}
 
   /** Returns the refusal of a member that knows that it was removed. */

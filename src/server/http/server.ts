@@ -234,15 +234,18 @@ const probeRoutes = ({ algorithm, network, removal, store: { replica } }: Option
           log.see(status, yield* Clock.currentTimeMillis)
           const { restarts } = yield* replica.stats
           const peers = new Map(status.peers.map(({ lag, match, mode, node }) => [node, { lag, match, mode }]))
+          const removed = removal?.()
+          // a removed member of Raft does not get the entry that removes it
+          const members = status.members.filter(({ node }) => removed === undefined || node !== status.node)
           return new Api.MemberStatus({
             ...status,
             algorithm,
-            leader: status.leader ?? null,
-            problem: removal?.() ?? status.problem ?? null,
+            leader: removed === undefined ? status.leader ?? null : null,
+            problem: removed ?? status.problem ?? null,
             events: log.events,
             lag: status.commitIndex - status.applied,
             restarts,
-            members: status.members.map((member) => ({ ...member, ...peers.get(member.node) }))
+            members: members.map((member) => ({ ...member, ...peers.get(member.node) }))
           })
         }))
       .handle("metrics", () =>

@@ -19,14 +19,16 @@ import { turn } from "../../time/EventLoop.js"
 import type { Head } from "../backupFormat.js"
 import { backupOf } from "../backupFormat.js"
 import { failure, notExecuted } from "../http/refusals.js"
+import type { Removal } from "../removal.js"
 
 interface Options {
   readonly cluster?: string | undefined
   readonly algorithm: string
+  readonly removal?: Removal | undefined
   readonly store: Pick<KeyValueService, "replica">
 }
 
-export const memberRoutes = ({ algorithm, store: { replica } }: Options) =>
+export const memberRoutes = ({ algorithm, removal, store: { replica } }: Options) =>
   HttpApiBuilder.group(Api.api, "members", (handlers) =>
     handlers
       .handle("add", ({ path: { node }, urlParams: { role, ...options } }) =>
@@ -55,6 +57,7 @@ export const memberRoutes = ({ algorithm, store: { replica } }: Options) =>
           }
           const change = { _tag: "Remove", id: NodeId.make(node) } as const
           yield* Effect.mapError(replica.changeMembership([change], urlParams), refusal)
+          if (removal !== undefined) yield* removal.announce(change.id)
           return new Api.Removed({ node, existed: true })
         }))
       .handle("transfer", ({ urlParams: { to, ...options } }) =>

@@ -11,7 +11,6 @@ import type { NetworkListenError, TlsOptions } from "../../../network/Network.js
 import type { NodeConfig } from "../../../server/config.js"
 import * as Server from "../../../server/http/server.js"
 import * as Member from "../../../server/member.js"
-import * as Removal from "../../../server/removal.js"
 import * as Secrets from "../../../server/security/secrets.js"
 import type { StartError } from "../../../services/ReplicatedStateMachine.js"
 import { BadInput, type CheckFailed } from "../../Errors.js"
@@ -54,9 +53,6 @@ const run = (
       Member.make({ ...config, certificates: secrets.ofMembers, newCertificates: Stream.fromQueue(renewed) }),
       (error) => refusal(config, error)
     ).pipe(Scope.extend(ofMember))
-    const removal = config.algorithm === "raft"
-      ? yield* Removal.follow(member.store.replica, member.network)
-      : undefined
     let { certificates } = secrets
     let renew: Server.Server["renew"] = (next) => void (certificates = next)
     // before the server listens, because the files may have changed during a long start
@@ -72,7 +68,7 @@ const run = (
       network: member.network,
       maxValueBytes: config.maxValueBytes,
       maxInFlight: config.maxInFlight,
-      removal,
+      removal: member.removal,
       tokens: secrets.tokens,
       certificates
     })

@@ -51,6 +51,7 @@ import { Changes } from "./status/changes.js"
 import { StatusLog } from "./status/logMessages.js"
 import { haltOf } from "./status/obstacle.js"
 import { Readiness } from "./status/Readiness.js"
+import { RemovalNotice } from "./status/removalNotice.js"
 import { StatusSource } from "./status/status.js"
 import { guarded } from "./upgrade/callGate.js"
 import { rollbackObstacles } from "./upgrade/status.js"
@@ -87,7 +88,8 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
         sizes: { ...capacity.sizes(client.counters.largestCommandBytes), ...machine.disk?.sizes() }
       }),
       () => ({ repair: repair?.status, problem: repair?.problem(keeper.progress()?.problem) }),
-      readiness
+      readiness,
+      yield* RemovalNotice
     )
     const status = (): Status => separation?.explain(statusSource.status()) ?? statusSource.status()
     const runtime = yield* Effect.runtime<never>()

@@ -63,6 +63,9 @@ export const obstacleOf = (
     const hint = waiting.isMember ? `: this node has a new disk, and they run already; ${compare}` : ""
     return `waiting until the leader of ${names(waiting.by)} admits this node${hint}`
   }
+  if (hasNodeList && members.length > 0 && !members.some((member) => member.node === node)) {
+    return "this node is not among the members that it knows: it was removed, or is still being added"
+  }
   const voters = members.filter((member) => member.role !== "learner").map((member) => member.node)
   const isCut = Quorum.vote(quorum ?? Quorum.majority(voters), isConnected) === "Lost"
   const others = voters.filter((id) => id !== node && isConnected(id))

@@ -28,7 +28,8 @@ export class StatusSource<P extends Vocabulary & { readonly state: { readonly ap
     private readonly host: Host<P>,
     private readonly details: (state: P["state"]) => Details,
     private readonly repair: () => Pick<Status, "problem" | "repair">,
-    private readonly readiness: Pick<Readiness, "problem">
+    private readonly readiness: Pick<Readiness, "problem">,
+    private readonly removal: () => string | undefined
   ) {}
 
   /** The leadership that a client may rely on. */
@@ -50,7 +51,7 @@ export class StatusSource<P extends Vocabulary & { readonly state: { readonly ap
       members: introduced(known.members, settings.node, algorithm.layout, links),
       // the progress of a peer changes only with its answers
       peers: known.peers.map((peer) => links?.reachable(peer.node) === false ? { ...peer, mode: "probe" } : peer),
-      problem: halt ?? (this.isStopped ? undefined : problem) ??
+      problem: halt ?? (this.isStopped ? undefined : this.removal() ?? problem) ??
         obstacleOf(known, waiting, links, algorithm.quorum, algorithm.hasNodeList) ??
         this.readiness.problem(known, detailed?.catchUp, state !== undefined && algorithm.lacksState?.(state)),
       ...detailed
