@@ -49,6 +49,7 @@ export const makeCluster = (names: string, { secrets = {}, settings = {} }: Opti
             listen: config.http,
             store: member.store,
             network: member.network,
+            removal: member.removal,
             tokens: undefined,
             ...secrets
           }),

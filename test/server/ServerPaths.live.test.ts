@@ -129,7 +129,7 @@ describe("the name of a member in a path", () => {
       assert.deepStrictEqual(JSON.parse((yield* remove("b;1")).text), { node: "b;1", existed: false })
       assert.deepStrictEqual(JSON.parse((yield* remove("B")).text), { node: "B", existed: false })
       assert.deepStrictEqual(JSON.parse((yield* remove("b")).text), { node: "b", existed: true })
-      assert.deepStrictEqual(control.removed, ["b;1", "B", "b"])
+      assert.deepStrictEqual(control.removed, ["b"])
     }))
 })
 

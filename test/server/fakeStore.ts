@@ -132,7 +132,7 @@ export const fakeStore = () => {
     watch: unused,
     replica: {
       propose: unused,
-      read: unused,
+      read: (f, options) => Effect.async((resume) => read(f, resume, options?.level)),
       unsafePropose: propose,
       unsafeRead: read,
       watch: () => Stream.empty,

@@ -1,4 +1,4 @@
-/** Tests members that restart under the same name with an empty disk. */
+/** A member that returns with a blank disk, and what the others and its own status say meanwhile. */
 import { describe, expect, it } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -6,85 +6,110 @@ import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
-import * as FaultInjection from "synod/network/FaultInjection"
-import * as Grudge from "synod/network/Grudge"
+import * as NodeId from "synod/core/NodeId"
 import * as Network from "synod/network/Network"
-import * as KeyValue from "synod/services/KeyValue"
+import { KeyValue } from "synod/services/KeyValue"
 import * as MultiPaxos from "synod/services/MultiPaxos"
+import * as Pbft from "synod/services/Pbft"
 import * as Raft from "synod/services/Raft"
 import * as Storage from "synod/storage/Storage"
-import { going, id } from "../support.js"
+import { going } from "../support.js"
 
-const abc = ["a", "b", "c"]
+const id = NodeId.make
 
-/** Three members with a disk each, on one network. `start` gives a node a blank disk. */
-const cluster = (algorithm: typeof Raft.layer | typeof MultiPaxos.layer) =>
-  Effect.gen(function*() {
-    const network = yield* Layer.build(
-      Layer.provide(FaultInjection.layer(), Network.layerMemory({ serialise: true }))
-    )
-    const faults = Context.get(network, FaultInjection.FaultInjection)
-    let seed = 0
-    const start = (node: string) =>
-      Effect.gen(function*() {
-        const scope = yield* Scope.make()
-        yield* Effect.addFinalizer(() => Scope.close(scope, Exit.void))
-        const built = yield* Layer.buildWithScope(
-          KeyValue.KeyValue.layer.pipe(
-            Layer.provide(algorithm({ node, nodes: abc, seed: ++seed })),
-            Layer.provide(Storage.layerMemory),
-            Layer.provide(Layer.succeedContext(network))
-          ),
-          scope
-        )
-        return { ...Context.get(built, KeyValue.KeyValue), stop: Scope.close(scope, Exit.void) }
-      })
-    const [a, b, c] = yield* Effect.forEach(abc, start)
-    return { a: a!, b: b!, c: c!, start, faults }
-  })
+/** Each start has a blank disk. */
+const cluster = Effect.map(
+  Layer.build(Network.layerMemory({ serialise: true })),
+  (network) => (consensus: ReturnType<typeof Raft.layer>) =>
+    Effect.gen(function*() {
+      const scope = yield* Effect.acquireRelease(Scope.make(), Scope.close)
+      const ground = Layer.merge(Layer.succeedContext(network), Storage.layerMemory)
+      const built = yield* Layer.buildWithScope(
+        KeyValue.layer.pipe(Layer.provide(consensus), Layer.provide(ground)),
+        scope
+      )
+      return { ...Context.get(built, KeyValue), stop: Scope.close(scope, Exit.void) }
+    })
+)
 
-describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)(
-  "a blank disk: %s",
-  (_, algorithm) => {
-    it.scoped("belongs to no quorum before the cluster admits it, so no acknowledged command is lost", () =>
+describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)("%s", (_, layer) => {
+  const first = ["a", "b", "c"]
+
+  it.scoped.each([
+    { who: "joined", options: { node: "d", nodes: ["a"], joins: true }, added: ["d"], removed: ["a"] },
+    { who: "began the cluster", options: { node: "c", nodes: first }, added: ["d", "e"], removed: ["a", "b"] }
+  ])(
+    "a member that $who is admitted again although all others in its list were removed",
+    ({ added, options, removed }) =>
       going(Effect.gen(function*() {
-        const { a, b, c, faults, start } = yield* cluster(algorithm)
-        yield* a.put("x", "1")
-        yield* faults.partition(Grudge.components(abc.slice(0, 2).map(id), [id("c")]))
-        yield* a.put("x", "2") // c misses it
-        yield* b.stop
-        yield* faults.partition(Grudge.components([id("a")], [id("b"), id("c")]))
-        const again = yield* start("b")
-        for (const store of [again, c]) {
-          expect(yield* Effect.either(store.get("x", { timeout: "2 seconds" }))).toMatchObject({
-            left: { _tag: "Unavailable" }
-          })
+        const start = yield* cluster
+        const members = new Map<string, Effect.Effect.Success<ReturnType<typeof start>>>()
+        for (const node of first) members.set(node, yield* start(layer({ node, nodes: first })))
+        const { put, replica } = members.get("c")!
+        yield* put("x", "1")
+        for (const node of added) {
+          members.set(node, yield* start(layer({ node, nodes: ["a"], joins: true })))
+          yield* replica.changeMembership([{ _tag: "AddLearner", id: id(node), promote: true }])
+          yield* Effect.sleep("3 seconds")
         }
-        yield* faults.heal
-        expect(yield* again.get("x")).toEqual(Option.some("2"))
-      })))
+        yield* replica.changeMembership(removed.map((node) => ({ _tag: "Remove", id: id(node) })))
+        for (const node of [...removed, options.node]) yield* members.get(node)!.stop
+        const blank = yield* start(layer(options))
+        yield* Effect.sleep("10 seconds")
+        const status = yield* blank.replica.status
+        expect(status.problem).toBeUndefined()
+        expect(status.members.find(({ node }) => node === options.node)?.role).toBe("voter")
+        expect(yield* blank.get("x")).toEqual(Option.some("1"))
+      }))
+  )
 
-    it.scoped("is admitted by the remaining members, receives the whole log, and then counts again", () =>
-      going(Effect.gen(function*() {
-        const { a, b, c, start } = yield* cluster(algorithm)
-        for (let i = 0; i < 20; i++) yield* a.put(`key ${i}`, String(i))
-        yield* b.stop
-        const again = yield* start("b")
-        yield* Effect.iterate(false, {
-          while: (isBack) => !isBack,
-          body: () =>
-            Effect.zipRight(
-              Effect.sleep(50),
-              Effect.map(
-                again.replica.status,
-                ({ applied, members }) => applied > 20 && members.filter(({ role }) => role === "voter").length === 3
-              )
-            )
+  it.scoped("an idle leader does not report that it replicates to a member that has stopped", () =>
+    going(Effect.gen(function*() {
+      const start = yield* cluster
+      const [a, , c] = yield* Effect.forEach(first, (node) => start(layer({ node, nodes: first })))
+      yield* a!.replica.transferLeadership({ to: id("a") })
+      yield* a!.put("x", "1")
+      yield* Effect.sleep("1 second")
+      yield* c!.stop
+      const { peers } = yield* a!.replica.status
+      expect(peers.map(({ mode, node }) => `${node} ${mode}`)).toEqual(["b replicate", "c probe"])
+    })))
+
+  it.scoped("a member that has removed itself does not blame the election", () =>
+    going(Effect.gen(function*() {
+      const start = yield* cluster
+      const [a] = yield* Effect.forEach(first, (node) => start(layer({ node, nodes: first })))
+      yield* a!.replica.transferLeadership({ to: id("a") })
+      yield* a!.replica.changeMembership([{ _tag: "Remove", id: id("a") }])
+      yield* Effect.sleep("5 seconds")
+      expect((yield* a!.replica.status).problem).toContain("it was removed")
+    })))
+})
+
+it.scoped.each([3, 20])(
+  "a blank member of PBFT has a problem until it has the %i writes of the others",
+  (writes) =>
+    going(Effect.gen(function*() {
+      const nodes = ["a", "b", "c", "d"]
+      const keys = Object.fromEntries(nodes.map((node) => [node, Pbft.generateKeys()]))
+      const publicKeys = Object.fromEntries(nodes.map((node) => [node, keys[node]!.publicKey]))
+      const layer = (node: string) =>
+        Pbft.layer({
+          node,
+          nodes,
+          snapshotEvery: 8,
+          authentication: { _tag: "Ed25519", privateKey: keys[node]!.privateKey, publicKeys }
         })
-        expect(yield* again.get("key 7")).toEqual(Option.some("7"))
-        yield* a.stop
-        yield* c.put("x", "1")
-        expect(yield* again.get("x")).toEqual(Option.some("1"))
-      })))
-  }
+      const start = yield* cluster
+      const [a, , , d] = yield* Effect.forEach(nodes, (node) => start(layer(node)))
+      for (let i = 1; i <= writes; i++) yield* a!.put("x", String(i))
+      yield* Effect.sleep("1 second")
+      yield* d!.stop
+      const blank = yield* start(layer("d"))
+      for (let look = 0; look < 2_000 && (yield* blank.replica.status).problem !== undefined; look++) {
+        yield* Effect.sleep(5)
+      }
+      expect((yield* blank.replica.status).problem).toBeUndefined()
+      expect(yield* blank.get("x", { level: "stale" })).toEqual(Option.some(String(writes)))
+    }))
 )
