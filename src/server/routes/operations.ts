@@ -19,14 +19,16 @@ import { turn } from "../../time/EventLoop.js"
 import type { Head } from "../backupFormat.js"
 import { backupOf } from "../backupFormat.js"
 import { failure, notExecuted } from "../http/refusals.js"
+import type { Removal } from "../removal.js"
 
 interface Options {
   readonly cluster?: string | undefined
   readonly algorithm: string
+  readonly removal?: Removal | undefined
   readonly store: Pick<KeyValueService, "replica">
 }
 
-export const memberRoutes = ({ algorithm, store: { replica } }: Options) =>
+export const memberRoutes = ({ algorithm, removal, store: { replica } }: Options) =>
   HttpApiBuilder.group(Api.api, "members", (handlers) =>
     handlers
       .handle("add", ({ path: { node }, urlParams: { role, ...options } }) =>
@@ -48,15 +50,22 @@ export const memberRoutes = ({ algorithm, store: { replica } }: Options) =>
         }))
       .handle("remove", ({ path: { node }, urlParams }) =>
         Effect.gen(function*() {
-          const existed = yield* isMember(replica, node)
+          if (!(yield* isMember(replica, node))) {
+            // this member may not have heard of the last change yet
+            yield* Effect.mapError(replica.read(() => undefined, urlParams), notExecuted)
+            if (!(yield* isMember(replica, node))) return new Api.Removed({ node, existed: false })
+          }
           const change = { _tag: "Remove", id: NodeId.make(node) } as const
           yield* Effect.mapError(replica.changeMembership([change], urlParams), refusal)
-          return new Api.Removed({ node, existed })
+          if (removal !== undefined) yield* removal.announce(change.id)
+          return new Api.Removed({ node, existed: true })
         }))
       .handle("transfer", ({ urlParams: { to, ...options } }) =>
         Effect.gen(function*() {
           const next = to === undefined ? undefined : NodeId.make(to)
           yield* Effect.mapError(replica.transferLeadership({ ...options, to: next }), refusal)
+          // the transfer ends when the election begins, and a read waits for its winner
+          yield* Effect.ignore(replica.read(() => undefined, options))
           const { leader = null, term } = yield* replica.status
           return new Api.Transferred({ leader, term })
         })))
