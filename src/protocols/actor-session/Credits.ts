@@ -9,7 +9,7 @@
  * Frames carry positions, not amounts. So a later frame repairs the loss of an earlier one, and a lost message returns
  * its credit. Both ends keep a lane only while it is in use.
  */
-import { type Batch, type Content, type CreditFrame, type Out, send, type State } from "./Words.js"
+import { type Batch, type Content, type CreditFrame, type Out, send, type State } from "./Types.js"
 
 export interface Config {
   /** The window of a lane before the receiver has named one, and the smallest that it may name. */

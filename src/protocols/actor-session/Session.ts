@@ -27,7 +27,6 @@ import type { NodeId } from "../../core/NodeId.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
 import type { Protocol } from "../../core/Protocol.js"
 import * as Credits from "./Credits.js"
-import * as Watches from "./Watches.js"
 import {
   type Content,
   type Frame,
@@ -35,11 +34,14 @@ import {
   type Out,
   type Request,
   send,
-  type State,
-  type Words
-} from "./Words.js"
+  type SessionTypes,
+  type State
+} from "./Types.js"
+import * as Watches from "./Watches.js"
 
-export type Session<C extends Content> = Protocol<Words<C>> & Required<Pick<Protocol<Words<C>>, "onRequest">>
+export type Session<C extends Content> =
+  & Protocol<SessionTypes<C>>
+  & Required<Pick<Protocol<SessionTypes<C>>, "onRequest">>
 
 /** Creates the protocol for two nodes. */
 export const protocol = <C extends Content>(config: Credits.Config): Session<C> => ({

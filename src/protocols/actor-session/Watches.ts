@@ -7,7 +7,7 @@
  *         -> Unwatch
  * ```
  */
-import { type Content, type Out, send, type State, type WatchFrame } from "./Words.js"
+import { type Content, type Out, send, type State, type WatchFrame } from "./Types.js"
 
 export const watch = <C extends Content>(state: State<C>, id: number, target: C["target"], out: Out<C>): State<C> => {
   const key = String(id)

@@ -2,7 +2,7 @@
 import type * as Tracer from "effect/Tracer"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Config } from "../../../protocols/actor-session/Credits.js"
-import type { Request } from "../../../protocols/actor-session/Words.js"
+import type { Request } from "../../../protocols/actor-session/Types.js"
 import type { SystemImpl } from "../SystemImpl.js"
 import type { Tagged } from "../types.js"
 import type { Frame, Payload } from "./frames.js"

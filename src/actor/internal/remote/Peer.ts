@@ -13,7 +13,7 @@ import { type Effect as StepEffect, Recorder } from "../../../core/Recorder.js"
 import type { Endpoint } from "../../../network/Network.js"
 import { creditOf } from "../../../protocols/actor-session/Credits.js"
 import * as Session from "../../../protocols/actor-session/Session.js"
-import type { Event, Message, Request, State, Words } from "../../../protocols/actor-session/Words.js"
+import type { Event, Message, Request, SessionTypes, State } from "../../../protocols/actor-session/Types.js"
 import type { Address } from "../../DeathWatch.js"
 import type { Ask, Watcher } from "../Envelope.js"
 import type { Tagged, Verdict } from "../types.js"
@@ -66,7 +66,7 @@ export class Peer implements Link, RemoteNode {
   /** Whether told messages wait for the session to open. */
   hasQueuedTells = false
   private state: State<Content>
-  private readonly out = new Recorder<Words<Content>>(() => 0)
+  private readonly out = new Recorder<SessionTypes<Content>>(() => 0)
   private sent = 0
   /** The number of the last frame that has arrived, and the other side's session at that time. */
   private heard = 0
@@ -244,7 +244,7 @@ export class Peer implements Link, RemoteNode {
     if (others !== undefined) { for (const effect of others) this.apply(effect) }
   }
 
-  private apply(effect: StepEffect<Words<Content>>): void {
+  private apply(effect: StepEffect<SessionTypes<Content>>): void {
     if (effect._tag === "Send") this.transmit(effect.message)
     else if (effect._tag === "Emit") this.onEvent(effect.event)
   }

@@ -1,5 +1,5 @@
 /** Translates between the frames of `protocols/actor-session` and those on the network. */
-import type * as Session from "../../../protocols/actor-session/Words.js"
+import type * as Session from "../../../protocols/actor-session/Types.js"
 import type { Frame, Of, WrittenReason } from "./frames.js"
 import type { Obstacle } from "./Obstacle.js"
 

@@ -15,7 +15,7 @@ import { actionEntry, type Entry, whole, word } from "../../../lab/model/Entry.j
 import { each } from "../../../lab/model/Fairness.js"
 import { creditOf } from "../../../protocols/actor-session/Credits.js"
 import { protocol, type Session } from "../../../protocols/actor-session/Session.js"
-import type { Event, Message, Out, Request, State, Words } from "../../../protocols/actor-session/Words.js"
+import type { Event, Message, Out, Request, SessionTypes, State } from "../../../protocols/actor-session/Types.js"
 import { mutants, planted, released } from "./ActorSessionBugs.js"
 
 interface Plain {
@@ -65,7 +65,7 @@ const step = (
   name: Name,
   run: (state: State<Plain>, out: Out<Plain>) => State<Plain>
 ): Variables => {
-  const out = new Recorder<Words<Plain>>(() => 0)
+  const out = new Recorder<SessionTypes<Plain>>(() => 0)
   const other = otherOf(name)
   const state = run(before.sides[name], out)
   const sent = out.effects.flatMap((effect) => effect._tag === "Send" ? [effect.message] : [])
@@ -149,7 +149,7 @@ const fault = (kind: Fault, name: string, next: (v: Variables) => ReadonlyArray<
   action(name, (v) => v.faults[kind] === 0 ? [] : next({ ...v, faults: { ...v.faults, [kind]: v.faults[kind] - 1 } }))
 
 const start = (session: Session<Plain>, name: Name, last: number): State<Plain> =>
-  session.start({ id: NodeIds.make(name), nodes }, last, new Recorder<Words<Plain>>(() => 0))
+  session.start({ id: NodeIds.make(name), nodes }, last, new Recorder<SessionTypes<Plain>>(() => 0))
 
 const actionsOfNode = (sessions: Sessions, name: Name): ReadonlyArray<Action<Variables>> => {
   const tick = (v: Variables): Variables => {

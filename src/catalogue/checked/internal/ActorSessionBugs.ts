@@ -1,7 +1,7 @@
 /** Planted bugs of the session between actor systems, and the handshake of Synod 0.2.0. */
 import { requestId } from "../../../core/Protocol.js"
 import type { Session } from "../../../protocols/actor-session/Session.js"
-import type { Content, Out, State } from "../../../protocols/actor-session/Words.js"
+import type { Content, Out, State } from "../../../protocols/actor-session/Types.js"
 
 export const mutants = {
   "renew-in-turn": "each side takes a new number when it sees a new one of the other, as in Synod 0.2.0",

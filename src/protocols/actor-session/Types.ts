@@ -129,7 +129,7 @@ export interface State<C extends Content> {
 }
 
 /** The durable value is the last number that this side has used. */
-export type Words<C extends Content> = Types<{
+export type SessionTypes<C extends Content> = Types<{
   state: State<C>
   message: Message<C>
   request: Request<C>
@@ -138,7 +138,7 @@ export type Words<C extends Content> = Types<{
   durable: number
 }>
 
-export type Out<C extends Content> = Outbox<Words<C>>
+export type Out<C extends Content> = Outbox<SessionTypes<C>>
 
 /** Sends a frame in the session, or keeps it until the session opens. */
 export const send = <C extends Content>(state: State<C>, frame: Frame<C>, out: Out<C>): State<C> => {
