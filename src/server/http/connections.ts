@@ -79,7 +79,7 @@ interface Connection {
 
 /** What a connection waits for. `progress` changes when the client does its part. */
 interface Wait {
-  readonly timeout: keyof Timeouts
+  readonly timeout: "handshake" | "stall" | "nextRequest"
   readonly progress: number
 }
 
@@ -92,20 +92,23 @@ const waitOf = ({ answers, isGreeting, lastUse, tcp }: Connection): Wait | undef
   if (isGreeting) return { timeout: "handshake", progress: 0 }
   const { bytesWritten = 0, writeQueueSize = 0 } = (tcp as Counted)._handle ?? {}
   if (writeQueueSize > 0) return { timeout: "stall", progress: bytesWritten - writeQueueSize }
+  // an empty line renews the idle timeout of Node, and begins no request
+  if (answers.length === 0) return { timeout: "nextRequest", progress: lastUse }
   // a response behind a watch would wait forever
   const isQueued = answers.some(({ headersSent }, i) => i > 0 && headersSent)
   return isQueued ? { timeout: "stall", progress: -lastUse } : undefined
 }
 
-/** Closes the connections whose clients are late with a handshake, or with reading. Node checks the other timeouts. */
+/** Closes the connections whose clients are late with a handshake, a request, or reading. Node checks the other timeouts. */
 const closeLate = (connections: Iterable<Connection>, timeouts: Timeouts): void => {
   const now = performance.now()
+  const limits = { ...timeouts, nextRequest: timeouts.idle + timeouts.headers + 2 * timeouts.check }
   for (const connection of connections) {
     const [before, wait] = [connection.wait, waitOf(connection)]
     connection.wait = wait
     if (wait === undefined) continue
     if (wait.timeout !== before?.timeout || wait.progress !== before.progress) connection.since = now
-    else if (now - connection.since >= timeouts[wait.timeout]) connection.tcp.destroy()
+    else if (now - connection.since >= limits[wait.timeout]) connection.tcp.destroy()
   }
 }
 
