@@ -73,6 +73,14 @@ describe.each([["HTTP", false], ["HTTPS", true]])("%s", (_, isSecure) => {
     expect(await heard(await say(text))).toMatch(`HTTP/1.1 ${status} `)
   })
 
+  it("closes a connection that sends only empty lines after an answer", async () => {
+    const { say } = await start(isSecure, { idle: 50, headers: 500 })
+    const socket = await say(get)
+    const timer = setInterval(() => socket.write("\r\n"), 10)
+    ends.push(() => clearInterval(timer))
+    expect(await heard(socket)).toMatch("HTTP/1.1 200 ")
+  })
+
   it("counts silent connections, and closes them at the end", async () => {
     const { server, silent } = await start(isSecure, {})
     const sockets = [await silent(), await silent(), await silent(), await silent()]
