@@ -75,7 +75,8 @@ export const obstacleOf = (
     : `no leader is elected, although ${names(others)} can be reached; ${compare}`
 }
 
-const compare = "if this lasts, compare the lists of nodes that the members were started with"
+const compare = "if this lasts, compare the lists of nodes that the members were started with. " +
+  "If most members have lost their disks, recover from a survivor: see Lost majority in the manual"
 
 /** Returns why a node has stopped without a request, if it did: for example, its disk is full. */
 export const haltOf = (reason: Reason): string | undefined => {
