@@ -20,10 +20,11 @@ export const story = <A, E>(test: Effect.Effect<A, E, Scope.Scope>, step = 20): 
 
 type Nodes = Pick<Cluster, "follower" | "leader" | "restart" | "stop" | "stores">
 
-/** Three nodes, each with its own connection to the engine. */
+/** Three nodes, each with its own connection to the engine. On real time a start can time out, and needs `retries`. */
 export const logCluster = <E>(
   connect: (name: Name) => Layer.Layer<SharedLog, E>,
-  options: Partial<LogConsensus.Options> = {}
+  options: Partial<LogConsensus.Options> = {},
+  retries = 0
 ): Effect.Effect<Nodes, E | LogError | StartError, Scope.Scope> =>
   Effect.gen(function*() {
     const scope = yield* Effect.scope
@@ -40,7 +41,10 @@ export const logCluster = <E>(
           own
         )
         stores[name] = Context.get(built, KeyValue.KeyValue)
-      })
+      }).pipe(
+        Effect.tapError(() => Scope.close(scopes[name]!, Exit.void)),
+        Effect.retry({ times: retries, while: ({ _tag }) => _tag === "LogUnavailable" || _tag === "LogOutcomeUnknown" })
+      )
     for (const name of names) yield* start(name)
     const live = (role: string): Effect.Effect<Name> =>
       Effect.gen(function*() {
@@ -66,7 +70,7 @@ export const linkedCluster = <E>(
 ): Effect.Effect<Cluster, E | LogError | StartError, Scope.Scope> =>
   Effect.gen(function*() {
     const links = { a: yield* proxyTo(engine), b: yield* proxyTo(engine), c: yield* proxyTo(engine) }
-    const nodes = yield* logCluster((name) => connect(links[name].port), options)
+    const nodes = yield* logCluster((name) => connect(links[name].port), options, 20)
     return {
       ...nodes,
       // a node that receives nothing from the others has lost the engine
