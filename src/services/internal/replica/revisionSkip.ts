@@ -61,7 +61,8 @@ export const make = (
     }
     yield* Effect.forkScoped(Effect.gen(function*() {
       // a member that learns of the backup later was admitted by a leader, and may succeed it
-      while (!isDone) {
+      for (;;) {
+        if (isDone) return // `isDue` sets it
         const from = restore.revision()
         yield* Effect.sleep(from === undefined ? 50 * lookMillis : lookMillis)
         if (from === undefined || !isDue() || !isLeader()) continue
