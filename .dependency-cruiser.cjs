@@ -12,7 +12,17 @@ const grounded = [...ground, "time"]
 const wired = ["codec", "postgres", "network"]
 const shell = [...grounded, "actor", ...wired, "storage", "protocols"]
 const served = [...shell, "node", "services"]
-const tested = [...served, ...modelled, "lab/simulation", "lab/testing", "contract", "client", "input", "server"]
+const tested = [
+  ...served,
+  ...searched,
+  "catalogue",
+  "lab/explorer",
+  "lab/testing",
+  "contract",
+  "client",
+  "input",
+  "server"
+]
 const rooms = {
   // the runtime: what a running application loads
   core: [],
@@ -40,7 +50,7 @@ const rooms = {
   input: [...grounded, ...wired],
   server: [...served, "contract", "input"],
   swarm: tested,
-  cli: [...tested, ...searched, "lab/explorer", "catalogue", "swarm"]
+  cli: [...tested, "swarm"]
 }
 
 /** The folders of features in the `internal` folder of a room, and the other features that each may import. */

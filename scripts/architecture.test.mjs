@@ -10,13 +10,14 @@ import { fileURLToPath } from "node:url"
 const root = fileURLToPath(new URL("..", import.meta.url))
 
 const arrows = {
-  cli: ["services", "catalogue", "lab/testing", "lab/explorer", "client", "server"],
+  cli: ["swarm"],
+  swarm: ["lab/testing", "client", "server"],
   server: ["services", "contract", "input"],
   input: ["network"],
   client: ["contract", "time"],
   contract: ["core"],
   "lab/explorer": ["services", "catalogue"],
-  "lab/testing": ["services", "lab/simulation"],
+  "lab/testing": ["lab/explorer"],
   catalogue: ["lab/simulation", "lab/checker"],
   "lab/simulation": ["lab/model"],
   "lab/checker": ["lab/model"],
