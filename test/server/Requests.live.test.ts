@@ -223,12 +223,12 @@ describe("a name", () => {
 
   it.scopedLive("of a member reaches the member as it is", () =>
     Effect.gen(function*() {
-      const { control, port } = yield* serve()
+      const { port } = yield* serve()
       const { members } = yield* Effect.provide(
         HttpApiClient.make(api, { baseUrl: `http://127.0.0.1:${port}` }),
         FetchHttpClient.layer
       )
-      for (const node of names) yield* members.remove({ path: { node }, urlParams: {} })
-      expect(control.removed).toEqual(names)
+      const answers = yield* Effect.forEach(names, (node) => members.remove({ path: { node }, urlParams: {} }))
+      expect(answers.map(({ node }) => node)).toEqual(names)
     }))
 })
