@@ -122,9 +122,11 @@ export class Branches {
       reported.add(tx)
       return Effect.logError(forgotten(name))
     }
+    const attempt = (tx: TxId) =>
+      Effect.catchAll(settle(tx), (error) => this.report(this.names.of(tx), transient(error)))
     const search = Effect.flatMap(
       this.access.prepared,
-      (all) => Effect.forEach(this.own(all), (tx) => Effect.ignore(settle(tx)), { discard: true })
+      (all) => Effect.forEach(this.own(all), attempt, { discard: true })
     )
     return Effect.forever(
       Effect.zipRight(Durations.sleep(watchMillis), Effect.ignore(Effect.when(search, () => this.isRecovered)))
