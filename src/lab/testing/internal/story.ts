@@ -21,8 +21,8 @@ export const lines = (entries: ReadonlyArray<Entry>): string => {
 }
 
 /**
- * Formats the logged lines, the faults and the interventions of the schedule, or the turns if there are none. Shortened
- * turns are left out if there are too many to read.
+ * Formats the log messages, the faults and the changes of the schedule in a run. For a run without such events it formats
+ * the turns, and shortens a long list of them.
  */
 export const story = (trace: ReadonlyArray<Entry>): string => {
   const events = trace.filter(({ what }) => what === "log" || what === "stall" || isChange(what))
