@@ -5,6 +5,8 @@
  * them for each run increased the duration by half. While no simulation runs, and for all other code of the process,
  * the original functions are called.
  */
+import { globalValue } from "effect/GlobalValue"
+import * as MutableRef from "effect/MutableRef"
 import { syncBuiltinESMExports } from "node:module"
 import { promiseHooks } from "node:v8"
 import { replaceTimers } from "./nodeTimers.js"
@@ -18,6 +20,8 @@ export interface World {
   readonly monotonic: () => number
   /** Returns an integer in [0, 2^32). */
   readonly random: () => number
+  /** Returns the hash of an object that Effect compares by identity. */
+  readonly hash: () => number
   /** `origin` is the callback of the program, or the fiber that sleeps. */
   readonly after: (millis: number, run: () => void, origin: unknown) => Cancellable
   /** Returns a microtask that belongs to the process that creates it. */
@@ -34,8 +38,15 @@ export const microtask: (run: () => void) => void = globalThis.queueMicrotask
 
 let world: World | undefined
 
+/** The id of Effect's next fiber. Programs put ids into names and messages, so each run counts from the same one. */
+const fiberIds = globalValue(Symbol.for("effect/Fiber/Id/_fiberCounter"), () => MutableRef.make(0))
+const firstFiberId = 1_000_000
+let idOutside = 0
+
 /** Sets the current simulation. `undefined` restores the behaviour of the process. */
 export const enter = (next: World | undefined): void => {
+  if (world === undefined) idOutside = MutableRef.get(fiberIds)
+  MutableRef.set(fiberIds, next === undefined ? idOutside : firstFiberId)
   world = next
 }
 
@@ -193,6 +204,17 @@ export const replace = <F extends object>(target: object, key: string, make: (re
 const millis = (target: object, clock: "now" | "monotonic") => (real: () => number) => () =>
   world === undefined ? real.call(target) : world[clock]()
 
+/**
+ * Effect draws the hash of a plain object from `Math.random` at its first use, which may be in an earlier run. These
+ * hashes have a stream of their own, so that they do not shift the random numbers of the program.
+ */
+const hashes = globalValue(Symbol.for("effect/Hash/randomHashCache"), () => new WeakMap<object, number>())
+
+const hashed = (real: (key: object) => boolean) => (key: object): boolean => {
+  if (world !== undefined && !real.call(hashes, key)) hashes.set(key, world.hash())
+  return real.call(hashes, key)
+}
+
 const replaceAll = (): ReadonlyArray<() => void> => {
   const { crypto, performance, queueMicrotask } = globalThis
   const stopHooks = promiseHooks.createHook({
@@ -209,6 +231,7 @@ const replaceAll = (): ReadonlyArray<() => void> => {
     replace(process, "hrtime", hrtime),
     replace(process, "nextTick", tick(queueMicrotask)),
     replace(Math, "random", (real: () => number) => () => world === undefined ? real() : world.random() / 0x100000000),
+    replace(hashes, "has", hashed),
     replace(crypto, "randomUUID", uuid(crypto)),
     replace(crypto, "getRandomValues", fill(crypto)),
     replace(globalThis, "queueMicrotask", stirring),

@@ -101,6 +101,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   private readonly fibers = new Fibers()
   private readonly coordinators = new Coordinators()
   private readonly prng: Prng.Prng
+  private readonly hashes: Prng.Prng
   private readonly stalls: Choice
   private readonly held = process.getActiveResourcesInfo()
   /** The maximum number of operations in the current turn. */
@@ -124,6 +125,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
     private readonly onEnd: (exit: Exit.Exit<A, E | SimulationError>) => void
   ) {
     this.prng = Prng.make(setup.seed, "program")
+    this.hashes = Prng.make(setup.seed, "hashes")
     this.stalls = setup.choice.fork("stalls")
     this.maxTurns = setup.maxTurns ?? maxTurns
     this.search = setup.order.search
@@ -292,6 +294,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   readonly now = (): number => this.process?.clock.timeOfDay ?? this.timers.now
   readonly monotonic = (): number => this.process?.monotonic ?? this.timers.now
   readonly random = (): number => this.prng.next()
+  readonly hash = (): number => this.hashes.next() >> 2
   readonly after = (millis: number, run: () => void, origin: unknown): Cancellable =>
     this.process?.after(millis, run, origin) ?? this.timers.after(millis, run)
   readonly stir = (): void => {
