@@ -151,8 +151,12 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
   private collected(): void {
     const { closed, weight } = this.backlog
     if (this.commit === undefined && closed.length > 0) this.begin()
-    else if (this.commit === undefined) this.timer ??= setTimeout(() => this.begin(), this.device.collectMillis)
+    else if (this.commit === undefined) this.beginAfter(this.device.collectMillis)
     else if (weight >= maxWeight) Atomics.wait(never, 0, 0, Math.min(maxPauseMillis, pauseMillis * weight / maxWeight))
+  }
+
+  private beginAfter(millis: number): void {
+    if (!this.isClosed) this.timer ??= setTimeout(() => this.begin(), millis)
   }
 
   /** Hands the oldest changes to the thread of LMDB, unless it has others. */
@@ -173,7 +177,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
       for (const version of this.lent) this.takeBack(version)
       root.resetReadTxn()
       backlog.closed.splice(0, groups.length)
-      if (backlog.weight > 0) this.timer ??= setTimeout(() => this.begin(), 0)
+      if (backlog.weight > 0) this.beginAfter(0)
     })
   }
 
