@@ -1,5 +1,5 @@
 /** The disk of simulated nodes for states on disk has the contract of LMDB, and its faults reach the replica. */
-import { expect, it } from "@effect/vitest"
+import { expect, it, vi } from "@effect/vitest"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
@@ -89,4 +89,15 @@ it.live("a store on disk runs on it in a simulation, and keeps its keys over a r
     )
     expect(disk.files).toEqual(["/a/journal-key-value/state/0/data.mdb"])
     expect(yield* Effect.scoped(Effect.flatMap(start, (store) => store.get("n")))).toEqual(Option.some("5"))
+  })))
+
+it.live("a map that is closed sets no timer", () =>
+  simulated(Effect.gen(function*() {
+    const disk = new StateDisk(Choice.random(1), { collectMillis: 100 })
+    const { write } = yield* Effect.scoped(open(disk))
+    const timers = vi.spyOn(globalThis, "setTimeout")
+    write(() => {})
+    const { length } = timers.mock.calls
+    timers.mockRestore()
+    expect(length).toBe(0)
   })))
