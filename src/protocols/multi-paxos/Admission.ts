@@ -117,6 +117,14 @@ export const admitting = <S, C, R>(
   }
 })
 
+/**
+ * An admission needs a leader and a decision. Returns 0 for majorities, which always begin.
+ *
+ * @internal
+ */
+export const largestQuorum = (quorums: Config<unknown, unknown, unknown>["quorums"]): number =>
+  quorums === undefined ? 0 : Math.max(quorums.elect, quorums.commit)
+
 /** Sends a greeting to all other nodes, and repeats it after a while. */
 const sayHello = <S, C, R>(
   config: Config<S, C, R>,
@@ -125,7 +133,7 @@ const sayHello = <S, C, R>(
   out: Out<S, C, R>
 ): void => {
   const isFirst = nodes.length > 0 // a node that is not a member knows no configuration
-  const wish = isFirst && recognition(others, known) !== "Lost" ? "begin" : "return"
+  const wish = isFirst && recognition(others, known, largestQuorum(config.quorums)) !== "Lost" ? "begin" : "return"
   for (const id of others) out.send(id, { _tag: "Hello", node: self, disk, wish })
   out.setTimer("beat", config.beatInterval)
 }
@@ -145,6 +153,6 @@ const onKnown = <S, C, R>(
   if (own > 0 && diskOf(state.durable.disks, from) === undefined) {
     persist(config, draft, { _tag: "Disk", node: from, disk: own }, out)
   }
-  draft.role = recognition(role.others, known) === "Won" ? follower : { ...role, known }
+  draft.role = recognition(role.others, known, largestQuorum(config.quorums)) === "Won" ? follower : { ...role, known }
   return draft
 }

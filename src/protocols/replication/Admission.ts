@@ -70,12 +70,28 @@ export const diskOf = (disks: Disks | undefined, of: NodeId): number | undefined
   disks?.find(([id]) => id === of)?.[1]
 
 /**
+ * Returns how many of the other members must have known a disk from the start. A majority of them is enough for
+ * safety. `quorum` is the number of members without which the cluster cannot admit anybody.
+ *
+ * A node that has begun refuses the members that it has missed. If each misses at most m of n members, at most
+ * n m / (2 m + 1) are refused so often that they must wait for their admission. So a large quorum needs a small m.
+ *
+ * @internal
+ */
+export const witnesses = (others: ReadonlyArray<NodeId>, quorum = 0): number => {
+  const members = others.length + 1
+  let missed = Math.max(0, Math.ceil(others.length / 2) - 1)
+  while (missed > 0 && members - Math.floor(members * missed / (2 * missed + 1)) < quorum) missed--
+  return others.length - missed
+}
+
+/**
  * Whether enough of the other members have known a disk from the start, or can no longer do so.
  *
  * @internal
  */
-export const recognition = (others: ReadonlyArray<NodeId>, known: Newcomer["known"]): "Won" | "Lost" | "Pending" =>
-  Quorum.vote(Quorum.majority(others), (id) => known.get(id))
+export const recognition = (others: ReadonlyArray<NodeId>, known: Newcomer["known"], quorum = 0): Quorum.VoteResult =>
+  Quorum.vote({ _tag: "Threshold", voters: others, size: witnesses(others, quorum) }, (id) => known.get(id))
 
 /**
  * Handles the announcement of a first member's disk. Another node that starts calls `note` to record it, unless it has

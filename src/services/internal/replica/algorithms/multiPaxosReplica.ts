@@ -4,7 +4,7 @@
  * @internal
  */
 import { Log } from "../../../../core/Log.js"
-import { admitting } from "../../../../protocols/multi-paxos/Admission.js"
+import { admitting, largestQuorum } from "../../../../protocols/multi-paxos/Admission.js"
 import * as Config from "../../../../protocols/multi-paxos/Config.js"
 import { knownTo, taking } from "../../../../protocols/multi-paxos/Epochs.js"
 import * as Protocol from "../../../../protocols/multi-paxos/MultiPaxos.js"
@@ -97,7 +97,8 @@ export const multiPaxos = <S, C, R>(
       members: membersOf(state.epoch.configuration),
       peers: peersOf(state)
     }),
-    waiting: ({ nodes, role }) => role._tag === "Newcomer" ? waitingOf(role, nodes.length > 0) : undefined,
+    waiting: ({ nodes, role }) =>
+      role._tag === "Newcomer" ? waitingOf(role, nodes.length > 0, largestQuorum(quorums)) : undefined,
     isAdministrable: true
   }
 }

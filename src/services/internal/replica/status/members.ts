@@ -5,7 +5,7 @@
  */
 import * as Configuration from "../../../../protocols/raft/Configuration.js"
 import type { Newcomer } from "../../../../protocols/raft/Types.js"
-import { recognition } from "../../../../protocols/replication/Admission.js"
+import { recognition, witnesses } from "../../../../protocols/replication/Admission.js"
 import type { MemberStatus } from "../../../ReplicatedStateMachine.js"
 import type { Waiting } from "./obstacle.js"
 
@@ -19,9 +19,9 @@ export const membersOf = (configuration: Configuration.Configuration): ReadonlyA
 }
 
 /** A node with a blank disk takes part once the others know it, or have admitted it. */
-export const waitingOf = ({ known, others }: Newcomer, isMember: boolean): Waiting => {
+export const waitingOf = ({ known, others }: Newcomer, isMember: boolean, quorum = 0): Waiting => {
   if (!isMember) return { _tag: "Admission", by: others, isMember }
-  return recognition(others, known) === "Lost"
+  return recognition(others, known, quorum) === "Lost"
     ? { _tag: "Admission", by: others.filter((id) => known.get(id) === false), isMember }
-    : { _tag: "Members", needed: Math.floor(others.length / 2) + 1, silent: others.filter((id) => !known.has(id)) }
+    : { _tag: "Members", needed: witnesses(others, quorum), silent: others.filter((id) => !known.has(id)) }
 }
