@@ -38,7 +38,7 @@ import type { Storage } from "../storage/Storage.js"
 import type { Settings } from "./internal/replica/algorithm.js"
 import { identify } from "./internal/replica/algorithms/identity.js"
 import type { PbftSettings } from "./internal/replica/algorithms/pbftReplica.js"
-import { pbft } from "./internal/replica/algorithms/pbftReplica.js"
+import { pbft, withLongViewChanges } from "./internal/replica/algorithms/pbftReplica.js"
 import { replicate } from "./internal/replica/replica.js"
 import type { ReplicaOptions } from "./ReplicaOptions.js"
 import { decide } from "./ReplicaOptions.js"
@@ -133,14 +133,11 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
         algorithm: "pbft",
         replicate: (machine) =>
           Effect.mapInputContext(
-            Effect.zipRight(
-              warnOfSmallMessages(settings),
-              replicate(
-                settings,
-                machine,
-                (capacity) => pbft(settings, machine, (evidence) => found.unsafeOffer(evidence), capacity)
-              )
-            ),
+            replicate(
+              settings,
+              machine,
+              (capacity) => pbft(settings, machine, (evidence) => found.unsafeOffer(evidence), capacity)
+            ).pipe(Effect.updateService(Network, (network) => withLongViewChanges(network, settings))),
             (scope) => Context.merge(context, scope)
           )
       }).pipe(Context.add(Evidence, Stream.fromPubSub(found)))
@@ -174,23 +171,6 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
 export const layerConfig = (
   options: Config.Config.Wrap<Options>
 ): Layer.Layer<Consensus | Evidence, ConfigError, Network | Storage> => configured(options, layer)
-
-/** The approximate sizes of a signature with its signer, and of a proposal. */
-const voucherBytes = 100
-const proposalBytes = 160
-
-/** A new view is one message. It has the view changes of a quorum, each with a certificate for each batch of the window. */
-const warnOfSmallMessages = (
-  { faults, node, nodes, snapshotEvery }: PbftSettings
-): Effect.Effect<void, never, Network> =>
-  Effect.flatMap(Network, ({ maxMessageBytes = Infinity }) => {
-    const quorum = Math.floor((nodes.length + faults) / 2) + 1
-    const bytes = 2 * snapshotEvery * (proposalBytes + quorum * (proposalBytes + quorum * voucherBytes))
-    return nodes.length === 1 || bytes <= maxMessageBytes ? Effect.void : Effect.logWarning(
-      `${node}: a change of the primary may need a message of ${bytes} bytes, and the network carries ${maxMessageBytes}; ` +
-        "the cluster would then stay without a primary; increase maxFrameBytes, or decrease snapshotEvery at all members"
-    )
-  })
 
 const settingsOf = (options: Options): Settings & PbftSettings => {
   const patience = Duration.toMillis(options.patience ?? 1_000)

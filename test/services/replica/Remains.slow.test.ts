@@ -1,5 +1,5 @@
-import { Effect, Layer, Logger, Schema } from "effect"
-import { KeyValue, Network, Pbft, Raft, ReplicatedStateMachine, Storage } from "synod"
+import { Effect, Layer, Schema } from "effect"
+import { KeyValue, Raft, ReplicatedStateMachine, Storage } from "synod"
 import * as DiskKeyValue from "synod/services/DiskKeyValue"
 import { Nodes } from "synod/testing"
 import { describe, expect, it } from "vitest"
@@ -85,29 +85,5 @@ describe("a machine with a migration, whose state is in pages", () => {
       return stats().bytes
     }))
     expect(bytes).toBeLessThan(5_000)
-  })
-})
-
-describe("PBFT on a network with small messages", () => {
-  const warningsAt = (maxMessageBytes: number) =>
-    simulate(Effect.gen(function*() {
-      const [a, b] = [Pbft.generateKeys(), Pbft.generateKeys()]
-      const publicKeys = { a: a.publicKey, b: b.publicKey }
-      const lines: Array<string> = []
-      const layer = KeyValue.layer.pipe(
-        Layer.provide(
-          Pbft.layer({ node: "a", nodes: ["a", "b"], authentication: { _tag: "Ed25519", ...a, publicKeys } })
-        ),
-        Layer.provide(
-          Layer.effect(Network.Network, Effect.map(Network.Network, (all) => ({ ...all, maxMessageBytes })))
-        ),
-        Layer.provide(Logger.add(Logger.make(({ message }) => lines.push(String(message)))))
-      )
-      yield* (yield* (yield* Nodes.make()).start("a", layer)).run(Effect.void)
-      return lines.filter((line) => line.includes("increase maxFrameBytes")).length
-    }))
-
-  it("warns that a change of the primary may not fit", async () => {
-    expect([await warningsAt(65_536), await warningsAt(16_777_216)]).toEqual([1, 0])
   })
 })

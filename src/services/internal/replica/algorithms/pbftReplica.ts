@@ -5,6 +5,7 @@
  */
 import type { NodeId } from "../../../../core/NodeId.js"
 import { encodeSync } from "../../../../network/Codec.js"
+import type { NetworkService } from "../../../../network/Network.js"
 import { primaryOf } from "../../../../protocols/pbft/Certificates.js"
 import * as Config from "../../../../protocols/pbft/Config.js"
 import { kindOf } from "../../../../protocols/pbft/Digests.js"
@@ -21,9 +22,10 @@ import { PagedImages } from "../snapshot/pagedImages.js"
 import { SchemaReader } from "../upgrade/schemaReader.js"
 import type { Keys } from "./identity.js"
 import { identify } from "./identity.js"
+import { inParts } from "./messageParts.js"
 import { durableCodec, messageCodec, recordCodec } from "./pbftCodec.js"
 import { PbftReadiness } from "./pbftReadiness.js"
-import type { SealedVocabulary } from "./seals.js"
+import type { Sealed, SealedVocabulary } from "./seals.js"
 import { sealed, sealedCodec } from "./seals.js"
 
 /** The settings of PBFT, with all defaults filled. */
@@ -42,6 +44,20 @@ export interface PbftSettings {
 /** A message with its own signature or digest needs no seal, even if another node forwards it. */
 const needsSeal = ({ _tag }: Message<unknown>): boolean =>
   _tag === "Commit" || _tag === "Reply" || _tag === "Status" || _tag === "Executed"
+
+/** More than a signature with its signer needs, or a proposal. */
+const statementBytes = 1_024
+
+/** A new view has the view changes of a quorum, each with a certificate for each batch of the window. */
+export const withLongViewChanges = (network: NetworkService, { nodes, snapshotEvery }: PbftSettings): NetworkService =>
+  inParts(network, {
+    nodes,
+    maxBytes: (2 * snapshotEvery + 1) * (nodes.length + 1) ** 2 * statementBytes,
+    mayBeLong: (message) => {
+      const sent = message as Sealed<Message<unknown>> // the other messages of a replica have no tag
+      return sent._tag === "Open" && (sent.message._tag === "ViewChange" || sent.message._tag === "NewView")
+    }
+  })
 
 export const pbft = <S, C, R>(
   { cluster, faults, keys, loadedStateBytes, node, nodes, pagedImageBytes, patience, snapshotEvery }: PbftSettings,
