@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import type { NodeId } from "../core/NodeId.js"
 import { encodeSync } from "../network/Codec.js"
 import type { JoinOptions, NetworkService } from "../network/Network.js"
+import { MessagePart } from "../services/internal/replica/algorithms/messageParts.js"
 import { PieceSent } from "../services/internal/replica/disk/messages.js"
 import { Report } from "../services/internal/replica/divergence/messages.js"
 import { SnapshotOffered } from "../services/internal/replica/repair/messages.js"
@@ -15,6 +16,7 @@ export const moments = [
   "paged transfer",
   "transfer of a page in parts",
   "transfer of a state on disk",
+  "view change in parts",
   "offer for a repair",
   "comparison of states",
   "snapshot in pages",
@@ -31,6 +33,7 @@ const momentOf = (message: unknown): Moment | undefined => {
   if (message instanceof PagesSent) return "paged transfer"
   if (message instanceof PartSent) return "transfer of a page in parts"
   if (message instanceof PieceSent) return "transfer of a state on disk"
+  if (message instanceof MessagePart) return "view change in parts"
   if (message instanceof SnapshotOffered) return "offer for a repair"
   if (message instanceof Report) return "comparison of states"
   if (typeof message !== "object" || message === null || !("_tag" in message)) return undefined

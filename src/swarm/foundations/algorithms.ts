@@ -72,8 +72,7 @@ export const pbft: Foundation = {
   name: "pbft",
   rareEvents: [],
   states: ["whole", "pages", "packed"],
-  // a view change must fit into one message
-  excludes: ["members", "leadership transfer", "restore", "upgrade", "small messages"],
+  excludes: ["members", "leadership transfer", "restore", "upgrade"],
   draw: (run) =>
     Effect.sync(() => {
       const { nodes, tempo } = run.configuration
