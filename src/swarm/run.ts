@@ -76,22 +76,36 @@ const runSeed = (seed: number, options: Options = {}): Effect.Effect<Outcome> =>
       return perform(draws, observations, options)
     })
     const schedule = { seed, maxTurns, preemption: observations.allows("preemption") ? 1 : 0 }
-    return Effect.map(Deterministic.run(program, schedule), ({ exit, hash, millis, turns }) => {
-      const { counts, features, story, violation, violations } = observations
-      if (Exit.isFailure(exit)) violation("the run ends", Cause.pretty(exit.cause))
-      const rareEvents = [...counts]
-      return {
-        seed,
-        events: turns,
-        virtualMillis: millis,
-        traceHash: hash,
-        features: [...features],
-        rareEvents,
-        violations,
-        story
+    const simulation = Deterministic.run(program, schedule)
+    return Effect.map(
+      options.trace === true ? simulation : withoutStacks(simulation),
+      ({ exit, hash, millis, turns }) => {
+        const { counts, features, story, violation, violations } = observations
+        if (Exit.isFailure(exit)) violation("the run ends", Cause.pretty(exit.cause))
+        const rareEvents = [...counts]
+        return {
+          seed,
+          events: turns,
+          virtualMillis: millis,
+          traceHash: hash,
+          features: [...features],
+          rareEvents,
+          violations,
+          story
+        }
       }
-    })
+    )
   })
+
+/** A run creates thousands of errors. The replay of a seed shows their stacks. */
+const withoutStacks = <A>(effect: Effect.Effect<A>): Effect.Effect<A> =>
+  Effect.acquireUseRelease(Effect.sync(dropStacks), () => effect, (restore) => Effect.sync(restore))
+
+const dropStacks = Globals.shared(() => {
+  const { stackTraceLimit } = Error
+  Error.stackTraceLimit = 0
+  return [() => void (Error.stackTraceLimit = stackTraceLimit)]
+})
 
 /** Draws one or two workloads that fit the configuration and each other. */
 const drawWorkloads = (draws: Draws, all: ReadonlyArray<Workload>, shape: Configuration): ReadonlyArray<Workload> => {
