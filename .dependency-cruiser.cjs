@@ -61,6 +61,8 @@ const features = {
     lock: ["replica"],
     commit: ["replica"],
     "shared-log": ["replica"],
+    "actor-store": ["replica"],
+    durable: ["actor-store"],
     cluster: ["replica"],
     "mutual-exclusion": [],
     detector: [],
@@ -96,7 +98,7 @@ const features = {
 /** The internal files that other rooms may import: the start of their path, and of the paths of those importers. */
 const shared = {
   "core/internal/": [""],
-  "actor/internal/": ["lab/testing/", "services/internal/(cluster|detector|lock)/"],
+  "actor/internal/": ["lab/testing/", "services/internal/(cluster|detector|durable|lock)/"],
   "network/internal/(channels/|config|tls|version)": ["actor/", "services/"],
   "network/internal/faults/links": ["lab/testing/"],
   "node/internal/": ["services/internal/(replica|key-value)/"],

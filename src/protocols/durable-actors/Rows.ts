@@ -1,0 +1,83 @@
+/**
+ * The data of durable actors, as a store sees them: ordered tables of rows in each partition, and an owner and an epoch
+ * for each partition. A store does not read the values, whose type is `V`.
+ */
+
+/** The tables of each partition. Only its owner writes them. */
+export const ownedTables = [
+  "actors",
+  "answers",
+  "counters",
+  "dead_letters",
+  "events",
+  "expiry",
+  "jobs",
+  "keys",
+  "outbox",
+  "reminders"
+] as const
+
+/** The tables that each node may write. Their rows are in the partition 0. */
+export const sharedTables = ["members", "schemas"] as const
+
+export type Table = (typeof ownedTables)[number] | (typeof sharedTables)[number]
+
+/** Maximum length of a key. A key has printable ASCII characters, and is not empty. */
+export const maxKeyLength = 1_024
+
+/** Sets a row, or deletes it if `value` is undefined. */
+export interface Write<V> {
+  readonly table: Table
+  readonly key: string
+  readonly value: V | undefined
+}
+
+/** An upper bound of the bytes that a write or a batch takes in a commit, besides its key and its value. */
+export const overheadBytes = 32
+
+/** The owner of a partition. A new partition has the owner "" and the epoch 0. */
+export interface Ownership {
+  readonly owner: string
+  readonly epoch: number
+}
+
+/** If the partition still has this epoch, it gets this owner, the next epoch, and the sequence number 0. */
+export interface Claim extends Ownership {
+  readonly partition: number
+}
+
+/** The rows of the table `members`, and the ownership of each partition. */
+export interface View<V> {
+  readonly members: ReadonlyArray<readonly [key: string, value: V]>
+  readonly partitions: ReadonlyArray<Ownership>
+}
+
+/**
+ * Writes to one partition, with at most one for each row. They take effect together, if the partition has this epoch and
+ * a lower sequence number. The partition then has this number. A batch without writes changes nothing.
+ */
+export interface Batch<V> {
+  readonly partition: number
+  readonly epoch: number
+  readonly sequence: number
+  readonly writes: ReadonlyArray<Write<V>>
+}
+
+/**
+ * - `Committed`: the partition had the epoch at a moment during the call, and the writes are durable. An earlier attempt
+ *   may have written them.
+ * - `Fenced`: the partition has another epoch. This attempt wrote nothing.
+ * - `Full`: the store has no room. This attempt wrote nothing.
+ */
+export type Verdict = "Committed" | "Fenced" | "Full"
+
+/** What a store does with a batch, in a partition with this epoch and this sequence number. */
+export const judge = (
+  partition: { readonly epoch: number; readonly sequence: number },
+  batch: Batch<unknown>
+): "write" | "skip" | "refuse" =>
+  batch.epoch !== partition.epoch
+    ? "refuse"
+    : batch.sequence > partition.sequence && batch.writes.length > 0
+    ? "write"
+    : "skip"

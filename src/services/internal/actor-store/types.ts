@@ -1,0 +1,83 @@
+/** The interface of the stores of durable actors. `ActorStore` exports its tag. */
+import * as Context from "effect/Context"
+import * as Data from "effect/Data"
+import type * as Effect from "effect/Effect"
+import type { NodeId } from "../../../core/NodeId.js"
+import type { NetworkService } from "../../../network/Network.js"
+import type { Batch, Claim, Table, Verdict, View, Write } from "../../../protocols/durable-actors/Rows.js"
+
+/**
+ * A call of a store has failed. A write may have taken effect, or may still do so.
+ *
+ * @since 0.3.0
+ * @category errors
+ */
+export class ActorStoreError extends Data.TaggedError("ActorStoreError")<{
+  /** What went wrong, and what a person can do about it. */
+  readonly detail: string
+}> {
+  override get message(): string {
+    return `the store of the durable actors has failed: ${this.detail}`
+  }
+}
+
+export interface RowKey {
+  readonly table: Table
+  readonly partition: number
+  readonly key: string
+}
+
+/** The first `limit` rows whose keys lie between `after` and `before`. Both are excluded. */
+export interface Range {
+  readonly table: Table
+  readonly partition: number
+  /** "" begins with the first row. */
+  readonly after: string
+  /** Undefined ends with the last row. */
+  readonly before: string | undefined
+  readonly limit: number
+}
+
+/** Rows in the order of their keys. A store may return fewer than the limit, but at least one if there is one. */
+export interface Page {
+  readonly rows: ReadonlyArray<readonly [key: string, value: Uint8Array]>
+  /** False only if the range has no further row. */
+  readonly hasMore: boolean
+}
+
+/**
+ * The store, as one node reaches it. Each call ends within a few seconds. The caller repeats one that has failed.
+ *
+ * `coordinate` and `commit` are linearizable for each partition and for each shared row. `get` and `scan` see at least
+ * everything that was durable when a finished `coordinate` of this service began, the claims and writes of such a call,
+ * and the writes that `commit` has confirmed. Nobody changes the bytes of a value.
+ */
+export interface ActorStoreService {
+  /** This node, and the network on which it reaches the other nodes of this store. */
+  readonly node: NodeId
+  readonly network: NetworkService
+  /** The number of partitions. It never changes. */
+  readonly partitions: number
+  /** Maximum size of the arguments of `commit` and `coordinate`: keys, values and `overheadBytes`. */
+  readonly maxCommitBytes: number
+  /** Writes rows of the shared tables, applies the claims, and returns the view after that. A full store accepts it. */
+  readonly coordinate: (
+    writes: ReadonlyArray<Write<Uint8Array>>,
+    claims: ReadonlyArray<Claim>
+  ) => Effect.Effect<View<Uint8Array>, ActorStoreError>
+  /**
+   * Applies batches of different partitions, and returns the verdict on each. A full store accepts a batch that does
+   * not make it grow. The tables `answers` and `counters` do not count for this.
+   */
+  readonly commit: (batches: ReadonlyArray<Batch<Uint8Array>>) => Effect.Effect<ReadonlyArray<Verdict>, ActorStoreError>
+  readonly get: (keys: ReadonlyArray<RowKey>) => Effect.Effect<ReadonlyArray<Uint8Array | undefined>, ActorStoreError>
+  readonly scan: (ranges: ReadonlyArray<Range>) => Effect.Effect<ReadonlyArray<Page>, ActorStoreError>
+}
+
+/**
+ * The store of durable actors. Its members are internal: use one of the layers.
+ *
+ * @since 0.3.0
+ * @category tags
+ */
+export class ActorStore extends Context.Tag("synod/ActorStore")<ActorStore, ActorStoreService>() {}
