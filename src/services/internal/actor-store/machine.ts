@@ -1,0 +1,136 @@
+/**
+ * What the commands and the reads of a store do with its rows, in memory or on disk.
+ *
+ * ```
+ * section                              key              value
+ * letter of a table, partition, "/"    that of a row    that of the row
+ * "P/"                                 a partition      its epoch, its sequence number and its owner
+ * "S/"                                 "partitions"     their number
+ * ```
+ */
+import { Reader, Writer } from "../../../network/Codec.js"
+import type { Batch, Ownership, Table, Verdict, View, Write } from "../../../protocols/durable-actors/Rows.js"
+import { judge } from "../../../protocols/durable-actors/Rows.js"
+import { type Command, letters, type Result } from "./commands.js"
+import type { Page, Range, RowKey } from "./types.js"
+
+/** The name of the machine, and of its channel. */
+export const machineName = "actor-store"
+
+/** Rows in sections. No name of a section begins with another one. */
+export interface ReadonlyRows {
+  get(section: string, key: string): Uint8Array | undefined
+  /** Yields the rows with keys above `after`, in order. */
+  entries(section: string, after: string): Iterable<readonly [key: string, value: Uint8Array]>
+}
+
+export interface Rows extends ReadonlyRows {
+  /** `undefined` deletes the row. */
+  set(section: string, key: string, value: Uint8Array | undefined): void
+}
+
+interface Partition extends Ownership {
+  readonly sequence: number
+}
+
+/** A page ends after the row with which it reaches this size. */
+const pageBytes = 1_048_576
+
+export const execute = (rows: Rows, command: Command): Result => {
+  switch (command._tag) {
+    case "Create":
+      if (partitionsOf(rows) === undefined) {
+        scratch.reset()
+        scratch.varint(command.partitions)
+        rows.set("S/", "partitions", scratch.finish())
+      }
+      return []
+    case "Coordinate":
+      writeAll(rows, 0, command.writes)
+      for (const { epoch, owner, partition } of command.claims) {
+        if (partitionOf(rows, partition).epoch !== epoch) continue
+        setPartition(rows, partition, { owner, epoch: epoch + 1, sequence: 0 })
+      }
+      return []
+    case "Commit":
+      return command.batches.map((batch) => commit(rows, batch, command.isFull))
+  }
+}
+
+/** Returns the number of partitions, or `undefined` for a new store. */
+export const partitionsOf = (rows: ReadonlyRows): number | undefined => {
+  const bytes = rows.get("S/", "partitions")
+  return bytes && new Reader(bytes).varint()
+}
+
+export const viewOf = (rows: ReadonlyRows, partitions: number): View<Uint8Array> => ({
+  members: [...rows.entries(sectionOf("members", 0), "")],
+  partitions: Array.from({ length: partitions }, (_, partition) => {
+    const { epoch, owner } = partitionOf(rows, partition)
+    return { owner, epoch }
+  })
+})
+
+/** Returns the verdict on a batch without writes. */
+export const verdictOf = (rows: ReadonlyRows, batch: Batch<unknown>): Verdict =>
+  judge(partitionOf(rows, batch.partition), batch) === "refuse" ? "Fenced" : "Committed"
+
+export const valueOf = (rows: ReadonlyRows, { key, partition, table }: RowKey): Uint8Array | undefined =>
+  rows.get(sectionOf(table, partition), key)
+
+export const pageOf = (rows: ReadonlyRows, { after, before, limit, partition, table }: Range): Page => {
+  const found: Array<readonly [string, Uint8Array]> = []
+  let bytes = 0
+  for (const row of rows.entries(sectionOf(table, partition), after)) {
+    if (before !== undefined && row[0] >= before) break
+    if (found.length >= limit || bytes >= pageBytes) return { rows: found, hasMore: true }
+    found.push(row)
+    bytes += row[0].length + row[1].length
+  }
+  return { rows: found, hasMore: false }
+}
+
+const commit = (rows: Rows, batch: Batch<Uint8Array>, isFull: boolean): Verdict => {
+  const before = partitionOf(rows, batch.partition)
+  const action = judge(before, batch)
+  if (action !== "write") return action === "skip" ? "Committed" : "Fenced"
+  if (isFull && growthOf(rows, batch) > 0) return "Full"
+  writeAll(rows, batch.partition, batch.writes)
+  setPartition(rows, batch.partition, { owner: before.owner, epoch: before.epoch, sequence: batch.sequence })
+  return "Committed"
+}
+
+/** Returns how much a batch adds to the keys and values of the tables that count for `Full`. */
+const growthOf = (rows: ReadonlyRows, { partition, writes }: Batch<Uint8Array>): number => {
+  let bytes = 0
+  for (const { key, table, value } of writes) {
+    if (table === "answers" || table === "counters") continue
+    const before = valueOf(rows, { table, partition, key })
+    if (value !== undefined) bytes += key.length + value.length
+    if (before !== undefined) bytes -= key.length + before.length
+  }
+  return bytes
+}
+
+const writeAll = (rows: Rows, partition: number, writes: ReadonlyArray<Write<Uint8Array>>): void => {
+  for (const { key, table, value } of writes) rows.set(sectionOf(table, partition), key, value)
+}
+
+const sectionOf = (table: Table, partition: number): string => `${letters[table]}${partition}/`
+
+const partitionOf = (rows: ReadonlyRows, partition: number): Partition => {
+  const bytes = rows.get("P/", String(partition))
+  if (bytes === undefined) return { epoch: 0, sequence: 0, owner: "" }
+  const reader = new Reader(bytes)
+  return { epoch: reader.varint(), sequence: reader.varint(), owner: reader.string() }
+}
+
+const scratch = new Writer()
+
+const setPartition = (rows: Rows, partition: number, { epoch, owner, sequence }: Partition): void => {
+  scratch.reset()
+  scratch.varint(epoch)
+  scratch.varint(sequence)
+  scratch.string(owner)
+  rows.set("P/", String(partition), scratch.finish())
+}
