@@ -1,0 +1,278 @@
+/** The laws of `ActorStoreService`. Every store runs this suite. */
+import { Effect, type Scope } from "effect"
+import { expect, it } from "vitest"
+import * as Prng from "../../src/core/Prng.js"
+import type { Batch, Claim, Table, Verdict, Write } from "../../src/protocols/durable-actors/Rows.js"
+import { maxKeyLength, overheadBytes, ownedTables, sharedTables } from "../../src/protocols/durable-actors/Rows.js"
+import type { ActorStoreService as Store, Range } from "../../src/services/internal/actor-store/types.js"
+import { seedsTo } from "../scale.js"
+
+export interface Subject {
+  /** Opens a new, empty store with this number of partitions. Returns its service at one node or at several. */
+  readonly open: (partitions: number) => Effect.Effect<ReadonlyArray<Store>, unknown, Scope.Scope>
+  /** Runs a test, for example on virtual time. Defaults to `Effect.runPromise`. */
+  readonly run?: (test: Effect.Effect<void, unknown>) => unknown
+  /** The number of seeds, and of calls for each, in the comparison with the model. Default to 2 and 150. */
+  readonly seeds?: number
+  readonly calls?: number
+}
+
+const partitions = 4
+
+export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
+
+/** Stores may return any kind of `Uint8Array`. */
+const hex = (value: Uint8Array | undefined) => value && Buffer.from(value).toString("hex")
+
+export const put = (table: Table, key: string, value?: string): Write<Uint8Array> => ({
+  table,
+  key,
+  value: value === undefined ? undefined : bytes(value)
+})
+
+export const batch = (partition: number, epoch: number, sequence: number, ...writes: Array<Write<Uint8Array>>) => ({
+  partition,
+  epoch,
+  sequence,
+  writes
+})
+
+export const claim = (partition: number, epoch: number, owner = "a"): Claim => ({ partition, epoch, owner })
+
+export const read = (store: Store, table: Table, partition: number, key: string) =>
+  Effect.map(store.get([{ table, partition, key }]), ([value]) => value && new TextDecoder().decode(value))
+
+/** Reads a range to its end, page by page. */
+export const scanAll = (store: Store, range: Range) =>
+  Effect.gen(function*() {
+    const all: Array<readonly [string, Uint8Array]> = []
+    for (let { after } = range;; after = all.at(-1)![0]) {
+      const [page] = yield* store.scan([{ ...range, after }])
+      expect(page!.rows.length).toBeLessThanOrEqual(range.limit)
+      for (const row of page!.rows) all.push(row)
+      if (!page!.hasMore || page!.rows.length === 0) return all
+    }
+  })
+
+export const whole = (table: Table, partition: number, limit = 1_000): Range => ({
+  table,
+  partition,
+  after: "",
+  before: undefined,
+  limit
+})
+
+/** The slow twin of a store. It shares no code with one. */
+class Model {
+  readonly rows = new Map<string, string>()
+  readonly partitions = Array.from({ length: partitions }, () => ({ owner: "", epoch: 0, sequence: 0 }))
+
+  write(partition: number, writes: ReadonlyArray<Write<Uint8Array>>): void {
+    for (const { key, table, value } of writes) {
+      if (value === undefined) this.rows.delete(`${table} ${partition} ${key}`)
+      else this.rows.set(`${table} ${partition} ${key}`, hex(value)!)
+    }
+  }
+
+  coordinate(writes: ReadonlyArray<Write<Uint8Array>>, claims: ReadonlyArray<Claim>) {
+    this.write(0, writes)
+    for (const { epoch, owner, partition } of claims) {
+      if (this.partitions[partition]!.epoch !== epoch) continue
+      this.partitions[partition] = { owner, epoch: epoch + 1, sequence: 0 }
+    }
+    return { members: this.range(whole("members", 0)), owners: this.partitions.map((one) => [one.owner, one.epoch]) }
+  }
+
+  commit({ epoch, partition, sequence, writes }: Batch<Uint8Array>): Verdict {
+    const known = this.partitions[partition]!
+    if (known.epoch !== epoch) return "Fenced"
+    if (sequence > known.sequence && writes.length > 0) {
+      this.write(partition, writes)
+      known.sequence = sequence
+    }
+    return "Committed"
+  }
+
+  range({ after, before, partition, table }: Range): Array<readonly [string, string]> {
+    const prefix = `${table} ${partition} `
+    return [...this.rows].filter(([name]) => name.startsWith(prefix))
+      .map(([name, value]) => [name.slice(prefix.length), value] as const)
+      .filter(([key]) => key > after && (before === undefined || key < before))
+      .sort(byKey)
+  }
+}
+
+const byKey = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]) => a < b ? -1 : 1
+
+const shown = (rows: ReadonlyArray<readonly [string, Uint8Array]>) =>
+  rows.map(([key, value]) => [key, hex(value)] as const)
+
+/** Characters that collations, patterns and quotes treat specially. */
+const alphabet = [" ", "%", "'", "/", "0", "B", "\\", "_", "a", "~"]
+
+const generators = (seed: number, model: Model) => {
+  const random = Prng.make(seed)
+  const pick = <A>(all: ReadonlyArray<A>): A => all[random.below(all.length)]!
+  const some = <A>(max: number, one: () => A) => Array.from({ length: random.below(max + 1) }, one)
+  const unique = <A>(
+    all: Array<A>,
+    nameOf: (one: A) => unknown
+  ) => [...new Map(all.map((a) => [nameOf(a), a])).values()]
+  const key = () => [pick(alphabet), ...some(2, () => pick(alphabet))].join("").padEnd(pick([0, 0, 0, 300]), "x")
+  const value = () => random.below(3) === 0 ? undefined : Uint8Array.from(some(pick([3, 90]), () => random.below(256)))
+  const owned = () => random.below(3) === 0 ? pick(ownedTables) : "actors"
+  const writes = (max: number, table: () => Table) =>
+    unique(some(max, () => ({ table: table(), key: key(), value: value() })), (one) => `${one.table} ${one.key}`)
+  const places = (max: number) => unique(some(max, () => random.below(partitions)), (one) => one)
+  const epochOf = (partition: number) => Math.max(0, model.partitions[partition]!.epoch + pick([0, 0, 0, 0, 0, -1, 1]))
+  const row = () =>
+    random.below(8) === 0
+      ? { table: pick(sharedTables), partition: 0 }
+      : { table: owned(), partition: random.below(partitions) }
+  return {
+    pick,
+    shared: () => writes(2, () => pick(sharedTables)),
+    claims: () => places(1).map((one) => claim(one, epochOf(one), pick(["a", "b", "node-3"]))),
+    batches: () =>
+      places(4).map((one) => {
+        const sequence = Math.max(0, model.partitions[one]!.sequence + pick([1, 1, 1, 5, 0, -1]))
+        return batch(one, epochOf(one), sequence, ...writes(pick([0, 3, 30]), owned))
+      }),
+    keys: () => some(20, () => ({ ...row(), key: key() })),
+    ranges: () =>
+      some(3, () => ({ ...row(), after: pick(["", key()]), before: pick([undefined, key()]), limit: pick([1, 3, 50]) }))
+  }
+}
+
+const compare = (stores: ReadonlyArray<Store>, seed: number, calls: number) =>
+  Effect.gen(function*() {
+    const model = new Model()
+    const draw = generators(seed, model)
+    let store = stores[0]!
+    for (let call = 0; call < calls; call++) {
+      const kind = draw.pick(["coordinate", "commit", "commit", "commit", "get", "scan"])
+      if (kind === "coordinate") {
+        store = draw.pick(stores) // its reads now see everything
+        const [writes, claims] = [draw.shared(), draw.claims()]
+        const view = yield* store.coordinate(writes, claims)
+        expect({ members: shown(view.members).sort(byKey), owners: view.partitions.map((p) => [p.owner, p.epoch]) })
+          .toEqual(model.coordinate(writes, claims))
+      } else if (kind === "commit") {
+        const batches = draw.batches()
+        expect(yield* store.commit(batches)).toEqual(batches.map((one) => model.commit(one)))
+      } else if (kind === "get") {
+        const keys = draw.keys()
+        expect((yield* store.get(keys)).map(hex))
+          .toEqual(keys.map(({ key, partition, table }) => model.rows.get(`${table} ${partition} ${key}`)))
+      } else {
+        const ranges = draw.ranges()
+        const pages = yield* store.scan(ranges)
+        expect(pages.length).toBe(ranges.length)
+        for (const [i, { hasMore, rows }] of pages.entries()) {
+          const all = model.range(ranges[i]!)
+          expect(rows.length).toBeLessThanOrEqual(ranges[i]!.limit)
+          expect(shown(rows)).toEqual(all.slice(0, Math.max(1, rows.length)))
+          if (rows.length < all.length) expect(hasMore).toBe(true)
+        }
+      }
+    }
+    for (let partition = 0; partition < partitions; partition++) {
+      const range = whole("actors", partition, 40)
+      expect(shown(yield* scanAll(store, range))).toEqual(model.range(range))
+    }
+  })
+
+type Law = (first: Store, last: Store, all: ReadonlyArray<Store>) => Effect.Effect<void, unknown>
+
+const laws: Record<string, Law> = {
+  "a new store has no members and no owners": (store) =>
+    Effect.gen(function*() {
+      expect(store.partitions).toBe(partitions)
+      expect(yield* store.coordinate([], []))
+        .toEqual({ members: [], partitions: Array.from({ length: partitions }, () => ({ owner: "", epoch: 0 })) })
+      expect([yield* store.commit([]), yield* store.get([]), yield* store.scan([])]).toEqual([[], [], []])
+      expect(yield* store.scan([whole("actors", 0)])).toEqual([{ rows: [], hasMore: false }])
+    }),
+
+  "of the claims on one epoch, one wins": (first, _, all) =>
+    Effect.gen(function*() {
+      const views = yield* Effect.forEach(
+        ["a", "b", "c", "d"],
+        (owner, i) => all[i % all.length]!.coordinate([], [claim(1, 0, owner)]),
+        { concurrency: "unbounded" }
+      )
+      const winner = (yield* first.coordinate([], [])).partitions[1]!
+      expect(winner.epoch).toBe(1)
+      for (const view of views) expect(view.partitions[1]).toEqual(winner)
+    }),
+
+  "a former owner is fenced, also without writes, and the next one sees what it has written": (first, last) =>
+    Effect.gen(function*() {
+      yield* first.coordinate([], [claim(0, 0), claim(1, 0)])
+      expect(yield* first.commit([batch(0, 1, 7, put("actors", "ann", "1"))])).toEqual(["Committed"])
+      yield* last.coordinate([], [claim(0, 1, "b")])
+      expect(yield* read(last, "actors", 0, "ann")).toBe("1")
+      expect(yield* first.commit([batch(0, 1, 8), batch(1, 1, 1)])).toEqual(["Fenced", "Committed"])
+      const late = [batch(0, 1, 8, put("actors", "ann", "2")), batch(1, 1, 1, put("actors", "bob", "2"))]
+      expect(yield* first.commit(late)).toEqual(["Fenced", "Committed"])
+      expect([yield* read(first, "actors", 0, "ann"), yield* read(first, "actors", 1, "bob")]).toEqual(["1", "2"])
+      yield* last.commit([batch(0, 2, 1, put("actors", "ann", "3"))])
+      expect(yield* read(last, "actors", 0, "ann")).toBe("3")
+    }),
+
+  "a repeated batch is confirmed, and does not undo a later one": (store) =>
+    Effect.gen(function*() {
+      yield* store.coordinate([], [claim(2, 0)])
+      const early = batch(2, 1, 2 ** 40, put("actors", "ann", "1"), put("outbox", "1", "sent"))
+      yield* store.commit([early])
+      yield* store.commit([batch(2, 1, 2 ** 40 + 1, put("actors", "ann", "2"), put("outbox", "1"))])
+      expect(yield* store.commit([early])).toEqual(["Committed"])
+      expect([yield* read(store, "actors", 2, "ann"), yield* read(store, "outbox", 2, "1")]).toEqual(["2", undefined])
+    }),
+
+  "a commit that races with a claim is either fenced or seen by the new owner": (first, last) =>
+    Effect.gen(function*() {
+      yield* first.coordinate([], [claim(3, 0)])
+      for (let epoch = 1; epoch <= 6; epoch++) {
+        const key = `round ${epoch}`
+        const write = first.commit([batch(3, epoch, 1, put("actors", key, "written"))])
+        const take = Effect.andThen(last.coordinate([], [claim(3, epoch, "b")]), read(last, "actors", 3, key))
+        const [[verdict], seen] = epoch % 2 === 0
+          ? yield* Effect.all([write, take], { concurrency: 2 })
+          : yield* Effect.map(Effect.all([take, write], { concurrency: 2 }), ([a, b]) => [b, a] as const)
+        expect(seen).toBe(verdict === "Committed" ? "written" : undefined)
+      }
+    }),
+
+  "the longest key, an empty value and commits of the largest size are stored whole": (store) =>
+    Effect.gen(function*() {
+      yield* store.coordinate([], [claim(0, 0)])
+      const keys = ["1", "2", "3"].map((digit) => digit.repeat(maxKeyLength))
+      const value = new Uint8Array(store.maxCommitBytes - maxKeyLength - 2 * overheadBytes)
+      for (let i = 0; i < value.length; i += 7) value[i] = i
+      for (const [i, key] of keys.entries()) {
+        expect(yield* store.commit([batch(0, 1, i + 1, { table: "actors", key, value })])).toEqual(["Committed"])
+      }
+      const isWhole = (found: Uint8Array | undefined) => found !== undefined && Buffer.compare(found, value) === 0
+      const found = yield* store.get(keys.map((key) => ({ table: "actors", partition: 0, key })))
+      expect(found.map(isWhole)).toEqual([true, true, true])
+      const rows = yield* scanAll(store, whole("actors", 0))
+      expect(rows.map(([key, one]) => [key, isWhole(one)])).toEqual(keys.map((key) => [key, true]))
+      const pages = yield* store.scan(["", keys[0]!, keys[1]!].map((after) => ({ ...whole("actors", 0), after })))
+      expect(pages.map(({ rows }) => rows[0]![0])).toEqual(keys)
+      yield* store.commit([batch(0, 1, 9, put("keys", "empty", ""))])
+      expect(yield* read(store, "keys", 0, "empty")).toBe("")
+    })
+}
+
+/** Declares the tests. Call it inside of a `describe`. */
+export const conformance = ({ calls = 150, open, run = Effect.runPromise, seeds = 2 }: Subject): void => {
+  const test = (name: string, law: Law) =>
+    it(name, async () => {
+      await run(Effect.scoped(Effect.flatMap(open(partitions), (all) => law(all[0]!, all.at(-1)!, all))))
+    })
+  for (const [name, law] of Object.entries(laws)) test(name, law)
+  for (const seed of seedsTo(seeds)) {
+    test(`answers as the model does, seed ${seed}`, (_, __, all) => compare(all, seed, calls))
+  }
+}
