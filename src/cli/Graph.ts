@@ -3,35 +3,25 @@
  * graph.
  */
 import * as Effect from "effect/Effect"
-import * as Either from "effect/Either"
 import * as Option from "effect/Option"
 import process from "node:process"
-import type { Graph } from "../protocols/graph/Graph.js"
-import { idOf, nameOf } from "../protocols/graph/Graph.js"
+import { nameOf } from "../input/files.js"
 import type { DistributedGraphService, JobOptions } from "../services/DistributedGraph.js"
 import * as Durations from "../time/Durations.js"
 import { BadInput, CheckFailed } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { choice, decimal, integer } from "./internal/arguments/options.js"
-import { readGraph, readProperties, valueLines } from "./internal/graph/files.js"
+import { readGraph, valueLines } from "./internal/graph/files.js"
+import { formats } from "./internal/graph/formats.js"
+import { type NamedGraph, wordOf } from "./internal/graph/names.js"
 import { networks, startNodes } from "./internal/graph/nodes.js"
+import { readProperties } from "./internal/graph/properties.js"
 import { checkOutput, writeText } from "./internal/output/outputs.js"
-import { printAll, printJson, printLine, status } from "./Output.js"
+import { printAll, printJson, printLine, printNote, status } from "./Output.js"
 
 const algorithms = ["bfs", "sssp", "wcc", "pagerank", "cdlp", "lcc"] as const
 type Algorithm = (typeof algorithms)[number]
-
-/** A vertex as the file names it. Its id may be too large for a number. */
-const vertex = (name: string) =>
-  Options.text(name).pipe(
-    Options.withValue("integer"),
-    Options.parse((text) =>
-      /^\d{1,20}$/.test(text)
-        ? Either.right(BigInt(text))
-        : Options.refuse(`--${name} must be the id of a vertex, an integer from 0, got ${JSON.stringify(text)}`)
-    )
-  )
 
 const options = {
   algorithm: Options.argument("ALGORITHM").pipe(
@@ -47,12 +37,28 @@ const options = {
   ),
   edges: Options.text("edges").pipe(
     Options.withDescription(
-      "file with `source target [weight]` on each line, or CSV, DIMACS, Matrix Market, or METIS (.graph)"
+      "file with `source target [weight]` on each line, or in another format of --format; - is standard input"
     )
+  ),
+  format: choice("format", formats).pipe(
+    Options.withDefault("auto" as const),
+    Options.withDescription("format of --edges; auto (default) detects it from the start and the name of the file")
+  ),
+  names: Options.boolean("names").pipe(
+    Options.withDescription("the vertices of a table are names, even if the first ones are numbers")
+  ),
+  header: choice("header", ["auto", "yes", "no"]).pipe(
+    Options.withDefault("auto" as const),
+    Options.withDescription("whether the first line of a table with names is a header; defaults to auto")
+  ),
+  weight: Options.text("weight").pipe(
+    Options.withValue("name"),
+    Options.optional,
+    Options.withDescription("column or attribute with the weights for sssp; defaults to weight")
   ),
   undirected: Options.boolean("undirected").pipe(
     Options.withDescription(
-      "edges have no direction; a .properties file of Graphalytics next to the edges can also say so"
+      "edges have no direction; the file, or a .properties file of Graphalytics next to it, can also say so"
     )
   ),
   nodes: integer("nodes", { min: 1, max: 64 }).pipe(
@@ -65,7 +71,11 @@ const options = {
       "memory: all nodes in one thread (default); workers: one thread for each node, with a copy of the graph; tcp: over loopback"
     )
   ),
-  source: vertex("source").pipe(Options.optional, Options.withDescription("vertex at which bfs and sssp start")),
+  source: Options.text("source").pipe(
+    Options.withValue("vertex"),
+    Options.optional,
+    Options.withDescription("vertex at which bfs and sssp start")
+  ),
   rounds: integer("rounds", { min: 0, max: 1_000_000 }).pipe(
     Options.optional,
     Options.withDescription("rounds of pagerank and cdlp; defaults to 10, or to the .properties file")
@@ -83,7 +93,7 @@ const options = {
 
 /** The settings of a run. The files provide values for missing options. */
 interface Asked {
-  readonly source: bigint | undefined
+  readonly source: string | undefined
   readonly rounds: number | undefined
   readonly damping: number | undefined
 }
@@ -93,7 +103,7 @@ const unreachable = "9223372036854775807"
 
 const compute = (
   graph: DistributedGraphService,
-  read: Graph,
+  read: NamedGraph,
   algorithm: Algorithm,
   { damping, rounds, source }: Asked,
   options: JobOptions
@@ -101,16 +111,17 @@ const compute = (
   const values = (column: Float64Array) => (place: number): string =>
     column[place] === Infinity ? "infinity" : String(column[place])
   /** For results that are vertices. */
-  const ids = (column: Float64Array) => (place: number): string => idOf(read, column[place]!)
+  const ids = (column: Float64Array) => (place: number): string => read.textOf(column[place]!)
   const begin = Effect.suspend(() => {
     if (source === undefined) {
       return Effect.fail(
         new BadInput({ message: `--source is missing: the id of the vertex at which ${algorithm} starts` })
       )
     }
-    const name = nameOf(read, source)
+    const name = read.find(source)
+    const example = /^\d+$/.test(read.textOf(read.graph.names[0]!)) ? "" : `; its first one is ${read.textOf(0)}`
     return name === undefined
-      ? Effect.fail(new BadInput({ message: `--source: the graph has no vertex ${source}` }))
+      ? Effect.fail(new BadInput({ message: `--source: the graph has no vertex ${wordOf(source)}${example}` }))
       : Effect.succeed(name)
   })
   const run = () => {
@@ -164,23 +175,29 @@ export const graph = Command.make(
       if (output !== undefined) yield* checkOutput(output)
       const now = yield* Durations.makeStopwatch
       const properties = yield* readProperties(given.edges, Option.isSome(given.vertices))
-      const isDirected = !given.undirected && properties.isDirected
+      const warnings: Array<string> = []
       const loaded = now()
       const read = yield* readGraph({
         edges: given.edges,
         vertices: Option.getOrUndefined(given.vertices),
-        isDirected,
+        format: given.format,
+        hasNames: given.names,
+        hasHeader: given.header === "auto" ? undefined : given.header === "yes",
+        isDirected: !given.undirected && properties.isDirected,
         isWeighted: algorithm === "sssp",
-        properties
+        weightName: Option.getOrUndefined(given.weight),
+        properties,
+        warn: (warning) => warnings.push(warning)
       })
-      const nodes = yield* startNodes(read, given.nodes, given.network)
+      const { edges, isDirected, vertices } = read.graph
+      const nodes = yield* startNodes(read.graph, given.nodes, given.network)
 
       const progress = status()
       let rounds = 0
       const started = now()
       const before = process.cpuUsage()
       const valueOf = yield* compute(nodes.first, read, algorithm, {
-        source: Option.getOrElse(given.source, () => properties[algorithm === "sssp" ? "sssp" : "bfs"]),
+        source: Option.getOrElse(given.source, () => properties[algorithm === "sssp" ? "sssp" : "bfs"]?.toString()),
         rounds: Option.getOrElse(given.rounds, () => properties[algorithm === "cdlp" ? "cdlp" : "pagerank"]),
         damping: damping ?? properties.damping
       }, {
@@ -192,18 +209,20 @@ export const graph = Command.make(
       const elapsedMillis = Math.round(now() - started)
       const cpu = process.cpuUsage(before)
 
+      for (const warning of warnings) printNote(`synod: warning: ${nameOf(given.edges)}: ${warning}`)
       if (output !== undefined) yield* writeText(output, valueLines(read, valueOf))
       else if (!given.json) yield* printAll(valueLines(read, valueOf))
       const report = {
         algorithm,
-        vertices: read.vertices,
-        edges: read.edges,
+        vertices,
+        edges,
         directed: isDirected,
         nodes: given.nodes,
         network: given.network,
         rounds,
         bytesSent: yield* nodes.bytesSent,
         ...(output === undefined ? {} : { output: output.file }),
+        ...(warnings.length === 0 ? {} : { warnings }),
         loadMillis: Math.round(started - loaded),
         elapsedMillis,
         cpuMillis: Math.round((cpu.user + cpu.system) / 1000)
@@ -211,7 +230,7 @@ export const graph = Command.make(
       if (given.json) printJson(report)
       else if (output !== undefined) {
         printLine(
-          `${output.file}: ${read.vertices} vertices, ${read.edges} edges, ${rounds} rounds, ${elapsedMillis} ms`
+          `${output.file}: ${vertices} vertices, ${edges} edges, ${rounds} rounds, ${elapsedMillis} ms`
         )
       }
     }))

@@ -118,6 +118,17 @@ export const oneLine = (text: string): string =>
   plain(text).trim().replace(/\s*\n\s*/g, "; ").replace(/[\u0000-\u001f\u007f]/g, "?")
 
 /**
+ * Returns text as a JSON string in which all control characters and line separators are escaped.
+ *
+ * @category output
+ */
+export const quoted = (text: string): string =>
+  JSON.stringify(text).replace(
+    /[\u007f-\u009f\u2028-\u202e\u2066-\u2069]/g,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`
+  )
+
+/**
  * Sends logs to standard error, so that standard output has only reports.
  *
  * @category output

@@ -18,7 +18,7 @@ export const cellsOf = (text: string, delimiter: Delimiter): ReadonlyArray<strin
       `[^\\S\\t]*(?:"((?:[^"]|"")*)"[^\\S\\t]*|([^"${delimiter}][^${delimiter}]*|))(?:[${delimiter}]|$)`,
       "y"
     )
-  const line = text.trim()
+  const line = delimiter === "\t" ? text.trimEnd() : text.trim() // a tab at the start ends an empty cell
   while (pattern.lastIndex < line.length) {
     const found = pattern.exec(line)
     if (found === null) return undefined
@@ -50,6 +50,27 @@ export const givenDelimiter = (text: string): Delimiter | undefined =>
 /** Whether a line is a comment. `#N/A` and `#DIV/0!` are not comments: spreadsheets write them in place of a number. */
 export const isComment = (text: string): boolean =>
   /^[#%]/.test(text) && !/^#(N\/A|DIV\/0!|REF!|VALUE!|NAME\?|NUM!|NULL!)/.test(text)
+
+/** What a comment before the first edge says about the graph. */
+export interface Description {
+  readonly isUndirected?: boolean
+  /** The two columns number two different sets of vertices. */
+  readonly isBipartite?: boolean
+  /** Whether the format defines the columns after the second one. */
+  readonly isKonect?: boolean
+}
+
+/** Adds a comment to a description: `% sym`, `% asym` or `% bip` of KONECT, or `# Undirected graph` of SNAP. */
+export const described = (before: Description, comment: string): Description => {
+  const konect = /^%\s*(sym|asym|bip)\b(?:\s+[a-z]+)?[\s,;]*$/i.exec(comment)?.[1]?.toLowerCase()
+  if (konect !== undefined) return { isKonect: true, isUndirected: konect !== "asym", isBipartite: konect === "bip" }
+  if (before.isUndirected !== undefined) return before
+  const found = /(\bnot\s+(?:an?\s+)?)?\b(un)?directed\b(?:\s*[:=]\s*(\w+))?/i.exec(comment)
+  if (found === null) return before
+  const [, denial, un, value = ""] = found
+  const negations = [denial !== undefined, un !== undefined, /^(?:false|no)$/i.test(value)].filter(Boolean)
+  return { ...before, isUndirected: negations.length % 2 === 1 }
+}
 
 /**
  * The names of columns that programs write, in lower case and without signs between the words. Earlier names have

@@ -5,8 +5,8 @@
  * A line of plain numbers is read from its bytes, without creating a string. Any other line is read as text, and an
  * error describes its problem.
  */
-import type { Columns, Delimiter } from "./Cells.js"
-import { cellsOf, columnsOf, delimiterOf, givenDelimiter, isComment } from "./Cells.js"
+import type { Columns, Delimiter, Description } from "./Cells.js"
+import { cellsOf, columnsOf, delimiterOf, described, givenDelimiter, isComment } from "./Cells.js"
 import type { IdReader } from "./Ids.js"
 import { expectedId } from "./Ids.js"
 import { MalformedLine, textOf } from "./Lines.js"
@@ -19,6 +19,23 @@ export type TakeEdge = (
   line: number,
   isBothWays: boolean
 ) => void
+
+/** The vertices of a table in which they have names. Such a table does not show its delimiter and its header. */
+export interface Names {
+  /** Returns the number for a name in the column of the sources or of the targets. */
+  readonly read: (name: string, end: "source" | "target") => number
+  readonly delimiter: Delimiter
+  /** The number of lines up to the end of the header, or 0. */
+  readonly headerLines: number
+}
+
+export interface TableOptions {
+  readonly names?: Names | undefined
+  /** The name of the column with the weights. */
+  readonly weightName?: string | undefined
+  /** Receives the columns that were not read: their names, or their numbers from 1. */
+  readonly onUnread?: ((columns: ReadonlyArray<string | number>) => void) | undefined
+}
 
 const space = 32
 const zero = 48
@@ -41,33 +58,57 @@ export class EdgeTable {
   private needsWeights = false
   /** The number of cells of the first edge. */
   private width = 0
+  /** The largest number of cells in a line. */
+  private widest = 0
+  private rows = 0
+  private description: Description = {}
   private readonly values = new Float64Array(16)
 
   constructor(
     private readonly ids: IdReader,
     private readonly isWeighted: boolean,
     weightColumn: number,
-    private readonly add: TakeEdge
+    private readonly add: TakeEdge,
+    private readonly options: TableOptions = {}
   ) {
+    this.delimiter = options.names?.delimiter ?? " "
+    this.isDelimiterGiven = options.names !== undefined
     this.columns = { source: 0, target: 1, weight: weightColumn, type: -1 }
   }
 
   take(bytes: Uint8Array, begin: number, end: number, line: number): void {
     const { columns, values } = this
-    const count = this.hasEdges ? this.numbersOf(bytes, begin, end) : -1
+    const count = this.hasEdges && this.options.names === undefined ? this.numbersOf(bytes, begin, end) : -1
     if (count < 2 || count > 3 && count !== this.width) return this.takeText(textOf(bytes, begin, end), line)
     const weight = this.isWeighted && columns.weight >= 0 && columns.weight < count ? values[columns.weight] : undefined
     if (weight !== undefined && !(weight >= 0 && weight < Infinity)) {
       return this.takeText(textOf(bytes, begin, end), line)
     }
-    this.add(values[columns.source]!, values[columns.target]!, weight, line, false)
+    this.rows++
+    if (count > this.widest) this.widest = count
+    this.add(values[columns.source]!, values[columns.target]!, weight, line, this.description.isUndirected === true)
   }
 
   /** A header without edges must name its columns. Otherwise it may be an edge that was not read. */
   finish(): void {
     const { hasEdges, header } = this
-    if (hasEdges || header === undefined || columnsOf(header.cells) !== undefined) return
+    if (hasEdges) return this.reportUnread()
+    if (header === undefined || columnsOf(header.cells) !== undefined) return
     throw new MalformedLine(header.line, expectedId, header.text)
+  }
+
+  /** A header says which column has the weights. Without one, the third column may be anything. */
+  private reportUnread(): void {
+    const { columns: { source, target, type, weight }, description, header, options: { onUnread }, rows, widest } = this
+    const read = [source, target, type, this.isWeighted || header !== undefined ? weight : -1]
+    const unread = Array.from({ length: widest }, (_, at) => at).filter((at) => !read.includes(at))
+    if (unread.length === 0 || description.isKonect === true) return
+    if (onUnread !== undefined) return onUnread(unread.map((at) => header?.cells[at] || at + 1))
+    if (header === undefined && widest > 3 && rows === widest && weight < 3) {
+      throw new RangeError(
+        `${rows} lines of ${rows} columns may be an adjacency matrix; a table of edges needs a header`
+      )
+    }
   }
 
   /** Reads a line of numbers into `values`. Returns -1 if a cell is anything else. */
@@ -120,11 +161,7 @@ export class EdgeTable {
   private takeText(text: string, line: number): void {
     const trimmed = text.trim()
     if (trimmed === "") return
-    if (isComment(trimmed)) {
-      const said = trimmed.replace(/^[#%]+\s*/, "")
-      if (!this.hasEdges && columnsOf(said.split(/[\s,;|]+/)) !== undefined) this.comment = { text: said, line }
-      return
-    }
+    if (isComment(trimmed)) return this.takeComment(trimmed, line)
     if (!this.hasEdges) {
       const given = givenDelimiter(trimmed)
       if (given !== undefined) {
@@ -135,15 +172,42 @@ export class EdgeTable {
       const isAsHeader = this.header !== undefined && this.delimiter !== " " && text.includes(this.delimiter)
       if (!this.isDelimiterGiven && !isAsHeader) this.delimiter = delimiterOf(text)
     }
-    const cells = cellsOf(text, this.delimiter)
+    const cells = cellsOf(this.withoutAttributes(text), this.delimiter)
     if (cells === undefined) throw new MalformedLine(line, "a quote that ends on its line")
     if (cells.every((cell) => cell === "")) return
-    if (!this.hasEdges && this.isHeader(cells)) return this.takeHeader(cells, trimmed, line)
+    if (!this.hasEdges && this.isHeader(cells, line)) return this.takeHeader(cells, trimmed, line)
     this.takeCells(cells, line)
   }
 
-  private isHeader(cells: ReadonlyArray<string>): boolean {
-    return cells.every((cell) => !/^[-+]?\d/.test(cell))
+  private takeComment(text: string, line: number): void {
+    const { delimiter, hasEdges, options: { names } } = this
+    const said = text.replace(/^[#%]+\s*/, "")
+    if (!hasEdges && columnsOf(said.split(/[\s,;|]+/)) !== undefined) this.comment = { text: said, line }
+    else if (names !== undefined && /^[#%][\p{L}\p{N}]/u.test(text)) {
+      const count = cellsOf(text, delimiter)?.length ?? 0
+      if (delimiter === " " ? count === (hasEdges ? this.width : 2) : count > 1) {
+        throw new MalformedLine(line, "quotes around a name that begins with # or %, or a blank in a comment")
+      }
+    }
+    if (hasEdges) return
+    this.description = described(this.description, text)
+    if (this.description.isBipartite === true && names === undefined) {
+      throw new MalformedLine(line, "one set of vertices, and the columns of a bipartite graph number two")
+    }
+  }
+
+  /** Replaces the attributes that NetworkX writes after an edge, as in `1 2 {'weight': 3}`, by the weight. */
+  private withoutAttributes(text: string): string {
+    const at = this.delimiter === " " && text.trimEnd().endsWith("}") ? text.search(/\s\{['}]/) : -1
+    if (at < 0) return text
+    const after = text.slice(at).split(`'${this.options.weightName ?? "weight"}':`)[1]
+    const other = /\{\}\s*$/.test(text) ? "" : "{...}"
+    return `${text.slice(0, at)} ${after?.split(/[,}]/)[0] ?? other}`
+  }
+
+  private isHeader(cells: ReadonlyArray<string>, line: number): boolean {
+    const { names } = this.options
+    return names === undefined ? cells.every((cell) => !/^[-+]?\d/.test(cell)) : line <= names.headerLines
   }
 
   private takeHeader(cells: ReadonlyArray<string>, text: string, line: number): void {
@@ -160,7 +224,7 @@ export class EdgeTable {
       this.splitHeader(cells.length)
       this.begin(cells)
     }
-    const { header, ids } = this
+    const { header } = this
     let count = cells.length
     while (count > 0 && cells[count - 1] === "") count--
     const { source, target, type, weight } = this.columns
@@ -171,11 +235,21 @@ export class EdgeTable {
       )
     }
     if (count < 2) throw new MalformedLine(line, "a source, a target and perhaps a weight")
-    const [from, to] = [ids.read(cells[source] ?? ""), ids.read(cells[target] ?? "")]
-    if (from === undefined || to === undefined) throw new MalformedLine(line, expectedId)
+    const from = this.vertexOf(cells[source] ?? "", "source", line)
+    const to = this.vertexOf(cells[target] ?? "", "target", line)
     const weighs = this.isWeighted ? this.weightOf(cells[weight], line) : undefined
     if (weighs === undefined && this.needsWeights) throw new MalformedLine(line, "a weight in the column of weights")
-    this.add(from, to, weighs, line, /^undirected$/i.test(cells[type] ?? ""))
+    this.rows++
+    this.widest = Math.max(this.widest, count)
+    this.add(from, to, weighs, line, this.description.isUndirected === true || /^undirected$/i.test(cells[type] ?? ""))
+  }
+
+  private vertexOf(cell: string, end: "source" | "target", line: number): number {
+    const { names } = this.options
+    const isMissing = cell === "" || (cell.startsWith("#") && !isComment(cell))
+    const number = names === undefined ? this.ids.read(cell) : isMissing ? undefined : names.read(cell, end)
+    if (number === undefined) throw new MalformedLine(line, names === undefined ? expectedId : `the name of a ${end}`)
+    return number
   }
 
   /**
@@ -193,7 +267,12 @@ export class EdgeTable {
 
   /** The first edge decides what the header means. */
   private begin(cells: ReadonlyArray<string>): void {
-    const { columns, header, isWeighted } = this
+    const { header, isWeighted, options: { weightName } } = this
+    if (weightName !== undefined && header !== undefined) {
+      this.columns = { ...this.columns, weight: header.cells.indexOf(weightName) }
+      if (this.columns.weight < 0) throw new MalformedLine(header.line, `a column \`${weightName}\``, header.text)
+    }
+    const { columns } = this
     this.hasEdges = true
     this.width = cells.length
     if (header === undefined) return

@@ -9,7 +9,8 @@
  * | `matrix-market` | `%%MatrixMarket matrix coordinate ...`, `rows columns entries`, `row column [weight]` | the same |
  * | `metis` | `vertices edges [format]`, then for each vertex `neighbour [weight] neighbour [weight] ...` | the same |
  *
- * DIMACS and Matrix Market are recognised by their first line, whatever format was requested.
+ * DIMACS and Matrix Market are recognised by their first line, whatever format was requested. The edges of a table lead
+ * both ways if a comment says so, as `% sym` of KONECT and `# Undirected graph` of SNAP do.
  *
  * @since 0.1.0
  */
@@ -143,6 +144,19 @@ export interface ReaderOptions extends Pick<Options, "isDirected" | "keepsLoops"
   readonly isWeighted?: boolean | undefined
   /** The column of the weights in a table without a header, counted from 0. Defaults to 2. */
   readonly weightColumn?: number | undefined
+  /**
+   * The name of the column with the weights. Defaults to `weight`, or a common name for it.
+   *
+   * @since 0.3.0
+   */
+  readonly weightName?: string | undefined
+  /**
+   * Receives the columns of a table that were not read, at the end: their names, or their numbers from 1. Without this
+   * function, a table that has the shape of an adjacency matrix is refused.
+   *
+   * @since 0.3.0
+   */
+  readonly onUnread?: ((columns: ReadonlyArray<string | number>) => void) | undefined
 }
 
 /**
@@ -173,9 +187,9 @@ export class EdgeReader {
   })
 
   constructor(private readonly options: ReaderOptions) {
-    const { isWeighted = true, names, weightColumn = 2 } = options
+    const { isWeighted = true, names, onUnread, weightColumn = 2, weightName } = options
     if (names !== undefined) this.placeOf = placesIn(names, this.ids)
-    this.table = new EdgeTable(this.ids, isWeighted, weightColumn, this.add)
+    this.table = new EdgeTable(this.ids, isWeighted, weightColumn, this.add, { onUnread, weightName })
   }
 
   push(bytes: Uint8Array): void {

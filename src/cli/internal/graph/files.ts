@@ -1,164 +1,217 @@
 /**
- * Graph files: `.v`, `.e` and `.properties` of Graphalytics, and the other formats of `protocols/graph/Text`. An error
- * is one line that names the file and the line.
+ * Reads a graph file in any format. An error is one line that names the file and the line.
+ *
+ * Tables and the formats of `protocols/graph/Text` are read piece by piece. The other formats are read as one text.
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { existsSync } from "node:fs"
-import * as path from "node:path"
+import { constants, isUtf8 } from "node:buffer"
 import { nameOf, readPieces, readText } from "../../../input/files.js"
-import type { Graph } from "../../../protocols/graph/Graph.js"
-import { idOf } from "../../../protocols/graph/Graph.js"
-import { EdgeReader, formatOf, MalformedLine, VertexReader } from "../../../protocols/graph/Text.js"
+import { EdgeTable } from "../../../protocols/graph/EdgeTable.js"
+import { expectedId, IdReader } from "../../../protocols/graph/Ids.js"
+import { Lines } from "../../../protocols/graph/Lines.js"
+import { EdgeReader, MalformedLine, VertexReader } from "../../../protocols/graph/Text.js"
 import { BadInput } from "../../Errors.js"
+import { quoted } from "../../Output.js"
+import { readAdjacencyList, readAdjacencyMatrix } from "./adjacency.js"
+import type { Choices, Layout } from "./formats.js"
+import { layoutOf } from "./formats.js"
+import { readGml } from "./gml.js"
+import { readGraphMl } from "./graphMl.js"
+import { GraphBuilder, listedNames, type NamedGraph, numbered } from "./names.js"
+import { readPajek } from "./pajek.js"
+import type { Properties } from "./properties.js"
+
+/** What to read of a graph, and how. */
+export interface Asked extends Omit<Choices, "file" | "isListed"> {
+  readonly edges: string
+  /** A file of vertices. Defaults to the one of the properties, or to the vertices that edges name. */
+  readonly vertices: string | undefined
+  readonly isDirected: boolean
+  readonly isWeighted: boolean
+  /** The name of the column or attribute with the weights. */
+  readonly weightName: string | undefined
+  readonly properties: Properties
+  /** Receives what was assumed about the file, or left out of it. */
+  readonly warn: (warning: string) => void
+}
 
 /** A reader that takes a file piece by piece. */
-interface Reads<A> {
+interface Reader<A> {
   readonly push: (bytes: Uint8Array) => void
   readonly finish: () => A
 }
 
-const read = <A>(file: string, reader: Reads<A>): Effect.Effect<A, BadInput> => {
-  const attempt = <B>(step: () => B): Effect.Effect<B, BadInput> =>
-    Effect.try({
-      try: step,
-      catch: (error) => {
-        if (error instanceof MalformedLine || error instanceof RangeError) {
-          return new BadInput({ message: `${nameOf(file)}: ${error.message}` })
-        }
-        throw error
-      }
-    })
+/** Reads a graph. */
+export const readGraph = (given: Asked): Effect.Effect<NamedGraph, BadInput> =>
+  Effect.gen(function*() {
+    const { edges, isWeighted, properties, vertices = properties.vertices } = given
+    const asked = { ...given, vertices }
+    const list = vertices === undefined ? undefined : yield* readText(vertices)
+    const named = yield* read(
+      edges,
+      afterHead((head, isWhole) => {
+        const layout = layoutOf(head, isWhole, { ...asked, file: edges, isListed: list !== undefined })
+        return readerOf(layout, asked, list)
+      })
+    )
+    const { graph } = named
+    if (graph.vertices === 0) return yield* new BadInput({ message: `${nameOf(edges)}: has no edges` })
+    const weight = given.weightName !== undefined ? "--weight" : properties.weightColumn && "its .properties file"
+    if (isWeighted && weight && graph.edges > 0 && graph.leaving.weights === undefined) {
+      return yield* new BadInput({ message: `${nameOf(edges)}: edges have no weight, and ${weight} names one` })
+    }
+    return named
+  })
+
+const read = <A>(file: string, reader: Reader<A>): Effect.Effect<A, BadInput> => {
+  const attempt = <B>(step: () => B) => Effect.try({ try: step, catch: (error) => refusal(file, error) })
   return Effect.zipRight(
     Stream.runForEach(readPieces(file), (bytes) => attempt(() => reader.push(bytes))),
     Effect.suspend(() => attempt(() => reader.finish()))
   )
 }
 
-/** What to read of a graph, and how. */
-export interface Asked {
-  readonly edges: string
-  /** A file of vertices. Defaults to the one of the properties, or to the vertices that edges name. */
-  readonly vertices: string | undefined
-  readonly isDirected: boolean
-  readonly isWeighted: boolean
-  readonly properties: Properties
+/** Throws any error that is not about the file. */
+const refusal = (file: string, error: unknown): BadInput => {
+  if (error instanceof BadInput) return error
+  if (!(error instanceof MalformedLine || error instanceof RangeError)) throw error
+  const advice = error instanceof MalformedLine ? adviceFor(error.expected) : ""
+  return new BadInput({ message: `${nameOf(file)}: ${error.message}${advice}` })
 }
 
-/** Reads a graph. */
-export const readGraph = (
-  { edges, isDirected, isWeighted, properties, vertices = properties.vertices }: Asked
-): Effect.Effect<Graph, BadInput> =>
-  Effect.gen(function*() {
-    const list = vertices === undefined ? undefined : new VertexReader()
-    const names = list && (yield* read(vertices!, { push: (bytes) => list.push(bytes), finish: () => list.ids() }))
-    if (names?.length === 0) return yield* new BadInput({ message: `${nameOf(vertices!)}: has no vertices` })
-    const { weightColumn } = properties
-    const graph = yield* read(
-      edges,
-      new EdgeReader({ format: formatOf(edges), names, isDirected, isWeighted, weightColumn })
-    )
-    if (graph.vertices === 0) return yield* new BadInput({ message: `${nameOf(edges)}: has no edges` })
-    if (isWeighted && weightColumn !== undefined && graph.edges > 0 && graph.leaving.weights === undefined) {
-      return yield* new BadInput({
-        message: `${nameOf(edges)}: edges have no weight, and its .properties file names one`
-      })
-    }
-    return graph
-  })
+const adviceFor = (expected: string): string =>
+  expected === expectedId
+    ? "; if the vertices have names, add --names"
+    : expected.endsWith("a column `weight`")
+    ? "; --weight names another column"
+    : ""
 
-/**
- * Returns the values of a Java properties file by the last part of their keys: `directed` for `graph.NAME.directed`. A
- * `=`, a `:` or blanks end a key, a backslash at the end continues a line, and the last value of a key counts.
- */
-const propertiesOf = (text: string) => {
-  const lines = text.replace(/\\\n[ \t]*/g, "").split("\n")
-  const pairs = lines.flatMap((line) => {
-    const [, key, value] = /^\s*graph\.([^\s=:]+)(?:\s*[=:]\s*|\s+(?![\s=:]))(.*\S)\s*$/.exec(line) ?? []
-    return key === undefined || value === undefined ? [] : [{ key, value }]
-  })
-  return (end: string): string | undefined => pairs.findLast(({ key }) => key.endsWith(`.${end}`))?.value
+/** The number of bytes that show the format of a file. */
+const headBytes = 262_144
+
+/** Chooses the reader when the first lines have arrived. Standard input cannot be read twice. */
+const afterHead = <A>(choose: (head: string, isWhole: boolean) => Reader<A>): Reader<A> => {
+  let head = Buffer.alloc(0)
+  let chosen: Reader<A> | undefined
+  const begin = (isWhole: boolean): Reader<A> => {
+    const end = isWhole ? head.length : head.lastIndexOf(0x0a, headBytes) + 1 || headBytes
+    const reader = choose(decoded(head.subarray(0, end)), isWhole)
+    reader.push(head)
+    return reader
+  }
+  return {
+    push: (bytes) => {
+      if (chosen !== undefined) return chosen.push(bytes)
+      head = Buffer.concat([head, bytes])
+      if (head.length > headBytes) chosen = begin(false)
+    },
+    finish: () => (chosen ?? begin(true)).finish()
+  }
 }
 
-/** The Graphalytics properties of a graph: its vertices, its direction, and the parameters of each algorithm. */
-export interface Properties {
-  readonly isDirected: boolean
-  readonly vertices: string | undefined
-  /** The column of the weights in the edge file, counted from 0. */
-  readonly weightColumn: number | undefined
-  readonly bfs: bigint | undefined
-  readonly sssp: bigint | undefined
-  readonly pagerank: number | undefined
-  readonly cdlp: number | undefined
-  readonly damping: number | undefined
+/** GML is defined as Latin-1, and older programs write it in other formats too. */
+const decoded = (bytes: Buffer): string => bytes.toString(isUtf8(bytes) ? "utf8" : "latin1")
+
+const documents = {
+  "adjacency-list": readAdjacencyList,
+  "adjacency-matrix": readAdjacencyMatrix,
+  graphml: readGraphMl,
+  gml: readGml,
+  pajek: readPajek
 }
 
-/**
- * Reads `NAME.properties` and `NAME.v` next to `NAME.e`. The graph is directed unless the properties say otherwise.
- * `isListed` means that the user names a file of vertices, so the one of the properties may be missing.
- */
-export const readProperties = (
-  edges: string,
-  isListed: boolean
-): Effect.Effect<Properties, BadInput> =>
-  Effect.gen(function*() {
-    const beside = (ending: string) => edges.replace(/\.e$/, ending)
-    const isGraphalytics = edges.endsWith(".e")
-    const file = beside(".properties")
-    const text = isGraphalytics && existsSync(file) ? yield* readText(file) : ""
-    const valueOf = propertiesOf(text)
-    const refuse = (key: string, expected: string) =>
-      new BadInput({ message: `${file}: ${key}: expected ${expected}, found ${JSON.stringify(valueOf(key))}` })
-    const parsed = <A>(key: string, expected: string, parse: (value: string) => A | undefined) => {
-      const value = valueOf(key)
-      if (value === undefined) return Effect.succeed(undefined)
-      const found = parse(value)
-      return found === undefined ? Effect.fail(refuse(key, expected)) : Effect.succeed(found)
+const readerOf = (layout: Layout, asked: Asked, list: string | undefined): Reader<NamedGraph> => {
+  const { description, format, names } = layout
+  const { isWeighted, properties: { weightColumn }, warn, weightName } = asked
+  const isDirected = asked.isDirected && description.isUndirected !== true
+  const onUnread = (columns: ReadonlyArray<string | number>) => {
+    if (!layout.isKnown) warn(unreadWarning(columns))
+  }
+  const listed = <A>(parse: (text: string) => A & { readonly length: number }): A | undefined => {
+    if (list === undefined) return undefined
+    try {
+      const vertices = parse(list)
+      if (vertices.length === 0) throw new RangeError("has no vertices")
+      return vertices
+    } catch (error) {
+      throw refusal(asked.vertices!, error)
     }
-    const vertex = (key: string) => parsed(key, "a vertex", (value) => /^\d+$/.test(value) ? BigInt(value) : undefined)
-    const rounds = (key: string) =>
-      parsed(key, "an integer", (value) => /^\d{1,9}$/.test(value) ? Number(value) : undefined)
-    const isDirected = yield* parsed(
-      "directed",
-      "true or false",
-      (value) => /^true$/i.test(value) ? true : /^false$/i.test(value) ? false : undefined
-    )
-
-    const named = valueOf("vertex-file")
-    const vertices = named === undefined ? beside(".v") : path.resolve(path.dirname(edges), named)
-    const hasVertices = isGraphalytics && existsSync(vertices)
-    if (named !== undefined && !hasVertices && !isListed) {
-      const message =
-        `${file}: vertex-file: ${named} does not exist; put it next to the edges, or name it with --vertices`
-      return yield* new BadInput({ message })
+  }
+  const builder = () => new GraphBuilder({ isDirected, isWeighted, weightName, warn, listed: listed(listedNames) })
+  if (format === "edges" && names !== undefined) {
+    const graph = builder()
+    const sides = description.isBipartite === true ? { source: "left:", target: "right:" } : { source: "", target: "" }
+    const table = new EdgeTable(new IdReader(), isWeighted, weightColumn ?? 2, graph.add, {
+      names: { ...names, read: (name, end) => graph.vertex(sides[end] + name) },
+      onUnread,
+      weightName
+    })
+    const lines = new Lines(() => {}, { comments: "", onBytes: (...line) => table.take(...line) })
+    const finish = () => {
+      lines.finish()
+      table.finish()
+      return graph.finish()
     }
-    const columns = valueOf("edge-properties.names")?.split(",").map((name) => name.trim()) ?? []
-    const weight = columns.indexOf(valueOf("sssp.weight-property") ?? "weight")
-    return {
-      isDirected: isDirected ?? true,
-      vertices: hasVertices ? vertices : undefined,
-      weightColumn: weight < 0 ? undefined : weight + 2,
-      bfs: yield* vertex("bfs.source-vertex"),
-      sssp: yield* vertex("sssp.source-vertex"),
-      pagerank: yield* rounds("pr.num-iterations"),
-      cdlp: yield* rounds("cdlp.max-iterations"),
-      damping: yield* parsed(
-        "pr.damping-factor",
-        "a number from 0 to 1",
-        (value) => Number(value) >= 0 && Number(value) <= 1 ? Number(value) : undefined
-      )
-    }
+    return { push: (bytes) => lines.push(bytes), finish }
+  }
+  if (format === "edges" || format === "dimacs" || format === "matrix-market" || format === "metis") {
+    const options = { format, names: listed(listedIds), isDirected, isWeighted, weightColumn, weightName, onUnread }
+    const reader = new EdgeReader(options)
+    return { push: (bytes) => reader.push(bytes), finish: () => numbered(reader.finish()) }
+  }
+  if (list !== undefined && format !== "adjacency-list") {
+    throw new RangeError(`a file in the format ${format} lists its vertices itself; leave out --vertices`)
+  }
+  return asText((text) => {
+    const graph = builder()
+    documents[format](text, graph)
+    return graph.finish()
   })
+}
+
+const listedIds = (text: string) => {
+  const reader = new VertexReader()
+  reader.push(Buffer.from(text))
+  return reader.ids()
+}
+
+const asText = <A>(parse: (text: string) => A): Reader<A> => {
+  const pieces: Array<Uint8Array> = []
+  let size = 0
+  return {
+    push: (bytes) => {
+      pieces.push(bytes)
+      size += bytes.length
+      if (size > constants.MAX_STRING_LENGTH) {
+        throw new RangeError("is larger than 512 MiB; convert it to a table of edges")
+      }
+    },
+    finish: () => parse(decoded(Buffer.concat(pieces.splice(0))))
+  }
+}
+
+const unreadWarning = (columns: ReadonlyArray<string | number>): string => {
+  const names = columns.slice(0, 8).map((column) => typeof column === "string" ? quoted(column) : column)
+  const list = `${names.join(", ")}${columns.length > 8 ? " ..." : ""}`
+  const unread = columns.length === 1 ? `column ${list} is not read` : `columns ${list} are not read`
+  return columns.some((column) => typeof column === "string")
+    ? unread
+    : `${unread}; if each line lists the neighbours of a vertex, add --format adjacency-list`
+}
 
 const linesAtOnce = 65_536
 
 /** Returns lines of vertices with their values, in pieces. */
-export const valueLines = function*(graph: Graph, valueOf: (place: number) => string): Generator<string> {
+export const valueLines = function*(
+  { graph, textOf }: NamedGraph,
+  valueOf: (place: number) => string
+): Generator<string> {
   const { names } = graph
   for (let begin = 0; begin < names.length; begin += linesAtOnce) {
     let text = ""
     for (let place = begin; place < Math.min(names.length, begin + linesAtOnce); place++) {
-      text += `${idOf(graph, names[place]!)} ${valueOf(place)}\n`
+      text += `${textOf(names[place]!)} ${valueOf(place)}\n`
     }
     yield text
   }
