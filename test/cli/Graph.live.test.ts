@@ -115,7 +115,7 @@ describe("synod graph", () => {
         refusal(await call(["graph", ...args, "--output", output, "--json"]))
       writeFileSync(edges, "0 1\n1 2\n1 two\n")
       expect(await refused("bfs", "--edges", edges)).toBe(
-        `synod: ${edges}: line 3: expected vertices that are integers from 0 to 2^64 - 1, found "1 two"`
+        `synod: ${edges}: line 3: expected vertices that are integers from 0 to 2^64 - 1, found "1 two"; if the vertices have names, add --names`
       )
       writeFileSync(edges, "0 1\n1 2\n")
       expect(await refused("bfs", "--edges", edges)).toBe(

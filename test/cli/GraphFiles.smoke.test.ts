@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { readProperties } from "../../src/cli/internal/graph/files.js"
+import { readProperties } from "../../src/cli/internal/graph/properties.js"
 
 const folder = mkdtempSync(join(tmpdir(), "synod-properties-"))
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
