@@ -12,7 +12,7 @@ import { BadInput, CheckFailed, Undecided } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { choice, integer } from "./internal/arguments/options.js"
-import { printJson, printLine } from "./Output.js"
+import { printJson, printLine, quoted } from "./Output.js"
 
 const options = {
   files: Options.argument("FILE").pipe(
@@ -21,7 +21,9 @@ const options = {
     Options.withDescription("file with a history, or - for standard input")
   ),
   format: choice("format", formats).pipe(
-    Options.withDescription("format of the files; jepsen-edn is Jepsen's history.edn or history.txt")
+    Options.withDescription(
+      "format of the files; jepsen-edn is Jepsen's history.edn or history.txt, and jepsen-json is the same in JSON"
+    )
   ),
   model: choice("model", models).pipe(
     Options.withDescription(
@@ -97,7 +99,9 @@ export const checkHistory = Command.make("check-history", summary, options, (giv
         isInterrupted: () => budget() > given.budget || isHeapFull()
       })
       if (result instanceof ImportError) {
-        return yield* new BadInput({ message: `${nameOf(file)}: ${result.message}` })
+        return yield* new BadInput({
+          message: `${nameOf(file)}: ${result.message}${adviceFor(text ?? "", given.format)}`
+        })
       }
       const cpu = process.cpuUsage(before)
       const note = noteOn(result, given)
@@ -107,6 +111,8 @@ export const checkHistory = Command.make("check-history", summary, options, (giv
         operations: result.operations,
         ...(result.over === "transactions" ? { over: result.over } : {}),
         ...evidence(result),
+        ...(result.keys?.length === 1 ? { key: result.keys[0] } : {}),
+        ...(result.lines === undefined ? {} : { keys: result.keys, lines: result.lines }),
         ...(note === undefined ? {} : { note }),
         elapsedMillis: Math.round(elapsed()),
         cpuMillis: Math.round((cpu.user + cpu.system) / 10) / 100
@@ -116,7 +122,9 @@ export const checkHistory = Command.make("check-history", summary, options, (giv
         printLine(
           `${file}: ${report.verdict}${
             sentenceOf(result)
-          }, ${report.operations} ${result.over}, ${report.cpuMillis} ms of CPU${note === undefined ? "" : `: ${note}`}`
+          }, ${report.operations} ${result.over}, ${report.cpuMillis} ms of CPU${placeOf(result)}${
+            note === undefined ? "" : `: ${note}`
+          }`
         )
       }
       if (result.verdict === "inconsistent") counts.inconsistent++
@@ -153,7 +161,11 @@ const evidence = (result: FileResult): object => {
     const { anomalies, ruledOut, violation } = result
     return { violation, ...(anomalies === undefined ? {} : { anomalies: anomalies.map(({ name }) => name), ruledOut }) }
   }
-  return { longestPrefix: result.longestPrefix, ...(result.core === undefined ? {} : { core: result.core }) }
+  return {
+    longestPrefix: result.longestPrefix,
+    blocked: result.blocked,
+    ...(result.core === undefined ? {} : { core: result.core })
+  }
 }
 
 const sentenceOf = (result: FileResult): string => {
@@ -168,6 +180,21 @@ const sentenceOf = (result: FileResult): string => {
   }
   const { operations, pattern } = result.violation
   return ` (${result.anomalies?.[0]?.name ?? pattern}: ${few(operations)})`
+}
+
+const placeOf = ({ keys = [], lines }: FileResult): string => {
+  if (lines === undefined) return ""
+  const named = `${keys.slice(0, 9).map(quoted).join(", ")}${keys.length > 9 ? ", ..." : ""}`
+  const key = keys.length === 0 ? "" : `${keys.length === 1 ? "key" : "keys"} ${named}, `
+  return `; see ${key}${lines.length === 1 ? "line" : "lines"} ${few(lines)}`
+}
+
+/** Both of Jepsen's formats and ours look alike. */
+const adviceFor = (text: string, format: string): string => {
+  const start = text.slice(0, 4096)
+  const isJepsen = /^[\s[]*\{\s*"/.test(start) && (format !== "synod" || /"index"|"nemesis"|"ok"\s*,\s*"f"/.test(start))
+  const likely = isJepsen ? "jepsen-json" : format === "synod" && /\{\s*:\w/.test(start) ? "jepsen-edn" : format
+  return likely === format ? "" : `; for a history of Jepsen, use --format ${likely}`
 }
 
 const few = (ids: ReadonlyArray<number>): string => `${ids.slice(0, 9).join(", ")}${ids.length > 9 ? ", ..." : ""}`

@@ -7,10 +7,13 @@ import { check, levels } from "./Consistency.js"
 import type { Result as Eventual } from "./Eventual.js"
 import type { Event, History } from "./History.js"
 import { type Format, type Imported, ImportError, type Input, parseWithin } from "./Import.js"
+import { excerpt } from "./importers/Source.js"
 import { Exhausted } from "./internal/dataflow.js"
 import { isolationLevels } from "./internal/isolation.js"
 import { Inexact, parseJson } from "./internal/json.js"
 import { type ModelName, models as modelNames, type Shipped, withModel } from "./internal/models.js"
+import { placeOf } from "./internal/places.js"
+import { expectedResult } from "./internal/results.js"
 import { isTransaction } from "./internal/steps.js"
 import { overRegisters, type TransactionHistory } from "./internal/transactional.js"
 import {
@@ -22,7 +25,8 @@ import {
   type ListFindings,
   unwritten
 } from "./internal/transactionLevels.js"
-import { isValue } from "./internal/values.js"
+import { isValue, jsonText } from "./internal/values.js"
+import { checkGrowing, type WholeSetInput } from "./internal/wholeSet.js"
 import type { Options, Result } from "./Linearizability.js"
 import type { Value } from "./Specification.js"
 import { fromHistory, type Transactions, Unsupported } from "./Transactions.js"
@@ -97,6 +101,7 @@ export type Over = "operations" | "transactions"
  * - `earlier`: the first line whose time is earlier than that of a previous line. Only set at levels where the order of
  *   the lines stands for real time.
  * - `isVacuous`: no operation completed, so the history proves nothing.
+ * - `keys`, `lines`: the keys and the lines of the operations that show a violation.
  *
  * @since 0.1.0
  * @category models
@@ -106,6 +111,8 @@ export type FileResult = (Result | Verdict | Eventual) & Partial<ListFindings> &
   readonly unwritten?: { readonly operation: number; readonly value: Value }
   readonly earlier?: number
   readonly isVacuous?: true
+  readonly keys?: ReadonlyArray<string>
+  readonly lines?: ReadonlyArray<number>
 }
 
 /**
@@ -132,11 +139,12 @@ export const parseValue = (text: string): Value | undefined => {
 export const checkFile = (text: string, options: CheckFileOptions): FileResult | ImportError => {
   const over = options.over ?? "operations"
   try {
-    const imported = parseWithin(text, options.format, options.isInterrupted)
+    const imported = parseWithin(text, options.format, options.isInterrupted, options.model)
     if (imported instanceof ImportError) return imported
-    const result = judge(imported, options)
+    const judged = judge(imported, options)
     const { operations } = imported.history
-    if (result instanceof ImportError) return result
+    if (judged instanceof ImportError) return judged
+    const result = judged.verdict === "inconsistent" ? { ...judged, ...placeOf(judged, imported) } : judged
     if (operations.some(({ outcome }) => outcome === "ok")) {
       const earlier = needsTime(options) ? earlierLine(imported) : undefined
       return earlier === undefined ? result : { ...result, earlier }
@@ -202,20 +210,24 @@ const judge = (imported: Imported, options: CheckFileOptions): FileResult | Impo
     return new ImportError(1, "a format with transactions and a level without real time", `${format}, ${level}`)
   }
   const first = imported.history.events[0]
+  const readsMembers = imported.history.operations.some(({ input }) => input._tag === "Members")
   return withModel(model, first?.type === "invoke" && "key" in first.input, (object) => {
-    const history = narrow(imported, object)
+    const history = narrow(imported, object, model)
     if (history instanceof ImportError) return history
     if (transactions !== undefined && options.over !== "operations" && !isOverTime) {
       const result = checkUntimed(level, { ...transactions, initial }, options)
       return result instanceof ImportError ? result : { ...result, over: "transactions" }
     }
     if (isIsolation(level)) return new ImportError(1, `transactions, which ${level} needs`, "single operations")
+    // only a set accepts these reads
+    const grown = readsMembers && level === "linearizable" && checkGrowing(history as History<WholeSetInput, Value>)
+    if (grown) return { ...grown, over: "operations" }
     const specification = object.specification(initial)
     const result = { ...check(level, specification, history, options), over: "operations" } as const
     return isRegister(model) && imported.isTimed
       ? explained(result, () => fromHistory(specification, history), options)
       : result
-  })
+  }, readsMembers)
 }
 
 /** The history, typed as one of whole transactions, or undefined if it has single operations. Fails if it has both. */
@@ -245,7 +257,8 @@ const explained = (
 
 const narrow = <S, I extends Input>(
   { history, lines }: Imported,
-  { accepts, expected, isBounded }: Shipped<S, I>
+  { accepts, expected, isBounded }: Shipped<S, I>,
+  model: Model
 ): History<I, Value> | ImportError => {
   const isEvent = (event: Event<Input, Value>): event is Event<I, Value> =>
     event.type !== "invoke" || accepts(event.input)
@@ -259,6 +272,17 @@ const narrow = <S, I extends Input>(
     : -1
   if (large >= 0) {
     return new ImportError(lines[large] ?? 1, "results below 2^53, which this model needs", "a larger integer")
+  }
+  for (const operation of history.operations) {
+    if (operation.outcome !== "ok") continue
+    const results = expectedResult(model, operation.input, operation.output)
+    if (results === undefined) continue
+    const { output } = operation
+    return new ImportError(
+      lines[operation.return] ?? 1,
+      results,
+      typeof output === "string" ? excerpt(output) : jsonText(output)
+    )
   }
   // The search above has checked every input, and operations share the inputs of their events. TypeScript cannot infer
   // this.

@@ -19,7 +19,7 @@ export { type Imported, ImportError, type Input }
  * @since 0.1.0
  * @category models
  */
-export type Format = "porcupine-etcd" | "porcupine-kv" | "jepsen-edn" | "isovista" | "synod"
+export type Format = "porcupine-etcd" | "porcupine-kv" | "jepsen-edn" | "jepsen-json" | "isovista" | "synod"
 
 /**
  * All format names.
@@ -27,10 +27,18 @@ export type Format = "porcupine-etcd" | "porcupine-kv" | "jepsen-edn" | "isovist
  * @since 0.1.0
  * @category models
  */
-export const formats: ReadonlyArray<Format> = ["porcupine-etcd", "porcupine-kv", "jepsen-edn", "isovista", "synod"]
+export const formats: ReadonlyArray<Format> = [
+  "porcupine-etcd",
+  "porcupine-kv",
+  "jepsen-edn",
+  "jepsen-json",
+  "isovista",
+  "synod"
+]
 
 /**
- * Parses a history. A malformed line gives an `ImportError` with its line number.
+ * Parses a history. A malformed line gives an `ImportError` with its line number. Jepsen's workloads on containers,
+ * counters and locks need `model`, a name of `CheckFile.models`, because `:add` and `:read` have several meanings.
  *
  * @example
  * ```ts
@@ -44,7 +52,8 @@ export const formats: ReadonlyArray<Format> = ["porcupine-etcd", "porcupine-kv",
  * @since 0.1.0
  * @category importing
  */
-export const parse = (text: string, format: Format): Imported | ImportError => importers[format](text)
+export const parse = (text: string, format: Format, model = "kv"): Imported | ImportError =>
+  importers[format](text, undefined, model)
 
 /**
  * Like `parse`, but can be interrupted: every 64 lines it calls `isInterrupted`, and throws `Exhausted` if that returns
@@ -55,16 +64,20 @@ export const parse = (text: string, format: Format): Imported | ImportError => i
 export const parseWithin = (
   text: string,
   format: Format,
-  isInterrupted: (() => boolean) | undefined
+  isInterrupted: (() => boolean) | undefined,
+  model = "kv"
 ): Imported | ImportError => {
   const spending = new Spending(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY, isInterrupted)
-  return importers[format](text, () => spending.poll(64))
+  return importers[format](text, () => spending.poll(64), model)
 }
 
-const importers: { readonly [format in Format]: (text: string, poll?: Poll) => Imported | ImportError } = {
+const importers: {
+  readonly [format in Format]: (text: string, poll: Poll | undefined, model: string) => Imported | ImportError
+} = {
   "porcupine-etcd": PorcupineEtcd.parse,
   "porcupine-kv": PorcupineKv.parse,
-  "jepsen-edn": JepsenEdn.parse,
+  "jepsen-edn": (text, poll, model) => JepsenEdn.parseWorkload(text, "edn", model, poll),
+  "jepsen-json": (text, poll, model) => JepsenEdn.parseWorkload(text, "json", model, poll),
   isovista: Isovista.parse,
   synod: Synod.parse
 }

@@ -14,13 +14,15 @@
  * @since 0.1.0
  */
 import { type Edn, isKeyword, isVector } from "../internal/edn.js"
+import { forEachJsonEntry } from "../internal/jepsenJson.js"
+import { keyOf, scalar, withoutDrains, workloadOf, wrong } from "../internal/jepsenWorkloads.js"
 import { begun, complete, isTransaction, type OpenTransaction, stepOf } from "../internal/steps.js"
-import { isValue } from "../internal/values.js"
+import { jsonText } from "../internal/values.js"
 import type { KeyValueInput, RegisterInput, Value } from "../Specification.js"
 import type { Step } from "../Transactions.js"
-import type { EdnMap } from "./edn.js"
-import { parseEdn } from "./ednHistory.js"
-import { excerpt, type Imported, ImportError, type Poll } from "./Source.js"
+import { type EdnMap, forEachEntry } from "./edn.js"
+import { type EdnFormat, parseEdn } from "./ednHistory.js"
+import type { Imported, ImportError, Poll } from "./Source.js"
 
 type JepsenInput = RegisterInput | KeyValueInput | OpenTransaction
 
@@ -40,14 +42,37 @@ type JepsenInput = RegisterInput | KeyValueInput | OpenTransaction
  * @category importing
  */
 export const parse = (text: string, poll?: Poll): Imported<JepsenInput> | ImportError =>
-  parseEdn<JepsenInput>(text, { initial: null, inputOf, misfit, outputOf }, poll)
+  parseEdn<JepsenInput>(text, registers, poll)
 
-const wrong = (map: EdnMap, expected: string) => new ImportError(map.line, expected, excerpt(map.source))
+/**
+ * Parses a history of any workload, in EDN or JSON. `model` names the object that the clients used.
+ *
+ * @internal
+ */
+export const parseWorkload = (
+  text: string,
+  syntax: "edn" | "json",
+  model: string,
+  poll?: Poll
+): Imported | ImportError => {
+  const entries = syntax === "edn" ? forEachEntry : forEachJsonEntry
+  const drained: typeof entries = (text, poll, visit) => {
+    const all: Array<EdnMap> = []
+    entries(text, poll, (entry) => all.push(entry))
+    for (const entry of withoutDrains(all)) visit(entry)
+  }
+  return parseEdn(text, workloadOf(model, registers), poll, model === "queue" ? drained : entries)
+}
 
-const VALUES = "numbers (no ratios, and no digits that a double would lose), strings, booleans or nil"
+/** Returns the value of an entry. With a field `:key` it is `[KEY VALUE]`. */
+const valueOf = (map: EdnMap): Edn | undefined => {
+  const [key, value, f] = [map.get("key"), map.get("value"), map.get("f")]
+  const isPair = isVector(value) && (!isKeyword(f) || f.keyword !== "cas" || isVector(value[1]))
+  return key === undefined || isPair ? value : [key, value ?? null]
+}
 
 const inputOf = (f: string, map: EdnMap): JepsenInput => {
-  const value = map.get("value") ?? null
+  const value = valueOf(map) ?? null
   if (f === "txn" || (f === "" && isVector(value))) return begun(stepsOf(map, value))
   const [first = null, second = null] = isVector(value) && value.length === 2 ? value : []
   switch (f) {
@@ -81,11 +106,15 @@ const misfit = (input: JepsenInput, f: string): string | undefined => {
   return name === f ? undefined : `the completion of a :${name}`
 }
 
-const outputOf = (_: string, map: EdnMap, input: JepsenInput): Value => {
-  const value = map.get("value")
+const outputOf = (f: string, map: EdnMap, input: JepsenInput): Value => {
+  const value = valueOf(map)
   if (isTransaction(input)) {
     if (complete(input, stepsOf(map, value ?? null))) return null
     throw wrong(map, "the steps that the process invoked")
+  }
+  if (input._tag === "Cas" || input._tag === "Write" || input._tag === "Put") {
+    const isEcho = (value ?? null) === null || value === true || jsonText(inputOf(f, map)) === jsonText(input)
+    if (!isEcho) throw wrong(map, "the :value that the process invoked")
   }
   if (input._tag === "Cas") return true
   if (input._tag === "Read") return value === undefined ? missing(map) : scalar(map, value)
@@ -101,18 +130,6 @@ const missing = (map: EdnMap): never => {
   throw wrong(map, "a :value that was read")
 }
 
-const scalar = (map: EdnMap, value: Edn): Value => {
-  if (isValue(value)) return value
-  throw wrong(map, `a :value of ${VALUES}`)
-}
-
-/** Different keys get different names: a string that looks like another kind of key is quoted. */
-const keyOf = (map: EdnMap, key: Edn): string => {
-  if (isKeyword(key)) return `:${key.keyword}`
-  if (!isValue(key)) throw wrong(map, "a key that is a number, a string or a keyword")
-  return typeof key === "string" && /^(?:["':+\-\d]|nil$|true$|false$)/.test(key) ? JSON.stringify(key) : String(key)
-}
-
 const stepsOf = (map: EdnMap, value: Edn): ReadonlyArray<Step> => {
   const expected = "a transaction: a vector of [:r KEY VALUE], [:w KEY VALUE] and [:append KEY VALUE]"
   if (!isVector(value)) throw wrong(map, expected)
@@ -124,3 +141,5 @@ const stepsOf = (map: EdnMap, value: Edn): ReadonlyArray<Step> => {
     return step
   })
 }
+
+const registers: EdnFormat<JepsenInput> = { initial: null, inputOf, misfit, outputOf }

@@ -3,8 +3,9 @@
  *
  * @since 0.1.0
  */
-import type { CounterInput, LogInput, PriorityQueueInput, QueueInput, SetInput, StackInput } from "../Collections.js"
+import type { CounterInput, LogInput, PriorityQueueInput, QueueInput, StackInput } from "../Collections.js"
 import { type Event, fromEvents, type History, MalformedHistory, type ProcessId } from "../History.js"
+import type { WholeSetInput } from "../internal/wholeSet.js"
 import type { LockInput } from "../Locks.js"
 import type { KeyValueInput, RegisterInput, Value } from "../Specification.js"
 import type { TransactionInput, Transactions } from "../Transactions.js"
@@ -36,7 +37,7 @@ export type Input =
   | QueueInput
   | StackInput
   | PriorityQueueInput
-  | SetInput
+  | WholeSetInput
   | CounterInput
   | LogInput
   | LockInput

@@ -13,7 +13,7 @@
  *
  * - `type`: `invoke`, `ok`, `fail` (certainly no effect) or `info` (unknown outcome)
  * - `process`: an integer or a string
- * - `value`: on `invoke` the value to write, on `ok` the output (null for an operation without output)
+ * - `value`: on `invoke` the value to write, on `ok` the output (null, or the written value, for an operation without output)
  * - `time`: optional, in milliseconds, only for display
  *
  * Values are strings, numbers, booleans and null. Integers may have any size. Objects start as null or empty. An
@@ -30,7 +30,7 @@
  * | key-value | get, put `value`, append `value` (a string), delete, cas `from` `to` |
  * | queue, stack | enqueue `value`, dequeue; push `value`, pop (no null) |
  * | priority queue | insert `value` (an integer), take |
- * | set | add `value`, remove `value`, contains `value` |
+ * | set | add `value`, remove `value`, contains `value`, members (returns a list) |
  * | counter | increment `by` (an integer), count |
  * | log | append `value`, entry `index`, length, entries (returns the text of a JSON array) |
  * | lock | acquire `holder`, release `holder` (return a boolean or a token) |
@@ -41,7 +41,7 @@ import type { Event, History, ProcessId } from "../History.js"
 import { forEachObject, Inexact, parseJson } from "../internal/json.js"
 import { processOf } from "../internal/numbers.js"
 import { begun, complete, dataOf, isTransaction, type OpenTransaction, stepOf } from "../internal/steps.js"
-import { isValue, jsonText } from "../internal/values.js"
+import { isValue, jsonText, same } from "../internal/values.js"
 import type { Value } from "../Specification.js"
 import type { Step } from "../Transactions.js"
 import { collect, excerpt, type Imported, ImportError, type Input, type Poll } from "./Source.js"
@@ -217,16 +217,31 @@ class Events {
   }
 
   private outputOf(fields: Fields, input: Input | undefined): Value {
+    if (input !== undefined && fields.has("f") && fields.get("f") !== input._tag.toLowerCase()) {
+      throw fields.wrong(`the completion of ${input._tag.toLowerCase()}`)
+    }
+    if (input !== undefined && fields.has("key") && !("key" in input && input.key === fields.key())) {
+      throw fields.wrong("the key that the process invoked")
+    }
     if (input?._tag === "Txn") {
       if (complete(input as OpenTransaction, fields.steps())) return null // `parseInput` created it
       throw fields.wrong("the steps that the process invoked")
     }
-    if (input?._tag !== "Entries") return fields.value("value")
+    if (input?._tag !== "Entries" && input?._tag !== "Members") {
+      const output = fields.value("value")
+      return input !== undefined && isEcho(input, output) ? null : output
+    }
     const entries = fields.get("value")
     const list = typeof entries === "string" ? parseJson(entries) : entries
     return Array.isArray(list) ? jsonText(list) : fields.value("value")
   }
 }
+
+/** Whether a result only repeats the value of an update. A boolean of a set and an index of a log are results. */
+const isEcho = (input: Input, output: Value): boolean =>
+  "value" in input && input._tag !== "Contains" && same(input.value, output) &&
+  typeof output !==
+    (input._tag === "Append" ? "number" : input._tag === "Add" || input._tag === "Remove" ? "boolean" : "")
 
 /** All operations by their `f`: those without a key, and those with one. */
 const keyless: { readonly [f: string]: (fields: Fields) => Input } = {
@@ -251,6 +266,7 @@ const keyed: { readonly [f: string]: (fields: Fields, key: string) => Input } = 
   add: (fields, key) => ({ _tag: "Add", key, value: fields.value("value") }),
   remove: (fields, key) => ({ _tag: "Remove", key, value: fields.value("value") }),
   contains: (fields, key) => ({ _tag: "Contains", key, value: fields.value("value") }),
+  members: (_, key) => ({ _tag: "Members", key }),
   increment: (fields, key) => ({ _tag: "Increment", key, by: fields.integer("by") }),
   count: (_, key) => ({ _tag: "Count", key }),
   entry: (fields, key) => ({ _tag: "Entry", key, index: fields.integer("index") }),

@@ -21,12 +21,13 @@ export interface EdnFormat<I extends Input> {
 export const parseEdn = <I extends Input>(
   text: string,
   format: EdnFormat<I>,
-  poll: Poll = () => {}
+  poll: Poll = () => {},
+  entries: typeof forEachEntry = forEachEntry
 ): Imported<I> | ImportError => {
   let ignored = 0
   const imported = collect<I>(format.initial, (emit) => {
     const open = new OpenInputs<I>()
-    forEachEntry(text, poll, (map) => {
+    entries(text, poll, (map) => {
       const entry = readEntry(map)
       if (entry === null) {
         ignored++

@@ -16,6 +16,7 @@ export type Edn =
   | boolean
   | { readonly keyword: string }
   | { readonly text: string }
+  | { readonly members: ReadonlyArray<Edn> }
   | ReadonlyArray<Edn>
   | MapForm
 
@@ -167,8 +168,8 @@ export class Reader {
     if (next === "#" || next === "'") this.token()
     else if (next === "{" || next === "\"") {
       this.at++
-      if (next === "{") this.collection("{")
-      else this.string()
+      if (next === "{") return { members: this.collection("{") }
+      this.string()
     } else {
       this.tag()
       const form = this.form()

@@ -4,6 +4,7 @@ import type { Input } from "../importers/Source.js"
 import * as Locks from "../Locks.js"
 import * as Specifications from "../Specification.js"
 import type { Specification, Value } from "../Specification.js"
+import { wholeSet, type WholeSetInput } from "./wholeSet.js"
 
 export interface Shipped<S, I extends Input> {
   /**
@@ -91,6 +92,12 @@ const set: Shipped<boolean, Collections.SetInput> = {
   expected: "add, remove or contains (model set)"
 }
 
+const setWithReads: Shipped<bigint, WholeSetInput> = {
+  specification: wholeSet,
+  accepts: (input): input is WholeSetInput => input._tag === "Members" || set.accepts(input),
+  expected: "add, remove, contains or members (model set)"
+}
+
 const counter: Shipped<number, Collections.CounterInput> = {
   specification: () => Collections.counter(),
   accepts: (input): input is Collections.CounterInput => input._tag === "Increment" || input._tag === "Count",
@@ -143,7 +150,8 @@ export type ModelName = typeof models[number]
 export const withModel = <A>(
   name: ModelName,
   hasKeys: boolean,
-  use: <S, I extends Input>(object: Shipped<S, I>) => A
+  use: <S, I extends Input>(object: Shipped<S, I>) => A,
+  readsMembers = false
 ): A => {
   switch (name) {
     case "register":
@@ -159,7 +167,7 @@ export const withModel = <A>(
     case "priority-queue":
       return use(priorityQueue)
     case "set":
-      return use(set)
+      return readsMembers ? use(setWithReads) : use(set)
     case "counter":
       return use(counter)
     case "log":
