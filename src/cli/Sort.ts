@@ -26,13 +26,23 @@ const options = {
   format: choice("format", formats).pipe(
     Options.withDefault("auto"),
     Options.withDescription(
-      "raw: packed little-endian elements; text: one number on each line; npy: a numpy array; auto (default) detects the format from the start of the file"
+      "raw: packed little-endian elements; text: one number on each line; csv: a table, with --column; npy: a numpy array; auto (default) detects the format from the start of the file"
     )
   ),
-  type: choice("type", names).pipe(
+  type: choice("type", [...names, "text"]).pipe(
+    Options.optional,
     Options.withDescription(
-      "type of the elements; record100 has 100 bytes, ordered by the first 10; the sort is stable"
+      "type of the elements; record100 has 100 bytes, ordered by the first 10; the sort is stable; required without --column; only a column can be text"
     )
+  ),
+  column: Options.text("column").pipe(
+    Options.withValue("name"),
+    Options.optional,
+    Options.withDescription("sort the rows of a CSV file by this column: its name, or its number from 1")
+  ),
+  header: choice("header", ["yes", "no"]).pipe(
+    Options.withDefault("yes"),
+    Options.withDescription("whether a CSV file has a header, which stays first; defaults to yes")
   ),
   output: Options.text("output").pipe(
     Options.withDescription(
@@ -77,7 +87,10 @@ export const sort = Command.make(
   options,
   (given) =>
     Effect.gen(function*() {
-      const { algorithm, input, memory, network, nodes: count, output, type } = given
+      const { algorithm, input, memory, network, nodes: count, output } = given
+      const column = Option.getOrUndefined(
+        Option.map(given.column, (name) => ({ name, hasHeader: given.header === "yes" }))
+      )
       const bar = status()
       const begun = process.hrtime.bigint()
       const cpu = process.cpuUsage()
@@ -87,7 +100,13 @@ export const sort = Command.make(
           const directory = Option.getOrElse(given.temporaryDirectory, () =>
             process.env["TMPDIR"] || undefined)
           const folder = directory === undefined ? dirname(file) : yield* temporaryFolder(directory)
-          const elements = yield* open({ input, type, format: given.format, folder })
+          const elements = yield* open({
+            input,
+            type: Option.getOrUndefined(given.type),
+            column,
+            format: given.format,
+            folder
+          })
           const sort = yield* start({ nodes, memory: memory / count, folder, head: elements.head }, network).pipe(
             Effect.mapError(({ message }) => new CheckFailed({ message: `sort: ${message}` }))
           )
@@ -101,14 +120,14 @@ export const sort = Command.make(
             Effect.mapError(({ reason }) => new CheckFailed({ message: `sort: ${nameOf(input)}: ${inWords(reason)}` }))
           )
           yield* elements.finish(file)
-          return { ...report, format: elements.format, bytes: elements.bytes }
+          return { ...report, format: elements.format, type: elements.type, bytes: elements.bytes }
         }))).pipe(
           Effect.ensuring(Effect.sync(bar.done))
         )
       const elapsedMillis = Number(process.hrtime.bigint() - begun) / 1e6
       const { system, user } = process.cpuUsage(cpu)
       const maxRssBytes = process.resourceUsage().maxRSS * 1024
-      const { attempts, bytes: size, counts, elements, format } = sorted
+      const { attempts, bytes: size, counts, elements, format, type } = sorted
       const report = { input, output, format, type, elements, bytes: size, nodes: count, network, algorithm, attempts }
       const print = isStandardOutput(output) ? printNote : printLine
       if (given.json) {

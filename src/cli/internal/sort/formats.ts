@@ -1,29 +1,33 @@
 /**
- * The input formats of `synod sort`: packed elements, text with a number in each line, and `.npy`. Each becomes a file
+ * The input formats of `synod sort`: packed elements, text with a number in each line, CSV, and `.npy`. Each becomes a file
  * of elements that the nodes sort, and is converted back.
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
-import { isUtf8 } from "node:buffer"
 import { stat } from "node:fs/promises"
 import { join } from "node:path"
 import { isStandardInput, nameOf, readBytes } from "../../../input/files.js"
 import { reasonOf } from "../../../input/systemErrors.js"
-import { Utf8 } from "../../../input/Utf8.js"
 import type { KindName, RecordName } from "../../../protocols/sort/Kinds.js"
 import { kinds } from "../../../protocols/sort/Kinds.js"
 import type { CheckFailed } from "../../Errors.js"
 import { BadInput } from "../../Errors.js"
 import { withFile } from "../output/withFile.js"
-import { isNpy, readHead } from "./npy.js"
+import { type Column, fromCsv } from "./csv.js"
+import { detect } from "./detection.js"
+import { readHead } from "./npy.js"
 import { toRecords, toText } from "./text.js"
 
-export const formats = ["auto", "raw", "text", "npy"] as const
+export const formats = ["auto", "raw", "text", "csv", "npy"] as const
 export type Format = Exclude<(typeof formats)[number], "auto">
+
+/** Only a column can have the type `text`. */
+export type Type = KindName | "text"
 
 /** What the nodes sort, and how it becomes the output. */
 export interface Elements {
   readonly format: Format
+  readonly type: Type
   readonly kind: KindName | RecordName
   readonly file: string
   /** The number of bytes before the first element, in the input and in the output. */
@@ -38,7 +42,9 @@ export interface Elements {
 
 interface Asked {
   readonly input: string
-  readonly type: KindName
+  /** Defaults to the type of the column. */
+  readonly type: Type | undefined
+  readonly column: Column | undefined
   readonly format: (typeof formats)[number]
   /** For temporary files. */
   readonly folder: string
@@ -50,17 +56,31 @@ const headBytes = 65_536
 /** Detects the format of the input, and creates its elements. */
 export const open = (asked: Asked): Effect.Effect<Elements, BadInput | CheckFailed> =>
   Effect.gen(function*() {
-    const { folder, input, type } = asked
+    const { column, folder, input, type } = asked
     const refuse = (reason: string) => new BadInput({ message: `${nameOf(input)}: ${reason}` })
     const file = yield* asFile(input, join(folder, "input"))
     const { size } = yield* Effect.tryPromise({ try: () => stat(file), catch: (error) => refuse(reasonOf(error)) })
     const head = yield* Stream.runHead(readBytes(file, headBytes))
     const begin = head._tag === "Some" ? head.value : new Uint8Array(0)
-    const format = asked.format === "auto" ? formatOf(begin, type) : asked.format
-    if (format === "packed") return yield* refuse("is compressed, or a spreadsheet; --format raw sorts its bytes")
+    if (column !== undefined) {
+      if (asked.format !== "auto" && asked.format !== "csv") {
+        return yield* refuse(`--format ${asked.format} has no columns`)
+      }
+      if (type === "record100") return yield* refuse("a column has numbers or text, not record100")
+      const table = yield* fromCsv({ file, name: nameOf(input), begin, column, type, folder })
+      return { ...table, format: "csv", head: 0, bytes: size }
+    }
+    if (asked.format === "csv" || type === "text") {
+      return yield* refuse("--column is missing: the name or number of a column")
+    }
+    if (type === undefined) {
+      return yield* new BadInput({ message: "--type is missing; only a CSV file with --column needs none" })
+    }
+    const format = asked.format === "auto" ? detect({ name: input, begin, size, type }) : asked.format
+    if (typeof format !== "string") return yield* refuse(format.doubt)
     if (format !== "raw" && type === "record100") return yield* refuse(`--format ${format} has numbers, not ${type}`)
     const { width } = kinds[type]
-    const raw = { format, kind: type, file, head: 0, bytes: size, finish: () => Effect.void } as const
+    const raw = { format, type, kind: type, file, head: 0, bytes: size, finish: () => Effect.void } as const
     switch (format) {
       case "raw":
         return size % width === 0
@@ -98,32 +118,3 @@ const asFile = (input: string, copy: string): Effect.Effect<string, BadInput | C
 
 const writeHead = (head: Uint8Array, output: string): Effect.Effect<void, CheckFailed> =>
   withFile(output, "r+", (write) => Effect.asVoid(write((file) => file.write(head, 0, head.length, 0))))
-
-/**
- * Detects text, `.npy` and archives by the start of the file. Other files have packed elements. Records may be text
- * themselves.
- */
-const formatOf = (begin: Uint8Array, type: KindName): Format | "packed" => {
-  if (type === "record100" || begin.length === 0) return "raw"
-  if (isNpy(begin)) return "npy"
-  const archive = [[0x1f, 0x8b, 8], [0x50, 0x4b, 3, 4], [0xd0, 0xcf, 0x11, 0xe0]]
-  if (archive.some((mark) => mark.every((byte, at) => begin[at] === byte))) return "packed"
-  return isText(begin) ? "text" : "raw"
-}
-
-/**
- * Text has no control characters, and numbers of 8 bytes have many. Some characters of an old encoding do not turn a
- * text into packed numbers.
- */
-const isText = (begin: Uint8Array): boolean => {
-  let utf8: Uint8Array
-  try {
-    utf8 = new Utf8().push(begin)
-  } catch {
-    return false
-  }
-  // oxlint-disable-next-line no-control-regex -- these are what is looked for
-  if (/[\0-\x08\x0e-\x1f\x7f]/.test(Buffer.from(utf8).toString("latin1"))) return false
-  const isWhole = isUtf8(utf8.subarray(0, Math.max(utf8.lastIndexOf(0x0a), begin.length < headBytes ? utf8.length : 0)))
-  return isWhole || (utf8.includes(0x0a) && utf8.filter((byte) => byte < 0x80).length > utf8.length * 7 / 8)
-}

@@ -77,7 +77,7 @@ export const toRecords = (
 
 const refusal = (line: string, type: NumberType): string => {
   const found = JSON.stringify(Buffer.from(line.slice(0, 40), "latin1").toString())
-  return `${found} is not a number of type ${type}. A text has one number a line; --format raw sorts the bytes of any file`
+  return `${found} is not a number of type ${type}. A text has one number a line; --column sorts a CSV file; --format raw sorts the bytes of any file`
 }
 
 /** The number of records in each piece of a file, except the last one. No piece ends within a record. */

@@ -1,0 +1,77 @@
+/** The cells of a column as keys whose bytes sort like them. An empty cell comes last. */
+import { quoted } from "../../Output.js"
+import { keyBytes, type NumberType, writeKey } from "./numberLines.js"
+
+export type CellType = NumberType | "text"
+
+interface Keys {
+  readonly type: CellType
+  readonly width: number
+  /** Throws an Error if the cell does not have the type. */
+  readonly write: (cell: string, line: number, target: Buffer, at: number) => void
+}
+
+/** Maximum bytes of a text to sort by. All keys are as long as the longest one. */
+const maxText = 1_024
+
+const scratch = new Uint8Array(keyBytes)
+
+const shown = (cell: string): string => quoted(Buffer.from(cell.slice(0, 40), "latin1").toString())
+
+/** Sees all cells, and then decides their type and their decimal sign. */
+export class ColumnSurvey {
+  private longest = 0
+  private cells = 0
+  /** The cells that begin like a number, an amount or a date, except for dates that sort as text. */
+  private numeric = 0
+  private readonly integers = new Set<NumberType>(["int64", "uint64"])
+  /** The decimal signs that cannot separate thousands, and a cell in which each sign can. */
+  private readonly signs = new Set<string>()
+  private readonly unclear = new Map<string, string>()
+
+  constructor(private readonly delimiter: string) {}
+
+  add(cell: string, line: number): void {
+    if (cell === "") return
+    this.cells++
+    this.longest = Math.max(this.longest, cell.length)
+    if (/^[-+($.\x80-\xff]{0,4}\d/.test(cell) && !/^\d{4}-\d\d-\d\d/.test(cell)) this.numeric++
+    for (const type of this.integers) {
+      if (!/^[-+]?\d+$/.test(cell) || !writeKey(cell, type, scratch, 0)) this.integers.delete(type)
+    }
+    const sign = /^[-+]?\d*([.,])\d/.exec(cell)?.[1]
+    if (sign === undefined) return
+    if (!/^[-+]?[1-9]\d{0,2}[.,]\d{3}$/.test(cell)) this.signs.add(sign)
+    else if (!this.unclear.has(sign)) this.unclear.set(sign, `line ${line}: ${shown(cell)}`)
+  }
+
+  keys(asked: CellType | undefined): Keys {
+    const [integer = "float64"] = this.integers
+    const type = asked ?? (2 * this.numeric >= this.cells ? integer : "text")
+    if (type === "text") {
+      if (this.longest > maxText) throw new Error(`the column has a text of more than ${maxText} bytes`)
+      const width = Math.max(keyBytes, Math.ceil((this.longest + 1) / 4) * 4)
+      return {
+        type,
+        width,
+        write: (cell, _, target, at) => target.write(cell === "" ? "\x01" : `\0${cell}`, at, "latin1")
+      }
+    }
+    const { delimiter, signs, unclear } = this
+    const decimal = signs.has(".") ? "." : signs.has(",") || delimiter === ";" ? "," : "."
+    const doubt = unclear.get(decimal === "." ? "," : ".") ?? (signs.size === 0 ? unclear.get(",") : undefined)
+    if (doubt !== undefined) throw new Error(`${doubt} may have a separator of thousands; save the numbers without one`)
+    return {
+      type,
+      width: keyBytes + 4,
+      write: (cell, line, target, at) => {
+        if (cell === "") target[at] = 1
+        else if (!writeKey(cell.replace(decimal, "."), type, target, at + 1)) {
+          throw new Error(
+            `line ${line}: ${shown(cell)} is not a number of type ${type}; --type text sorts by characters`
+          )
+        }
+      }
+    }
+  }
+}
