@@ -30,6 +30,9 @@ describe.sequential("synod check-history --consistency", () => {
     const path = file("fractured.txt", fractured)
     assert.deepStrictEqual(await judge(path, ...isovista, "--consistency", "causal"), {
       status: 1,
+      key: "1",
+      keys: ["1"],
+      lines: [2, 3],
       verdict: "inconsistent",
       operations: 2,
       over: "transactions",
@@ -84,6 +87,10 @@ describe.sequential("synod check-history --consistency", () => {
     assert.include(stdout, "inconsistent (operations 0, 3, whether or not 1), 5 operations")
     assert.deepStrictEqual(await judge(path, "--format", "synod", "--model", "queue", "--core"), {
       status: 1,
+      key: "q",
+      keys: ["q"],
+      lines: [1, 2, 7, 8],
+      blocked: 3,
       verdict: "inconsistent",
       operations: 5,
       longestPrefix: 7,
