@@ -12,7 +12,7 @@ import type { Place } from "./Explorer.js"
 import { dataOf } from "./internal/page/data.js"
 import { diagram } from "./internal/page/diagram.js"
 import type { Geometry } from "./internal/page/geometry.js"
-import { geometryOf } from "./internal/page/geometry.js"
+import { geometryOf, labelLimit } from "./internal/page/geometry.js"
 import { legend } from "./internal/page/legend.js"
 import { cut, element, escape, json } from "./internal/page/markup.js"
 import { onward } from "./internal/page/onward.js"
@@ -20,9 +20,6 @@ import { script } from "./internal/page/script.js"
 import { style } from "./internal/page/style.js"
 import type { Trace } from "./Trace.js"
 import { continuation } from "./Trace.js"
-
-/** Maximum length of a label in the list. The details show more. */
-const rowLimit = 160
 
 /**
  * Returns the HTML page of a trace.
@@ -88,7 +85,7 @@ ${legend(trace)}
 <div class="heads"><div class="corner">step</div>${heads(trace, geometry)}</div>
 <div class="body">
 <ol id="steps" start="0">
-${rows(trace)}
+${rows(trace, geometry)}
 </ol>
 ${diagram(trace, geometry)}
 </div>
@@ -133,8 +130,8 @@ const heads = ({ lanes }: Trace, { clients, clientX, laneX, width }: Geometry): 
 
 const clientName = (name: string): string => name.startsWith("client") ? name : `client ${name}`
 
-const rows = ({ loop, steps }: Trace): string =>
-  steps.map(({ claims, headline, label }, i) => {
+const rows = ({ loop, steps }: Trace, { heightOf }: Geometry): string =>
+  steps.map(({ claims, label }, i) => {
     const before = new Map(steps[i - 1]?.claims.map(({ holds, name }) => [name, holds]))
     const broken = claims.filter(({ holds, isInvariant, name }) => isInvariant && !holds && before.get(name) !== false)
       .map(({ name }) => name)
@@ -143,10 +140,13 @@ const rows = ({ loop, steps }: Trace): string =>
       : element("span", { class: "false", title: `no longer true: ${broken.join(", ")}` }, "&#10007;")
     const link = element(
       "a",
-      { href: `#${i}`, title: cut(label, rowLimit) },
-      `<span class="number">${i}</span><span class="label">${escape(cut(headline, rowLimit))}</span>${flag}`
+      { href: `#${i}` },
+      `<span class="number">${i}</span><span class="label">${escape(cut(label, labelLimit))}</span>${flag}`
     )
-    return element("li", { class: loop !== undefined && i >= loop ? "looping" : undefined }, link)
+    return element("li", {
+      class: loop !== undefined && i >= loop ? "looping" : undefined,
+      style: `height: ${heightOf(i)}px`
+    }, link)
   }).join("\n")
 
 const details = ({ messages }: Trace, place: Place | undefined): string =>

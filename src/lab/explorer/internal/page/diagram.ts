@@ -1,19 +1,12 @@
 /**
  * Draws the space-time diagram of a trace as SVG. Time runs downwards, with one row per step next to the list of steps.
  */
-import { difference } from "../../Difference.js"
 import type { Band, Message, Operation, Trace } from "../../Trace.js"
-import { gist, text } from "../../Value.js"
+import { text } from "../../Value.js"
 import type { Geometry } from "./geometry.js"
-import { rowHeight } from "./geometry.js"
+import { characterWidth, labelLimit, lineHeight, operationLimit, rowHeight } from "./geometry.js"
 import { glyph, lineClass, lineEnd } from "./glyphs.js"
 import { cut, element, escape, tenth } from "./markup.js"
-
-/** Width of a character in pixels. */
-const characterWidth = 6.3
-
-/** Maximum length of the tooltip of a line. The details show more. */
-const titleLimit = 160
 
 export const diagram = (trace: Trace, geometry: Geometry): string => {
   const { height, width } = geometry
@@ -125,7 +118,7 @@ const messages = (
       ? toItself(message, left, geometry)
       : between(message, courseOf(message, left, right, stub, geometry))
     const attributes = { class: lineClass(message), "data-sent": sent, "data-ended": ended ?? -1 }
-    const title = element("title", {}, escape(`${from} to ${to}: ${cut(text(content), titleLimit)}`))
+    const title = element("title", {}, escape(`${from} to ${to}: ${cut(text(content), labelLimit)}`))
     lines.push(element("g", attributes, title + path))
     if (ended === undefined || left === right) continue
     captions.push(element("g", attributes, beside(message, courseOf(message, left, right, stub, geometry), geometry)))
@@ -162,11 +155,16 @@ const between = (message: Message, [from, to]: Course): string =>
   element("path", { class: "line", d: `M${from.map(tenth).join(" ")}L${to.map(tenth).join(" ")}` }) +
   lineEnd(message, from, to)
 
-/** Places the label below the end of the line, towards its beginning. */
+/**
+ * Places the label below the end of the line, towards its beginning. If the fields do not fit, it is only the tag. The
+ * list of steps has the whole message in the same row.
+ */
 const beside = ({ content, isCopy }: Message, [[x1], [x, y]]: Course, { gap, lanesWidth }: Geometry): string => {
   const isRightwards = x > x1
   const available = Math.min(Math.max(Math.abs(x - x1), 1.6 * gap), isRightwards ? x : lanesWidth - x) - 12
-  const captions = cut(isCopy ? `again ${gist(content)}` : gist(content), Math.floor(available / characterWidth))
+  const columns = Math.floor(available / characterWidth)
+  const whole = `${isCopy ? "again " : ""}${typeof content === "string" ? content : text(content)}`
+  const captions = whole.length <= columns ? whole : /^[\w -]+(?=\{)/.exec(whole)?.[0] ?? cut(whole, columns)
   return label(x + (isRightwards ? -9 : 9), y + 12, captions, isRightwards ? "end" : "start")
 }
 
@@ -199,7 +197,7 @@ const event = (trace: Trace, i: number, geometry: Geometry): string => {
       return glyph(kind, (ends[0] ?? 0) / 2 + (ends[1] ?? 0) / 2, y)
     }
     case "action":
-      return trace.lanes.map((name) => assigned(trace, i, name, geometry)).join("")
+      return trace.lanes.map((name) => assigned(i, name, geometry)).join("")
     case "round":
       return trace.lanes.map((name) => glyph(kind, geometry.laneX(name)!, y)).join("")
     default:
@@ -208,16 +206,12 @@ const event = (trace: Trace, i: number, geometry: Geometry): string => {
 }
 
 /** Shows the new value of a variable that an action changed. */
-const assigned = ({ steps }: Trace, i: number, lane: string, { gap, laneX, y }: Geometry): string => {
-  const valueAt = (step: number) => steps[step]!.state.find(({ name }) => name === lane)?.value
-  const [before, after] = [valueAt(i - 1), valueAt(i)]
-  const [change, ...more] = difference(before, after, "")
-  const [x, at] = [laneX(lane)!, y(i)]
-  if (change === undefined) return ""
-  const part = more.length > 0 || change.after === undefined ? after : change.after
-  const where = more.length > 0 || change.path === "" ? "" : `${change.path.replace(/^\./, "")} `
-  const captions = cut(where + (part === undefined ? "gone" : gist(part)), Math.floor((gap - 14) / characterWidth))
-  return glyph("action", x, at) + label(x + 9, at + 4, captions, "start")
+const assigned = (i: number, lane: string, geometry: Geometry): string => {
+  const lines = geometry.assigned(i, lane)
+  if (lines.length === 0) return ""
+  const [x, y] = [geometry.laneX(lane)!, geometry.y(i)]
+  const top = y + 4 - (lines.length - 1) * lineHeight / 2
+  return glyph("action", x, y) + lines.map((line, at) => label(x + 9, top + at * lineHeight, line, "start")).join("")
 }
 
 // ---- clients
@@ -252,10 +246,10 @@ const one = (operation: Operation, before: number, { clientX, height, y }: Geome
     ...(isViolation
       ? [element("rect", { x: x - 6, y: top, width: 12, height: Math.max(6, bottom - top), fill: "url(#hatch)" })]
       : []),
-    label(x + 11, top + 4, cut(request, 15), "start"),
+    label(x + 11, top + 4, cut(request, operationLimit), "start"),
     ...(returned === undefined
       ? []
-      : [label(x + 11, Math.max(bottom + 4, top + 15), cut(`= ${answer}`, 13), "start", "t reply")]),
+      : [label(x + 11, Math.max(bottom + 4, top + 15), cut(`= ${answer}`, operationLimit), "start", "t reply")]),
     ...(isViolation ? [glyph("crash", x, bottom), label(x + 11, bottom - 9, "no order fits", "start", "t bad")] : [])
   ]
   if (point !== undefined) {

@@ -1,10 +1,25 @@
 /** The layout of a page: one row for each step, one column for each lane, and one for each client. */
+import { difference } from "../../Difference.js"
 import type { Trace } from "../../Trace.js"
+import { text } from "../../Value.js"
+import { cut } from "./markup.js"
 
-/** In pixels. The style sheet uses the same row height. */
+/** In pixels. A row grows with the lines of its label. */
 export const rowHeight = 28
-const margin = 40
-const clientWidth = 110
+export const lineHeight = 13
+
+/** Width of a character of the diagram, and of a name above it, in pixels. */
+export const characterWidth = 6.3
+const nameWidth = 7.3
+
+/** The number of characters in a line of the list of steps. */
+export const labelColumns = 29
+
+/** Maximum length of a label. A longer one would fill the window. */
+export const labelLimit = 1_000
+
+/** Maximum length of a request or a reply next to its bar. The tooltip has all of it. */
+export const operationLimit = 60
 
 /** Width that the diagram may take in a window of 1280 pixels before it scrolls. */
 const roomy = 626
@@ -20,24 +35,79 @@ export interface Geometry {
   readonly clientX: (client: string) => number
   /** The middle of a step's row. */
   readonly y: (step: number) => number
+  readonly heightOf: (step: number) => number
+  /** The lines of the value that an action has given to the variable of a lane. */
+  readonly assigned: (step: number, lane: string) => ReadonlyArray<string>
 }
 
 export const geometryOf = ({ lanes, operations, steps }: Trace): Geometry => {
   const clients = [...new Set(operations.map(({ client }) => client))]
   // the value of the last variable is shown to its right
   const columns = steps.some(({ kind }) => kind === "action") ? lanes.length : lanes.length - 1
+  const longestName = lanes.reduce((most, lane) => Math.max(most, lane.length * nameWidth), 0)
+  const margin = Math.max(40, longestName / 2 + 4)
+  const clientWidth = operations.reduce(
+    (most, { client, reply = "", request }) =>
+      Math.max(
+        most,
+        (client.length + 8) * nameWidth,
+        20 + Math.min(operationLimit, Math.max(request.length, reply.length + 2)) * characterWidth
+      ),
+    110
+  )
   const free = roomy - 2 * margin - clients.length * clientWidth
-  const gap = Math.min(170, Math.max(70, free / Math.max(1, columns)))
+  const gap = Math.max(70, longestName + 8, Math.min(170, free / Math.max(1, columns)))
   const positions = new Map(lanes.map((lane, i) => [lane, margin + i * gap]))
   const lanesWidth = 2 * margin + Math.max(0, columns) * gap
+  const assigned = (step: number, lane: string) =>
+    wrapped(assignment(steps, step, lane), Math.floor((gap - 14) / characterWidth))
+  const heights = steps.map(({ label }, step) => {
+    const lines = lanes.map((lane) => assigned(step, lane).length)
+    return Math.max(rowHeight, 2 + lineHeight * Math.max(wrapped(label, labelColumns).length, ...lines))
+  })
+  const tops = [0]
+  for (const height of heights) tops.push(tops.at(-1)! + height)
+  const heightOf = (step: number) => heights[step] ?? rowHeight
   return {
     width: Math.max(roomy, lanesWidth + clients.length * clientWidth),
-    height: steps.length * rowHeight,
+    height: tops.at(-1)!,
     lanesWidth,
     gap,
     laneX: (lane) => positions.get(lane),
     clients,
     clientX: (client) => lanesWidth + clients.indexOf(client) * clientWidth + 16,
-    y: (step) => step * rowHeight + rowHeight / 2
+    y: (step) => (tops[step] ?? tops.at(-1)!) + heightOf(step) / 2,
+    heightOf,
+    assigned
   }
+}
+
+/** Splits a text into lines. A character of East Asia takes two columns. */
+const wrapped = (whole: string, columns: number): ReadonlyArray<string> => {
+  const lines: Array<string> = []
+  let used = columns
+  for (const character of cut(whole, labelLimit)) {
+    const width = character >= "\u2e80" ? 2 : 1
+    if (used + width > columns) {
+      lines.push("")
+      used = 0
+    }
+    lines[lines.length - 1] += character
+    used += width
+  }
+  return lines
+}
+
+/** Maximum length of a value in the diagram. The details of the step have the changes. */
+const valueLimit = 120
+
+/** Returns the new value of a variable that an action changed, or of its only part that changed. */
+const assignment = (steps: Trace["steps"], step: number, lane: string): string => {
+  if (step === 0 || steps[step]!.kind !== "action") return ""
+  const [before, after] = [step - 1, step].map((at) => steps[at]!.state.find(({ name }) => name === lane)?.value)
+  const [change, ...more] = difference(before, after, "")
+  if (change === undefined) return ""
+  const part = more.length > 0 || change.after === undefined ? after : change.after
+  const where = more.length > 0 || change.path === "" ? "" : `${change.path.replace(/^\./, "")}: `
+  return cut(where + (part === undefined ? "gone" : typeof part === "string" ? part || `""` : text(part)), valueLimit)
 }

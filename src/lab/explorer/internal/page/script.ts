@@ -136,7 +136,8 @@ const select = (step, keepsPlace) => {
   if (selected >= 0) links[selected].removeAttribute("aria-current")
   selected = next
   links[next].setAttribute("aria-current", "step")
-  cursor.setAttribute("y", String(next * rowHeight))
+  cursor.setAttribute("y", String(links[next].offsetTop))
+  cursor.setAttribute("height", String(links[next].offsetHeight))
   for (const of of lines) {
     of.classList.toggle("on", of.dataset.sent === String(next) || of.dataset.ended === String(next))
   }
@@ -148,8 +149,8 @@ const select = (step, keepsPlace) => {
 const reveal = (step) => {
   const view = document.getElementById("scroll")
   const head = view.querySelector(".heads").offsetHeight
-  const top = step * rowHeight
-  const room = view.clientHeight - head - 3 * rowHeight
+  const top = links[step].offsetTop
+  const room = view.clientHeight - head - links[step].offsetHeight - 2 * rowHeight
   if (top - rowHeight < view.scrollTop) view.scrollTop = top - rowHeight
   else if (top > view.scrollTop + room) view.scrollTop = top - room
 }
@@ -179,7 +180,7 @@ document.getElementById("steps").addEventListener("click", (event) => {
 })
 document.getElementById("diagram").addEventListener("click", (event) => {
   const top = document.getElementById("diagram").getBoundingClientRect().top
-  select(Math.floor((event.clientY - top) / rowHeight), true)
+  select(links.findLastIndex((link) => link.offsetTop <= event.clientY - top), true)
 })
 document.getElementById("back").addEventListener("click", () => select(selected - 1, false))
 document.getElementById("on").addEventListener("click", () => select(selected + 1, false))

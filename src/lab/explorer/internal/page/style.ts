@@ -1,5 +1,5 @@
 /** The style sheet of a page, with a light and a dark theme. */
-import { rowHeight } from "./geometry.js"
+import { labelColumns, lineHeight } from "./geometry.js"
 
 export const style = `
 :root {
@@ -31,15 +31,17 @@ main { display: grid; grid-template-columns: minmax(0, 1fr) minmax(320px, 364px)
 .heads { position: sticky; top: 0; z-index: 3; background: var(--panel); border-bottom: 1px solid var(--edge); height: 34px; }
 .corner { position: sticky; left: 0; z-index: 4; width: 288px; flex: none; background: var(--panel); border-right: 1px solid var(--edge); padding: 7px 12px; font-size: 12px; color: var(--soft); }
 .names { position: relative; flex: none; }
-.names span { position: absolute; top: 6px; transform: translateX(-50%); max-width: 104px; overflow: hidden; text-overflow: ellipsis; white-space: nowrap; font: 600 12px/20px var(--code); }
+.names span { position: absolute; top: 6px; transform: translateX(-50%); white-space: nowrap; font: 600 12px/20px var(--code); }
 .names span.client { transform: none; color: var(--soft); }
 #steps { position: sticky; left: 0; z-index: 2; width: 288px; flex: none; list-style: none; background: var(--ground); border-right: 1px solid var(--edge); }
-#steps a { display: flex; gap: 8px; align-items: center; height: ${rowHeight}px; padding: 0 8px 0 0; color: inherit; text-decoration: none; font: 12px var(--code); border-left: 3px solid transparent; }
+#steps a { display: flex; gap: 8px; align-items: center; height: 100%; padding: 0 8px 0 0; color: inherit; text-decoration: none; font: 12px var(--code); border-left: 3px solid transparent; }
 #steps a:hover { background: var(--panel); }
 #steps a:focus-visible { outline: 2px solid var(--mark); outline-offset: -2px; }
 #steps a[aria-current] { background: var(--choice); border-left-color: var(--mark); }
 #steps .number { width: 34px; flex: none; text-align: right; color: var(--soft); }
-#steps .label { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; }
+#steps .label { flex: none; width: ${
+  labelColumns + 0.5
+}ch; line-height: ${lineHeight}px; white-space: break-spaces; line-break: anywhere; }
 #steps .false { margin-left: auto; color: var(--bad); font-weight: 700; flex: none; }
 #steps .looping .number::before { content: "\\21bb "; color: var(--mark); }
 svg { display: block; flex: none; }
