@@ -114,7 +114,7 @@ describe("Html", () => {
   it("draws an arrow from the last step of a cycle to its first, and says if a run stays in a state forever", () => {
     const looping = toHtml({ ...story(), loop: 4 })
     expect(count(looping, /<path class="loop"/g)).toBe(2)
-    expect(count(looping, /<li class="looping">/g)).toBe(8)
+    expect(count(looping, /<li class="looping" /g)).toBe(8)
     expect(looping).toContain("repeats forever from the state of step 4")
     expect(toHtml(story())).toContain("stays in this state forever")
   })
@@ -184,8 +184,8 @@ describe.skipIf(chromium === undefined)(`Html in Chromium${skipped}`, () => {
     const script = `
       const press = (key) => document.dispatchEvent(new KeyboardEvent("keydown", { key, cancelable: true }))
       const tap = (step) => {
-        const { top } = document.getElementById("diagram").getBoundingClientRect()
-        document.getElementById("diagram").dispatchEvent(new MouseEvent("click", { clientY: top + step * 28 + 14 }))
+        const { top } = document.querySelectorAll("#steps a")[step].getBoundingClientRect()
+        document.getElementById("diagram").dispatchEvent(new MouseEvent("click", { clientY: top + 14 }))
       }
       document.title = [${acts.map((act) => `() => ${act}`).join()}].map((act) => (act(), location.hash)).join(" ")`
     const html = toHtml(story()).replace("</body>", () => `<script>${script}</script></body>`)
@@ -193,6 +193,16 @@ describe.skipIf(chromium === undefined)(`Html in Chromium${skipped}`, () => {
     expect(console).toEqual([])
     expect(dom).toContain("<title>#1 #2 #1 #11 #10 #0 #0 #0 #1 #5 #4</title>")
     expect(filled(dom, "place")).toBe("Step 4 of 11")
+  })
+
+  it("shows the whole label of each step, with the names of its fields", async () => {
+    const script = `document.title = [...document.querySelectorAll("#steps .label")].filter((label) =>
+      label.offsetHeight > label.parentNode.offsetHeight || label.scrollWidth > label.clientWidth).length + " cut"`
+    const trace = violation()
+    const { dom } = await open(toHtml(trace).replace("</body>", () => `<script>${script}</script></body>`), "0")
+    expect(dom).toContain("<title>0 cut</title>")
+    const labels = [...dom.matchAll(/<span class="label">([^<]*)</g)].map(([, label]) => textOf(label!))
+    expect(labels).toEqual(trace.steps.map(({ label }) => label))
   })
 
   it("opens 200 steps at the last one", async () => {
