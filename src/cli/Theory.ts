@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import process from "node:process"
 import { find, rows, waiting } from "../catalogue/theory/index.js"
-import type { Outcome, Reader, Row, Witness } from "../catalogue/theory/Witness.js"
+import type { Outcome, Reader, Row, Verdict, Witness } from "../catalogue/theory/Witness.js"
 import { labelOf } from "../catalogue/theory/Witness.js"
 import * as ActionTrace from "../lab/explorer/ActionTrace.js"
 import * as Format from "../lab/explorer/Format.js"
@@ -87,7 +87,7 @@ export const theory = Command.make(
       }
       const lines = yield* runAll(chosen)
       if (json) printJson(report(lines))
-      else for (const line of lines) people(line, number.value !== "all")
+      else explain(lines, number.value !== "all")
       if (Option.isSome(trace)) yield* write(trace.value, lines)
       const wrong = lines.filter(({ outcome, witness }) => outcome.verdict !== witness.predicted)
       if (wrong.length === 0) return
@@ -138,20 +138,49 @@ const report = (lines: ReadonlyArray<Line>): object => {
   }
 }
 
-/** Prints a result for people. If only one theorem was requested, a violation is printed with its run. */
-const people = ({ millis, outcome, row, witness }: Line, isAlone: boolean): void => {
+/** What a witness is meant to show, by its predicted verdict. */
+const aims: { readonly [verdict in Verdict]: string } = {
+  Holds: "this is always true",
+  Violated: "this can be false",
+  Incomplete: "a limited search cannot decide this",
+  Measured: "this is true of seeded runs"
+}
+
+const findings: { readonly [verdict in Verdict]: string } = {
+  Holds: "it is true in every case within the bounds",
+  Violated: "there is a counterexample",
+  Incomplete: "the search reached its limit",
+  Measured: "the counts of the runs agree"
+}
+
+/** Prints the results for people: each statement with its witnesses, and then whether all were as expected. */
+const explain = (lines: ReadonlyArray<Line>, isAlone: boolean): void => {
+  lines.forEach((line, at) => {
+    if (line.row !== lines[at - 1]?.row) printLine(`${labelOf(line.row)}: ${line.row.statement}\n`)
+    people(line, isAlone)
+    printLine("")
+  })
+  const shown = lines.filter(({ outcome, witness }) => outcome.verdict === witness.predicted)
+  const refuted = shown.filter(({ outcome }) => outcome.verdict === "Violated").length
+  const remark = refuted === 0 ? "" : ` For ${refuted} of them, a counterexample is the expected result.`
+  printLine(`${shown.length} of ${lines.length} witnesses showed what they are meant to show.${remark}`)
+}
+
+/** If only one theorem was requested, a violation is printed with its run. */
+const people = ({ millis, outcome, witness }: Line, isAlone: boolean): void => {
   const without = witness.without === undefined ? "" : `, without ${witness.without}`
   const seen = outcome.states === undefined ? "" : `, ${outcome.states} states`
-  const verdict = outcome.verdict === witness.predicted
-    ? outcome.verdict
-    : `${outcome.verdict}, NOT THE PREDICTED ${witness.predicted}`
-  printLine(`${labelOf(row)}: ${witness.claim}${without}: ${verdict} (${witness.bounds}${seen}, ${millis} ms)`)
-  printLine(`  ${outcome.finding}`)
+  const result = outcome.verdict === witness.predicted
+    ? `It did: ${findings[outcome.verdict]}. ${outcome.verdict}, as expected`
+    : `It did NOT: ${findings[outcome.verdict]}. ${outcome.verdict}, NOT THE PREDICTED ${witness.predicted}`
+  printLine(`  Meant to show that ${aims[witness.predicted]}: "${witness.claim}"${without}.`)
+  printLine(`  ${result} (${witness.bounds}${seen}, ${millis} ms).`)
+  printLine(`    ${outcome.finding}`)
   for (const line of outcome.measured ?? []) {
-    printLine(`  ${Object.entries(line).map(([column, value]) => `${column} ${value}`).join(", ")}`)
+    printLine(`    ${Object.entries(line).map(([column, value]) => `${column} ${value}`).join(", ")}`)
   }
   const trace = isAlone && outcome.verdict === "Violated" ? outcome.show?.(reader) : undefined
-  if (trace !== undefined) { for (const line of toText(trace).trimEnd().split("\n").slice(2)) printLine(`  ${line}`) }
+  if (trace !== undefined) { for (const line of toText(trace).trimEnd().split("\n").slice(2)) printLine(`    ${line}`) }
 }
 
 const reader: Reader<Trace> = {
