@@ -25,6 +25,13 @@ describe.sequential("synod theory", () => {
     assert.include(readFileSync(path, "utf8"), "in order: a shortest run of 2 steps breaks it")
   })
 
+  it("says what each witness is meant to show, and that a violation was expected", async () => {
+    const { stdout } = await call(["theory", "3.1.2"])
+    assert.include(stdout, "Meant to show that this can be false: \"a stale read is linearizable\".")
+    assert.include(stdout, "It did: there is a counterexample. Violated, as expected")
+    assert.include(stdout, "2 of 2 witnesses showed what they are meant to show.")
+  })
+
   it("refuses an unknown number", async () => {
     assert.strictEqual(
       refusal(await call(["theory", "9.9.9"])),
