@@ -5,7 +5,7 @@
  */
 import type * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
-import { summary } from "./internal/story.js"
+import { explanation, summary } from "./internal/story.js"
 
 /**
  * The program has not ended, but no fiber is ready and no timer is set. Its fibers wait for each other.
@@ -24,9 +24,21 @@ export class Deadlock extends Data.TaggedError("Deadlock")<{
   }
 }
 
+const kinds: ReadonlyArray<readonly [RegExp, string]> = [
+  [/^(FS|FileHandle|CloseReq)/, "a real file, which it may have changed: use the Storage of a node, or one in memory"],
+  [/^(TCP|UDP|Connect|GetAddrInfo)/, "a real socket: use the Network of a node, or one in memory"],
+  [/^Timeout$/, "a real timer, which cannot fire during a run: do not keep `setTimeout` in a variable from before it"]
+]
+
+const describe = (resource: string): string => {
+  const kind = kinds.find(([pattern]) => pattern.test(resource))
+  return kind === undefined ? resource : `${resource} (${kind[1]})`
+}
+
 /**
  * The program used something outside the simulation, such as real I/O or a promise from before the run. Such results
  * arrive at no virtual time, so a seed could not reproduce them. Provide the program with layers that stay in memory.
+ * The simulation detects such I/O, and does not prevent it.
  *
  * @since 0.1.0
  * @category errors
@@ -41,7 +53,7 @@ export class Escape extends Data.TaggedError("Escape")<{
   readonly wokenBy: string | undefined
 }> {
   override get message(): string {
-    const names = this.resources.length === 0 ? "something outside of it" : this.resources.join(", ")
+    const names = [...new Set(this.resources)].map(describe).join(", ") || "something outside of it"
     return `the program left the simulation: it uses ${names}${this.wokenBy === undefined ? "" : `\n${this.wokenBy}`}`
   }
 }
@@ -102,7 +114,7 @@ export class NodeDown extends Data.TaggedError("NodeDown")<{
 }> {
   override get message(): string {
     const { failure, node, reason } = this
-    return failure === undefined ? `node ${node} was ${reason}` : `node ${node} failed to start: ${summary(failure)}`
+    return failure === undefined ? `node ${node} was ${reason}` : `node ${node} failed to start: ${explanation(failure)}`
   }
 }
 

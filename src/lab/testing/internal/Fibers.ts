@@ -66,6 +66,7 @@ export class Fibers {
   }
 
   private reasonOf(fiber: AnyFiber): string {
+    if (fiber.getFiberRef(currentProcess)?.isAsleep(fiber) === true) return "the end of a sleep"
     const { _asyncBlockingOn: blockingOn } = fiber as Suspended // every fiber of effect 3.22 has it
     const ids = new Set(FiberId.ids(blockingOn ?? FiberId.none))
     ids.delete(fiber.id().id) // a fiber that takes from a queue creates the Deferred for which it waits

@@ -145,6 +145,10 @@ export class Process {
     })
   }
 
+  isAsleep(fiber: AnyFiber): boolean {
+    return [...this.timers].some(({ origin }) => origin === fiber)
+  }
+
   adopt(fiber: AnyFiber): void {
     if (this.state === "ended") return release(fiber)
     if (this.fibers.add(fiber).size < this.sweepAt) return

@@ -392,7 +392,8 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
    * program is in a deadlock.
    */
   private standStill(): void {
-    const waiting = this.fibers.waiting()
+    const paused = [...this.processes].filter(({ state }) => state === "paused")
+    const waiting = [...paused.map(({ name }) => `node ${name} is paused, and nothing resumes it`), ...this.fibers.waiting()]
     const resources = opened(this.held)
     Globals.enter(undefined)
     setTimeout(() => {

@@ -5,6 +5,27 @@ import { type Entry, isChange } from "./Transcript.js"
 export const summary = (cause: Cause.Cause<unknown>): string =>
   Cause.prettyErrors(cause).map(({ message, name }) => name === "Error" ? message : `${name}: ${message}`).join("\n")
 
+/** Returns an error, its `cause`, the cause of that, and so on. */
+export const chainOf = (error: unknown): ReadonlyArray<unknown> => {
+  const chain = new Set([error])
+  for (const link of chain) {
+    const cause: unknown = Reflect.get(Object(link), "cause")
+    if (Cause.isCause(cause)) { for (const inner of [...Cause.failures(cause), ...Cause.defects(cause)]) chain.add(inner) }
+    else if (cause !== undefined) chain.add(cause)
+  }
+  return [...chain]
+}
+
+/** Like `summary`, followed by the causes that it does not mention. */
+export const explanation = (cause: Cause.Cause<unknown>): string =>
+  [...Cause.failures(cause), ...Cause.defects(cause)].flatMap((error) => chainOf(error).slice(1)).reduce<string>(
+    (text, inner) => {
+      const message = inner instanceof Error ? inner.message : summary(Cause.die(inner))
+      return text.includes(message) ? text : `${text}: ${message}`
+    },
+    summary(cause)
+  )
+
 /** The maximum number of printed trace lines. The end of a trace is the most informative part. */
 const shown = 40
 
