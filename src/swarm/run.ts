@@ -172,6 +172,7 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
     const run = runOf("frame")
     const cluster = yield* Nodes.make({
       ...hardware,
+      allowsDefect: () => true, // the workloads crash actors, and the watchdog judges each crash
       onEvent: (event) => listeners.forEach((listener) => listener(event))
     })
     const ground = yield* foundation.draw(runOf("foundation"))

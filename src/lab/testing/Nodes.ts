@@ -3,7 +3,7 @@
  * disk, clock and links. A test can kill, stop, pause and restart nodes, and cut their links, by hand or with a nemesis.
  *
  * Guarantees: equal seeds give equal runs. A killed node runs no further fiber, timer, microtask or finalizer, sends
- * nothing and writes nothing. Every message is encoded and decoded.
+ * nothing and writes nothing. Every message is encoded and decoded. A defect inside a node fails the run.
  *
  * Non-goals: separate memory. All nodes share the variables of the modules. If a promise of the test or of another node
  * resolves, the plain JavaScript that awaits it continues even in a node that is down, until it next waits.

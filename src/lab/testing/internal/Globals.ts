@@ -5,6 +5,8 @@
  * them for each run increased the duration by half. While no simulation runs, and for all other code of the process,
  * the original functions are called.
  */
+import type * as Cause from "effect/Cause"
+import type * as Fiber from "effect/Fiber"
 import { globalValue } from "effect/GlobalValue"
 import * as MutableRef from "effect/MutableRef"
 import { syncBuiltinESMExports } from "node:module"
@@ -29,6 +31,8 @@ export interface World {
   /** Called when a promise is created, and before and after its reactions. */
   readonly onPromise: (promise: object) => void
   readonly onReaction: (promise: object | undefined) => void
+  /** Called when a fiber fails, or logs a cause with a message. */
+  readonly onCause: (fiber: Fiber.RuntimeFiber<unknown, unknown>, cause: Cause.Cause<unknown>, message: unknown) => void
   /** Called when microtasks may be waiting. */
   readonly stir: () => void
 }

@@ -2,6 +2,7 @@
  * A simulated process: the owner of fibers, timers and callbacks. While it is paused they wait, and after its end they
  * never run. Code without a process belongs to the test.
  */
+import type * as Cause from "effect/Cause"
 import type * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import * as FiberRef from "effect/FiberRef"
@@ -87,6 +88,8 @@ const tolerated = 256
 export class Process {
   state: "running" | "paused" | "ended" = "running"
   readonly timers = new Set<ProcessTimer>()
+  /** Receives the defects of its code. `source` says what has happened. */
+  onDefect: (cause: Cause.Cause<unknown>, source: string, fiber?: AnyFiber) => void = () => {}
   private readonly fibers = new Set<AnyFiber>()
   private sweepAt = tolerated
   private held: Array<() => void> = []

@@ -30,6 +30,7 @@ import { Deadlock, Escape, type SimulationError, TurnLimit } from "../Simulation
 import { Coordinators, isIndirect } from "./Coordinators.js"
 import { Fibers } from "./Fibers.js"
 import * as Globals from "./Globals.js"
+import { collectRejections, watchFibers } from "./hooks.js"
 import type { Order, Search, Stage, Task } from "./Order.js"
 import { currentProcess, type MachineClock, Process } from "./Process.js"
 import { type Cancellable, Timers } from "./Timers.js"
@@ -75,6 +76,9 @@ const noPriority = undefined as unknown as number
 
 const runs = () => "runs"
 
+const textOf = (message: unknown): string =>
+  [message].flat().map((part) => Inspectable.toStringUnknown(part, 0)).join(" ")
+
 /** The default for the maximum number of turns, and the default for a program with nodes. */
 const maxTurns = 200_000
 const maxTurnsOfNodes = 5_000_000
@@ -109,6 +113,9 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   private instant = 0
   private stirs = false
   private exit: Exit.Exit<A, E> | undefined = undefined
+  /** The first defect of a node. It precedes the result of the program, which may be its consequence. */
+  private defect: Cause.Cause<never> | undefined = undefined
+  private readonly lastChecks: Array<() => void> = []
   private isOver = false
   private wokenBy: string | undefined = undefined
   private maxTurns: number
@@ -162,8 +169,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   private readonly logger = Logger.make<unknown, void>(({ cause, message }) => {
     this.quota += logged
     this.tell(Option.getOrUndefined(Fiber.getCurrentFiber()), "log", () => {
-      const parts = (Array.isArray(message) ? message : [message]).map((part) => Inspectable.toStringUnknown(part, 0))
-      return [...parts, ...Cause.prettyErrors(cause).map((error) => error.message)].join(" ")
+      return textOf([message, Cause.prettyErrors(cause).map((error) => error.message)].flat())
     })
   })
 
@@ -205,8 +211,19 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
 
   /** Returns the choices of a new cluster. */
   addCluster(): Choice {
+    watchFibers()
     this.maxTurns = this.setup.maxTurns ?? maxTurnsOfNodes
     return this.setup.choice.fork("nodes").fork(`${this.clusters++}`)
+  }
+
+  /** Ends the run with a defect. */
+  fail(defect: unknown): void {
+    this.defect ??= Cause.die(defect)
+  }
+
+  /** Adds a check that may call `fail` after the run, however it has ended. */
+  atEnd(check: () => void): void {
+    this.lastChecks.push(check)
   }
 
   spawn(name: string, clock: MachineClock): Process {
@@ -319,6 +336,12 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
     this.stirs = true
     this.switchTo(promise?.[creator])
   }
+  readonly onCause: Globals.World["onCause"] = (fiber, cause, message) => {
+    const process = fiber.getFiberRef(currentProcess) ?? this.process
+    if (process === undefined || !Cause.isDie(cause)) return
+    if (message === undefined) process.onDefect(cause, "a fiber has died", fiber)
+    else process.onDefect(cause, `it has logged "${textOf(message)}"`)
+  }
 
   // ---- the loop
 
@@ -332,6 +355,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
           return Globals.microtask(this.drive)
         }
         if (this.exit !== undefined) return this.end(this.exit)
+        if (this.defect !== undefined) return this.end(Exit.failCause(Cause.empty))
         if (this.search?.isBlocked(this.ready) === true) return this.end(Exit.failCause(Cause.empty))
         if (this.ready.length > 0 && this.instant < patience) this.turn()
         else {
@@ -396,13 +420,14 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
     const waiting = [...paused.map(({ name }) => `node ${name} is paused, and nothing resumes it`), ...this.fibers.waiting()]
     const resources = opened(this.held)
     Globals.enter(undefined)
-    setTimeout(() => {
+    const decide = () => {
       const { timers, wokenBy } = this
       const isOutside = resources.length > 0 || wokenBy !== undefined
       this.finish(
         Exit.fail(isOutside ? new Escape({ resources, wokenBy }) : new Deadlock({ millis: timers.now, waiting }))
       )
-    }, grace)
+    }
+    this.afterRejections(() => setTimeout(decide, grace))
   }
 
   private escape(): void {
@@ -413,13 +438,27 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
     const resources = opened(this.held)
     Globals.enter(undefined)
     // after a timeout in virtual time, the program may have continued without the result of its I/O
-    this.finish(resources.length === 0 ? exit : Exit.fail(new Escape({ resources, wokenBy: undefined })))
+    const result = resources.length === 0 ? exit : Exit.fail(new Escape({ resources, wokenBy: undefined }))
+    this.afterRejections(() => this.finish(result))
+  }
+
+  private afterRejections(next: () => void): void {
+    if (this.clusters === 0) return next()
+    collectRejections((reason, promise: Owned) => {
+      const process = promise[creator]
+      if (process?.host !== this) return false
+      process.onDefect(Cause.die(reason), "a promise was rejected before this time, and has no handler")
+      return true
+    }, next)
   }
 
   private finish(exit: Exit.Exit<A, E | SimulationError>): void {
     if (this.isOver) return
+    const cause = Exit.isFailure(exit) ? exit.cause : Cause.empty
+    // a search gives up a run with an empty cause, and its test had no chance to see what it expects
+    if (Exit.isSuccess(exit) || !Cause.isEmpty(cause)) for (const check of this.lastChecks) check()
     this.abandon()
-    this.onEnd(exit)
+    this.onEnd(this.defect === undefined ? exit : Exit.failCause(Cause.sequential(this.defect, cause)))
   }
 }
 

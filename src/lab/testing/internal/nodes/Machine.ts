@@ -17,6 +17,7 @@ import { Storage } from "../../../../storage/Storage.js"
 import { NodeDown } from "../../SimulationError.js"
 import { MachineClock, type Process } from "../Process.js"
 import type { Simulation } from "../Simulator.js"
+import type { Defects } from "./Defects.js"
 import type { Damage, Disk } from "./Disk.js"
 import type { Event, Leaks, RestartOptions, Skew, Status } from "./types.js"
 import type { Wires } from "./Wires.js"
@@ -66,6 +67,7 @@ export class Machine {
   /** What was last damaged on the present disk. */
   damage: Damage | undefined
   private hasDiskFaults = false
+  private isDiskFailing = false
   private readonly clock: MachineClock
   private present: Incarnation | undefined
   private down: NodeDown
@@ -74,6 +76,7 @@ export class Machine {
     readonly name: NodeId,
     private readonly surroundings: Surroundings,
     readonly disk: Disk,
+    readonly defects: Defects,
     private program: Program
   ) {
     this.clock = new MachineClock(surroundings.simulation.timers)
@@ -115,6 +118,7 @@ export class Machine {
   private start(): void {
     const { simulation, wires } = this.surroundings
     this.starts++
+    this.defects.isDiskFaulty = this.isDiskFailing || this.damage !== undefined
     const process = this.disk.user = simulation.spawn(this.name, this.clock)
     const own = Context.make(Network, wires.networkOf(process)).pipe(
       Context.add(Storage, this.disk.storage),
@@ -147,6 +151,8 @@ export class Machine {
       isStopping: false
     }
     this.present = incarnation
+    process.onDefect = (cause, source, fiber) =>
+      this.defects.add(cause, fiber === main ? "its layer has died" : source, incarnation.calls)
     // the process ends a moment after its main fiber, so that work which is about to end is not a leak
     main.addObserver((exit) => simulation.timers.after(1, () => process.enter(() => this.exit(incarnation, exit))))
     this.report("start", "starts")
@@ -159,6 +165,7 @@ export class Machine {
     const result = hasFailed || Cause.isInterruptedOnly(cause) ? Effect.succeed(leaks) : Effect.die(Cause.squash(cause))
     for (const resume of stoppers.splice(0)) resume(result)
     if (hasFailed) {
+      this.defects.failLayer(cause)
       this.end("failed", cause)
       this.report("fail", this.down.message, leaks)
     } else {
@@ -177,7 +184,12 @@ export class Machine {
       wires.disconnect(process)
       this.disk.crash()
     })
-    for (const call of calls) call.fail(this.down)
+    for (const call of calls) {
+      calls.delete(call)
+      this.defects.endCall(call)
+      if (reason === "failed") this.defects.seeFailure()
+      call.fail(this.down)
+    }
     for (const resume of stoppers) resume(Effect.succeed(noLeaks))
   }
 
@@ -229,6 +241,8 @@ export class Machine {
   setDiskFaults(faults: DiskFaults.Faults): void {
     const isFaulty = faults.failure !== undefined || faults.delay !== undefined
     this.disk.setFaults(faults)
+    this.isDiskFailing = faults.failure !== undefined
+    this.defects.isDiskFaulty ||= this.isDiskFailing
     if (!isFaulty && !this.hasDiskFaults) return
     this.hasDiskFaults = isFaulty
     this.report("disk", isFaulty ? `has disk faults ${JSON.stringify(faults)}` : "has a healthy disk")
@@ -253,8 +267,10 @@ export class Machine {
   ): (() => void) | undefined {
     const { present } = this
     const stopped = () => Effect.fail(new NodeDown({ node: this.name, reason: "stopped" }))
+    if (this.status === "failed") this.defects.seeFailure()
     if (present === undefined) return void resume(Effect.fail(this.down))
     if (present.isStopping) return void resume(stopped())
+    let isAwaited = true
     const call: Call = {
       fiber: undefined,
       fail: (error) => resume(Effect.fail(error)),
@@ -263,12 +279,19 @@ export class Machine {
         call.fiber = fiber
         fiber.addObserver((exit) => {
           present.calls.delete(call)
-          resume(present.isStopping && Exit.isInterrupted(exit) ? stopped() : exit)
+          const isStopped = present.isStopping && Exit.isInterrupted(exit)
+          this.defects.endCall(call, isAwaited && !isStopped && Exit.isFailure(exit) ? exit.cause : undefined)
+          resume(isStopped ? stopped() : exit)
         })
       }
     }
     present.calls.add(call)
     if (present.runtime !== undefined) call.begin(present.runtime)
-    return () => call.fiber === undefined ? present.calls.delete(call) : call.fiber.unsafeInterruptAsFork(FiberId.none)
+    return () => {
+      isAwaited = false
+      if (call.fiber !== undefined) return call.fiber.unsafeInterruptAsFork(FiberId.none)
+      present.calls.delete(call)
+      this.defects.endCall(call)
+    }
   }
 }

@@ -2,6 +2,7 @@
  * The network between simulated nodes. The memory network encodes each message when it is sent. The links of
  * `FaultInjection` then decide whether and when it arrives. So a message in flight outlives its sender.
  */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
@@ -200,7 +201,8 @@ export class Wires {
       simulation.note(to, "receive", () => `from ${from}: ${text()}`, sent)
       try {
         receive(from, message)
-      } catch (error) { // as in every network, the next message still arrives
+      } catch (error) { // if the test allows it, the next message still arrives, as in every network
+        receiver.process.onDefect(Cause.die(error), `the receiver of ${channel} has thrown`)
         simulation.note(to, "log", () => `the receiver of ${channel} has thrown: ${String(error)}`)
       }
     }

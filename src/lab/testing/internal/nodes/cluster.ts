@@ -8,6 +8,7 @@ import type * as Scope from "effect/Scope"
 import * as NodeId from "../../../../core/NodeId.js"
 import * as Network from "../../../../network/Network.js"
 import type { Simulation } from "../Simulator.js"
+import { Defects } from "./Defects.js"
 import { Disk, type DiskOptions } from "./Disk.js"
 import { Machine, type Program, type Surroundings } from "./Machine.js"
 import { type Disturb, nemesis } from "./nemesis.js"
@@ -33,7 +34,10 @@ export const machineOf = (node: Node<never>): Machine => {
 const nodeOf = <A>(machine: Machine): Node<A> => {
   const node: Node<unknown> = {
     name: machine.name,
-    status: Effect.sync(() => machine.status),
+    status: Effect.sync(() => {
+      if (machine.status === "failed") machine.defects.seeFailure()
+      return machine.status
+    }),
     run: <B, E>(effect: Effect.Effect<B, E, unknown>) => machine.run(effect as Effect.Effect<B, E>), // see `programOf`
     kill: Effect.sync(() => machine.kill()),
     stop: Effect.suspend(() => machine.stop()),
@@ -103,7 +107,8 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
         Effect.map(programOf(layer), (program) => {
           if (machines.has(name)) throw new RangeError(`the cluster already has a node ${name}: use its \`restart\``)
           const disk = new Disk(simulation.timers, options, choice.fork("disks").fork(name))
-          const machine = new Machine(NodeId.make(name), surroundings, disk, program)
+          const id = NodeId.make(name)
+          const machine = new Machine(id, surroundings, disk, new Defects(id, simulation, options), program)
           machines.set(name, machine)
           machine.restart()
           return nodeOf<A>(machine)

@@ -34,6 +34,11 @@ export interface Options {
   readonly maxSyncMillis?: number | undefined
   /** Called synchronously for each event, before the node or the test continues. */
   readonly onEvent?: ((event: Event) => void) | undefined
+  /**
+   * Called for each defect inside a node that does not reach the caller of `run`. The run fails unless this returns
+   * true. By default no defect is allowed.
+   */
+  readonly allowsDefect?: ((defect: unknown, node: NodeId) => boolean) | undefined
 }
 
 /**

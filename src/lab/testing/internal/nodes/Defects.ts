@@ -1,0 +1,94 @@
+/** The defects of one node. Each one fails the run, unless the test receives it or allows it, or a fault explains it. */
+import * as Cause from "effect/Cause"
+import type { NodeId } from "../../../../core/NodeId.js"
+import type { Simulation } from "../Simulator.js"
+import { chainOf, explanation } from "../story.js"
+import type { Options } from "./types.js"
+
+class NodeDefect extends Error {
+  override readonly name = "NodeDefect"
+}
+
+/** A defect that may still reach the test as the result of one of these calls of `run`. */
+interface Suspect {
+  readonly defect: unknown
+  readonly source: string
+  readonly millis: number
+  readonly calls: Set<object>
+}
+
+const isObject = (value: unknown): value is object => typeof value === "object" && value !== null
+
+const defectsOf = (cause: Cause.Cause<unknown>): ReadonlyArray<unknown> =>
+  Array.from(Cause.defects(cause), Cause.originalError)
+
+const isOfStorage = (error: unknown): boolean =>
+  isObject(error) && "_tag" in error && (error._tag === "StorageFailed" || error._tag === "StorageCorrupt")
+
+export class Defects {
+  /** Whether the disk has been made to fail, or is damaged, during the present process. */
+  isDiskFaulty = false
+  private suspects: Array<Suspect> = []
+  /** A defect passes through many fibers, and is judged once. */
+  private readonly judged = new WeakSet<object>()
+  /** A failure of the layer that the test has not seen. */
+  private unseen: Suspect | undefined
+
+  constructor(private readonly node: NodeId, private readonly simulation: Simulation, private readonly options: Options) {
+    simulation.atEnd(() => {
+      for (const suspect of [...this.suspects, ...this.unseen ? [this.unseen] : []]) this.judge(suspect)
+    })
+  }
+
+  /** `calls` are the calls of `run` that have not ended. */
+  add(cause: Cause.Cause<unknown>, source: string, calls: Iterable<object> = []): void {
+    for (const defect of defectsOf(cause)) {
+      if (this.isDiskFaulty && chainOf(defect).some(isOfStorage)) continue
+      if (this.suspects.some((suspect) => Object.is(suspect.defect, defect))) continue
+      const suspect = { defect, source, millis: this.simulation.timers.now, calls: new Set(calls) }
+      if (suspect.calls.size === 0) this.judge(suspect)
+      else this.suspects.push(suspect)
+    }
+  }
+
+  /** Called when a call of `run` ends. `received` is the failure that its caller gets. */
+  endCall(call: object, received: Cause.Cause<unknown> = Cause.empty): void {
+    const defects = defectsOf(received)
+    for (const defect of defects) if (isObject(defect)) this.judged.add(defect)
+    const { suspects } = this
+    this.suspects = []
+    for (const suspect of suspects) {
+      suspect.calls.delete(call)
+      if (defects.some((defect) => Object.is(defect, suspect.defect))) continue
+      if (suspect.calls.size === 0) this.judge(suspect)
+      else this.suspects.push(suspect)
+    }
+  }
+
+  /** Called when the layer has failed. Its defects have been added before. */
+  failLayer(cause: Cause.Cause<unknown>): void {
+    if (this.isDiskFaulty || this.options.onEvent !== undefined || Cause.isDie(cause)) return
+    const source = "its layer has failed, and the test has not looked at the node"
+    this.unseen ??= { defect: Cause.squash(cause), source, millis: this.simulation.timers.now, calls: new Set() }
+  }
+
+  /** Called when the test learns that the layer has failed. */
+  seeFailure(): void {
+    this.unseen = undefined
+  }
+
+  private judge({ defect, millis, source }: Suspect): void {
+    const { judged, node, options, simulation } = this
+    if (isObject(defect)) {
+      if (judged.has(defect)) return
+      judged.add(defect)
+    }
+    try {
+      if (options.allowsDefect?.(defect, node) === true) return
+    } catch (thrown) {
+      return simulation.fail(thrown)
+    }
+    const message = `node ${node} at ${millis} ms: ${source}: ${explanation(Cause.die(defect))}`
+    simulation.fail(new NodeDefect(message, { cause: defect }))
+  }
+}
