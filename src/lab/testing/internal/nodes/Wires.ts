@@ -67,6 +67,8 @@ export class Wires {
   private readonly links: Links.State
   private readonly disturbances = new Set<Disturbance>()
   private readonly backlogs = new Map<Links.Link, Backlog>()
+  /** How often each link has been cut. */
+  private readonly cuts = new Map<Links.Link, number>()
   /** Closes the endpoints of a process. */
   private readonly joined = new Map<Process, Set<Effect.Effect<void>>>()
 
@@ -82,6 +84,10 @@ export class Wires {
 
   /** Adds a fault, and returns a function that ends it. */
   disturb(disturbance: Disturbance): () => void {
+    for (const [from, to] of disturbance.faults === "cut" ? disturbance.pairs : []) {
+      const link = this.links.link(from, to)
+      if (from !== to) this.cuts.set(link, (this.cuts.get(link) ?? 0) + 1)
+    }
     this.change(() => this.disturbances.add(disturbance))
     return () => this.change(() => this.disturbances.delete(disturbance))
   }
@@ -206,11 +212,12 @@ export class Wires {
         simulation.note(to, "log", () => `the receiver of ${channel} has thrown: ${String(error)}`)
       }
     }
-    const arrive = () => links.isCut(from, to) || !receiver.isOpen ? lose() : receiver.offer(deliver)
+    const link = links.link(from, to)
+    const cuts = this.cuts.get(link)
+    const arrive = () => this.cuts.get(link) !== cuts || !receiver.isOpen ? lose() : receiver.offer(deliver)
     const { search } = simulation
     const onTime = search === undefined ? arrive : () => search.transmit(`${from} -> ${to}`, text(), arrive)
     if (from === to) return search === undefined ? void timers.after(0, arrive) : onTime()
-    const link = links.link(from, to)
     if (links.isCut(from, to) || link.isLost(links)) return lose()
     for (let n = link.copies(links); n > 0; n--) this.delay(link, onTime)
   }

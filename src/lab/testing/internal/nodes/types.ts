@@ -243,7 +243,10 @@ export interface Cluster {
   readonly slow: (from: Group, to: Group, delay: Duration.DurationInput, direction?: Direction) => Effect.Effect<void>
   /** Sets the faults of the links between two groups. */
   readonly setLinks: (from: Group, to: Group, faults: LinkFaults, direction?: Direction) => Effect.Effect<void>
-  /** Ends all faults of links, clocks and disks, and resumes all paused nodes. It restarts no node. */
+  /**
+   * Ends all faults of links, clocks and disks, and resumes all paused nodes. It restarts no node. The messages on a
+   * slow link then arrive with the healthy delay, in their order.
+   */
   readonly heal: Effect.Effect<void>
   /**
    * Draws faults from the seed, and then ends all of them, also if it is interrupted. Faults overlap, so a majority may
