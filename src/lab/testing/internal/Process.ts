@@ -36,7 +36,7 @@ export class MachineClock {
   }
 
   get timeOfDay(): number {
-    return Math.max(0, this.since + this.offset + this.run)
+    return this.since + this.offset + this.run
   }
 
   set(offset: number, rate: number): void {
@@ -96,10 +96,10 @@ export class Process {
   private readonly origin: number
 
   constructor(readonly host: Host, readonly name: string, readonly clock: MachineClock) {
-    this.origin = clock.timeOfDay - clock.elapsed
+    this.origin = Math.max(0, clock.timeOfDay) - clock.elapsed
   }
 
-  /** The monotonic clock. It agrees with the time of day when the process starts. */
+  /** The monotonic clock. It agrees with the time of day when the process starts, but is never negative. */
   get monotonic(): number {
     return this.origin + this.clock.elapsed
   }

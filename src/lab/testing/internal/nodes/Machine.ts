@@ -90,6 +90,11 @@ export class Machine {
     return present.isStopping ? "stopping" : present.runtime === undefined ? "starting" : "running"
   }
 
+  /** The time of day of the test. */
+  get now(): number {
+    return this.surroundings.simulation.timers.now
+  }
+
   /** The services of the present process, after its layer is built. */
   get services(): Context.Context<never> | undefined {
     return this.present?.runtime?.context
@@ -232,7 +237,7 @@ export class Machine {
     }
     const { clock } = this
     const isRight = offsetMillis === 0 && rate === 1
-    if (isRight && clock.rate === 1 && clock.timeOfDay === this.surroundings.simulation.timers.now) return
+    if (isRight && clock.rate === 1 && clock.timeOfDay === this.now) return
     clock.set(offsetMillis, rate)
     this.present?.process.rearm()
     this.report("skew", isRight ? "has a correct clock" : `has a clock with offset ${offsetMillis} ms and rate ${rate}`)

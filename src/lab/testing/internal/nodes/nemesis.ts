@@ -104,7 +104,7 @@ const episodes: { readonly [F in Fault]: (stage: Stage) => Episode } = {
   "slow-link": (stage) => links(stage, { delay: { _tag: "Uniform", min: 1, max: stage.millis } }),
   "lossy-link": (stage) => links(stage, { loss: (1 + stage.choice.below(5, "loss")) / 10 }),
   "skew": ({ choice, maxDrift, maxSkew, victim }) => {
-    const offsetMillis = Math.round(signed(choice, "offset") * maxSkew)
+    const offsetMillis = Math.max(0 - victim.now, Math.round(signed(choice, "offset") * maxSkew))
     victim.skew({ offsetMillis, rate: 1 + signed(choice, "rate") * maxDrift })
     return { end: () => victim.skew({}) }
   },

@@ -100,8 +100,8 @@ export interface RestartOptions<A, R> {
  */
 export interface Skew {
   /**
-   * The difference between the node's time of day and the test's, in milliseconds. It may be negative, but the time of
-   * day stays at 0 or above. Timers and monotonic clocks are not affected. Defaults to 0.
+   * The difference between the node's time of day and the test's, in milliseconds. The test's begins at 0, so a late
+   * clock can show a time before 1970. Timers and monotonic clocks are not affected. Defaults to 0.
    */
   readonly offsetMillis?: number | undefined
   /** The speed of all clocks and timers of the node. 1.01 is one percent too fast. Defaults to 1. */
@@ -215,7 +215,7 @@ export interface NemesisOptions {
    * `kill-all`.
    */
   readonly allows?: ((fault: Fault, node: NodeId | undefined) => boolean) | undefined
-  /** The largest offset of a time of day. Defaults to 1 minute. */
+  /** The largest offset of a time of day. No clock is set to a time before 0. Defaults to 1 minute. */
   readonly maxSkew?: Duration.DurationInput | undefined
   /** The largest error in the speed of a clock, as a fraction: 0.01 is one percent. Defaults to 0. */
   readonly maxDrift?: number | undefined
