@@ -200,14 +200,20 @@ export class Machine {
 
   kill(): void {
     this.commands++
-    if (this.present === undefined) return
+    if (this.present === undefined) return this.relabel("killed")
     this.end("killed")
     this.report("kill", "is killed")
+  }
+
+  /** Changes the status of a node that is down to that of the last command. */
+  private relabel(reason: "killed" | "stopped"): void {
+    if (this.present === undefined && this.down.reason !== reason) this.down = new NodeDown({ node: this.name, reason })
   }
 
   /** Begins a stop, and returns an effect that waits for its end. */
   stop(): Effect.Effect<Leaks> {
     this.resume()
+    this.relabel("stopped")
     const { present } = this
     if (present === undefined) return Effect.succeed(noLeaks)
     let result: Effect.Effect<Leaks> | undefined
