@@ -223,10 +223,12 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
   })
 
 /** Injects the faults that the seed has left on, and then ends them. */
-const disturb = ({ allows, configuration: { tempo }, draws, used }: Run, deployment: Deployment): Effect.Effect<void> =>
-  Effect.map(
+const disturb = ({ allows, configuration: { tempo }, draws, used }: Run, deployment: Deployment): Effect.Effect<void> => {
+  const duration = tempo * draws.between(15, 30)
+  if (!faults.some(([feature]) => allows(feature))) return Effect.sleep(duration)
+  return Effect.map(
     deployment.cluster.nemesis({
-      duration: tempo * draws.between(15, 30),
+      duration,
       interval: tempo * draws.size(1, 5),
       nodes: () => deployment.active.flatMap(({ node }) => node ?? []),
       faults: faults.filter(([feature]) => allows(feature)).map(([, fault]) => fault),
@@ -234,3 +236,4 @@ const disturb = ({ allows, configuration: { tempo }, draws, used }: Run, deploym
     }),
     (drawn) => faults.forEach(([feature, fault]) => drawn.includes(fault) && used(feature))
   )
+}

@@ -40,6 +40,7 @@ import type * as Scope from "effect/Scope"
 import * as Globals from "./internal/Globals.js"
 import * as Clusters from "./internal/nodes/cluster.js"
 import type { Cluster, EventuallyOptions, Options } from "./internal/nodes/types.js"
+import { valid } from "./internal/nodes/validation.js"
 import { Simulator } from "./internal/Simulator.js"
 import { NoProgress } from "./SimulationError.js"
 
@@ -86,9 +87,10 @@ export const make = (options: Options = {}): Effect.Effect<Cluster, never, Scope
  */
 export const eventually = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
-  { interval = 50, within }: EventuallyOptions
+  options: EventuallyOptions
 ): Effect.Effect<A, NoProgress, R> =>
   Effect.suspend(() => {
+    const { interval = 50, within } = valid("eventually", options)
     let attempts = 0
     let last: Cause.Cause<unknown> | undefined
     const attempt: Effect.Effect<A, never, R> = Effect.flatMap(Effect.exit(effect), (exit) => {

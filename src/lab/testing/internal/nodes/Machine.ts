@@ -238,9 +238,6 @@ export class Machine {
   }
 
   skew({ offsetMillis = 0, rate = 1 }: Skew): void {
-    if (!Number.isFinite(offsetMillis) || !Number.isFinite(rate) || rate <= 0) {
-      throw new RangeError(`a clock needs a finite offset and a positive rate, got ${offsetMillis} and ${rate}`)
-    }
     const { clock } = this
     const isRight = offsetMillis === 0 && rate === 1
     if (isRight && clock.rate === 1 && clock.timeOfDay === this.now) return

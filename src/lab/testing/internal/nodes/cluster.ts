@@ -2,6 +2,7 @@
 import * as Context from "effect/Context"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Inspectable from "effect/Inspectable"
 import * as Layer from "effect/Layer"
 import type * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
@@ -13,6 +14,7 @@ import { Disk, type DiskOptions } from "./Disk.js"
 import { Machine, type Program, type Surroundings } from "./Machine.js"
 import { type Disturb, nemesis } from "./nemesis.js"
 import type { Cluster, Direction, Event, Group, LinkFaults, Node } from "./types.js"
+import { valid } from "./validation.js"
 import { type Disturbance, Wires } from "./Wires.js"
 
 /** The interfaces declare the services of a layer, and the node provides the rest. So a machine needs no types. */
@@ -27,7 +29,9 @@ const machinesOfNodes = new WeakMap<Node<never>, Machine>()
 /** Returns the machine behind a node. Throws if no cluster has created the node. */
 export const machineOf = (node: Node<never>): Machine => {
   const machine = machinesOfNodes.get(node)
-  if (machine === undefined) throw new RangeError(`${node.name} is not a node that \`start\` has returned`)
+  if (machine === undefined) {
+    throw new RangeError(`expected a node that \`start\` has returned, got ${Inspectable.stringifyCircular(node)}`)
+  }
   return machine
 }
 
@@ -43,13 +47,14 @@ const nodeOf = <A>(machine: Machine): Node<A> => {
     stop: Effect.suspend(() => machine.stop()),
     pause: Effect.sync(() => machine.pause()),
     resume: Effect.sync(() => machine.resume()),
-    restart: ({ disk, layer } = {}) =>
-      Effect.map(layer === undefined ? Effect.succeed(undefined) : programOf(layer), (program) => {
-        machine.restart(disk, program)
+    restart: (options = {}) =>
+      Effect.map(programOf(options.layer), (program) => {
+        const { disk, layer } = valid("restart", options)
+        machine.restart(disk, layer && program)
         return node
       }),
-    skew: (skew) => Effect.sync(() => machine.skew(skew)),
-    setDiskFaults: (faults) => Effect.sync(() => machine.setDiskFaults(faults))
+    skew: (skew) => Effect.sync(() => machine.skew(valid("skew", skew))),
+    setDiskFaults: (faults) => Effect.sync(() => machine.setDiskFaults(valid("setDiskFaults", faults)))
   }
   machinesOfNodes.set(node, machine)
   return node
@@ -57,8 +62,12 @@ const nodeOf = <A>(machine: Machine): Node<A> => {
 
 const latency: LinkFaults = { delay: { _tag: "Uniform", min: 1, max: 5 } }
 
-const namesOf = (group: Group): ReadonlyArray<NodeId.NodeId> =>
-  "name" in group ? [group.name] : group.map(({ name }) => name)
+/** Returns the machines of a group. Throws if one of them is not in `cluster`. */
+const membersOf = (cluster: ReadonlyMap<string, Machine>, group: Group): ReadonlyArray<Machine> =>
+  [group].flat().map(machineOf).map((machine) => {
+    if (cluster.get(machine.name) !== machine) throw new RangeError(`node ${machine.name} belongs to another cluster`)
+    return machine
+  })
 
 const disturber = ({ report, wires }: Surroundings): Disturb => (from, to, faults, isOneWay) => {
   const forward = from.flatMap((sender) => to.map((receiver) => [sender, receiver] as const))
@@ -77,10 +86,7 @@ const disturber = ({ report, wires }: Surroundings): Disturb => (from, to, fault
 
 export const make = (simulation: Simulation, options: DiskOptions): Effect.Effect<Cluster, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const { links = simulation.search === undefined ? latency : {}, maxSyncMillis = 0, onEvent } = options
-    if (!Number.isSafeInteger(maxSyncMillis) || maxSyncMillis < 0) {
-      throw new RangeError(`maxSyncMillis must be an integer of at least 0, got ${maxSyncMillis}`)
-    }
+    const { links = simulation.search === undefined ? latency : {}, onEvent } = valid("Nodes.make", options)
     const choice = simulation.addCluster()
     const hub = yield* Layer.build(Network.layerMemory({ serialise: true, schedule: (deliver) => deliver() }))
     const wires = new Wires(simulation, Context.get(hub, Network.Network), choice, links)
@@ -92,8 +98,15 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
     const surroundings: Surroundings = { simulation, wires, report, isOpen: true }
     const disturb = disturber(surroundings)
     const machines = new Map<string, Machine>()
-    const setLinks = (from: Group, to: Group, faults: Disturbance["faults"], direction?: Direction) =>
-      Effect.sync(() => void disturb(namesOf(from), namesOf(to), faults, direction?.oneWay === true))
+    const setLinks = (from: Group, to: Group, faults: () => Disturbance["faults"], direction: Direction = {}) =>
+      Effect.sync(() => {
+        const namesOf = (group: Group) => membersOf(machines, group).map(({ name }) => name)
+        const [senders, receivers] = [namesOf(from), namesOf(to)]
+        if (!senders.some((sender) => receivers.some((receiver) => receiver !== sender))) {
+          throw new RangeError(`there is no link between [${senders.join(", ")}] and [${receivers.join(", ")}]`)
+        }
+        disturb(senders, receivers, faults(), valid("direction", direction).oneWay === true)
+      })
     let nemeses = 0
 
     yield* Effect.addFinalizer(() =>
@@ -105,6 +118,7 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
     return {
       start: <A>(name: string, layer: Layer.Layer<A, unknown, unknown>) =>
         Effect.map(programOf(layer), (program) => {
+          valid("start", layer)
           if (machines.has(name)) throw new RangeError(`the cluster already has a node ${name}: use its \`restart\``)
           const disk = new Disk(simulation.timers, options, choice.fork("disks").fork(name))
           const id = NodeId.make(name)
@@ -113,10 +127,10 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
           machine.restart()
           return nodeOf<A>(machine)
         }),
-      cut: (from, to, direction) => setLinks(from, to, "cut", direction),
+      cut: (from, to, direction) => setLinks(from, to, () => "cut", direction),
       slow: (from, to, delay, direction) =>
-        setLinks(from, to, { delay: { _tag: "Constant", millis: Duration.toMillis(delay) } }, direction),
-      setLinks,
+        setLinks(from, to, () => ({ delay: { _tag: "Constant", millis: Duration.toMillis(valid("slow", delay)) } }), direction),
+      setLinks: (from, to, faults, direction) => setLinks(from, to, () => valid("setLinks", faults), direction),
       heal: Effect.sync(() => {
         const healed = wires.heal()
         if (healed !== undefined) report({ node: healed, kind: "link", text: "all links are healed" })
@@ -131,11 +145,11 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
           if (simulation.search !== undefined) {
             return Effect.dieMessage("a nemesis needs a seed: use it with it.sim or Deterministic")
           }
-          const { nodes } = options
+          const { nodes } = valid("nemesis", options)
           const targets = () =>
             nodes === undefined
               ? [...machines.values()]
-              : (typeof nodes === "function" ? nodes() : nodes).map(machineOf)
+              : membersOf(machines, typeof nodes === "function" ? nodes() : nodes)
           return nemesis(options, targets, choice.fork("nemesis").fork(`${nemeses++}`), disturb)
         }),
       choice: choice.fork("test")

@@ -138,12 +138,9 @@ const settingsOf = (options: NemesisOptions) => {
   const unknown = faults.find((fault) => !allFaults.includes(fault))
   const problem = unknown !== undefined
     ? `${JSON.stringify(unknown)} is not one of ${allFaults.join(", ")}`
-    : !(interval >= 1 && Number.isFinite(interval))
-    ? "interval must be finite and at least 1 ms"
-    : !(maxDrift >= 0 && maxDrift < 1)
-    ? "maxDrift must be at least 0 and less than 1"
-    : !(maxLostDisks >= 0)
-    ? "maxLostDisks must be at least 0"
+    : options.maxLostDisks === undefined && options.faults?.some((fault) => destructive.has(fault)) === true ||
+        maxLostDisks < 1 && faults.every((fault) => destructive.has(fault))
+    ? "wipe and damage need a maxLostDisks of at least 1"
     : undefined
   if (problem !== undefined) throw new RangeError(`nemesis: ${problem}`)
   return { duration, faults, interval, maxDrift, maxLostDisks, maxSkew }
@@ -194,6 +191,11 @@ export const nemesis = (
       yield* Effect.sleep(pause)
       left -= pause
       if (left > 0) yield* Effect.suspend(() => strike(source.fork(`${step}`)))
+    }
+    // only now, because a test may start nodes while the nemesis runs
+    const needed = faults.every((fault) => ofLinks.has(fault)) ? 2 : 1
+    if (typeof options.nodes !== "function" && machinesOf().length < needed) {
+      throw new RangeError(`nemesis: its faults need ${needed === 1 ? "a node" : "two nodes"}`)
     }
     return drawn
   }))

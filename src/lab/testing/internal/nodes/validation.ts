@@ -1,0 +1,108 @@
+/** Checks the arguments of nodes. Test runners do not check types, and an option that is ignored is a missing fault. */
+import * as Duration from "effect/Duration"
+import * as Either from "effect/Either"
+import * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
+import * as ParseResult from "effect/ParseResult"
+import * as Schema from "effect/Schema"
+
+const { Literal, optional, Struct, TaggedStruct } = Schema
+
+const satisfying = (description: string, test: (value: unknown) => boolean) =>
+  Schema.declare((value): value is unknown => test(value), { description })
+
+const number = (description: string, test: (value: number) => boolean) =>
+  satisfying(description, (value) => typeof value === "number" && test(value))
+
+/** `Duration` turns a negative number and NaN into 0. */
+const duration = (description: string, test: (millis: number) => boolean) =>
+  satisfying(description, (value) =>
+    typeof value === "number"
+      ? test(value)
+      : !(typeof value === "string" && value.startsWith("-")) &&
+        Option.exists(Duration.decodeUnknown(value), (decoded) => test(Duration.toMillis(decoded))))
+
+const isMillis = (value: number) => value >= 0 && Number.isFinite(value)
+const probability = number("a probability from 0 to 1", (value) => value >= 0 && value <= 1)
+const millis = number("a finite number of milliseconds, at least 0", isMillis)
+const integer = (min: number) => number(`an integer of at least ${min}`, (n) => Number.isSafeInteger(n) && n >= min)
+const finiteDuration = duration("a finite duration of at least 0, such as 50 or \"2 seconds\"", isMillis)
+const positiveDuration = duration("a duration above 0, such as 50 or \"2 seconds\"", (value) => value > 0)
+const callback = satisfying("a function", (value) => typeof value === "function")
+const layer = satisfying("a Layer", Layer.isLayer)
+
+const ascending = (...keys: ReadonlyArray<string>) => (value: Readonly<Record<string, unknown>>) =>
+  keys.every((key, i) => i === 0 || Number(value[keys[i - 1]!]) <= Number(value[key])) ||
+  `Expected ${keys.join(" <= ")}`
+
+const delays = {
+  Constant: TaggedStruct("Constant", { millis }),
+  Uniform: TaggedStruct("Uniform", { min: millis, max: millis }).pipe(Schema.filter(ascending("min", "max"))),
+  Exponential: TaggedStruct("Exponential", { min: millis, mean: millis }).pipe(Schema.filter(ascending("min", "mean"))),
+  LongTail: TaggedStruct("LongTail", { min: millis, typical: millis, tail: millis, probability }).pipe(
+    Schema.filter(ascending("min", "typical", "tail"))
+  )
+}
+
+const delay = satisfying(
+  `a delay such as { _tag: "Uniform", min: 1, max: 5 }, with one of the tags ${Object.keys(delays).join(", ")}`,
+  (value) => Object.hasOwn(delays, Reflect.get(Object(value), "_tag"))
+).pipe(Schema.compose(Schema.Union(...Object.values(delays)), { strict: false }))
+
+const links = Struct({
+  loss: optional(probability),
+  duplication: optional(probability),
+  reordering: optional(Struct({ probability, within: optional(integer(1)) })),
+  delay: optional(delay)
+})
+
+const schemas = {
+  "Nodes.make": Struct({
+    links: optional(links),
+    disks: optional(Struct({
+      maxFrameBytes: optional(integer(1)),
+      maxQueuedBytes: optional(integer(1)),
+      maxCheckpointBytes: optional(integer(1))
+    })),
+    maxSyncMillis: optional(integer(0)),
+    onEvent: optional(callback),
+    allowsDefect: optional(callback),
+    states: optional(Schema.Object)
+  }),
+  "start": layer,
+  "restart": Struct({ disk: optional(Literal("same", "blank", "damaged")), layer: optional(layer) }),
+  "skew": Struct({
+    offsetMillis: optional(number("a finite number", Number.isFinite)),
+    rate: optional(number("a finite number above 0", (rate) => rate > 0 && Number.isFinite(rate)))
+  }),
+  "setDiskFaults": Struct({
+    failure: optional(Struct({ code: Literal("ENOSPC", "EDQUOT", "EIO", "EROFS"), probability: optional(probability) })),
+    delay: optional(Struct({ min: millis, max: millis }).pipe(Schema.filter(ascending("min", "max"))))
+  }),
+  "setLinks": links,
+  "slow": finiteDuration,
+  "direction": Struct({ oneWay: optional(Schema.Boolean) }),
+  "nemesis": Struct({
+    duration: positiveDuration,
+    nodes: optional(satisfying(
+      "an array of at least one node, or a function",
+      (nodes) => typeof nodes === "function" || (Array.isArray(nodes) && nodes.length > 0)
+    )),
+    faults: optional(satisfying("an array of at least one fault", (all) => Array.isArray(all) && all.length > 0)),
+    interval: optional(duration("a finite duration of at least 1 ms", (value) => value >= 1 && isMillis(value))),
+    maxLostDisks: optional(number("a number of at least 0", (count) => count >= 0)),
+    allows: optional(callback),
+    maxSkew: optional(finiteDuration),
+    maxDrift: optional(number("a number of at least 0 and less than 1", (drift) => drift >= 0 && drift < 1))
+  }),
+  "eventually": Struct({ within: positiveDuration, interval: optional(finiteDuration) })
+}
+
+/** Returns the argument of a call. Throws a RangeError that names the first invalid or unknown option. */
+export const valid = <A>(call: keyof typeof schemas, argument: A): A => {
+  const schema: Schema.Schema.AnyNoContext = schemas[call]
+  const result = ParseResult.decodeUnknownEither(schema)(argument, { onExcessProperty: "error" })
+  if (Either.isRight(result)) return argument
+  const { message, path } = ParseResult.ArrayFormatter.formatIssueSync(result.left)[0]! // each issue has a message
+  throw new RangeError([call, path.join("."), message].filter(Boolean).join(": "))
+}
