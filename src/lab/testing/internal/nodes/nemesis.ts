@@ -2,6 +2,7 @@
  * Draws faults from the seed. Each fault is an episode in a fiber of its own, whose finalizer ends the fault. In each
  * step, the outcome 0 means no fault, so that reducing a schedule also removes faults.
  */
+import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
@@ -36,7 +37,12 @@ interface Stage {
 interface Episode {
   readonly course?: Effect.Effect<unknown>
   readonly end: () => void
+  /** Waits for what `end` must not cut short. It runs after the other faults have ended. */
+  readonly completion?: Effect.Effect<void>
 }
+
+/** How long a stop may take after all other faults have ended. */
+const stopMillis = 60_000
 
 const isUp = ({ status }: Machine): boolean => status === "running" || status === "starting"
 
@@ -83,10 +89,18 @@ const episodes: { readonly [F in Fault]: (stage: Stage) => Episode } = {
     const all = machines.filter((machine) => isUp(machine) || machine.status === "paused").map((up) => kill(up))
     return { end: () => all.forEach(({ end }) => end()) }
   },
-  "stop": ({ millis, victim }) => ({
-    course: Effect.zipRight(quietly(victim, () => victim.stop()), Effect.sleep(millis)),
-    end: unlessOverruled(victim, () => victim.restart())
-  }),
+  "stop": ({ millis, victim }) => {
+    const stop = Effect.exit(quietly(victim, () => victim.stop())) // the node reports the defect of a finalizer
+    const onTimeout = () => {
+      const error = new Error(`a finalizer still runs ${stopMillis} ms after the last fault`)
+      victim.defects.add(Cause.die(error), "it does not stop")
+    }
+    return {
+      course: Effect.zipRight(stop, Effect.sleep(millis)),
+      completion: Effect.timeoutTo(Effect.interruptible(stop), { duration: stopMillis, onSuccess: () => {}, onTimeout }),
+      end: unlessOverruled(victim, () => victim.restart())
+    }
+  },
   "pause": ({ victim }) => {
     quietly(victim, () => victim.pause())
     return { end: unlessOverruled(victim, () => victim.resume()) }
@@ -156,9 +170,9 @@ export const nemesis = (
   Effect.scoped(Effect.gen(function*() {
     const { duration, faults, interval, maxDrift, maxLostDisks, maxSkew } = settingsOf(options)
     const drawn: Array<Fault> = []
-    const active = new Set<() => void>()
+    const active = new Map<() => void, Episode>()
     const busy = new Set<Machine>()
-    yield* Effect.addFinalizer(() => Effect.sync(() => active.forEach((end) => end())))
+    yield* Effect.addFinalizer(() => Effect.sync(() => active.forEach((_, end) => end())))
 
     const strike = (choice: Choice): Effect.Effect<unknown, never, Scope.Scope> => {
       const fault = faults[choice.below(1 + faults.length, "fault") - 1]
@@ -174,12 +188,12 @@ export const nemesis = (
       const millis = 1 + choice.below(4 * interval, "length")
       const episode = episodes[fault]({ choice, disturb, machines, victim, millis, maxSkew, maxDrift })
       const end = () => {
-        active.delete(end)
+        if (!active.delete(end)) return
         if (isOfOne) busy.delete(victim)
         episode.end()
       }
       drawn.push(fault)
-      active.add(end)
+      active.set(end, episode)
       if (isOfOne) busy.add(victim)
       return Effect.forkScoped(Effect.map(episode.course ?? Effect.sleep(millis), end))
     }
@@ -192,6 +206,8 @@ export const nemesis = (
       left -= pause
       if (left > 0) yield* Effect.suspend(() => strike(source.fork(`${step}`)))
     }
+    for (const [end, { completion }] of active) if (completion === undefined) end()
+    for (const { completion } of active.values()) yield* completion ?? Effect.void
     // only now, because a test may start nodes while the nemesis runs
     const needed = faults.every((fault) => ofLinks.has(fault)) ? 2 : 1
     if (typeof options.nodes !== "function" && machinesOf().length < needed) {

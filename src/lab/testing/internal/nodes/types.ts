@@ -250,7 +250,9 @@ export interface Cluster {
   readonly heal: Effect.Effect<void>
   /**
    * Draws faults from the seed, and then ends all of them, also if it is interrupted. Faults overlap, so a majority may
-   * be down. It does not restart a node that the test itself has killed or stopped. Returns the faults in their order.
+   * be down. It does not restart a node that the test itself has killed or stopped. It waits for the stops that it has
+   * begun, and one that takes a further minute is a defect of the node. Returns the faults in their order. Dies if its
+   * options allow no fault.
    */
   readonly nemesis: (options: NemesisOptions) => Effect.Effect<ReadonlyArray<Fault>>
   /** Choices of the seed for the test. They are reduced with the schedule, so 0 should be the simplest outcome. */
