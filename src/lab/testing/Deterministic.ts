@@ -9,7 +9,7 @@
  * two operations.
  *
  * Non-goals: to interrupt plain JavaScript, which runs to its end in production too, and to measure the duration of
- * code. Virtual time advances only when no fiber is ready.
+ * code. Virtual time advances when no fiber is ready, or after 1,000 turns at one instant.
  *
  * @example
  * ```ts

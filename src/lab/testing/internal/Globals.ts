@@ -233,6 +233,7 @@ const replaceAll = (): ReadonlyArray<() => void> => {
     replace(globalThis, "Date", dates),
     replace(performance, "now", millis(performance, "monotonic")),
     replace(process, "hrtime", hrtime),
+    replace(process, "uptime", (real: () => number) => () => world === undefined ? real() : world.monotonic() / 1_000),
     replace(process, "nextTick", tick(queueMicrotask)),
     replace(Math, "random", (real: () => number) => () => world === undefined ? real() : world.random() / 0x100000000),
     replace(hashes, "has", hashed),

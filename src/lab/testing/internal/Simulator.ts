@@ -83,6 +83,9 @@ const textOf = (message: unknown): string =>
 const maxTurns = 200_000
 const maxTurnsOfNodes = 5_000_000
 
+/** After this number of rounds of microtasks in a row, a loop is probably endless. */
+const maxRounds = 100_000
+
 /** The key under which a promise knows the process that created it. */
 const creator = Symbol("process")
 
@@ -112,6 +115,9 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   private quota = 0
   private instant = 0
   private stirs = false
+  /** How often in a row the run has waited for microtasks, and the process of the last reaction to a promise. */
+  private rounds = 0
+  private reacting: Process | undefined = undefined
   private exit: Exit.Exit<A, E> | undefined = undefined
   /** The first defect of a node. It precedes the result of the program, which may be its consequence. */
   private defect: Cause.Cause<never> | undefined = undefined
@@ -335,6 +341,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   readonly onReaction = (promise: Owned | undefined): void => {
     this.stirs = true
     this.switchTo(promise?.[creator])
+    this.reacting = this.process ?? this.reacting
   }
   readonly onCause: Globals.World["onCause"] = (fiber, cause, message) => {
     const process = fiber.getFiberRef(currentProcess) ?? this.process
@@ -352,8 +359,11 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
         if (++this.turns > this.maxTurns) return this.end(Exit.fail(this.limit()))
         if (this.stirs) {
           this.stirs = false
+          if (++this.rounds === Math.min(maxRounds, this.maxTurns >> 1)) this.warnOfLoop()
           return Globals.microtask(this.drive)
         }
+        this.rounds = 0
+        this.reacting = undefined
         if (this.exit !== undefined) return this.end(this.exit)
         if (this.defect !== undefined) return this.end(Exit.failCause(Cause.empty))
         if (this.search?.isBlocked(this.ready) === true) return this.end(Exit.failCause(Cause.empty))
@@ -366,6 +376,16 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
     } catch (defect) { // a callback that the program passed to a timer has thrown
       this.end(Exit.die(defect))
     }
+  }
+
+  /** Nothing can end a loop of promises, and no report is delivered while it runs. So this prints at once. */
+  private warnOfLoop(): void {
+    if (this.rounds < patience) return
+    const who = this.reacting === undefined ? "the program" : `node ${this.reacting.name}`
+    process.stderr.write(
+      `seed ${this.setup.seed} at ${this.timers.now} ms: ${who} has awaited ${this.rounds} promises in a row. ` +
+        "If this loop never waits for a timer or a message, the process hangs\n"
+    )
   }
 
   private limit(): TurnLimit {
@@ -418,7 +438,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   private standStill(): void {
     const paused = [...this.processes].filter(({ state }) => state === "paused")
     const waiting = [...paused.map(({ name }) => `node ${name} is paused, and nothing resumes it`), ...this.fibers.waiting()]
-    const resources = opened(this.held)
+    const resources = opened(this.held).filter((name) => !harmless.has(name))
     Globals.enter(undefined)
     const decide = () => {
       const { timers, wokenBy } = this
@@ -435,8 +455,14 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   }
 
   private end(exit: Exit.Exit<A, E | SimulationError>): void {
-    const resources = opened(this.held)
+    const all = opened(this.held)
+    const resources = all.filter((name) => !harmless.has(name))
     Globals.enter(undefined)
+    if (this.clusters > 0 && all.includes("Timeout") && Exit.isFailure(exit) && !Cause.isEmpty(exit.cause)) {
+      // it may be a timer of the test runner, so it only adds to a failure
+      const escape = new Escape({ resources: ["Timeout"], wokenBy: undefined })
+      exit = Exit.failCause(Cause.sequential(exit.cause, Cause.fail(escape)))
+    }
     // after a timeout in virtual time, the program may have continued without the result of its I/O
     const result = resources.length === 0 ? exit : Exit.fail(new Escape({ resources, wokenBy: undefined }))
     this.afterRejections(() => this.finish(result))
@@ -468,7 +494,7 @@ const opened = (before: ReadonlyArray<string>): ReadonlyArray<string> => {
   return process.getActiveResourcesInfo().filter((name) => {
     const i = rest.indexOf(name)
     if (i >= 0) rest.splice(i, 1)
-    return i < 0 && !harmless.has(name)
+    return i < 0
   })
 }
 
