@@ -7,6 +7,7 @@ import * as Globals from "./Globals.js"
 
 type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
 type SetExit = (this: AnyFiber, exit: Exit.Exit<unknown, unknown>) => void
+type Unwind = (this: AnyFiber & { isInterrupted(): boolean }, exit: Exit.Failure<unknown, unknown>) => unknown
 type Log = (this: AnyFiber, message: unknown, cause: Cause.Cause<unknown>, level: unknown) => void
 
 const prototype = Object.getPrototypeOf(Effect.runFork(Effect.void)) as object // Effect does not export the class
@@ -24,6 +25,12 @@ export const watchFibers = (): void => {
       if (exit._tag === "Failure") Globals.current()?.onCause(this, exit.cause, undefined)
       real.call(this, exit)
     })
+  // Effect replaces the defect of a finalizer by the interruption that has started it
+  Globals.replace<Unwind>(prototype, "Failure", (real) =>
+    function(exit) {
+      if (this.isInterrupted()) Globals.current()?.onCause(this, exit.cause, undefined)
+      return real.call(this, exit)
+    })
   Globals.replace<Log>(prototype, "log", (real) =>
     function(message, cause, level) {
       if (!Cause.isEmptyType(cause)) Globals.current()?.onCause(this, cause, message ?? "")
@@ -38,9 +45,13 @@ type Emit = (event: string, ...args: ReadonlyArray<unknown>) => boolean
 const claims = new Set<Claim>()
 
 const intercept = Globals.shared(() => [
-  Globals.replace<Emit>(process, "emit", (real) => (event, ...args) =>
-    (event === "unhandledRejection" && [...claims].some((claim) => claim(args[0], args[1] as object))) // a promise
-    || real.call(process, event, ...args))
+  Globals.replace<Emit>(
+    process,
+    "emit",
+    (real) => (event, ...args) =>
+      (event === "unhandledRejection" && [...claims].some((claim) => claim(args[0], args[1] as object))) // a promise
+      || real.call(process, event, ...args)
+  )
 ])
 
 /** Offers the unhandled rejections of this turn of the event loop to `claim`. Node reports them when the turn ends. */
