@@ -170,8 +170,9 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
       eventually: (property, obstacle) => observations.eventually(property, obstacle, liveness)
     })
     const run = runOf("frame")
+    const { maxMessageBytes, ...machines } = hardware
     const cluster = yield* Nodes.make({
-      ...hardware,
+      ...machines,
       allowsDefect: () => true, // the workloads crash actors, and the watchdog judges each crash
       onEvent: (event) => listeners.forEach((listener) => listener(event))
     })
@@ -184,7 +185,7 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
     const { at } = deployment = new Deployment(run, cluster, {
       ground,
       plans,
-      maxMessageBytes: hardware.maxMessageBytes
+      maxMessageBytes
     })
     const operator = new Operator(runOf("operator"), deployment, ground, plans)
     const watchdog = new Watchdog(runOf("watchdog"), deployment)
@@ -223,7 +224,10 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
   })
 
 /** Injects the faults that the seed has left on, and then ends them. */
-const disturb = ({ allows, configuration: { tempo }, draws, used }: Run, deployment: Deployment): Effect.Effect<void> => {
+const disturb = (
+  { allows, configuration: { tempo }, draws, used }: Run,
+  deployment: Deployment
+): Effect.Effect<void> => {
   const duration = tempo * draws.between(15, 30)
   if (!faults.some(([feature]) => allows(feature))) return Effect.sleep(duration)
   return Effect.map(

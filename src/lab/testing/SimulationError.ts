@@ -114,7 +114,9 @@ export class NodeDown extends Data.TaggedError("NodeDown")<{
 }> {
   override get message(): string {
     const { failure, node, reason } = this
-    return failure === undefined ? `node ${node} was ${reason}` : `node ${node} failed to start: ${explanation(failure)}`
+    return failure === undefined
+      ? `node ${node} was ${reason}`
+      : `node ${node} failed to start: ${explanation(failure)}`
   }
 }
 

@@ -437,7 +437,10 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
    */
   private standStill(): void {
     const paused = [...this.processes].filter(({ state }) => state === "paused")
-    const waiting = [...paused.map(({ name }) => `node ${name} is paused, and nothing resumes it`), ...this.fibers.waiting()]
+    const waiting = [
+      ...paused.map(({ name }) => `node ${name} is paused, and nothing resumes it`),
+      ...this.fibers.waiting()
+    ]
     const resources = opened(this.held).filter((name) => !harmless.has(name))
     Globals.enter(undefined)
     const decide = () => {
@@ -482,7 +485,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
     if (this.isOver) return
     const cause = Exit.isFailure(exit) ? exit.cause : Cause.empty
     // a search gives up a run with an empty cause, and its test had no chance to see what it expects
-    if (Exit.isSuccess(exit) || !Cause.isEmpty(cause)) for (const check of this.lastChecks) check()
+    if (Exit.isSuccess(exit) || !Cause.isEmpty(cause)) { for (const check of this.lastChecks) check() }
     this.abandon()
     this.onEnd(this.defect === undefined ? exit : Exit.failCause(Cause.sequential(this.defect, cause)))
   }

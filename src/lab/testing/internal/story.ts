@@ -10,8 +10,9 @@ export const chainOf = (error: unknown): ReadonlyArray<unknown> => {
   const chain = new Set([error])
   for (const link of chain) {
     const cause: unknown = Reflect.get(Object(link), "cause")
-    if (Cause.isCause(cause)) { for (const inner of [...Cause.failures(cause), ...Cause.defects(cause)]) chain.add(inner) }
-    else if (cause !== undefined) chain.add(cause)
+    if (Cause.isCause(cause)) {
+      for (const inner of [...Cause.failures(cause), ...Cause.defects(cause)]) chain.add(inner)
+    } else if (cause !== undefined) chain.add(cause)
   }
   return [...chain]
 }

@@ -34,7 +34,11 @@ export class Defects {
   /** A failure of the layer that the test has not seen. */
   private unseen: Suspect | undefined
 
-  constructor(private readonly node: NodeId, private readonly simulation: Simulation, private readonly options: Options) {
+  constructor(
+    private readonly node: NodeId,
+    private readonly simulation: Simulation,
+    private readonly options: Options
+  ) {
     simulation.atEnd(() => {
       for (const suspect of [...this.suspects, ...this.unseen ? [this.unseen] : []]) this.judge(suspect)
     })

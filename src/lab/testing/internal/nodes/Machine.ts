@@ -157,7 +157,7 @@ export class Machine {
     }
     this.present = incarnation
     process.onDefect = (cause, source, fiber) =>
-      this.defects.add(cause, fiber === main ? "its layer has died" : source, incarnation.calls)
+      this.defects.add(cause, fiber === main ? "its layer or a finalizer has died" : source, incarnation.calls)
     // the process ends a moment after its main fiber, so that work which is about to end is not a leak
     main.addObserver((exit) => simulation.timers.after(1, () => process.enter(() => this.exit(incarnation, exit))))
     this.report("start", "starts")

@@ -86,7 +86,8 @@ const disturber = ({ report, wires }: Surroundings): Disturb => (from, to, fault
 
 export const make = (simulation: Simulation, options: DiskOptions): Effect.Effect<Cluster, never, Scope.Scope> =>
   Effect.gen(function*() {
-    const { links = simulation.search === undefined ? latency : {}, onEvent } = valid("Nodes.make", options)
+    const { states: _private, ...given } = options
+    const { links = simulation.search === undefined ? latency : {}, onEvent } = valid("Nodes.make", given)
     const choice = simulation.addCluster()
     const hub = yield* Layer.build(Network.layerMemory({ serialise: true, schedule: (deliver) => deliver() }))
     const wires = new Wires(simulation, Context.get(hub, Network.Network), choice, links)
@@ -102,7 +103,7 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
       Effect.sync(() => {
         const namesOf = (group: Group) => membersOf(machines, group).map(({ name }) => name)
         const [senders, receivers] = [namesOf(from), namesOf(to)]
-        if (!senders.some((sender) => receivers.some((receiver) => receiver !== sender))) {
+        if (senders.length > 0 && receivers.length > 0 && new Set([...senders, ...receivers]).size === 1) {
           throw new RangeError(`there is no link between [${senders.join(", ")}] and [${receivers.join(", ")}]`)
         }
         disturb(senders, receivers, faults(), valid("direction", direction).oneWay === true)
@@ -129,7 +130,12 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
         }),
       cut: (from, to, direction) => setLinks(from, to, () => "cut", direction),
       slow: (from, to, delay, direction) =>
-        setLinks(from, to, () => ({ delay: { _tag: "Constant", millis: Duration.toMillis(valid("slow", delay)) } }), direction),
+        setLinks(
+          from,
+          to,
+          () => ({ delay: { _tag: "Constant", millis: Duration.toMillis(valid("slow", delay)) } }),
+          direction
+        ),
       setLinks: (from, to, faults, direction) => setLinks(from, to, () => valid("setLinks", faults), direction),
       heal: Effect.sync(() => {
         const healed = wires.heal()

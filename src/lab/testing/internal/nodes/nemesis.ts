@@ -97,7 +97,11 @@ const episodes: { readonly [F in Fault]: (stage: Stage) => Episode } = {
     }
     return {
       course: Effect.zipRight(stop, Effect.sleep(millis)),
-      completion: Effect.timeoutTo(Effect.interruptible(stop), { duration: stopMillis, onSuccess: () => {}, onTimeout }),
+      completion: Effect.timeoutTo(Effect.interruptible(stop), {
+        duration: stopMillis,
+        onSuccess: () => {},
+        onTimeout
+      }),
       end: unlessOverruled(victim, () => victim.restart())
     }
   },

@@ -6,10 +6,13 @@ import * as Option from "effect/Option"
 import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
 
-const { Literal, optional, Struct, TaggedStruct } = Schema
+const { optional, Struct, TaggedStruct } = Schema
 
 const satisfying = (description: string, test: (value: unknown) => boolean) =>
   Schema.declare((value): value is unknown => test(value), { description })
+
+const oneOf = (...values: ReadonlyArray<unknown>) =>
+  satisfying(`one of ${values.join(", ")}`, (value) => values.includes(value))
 
 const number = (description: string, test: (value: number) => boolean) =>
   satisfying(description, (value) => typeof value === "number" && test(value))
@@ -66,17 +69,16 @@ const schemas = {
     })),
     maxSyncMillis: optional(integer(0)),
     onEvent: optional(callback),
-    allowsDefect: optional(callback),
-    states: optional(Schema.Object)
+    allowsDefect: optional(callback)
   }),
   "start": layer,
-  "restart": Struct({ disk: optional(Literal("same", "blank", "damaged")), layer: optional(layer) }),
+  "restart": Struct({ disk: optional(oneOf("same", "blank", "damaged")), layer: optional(layer) }),
   "skew": Struct({
     offsetMillis: optional(number("a finite number", Number.isFinite)),
     rate: optional(number("a finite number above 0", (rate) => rate > 0 && Number.isFinite(rate)))
   }),
   "setDiskFaults": Struct({
-    failure: optional(Struct({ code: Literal("ENOSPC", "EDQUOT", "EIO", "EROFS"), probability: optional(probability) })),
+    failure: optional(Struct({ code: oneOf("ENOSPC", "EDQUOT", "EIO", "EROFS"), probability: optional(probability) })),
     delay: optional(Struct({ min: millis, max: millis }).pipe(Schema.filter(ascending("min", "max"))))
   }),
   "setLinks": links,
