@@ -195,6 +195,16 @@ describe("a process", () => {
       expect(yield* read).toEqual([200, 200, 200])
       yield* cluster.heal
       expect(yield* a.run(read)).toEqual([200, 200, 300])
+      yield* a.skew({ offsetMillis: -30_000 })
+      expect(yield* a.run(Effect.delay(read, 100))).toEqual([-29_700, -29_700, 400])
+      expect(process.uptime()).toBe(0.3)
+    })))
+
+  it("has the status of the last command", () =>
+    simulate(Effect.gen(function*() {
+      const a = yield* (yield* Nodes.make()).start("a", Layer.empty)
+      const after = (command: Effect.Effect<unknown>) => Effect.zipRight(command, a.status)
+      expect(yield* Effect.forEach([a.stop, a.kill, a.stop], after)).toEqual(["stopped", "killed", "stopped"])
     })))
 })
 
@@ -246,6 +256,27 @@ describe("a link", () => {
       expect(got.a).toEqual([1, 3])
     })))
 
+  it("loses the messages in flight in a cut, however short", () =>
+    simulate(Effect.gen(function*() {
+      const { a, b, cluster, exchange, got } = yield* pair
+      yield* cluster.slow(a, b, 100)
+      yield* exchange(1)
+      yield* Effect.zipRight(cluster.cut(a, b, { oneWay: true }), cluster.heal)
+      yield* exchange(2)
+      expect(got).toEqual({ a: [1, 2], b: [2] })
+    })))
+
+  it("can deliver a reordered message long after the healing", () =>
+    simulate(Effect.gen(function*() {
+      const { a, b, cluster, exchange, got } = yield* pair
+      yield* cluster.setLinks(a, b, { reordering: { probability: 1, within: 1_000_000 } })
+      yield* exchange(1)
+      yield* cluster.heal
+      yield* exchange(2)
+      yield* Effect.sleep(1_000_000)
+      expect(got.b).toEqual([2, 1])
+    })))
+
   it("keeps its order when a delay ends, and is fast again at once", () =>
     simulate(Effect.gen(function*() {
       const { a, b, cluster, exchange, got } = yield* pair
@@ -275,7 +306,7 @@ describe("a link", () => {
 
   it("refuses a node that joins under another name", () =>
     simulate(Effect.gen(function*() {
-      const a = yield* (yield* Nodes.make()).start("a", port("b", () => {}))
+      const a = yield* (yield* Nodes.make({ allowsDefect: () => true })).start("a", port("b", () => {}))
       expect((yield* Effect.flip(a.run(Effect.void))).message).toContain("joins the network as b")
     })))
 })

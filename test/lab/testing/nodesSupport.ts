@@ -7,3 +7,9 @@ export const simulate = async <A, E>(program: Effect.Effect<A, E, Scope.Scope>, 
   if (Exit.isFailure(exit)) throw new Error(`seed ${seed}: ${Cause.pretty(exit.cause)}`)
   return exit.value
 }
+
+/** Runs a program under one seed, and returns the messages of its failure, or "passed". */
+export const failureOf = async <A, E>(program: Effect.Effect<A, E, Scope.Scope>, seed = 1): Promise<string> => {
+  const { exit } = await Effect.runPromise(Deterministic.run(program, { seed }))
+  return Exit.isFailure(exit) ? Cause.prettyErrors(exit.cause).map(({ message }) => message).join("\n") : "passed"
+}
