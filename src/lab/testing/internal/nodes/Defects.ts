@@ -1,6 +1,7 @@
 /** The defects of one node. Each one fails the run, unless the test receives it or allows it, or a fault explains it. */
 import * as Cause from "effect/Cause"
 import type { NodeId } from "../../../../core/NodeId.js"
+import { PageLost } from "../../../../core/Pages.js"
 import type { Simulation } from "../Simulator.js"
 import { chainOf, explanation } from "../story.js"
 import type { Options } from "./types.js"
@@ -22,8 +23,17 @@ const isObject = (value: unknown): value is object => typeof value === "object" 
 const defectsOf = (cause: Cause.Cause<unknown>): ReadonlyArray<unknown> =>
   Array.from(Cause.defects(cause), Cause.originalError)
 
+/** The errors of a broken disk, and those with which a replica answers them. */
+const tagsOfStorage = new Set<unknown>([
+  "StorageFailed",
+  "StorageCorrupt",
+  "RepairRestart",
+  "RecoveryFailed",
+  "NodeHalted"
+])
+
 const isOfStorage = (error: unknown): boolean =>
-  isObject(error) && "_tag" in error && (error._tag === "StorageFailed" || error._tag === "StorageCorrupt")
+  error instanceof PageLost || (isObject(error) && "_tag" in error && tagsOfStorage.has(error._tag))
 
 export class Defects {
   /** Whether the disk has been made to fail, or is damaged, during the present process. */

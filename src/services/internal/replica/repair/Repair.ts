@@ -36,6 +36,11 @@ import type { Damage, Guard } from "./Guard.js"
 import type { Refusal } from "./offers.js"
 import { Offers } from "./offers.js"
 
+/** The defect with which a repair restarts its node. A simulation knows from the tag that damage explains it. */
+class RepairRestart extends Error {
+  readonly _tag = "RepairRestart"
+}
+
 /** The time between two searches for a snapshot. After a failed transfer it doubles, up to the second value. */
 const leastPauseMillis = 100
 const mostPauseMillis = 10_000
@@ -213,7 +218,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
     const setAside = this.status?.isComplete === false ? this.status.setAside : []
     this.status = { damage: damage.message, setAside, isComplete: false }
     statusLog.alarm(`its state is damaged, and it begins a repair: ${damage.message}`)
-    this.end(new Error("the node restarts to set damaged files aside"))
+    this.end(new RepairRestart("the node restarts to set damaged files aside"))
   }
 
   private halt(damage: Damage, thrown: unknown): Error {
@@ -248,7 +253,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
 
   private restart(): void {
     this.isSetAside = false
-    this.end(new Error("the node restarts with a good state"))
+    this.end(new RepairRestart("the node restarts with a good state"))
   }
 
   /** Takes a message of another member. Returns false if it is not about a repair. */
