@@ -9,7 +9,11 @@ import * as Layer from "effect/Layer"
 import * as NodeId from "../core/NodeId.js"
 import * as Network from "../network/Network.js"
 import { makeMemory } from "./internal/actor-store/memory.js"
+import { memoryMachine } from "./internal/actor-store/memoryMachine.js"
+import { makeRemote } from "./internal/actor-store/remote.js"
+import { makeReplicated } from "./internal/actor-store/replicated.js"
 import { ActorStore, type ActorStoreError } from "./internal/actor-store/types.js"
+import { Consensus, type StartError } from "./ReplicatedStateMachine.js"
 
 /** @since 0.3.0 */
 export { ActorStore, ActorStoreError } from "./internal/actor-store/types.js"
@@ -52,3 +56,75 @@ export const layerMemoryWith = ({ partitions }: Options): Layer.Layer<ActorStore
  * @category layers
  */
 export const layerMemory: Layer.Layer<ActorStore> = Layer.orDie(layerMemoryWith({}))
+
+/**
+ * `layerConsensus` with options.
+ *
+ * @example
+ * ```ts
+ * import { ActorStore } from "synod"
+ *
+ * const store = ActorStore.layerConsensusWith({ partitions: 256 })
+ * ```
+ *
+ * @since 0.3.0
+ * @category layers
+ */
+export const layerConsensusWith = (
+  { partitions }: Options
+): Layer.Layer<ActorStore, ActorStoreError | StartError, Consensus | Network.Network> =>
+  Layer.scoped(
+    ActorStore,
+    makeReplicated(Effect.flatMap(Consensus, (consensus) => consensus.replicate(memoryMachine)), partitions)
+  )
+
+/**
+ * A store that is replicated by an algorithm, such as `Raft.layer`. Each replica has all rows in memory, and serves
+ * them to the nodes that use `layerRemote`. `DiskActorStore.layer` keeps the rows on disk.
+ *
+ * @example
+ * ```ts
+ * import { Layer } from "effect"
+ * import { ActorStore, Network, Raft, Storage } from "synod"
+ *
+ * const store = ActorStore.layerConsensus.pipe(
+ *   Layer.provide(Raft.layer({ node: "a", nodes: ["a"] })),
+ *   Layer.provide([Storage.layerFile({ directory: "data" }), Network.layerMemory()])
+ * )
+ * ```
+ *
+ * @since 0.3.0
+ * @category layers
+ */
+export const layerConsensus: Layer.Layer<ActorStore, ActorStoreError | StartError, Consensus | Network.Network> =
+  layerConsensusWith({})
+
+/**
+ * @since 0.3.0
+ * @category models
+ */
+export interface RemoteOptions {
+  /** The name of this node on the network. */
+  readonly node: string
+  /** Nodes that run `layerConsensus` or `DiskActorStore.layer` for the same store. One of them must be reachable. */
+  readonly replicas: ReadonlyArray<string>
+}
+
+/**
+ * The store at a node that keeps no data. The node calls one of the replicas, and changes to another one if that fails
+ * or stays silent. The layer waits until a replica has answered, and logs a warning every 10 seconds meanwhile.
+ *
+ * @example
+ * ```ts
+ * import { ActorStore } from "synod"
+ *
+ * const store = ActorStore.layerRemote({ node: "worker-1", replicas: ["a", "b", "c"] })
+ * ```
+ *
+ * @since 0.3.0
+ * @category layers
+ */
+export const layerRemote = (
+  { node, replicas }: RemoteOptions
+): Layer.Layer<ActorStore, ActorStoreError | Network.NetworkJoinError, Network.Network> =>
+  Layer.scoped(ActorStore, makeRemote(node, replicas))

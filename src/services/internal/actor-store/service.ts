@@ -19,7 +19,7 @@ export type Settings = Pick<ActorStoreService, "maxCommitBytes" | "network" | "n
 const latest = briefly({ level: "linearizable" })
 
 /** It sees everything that an earlier command or read of this node has seen, and sends no message. */
-const local = briefly({ level: "sequential" })
+export const local = briefly({ level: "sequential" })
 
 export const failure = ({ message }: Unavailable | OutcomeUnknown) => new ActorStoreError({ detail: message })
 

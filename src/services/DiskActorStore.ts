@@ -1,0 +1,59 @@
+/**
+ * The store of durable actors with its rows on disk, so that they may be larger than the memory. In all else it is
+ * `ActorStore.layerConsensus`.
+ *
+ * It needs the package `lmdb`, a storage with files such as `Storage.layerFile`, and Raft or Multi-Paxos. All replicas
+ * of a cluster use the same kind of store. `DiskState` states the guarantees, and `DiskMap` the costs.
+ *
+ * @example
+ * ```ts
+ * import { Layer } from "effect"
+ * import { Network, Raft, Storage } from "synod"
+ * import * as DiskActorStore from "synod/services/DiskActorStore"
+ *
+ * const store = DiskActorStore.layer.pipe(
+ *   Layer.provide(Raft.layer({ node: "a", nodes: ["a"] })),
+ *   Layer.provide([Storage.layerFile({ directory: "data" }), Network.layerMemory()])
+ * )
+ * ```
+ *
+ * @since 0.3.0
+ */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type { Network } from "../network/Network.js"
+import { ActorStore, type ActorStoreError, type Options } from "./ActorStore.js"
+import { replicate } from "./DiskState.js"
+import { diskMachine } from "./internal/actor-store/diskMachine.js"
+import { machineName } from "./internal/actor-store/machine.js"
+import { makeReplicated } from "./internal/actor-store/replicated.js"
+import { Consensus, type StartError } from "./ReplicatedStateMachine.js"
+
+/**
+ * `layer` with options.
+ *
+ * @example
+ * ```ts
+ * import * as DiskActorStore from "synod/services/DiskActorStore"
+ *
+ * const store = DiskActorStore.layerWith({ partitions: 256 })
+ * ```
+ *
+ * @since 0.3.0
+ * @category layers
+ */
+export const layerWith = (
+  { partitions }: Options
+): Layer.Layer<ActorStore, ActorStoreError | StartError, Consensus | Network> =>
+  Layer.scoped(
+    ActorStore,
+    makeReplicated(Effect.flatMap(Consensus, (consensus) => replicate(consensus, machineName, diskMachine)), partitions)
+  )
+
+/**
+ * The store over an algorithm, such as `Raft.layer`.
+ *
+ * @since 0.3.0
+ * @category layers
+ */
+export const layer: Layer.Layer<ActorStore, ActorStoreError | StartError, Consensus | Network> = layerWith({})

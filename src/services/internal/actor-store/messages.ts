@@ -1,0 +1,53 @@
+/** The messages between a node without a replica (`remote`) and a node that serves the store (`server`). */
+import * as Schema from "effect/Schema"
+import { type Codec, fromSchema } from "../../../network/Codec.js"
+import { ownedTables, sharedTables } from "../../../protocols/durable-actors/Rows.js"
+
+export const channel = "actor-store/calls"
+
+const { Array: List, Boolean: Flag, Int, Literal, String: Text, Struct, TaggedStruct, UndefinedOr, Union } = Schema
+
+const Bytes = Schema.Uint8ArrayFromSelf
+const Table = Literal(...ownedTables, ...sharedTables)
+const Rows = List(Schema.Tuple(Text, Bytes))
+const Writes = List(Struct({ table: Table, key: Text, value: UndefinedOr(Bytes) }))
+
+const reading = {
+  /** The lifetime of the server that has everything which the caller has seen, if there is one. */
+  upToDate: UndefinedOr(Int),
+  /** The answer ends before the row that would exceed this size, unless that row is its first one. */
+  maxBytes: Int
+}
+
+const Call = Union(
+  TaggedStruct("Describe", {}),
+  TaggedStruct("Coordinate", { writes: Writes, claims: List(Struct({ partition: Int, epoch: Int, owner: Text })) }),
+  TaggedStruct("Commit", { batches: List(Struct({ partition: Int, epoch: Int, sequence: Int, writes: Writes })) }),
+  TaggedStruct("Get", { ...reading, keys: List(Struct({ table: Table, partition: Int, key: Text })) }),
+  TaggedStruct("Scan", {
+    ...reading,
+    ranges: List(Struct({ table: Table, partition: Int, after: Text, before: UndefinedOr(Text), limit: Schema.Number }))
+  })
+)
+
+/** An answer has the tag of its call. That of a read may cover only the first keys or ranges. */
+const Answer = Union(
+  TaggedStruct("Describe", { partitions: Int, maxCommitBytes: Int }),
+  TaggedStruct("Coordinate", { members: Rows, partitions: List(Struct({ owner: Text, epoch: Int })) }),
+  TaggedStruct("Commit", { verdicts: List(Literal("Committed", "Fenced", "Full")) }),
+  TaggedStruct("Get", { values: List(UndefinedOr(Bytes)) }),
+  TaggedStruct("Scan", { pages: List(Struct({ rows: Rows, hasMore: Flag })) }),
+  TaggedStruct("Failure", { detail: Text })
+)
+
+const Message = Union(
+  TaggedStruct("Request", { id: Int, call: Call }),
+  /** `lifetime` is drawn at each start of a server. */
+  TaggedStruct("Reply", { id: Int, lifetime: Int, answer: Answer })
+)
+
+export type Call = typeof Call.Type
+export type Answer = typeof Answer.Type
+export type Message = typeof Message.Type
+
+export const codec: Codec<Message> = fromSchema(Message)
