@@ -37,6 +37,13 @@ export interface Config<S, C, R> extends Limits.Limits<C> {
    * promises first adds them as learners. Defaults to false.
    */
   readonly isAdmitting: boolean
+  /**
+   * Whether each round belongs to one node, so that it can serve as a term with one leader. Safety does not depend on
+   * it. Defaults to false.
+   *
+   * @since 0.3.0
+   */
+  readonly hasOwnRounds?: boolean
   /** The rules that safety depends on. Only tests that plant a bug replace one. */
   readonly rules: Rules
 }

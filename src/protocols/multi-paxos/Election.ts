@@ -72,6 +72,12 @@ export const make = (peers: ReadonlyArray<NodeId>, promised: Ballot): Election =
 export interface Settings {
   readonly self: NodeId
   readonly place: number
+  /**
+   * The number of nodes among which the rounds are divided. Defaults to 1: each node may use each round.
+   *
+   * @since 0.3.0
+   */
+  readonly owners?: number | undefined
   readonly elect: Quorum.Quorum
   readonly commit: Quorum.Quorum
   /** The number of beats without an answer after which a peer counts as lost. */
@@ -88,7 +94,7 @@ export interface Settings {
  * @category transitions
  */
 export const next = (election: Election, settings: Settings): Election => {
-  const { commit, elect, mayStand, patience, place, self } = settings
+  const { commit, elect, mayStand, owners, patience, place, self } = settings
   const beat = election.beat + 1
   const alive = election.peers.filter(isAlive(beat, patience))
   const leader = alive.reduce((latest, { own }) => Math.max(latest, own), election.leader)
@@ -103,7 +109,7 @@ export const next = (election: Election, settings: Settings): Election => {
   if (leads || alive.some((peer) => peer.isServed) || !mayStand(elect, commit, hears)) {
     return { ...election, beat, own: Ballots.none, leader, isServed }
   }
-  return standing({ ...election, beat, leader }, place)
+  return standing({ ...election, beat, leader }, place, owners)
 }
 
 const isAlive = (beat: number, patience: number) => ({ heard }: Peer): boolean => heard > 0 && beat - heard <= patience
@@ -118,16 +124,16 @@ export const hears = ({ beat, peers }: Election, node: NodeId, patience: number)
   peers.filter(isAlive(beat, patience)).some((peer) => peer.node === node)
 
 /**
- * Starts an election of the node at `place`, in a ballot after every known one.
+ * Starts an election of the node at `place`, in a ballot after every known one. If the rounds are divided among
+ * several `owners`, it is in the next round of that node.
  *
  * @since 0.1.0
  * @category transitions
  */
-export const standing = (election: Election, place: number): Election => {
-  const own = Ballots.after(
-    election.peers.reduce((latest, peer) => Math.max(latest, peer.leader), election.leader),
-    place
-  )
+export const standing = (election: Election, place: number, owners = 1): Election => {
+  let own = election.peers.reduce((latest, peer) => Math.max(latest, peer.leader), election.leader)
+  do own = Ballots.after(own, place)
+  while ((Ballots.roundOf(own) - 1 - place) % owners !== 0)
   return { ...election, own, leader: own, isServed: true }
 }
 

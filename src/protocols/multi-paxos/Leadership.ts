@@ -38,6 +38,7 @@ export const onBeat = <S, C, R>(config: Config<S, C, R>, state: State<S, C, R>, 
   const election = draft.election = Elections.next(state.election, {
     self,
     place: nodes.indexOf(self),
+    owners: config.hasOwnRounds === true ? nodes.length : 1,
     elect,
     commit,
     patience: config.patience,
@@ -84,7 +85,8 @@ export const onStand = <S, C, R>(
   if (ballot !== state.durable.promised || ownerOf(state, ballot) !== from || !isVoter(state)) return state
   if (state.arrived !== undefined) return state // it could lead only after it has restored the image
   const draft = copy(state)
-  draft.election = Elections.standing(state.election, state.nodes.indexOf(state.self))
+  const owners = config.hasOwnRounds === true ? state.nodes.length : 1
+  draft.election = Elections.standing(state.election, state.nodes.indexOf(state.self), owners)
   stand(config, draft, draft.election.own, out)
   return draft
 }

@@ -51,6 +51,7 @@ export const multiPaxos = <S, C, R>(
     patience,
     quorums,
     isAdmitting: true,
+    hasOwnRounds: true,
     snapshotsBy: "application",
     ...lengthOfLog(snapshotEvery, limits)
   })
@@ -103,7 +104,7 @@ export const multiPaxos = <S, C, R>(
   }
 }
 
-/** The round of the ballot corresponds to the term of other algorithms. */
+/** The round of the ballot corresponds to the term of other algorithms. Only one node may use it. */
 const leadership = ({ durable, leader, role }: State<unknown, unknown, unknown>): Leadership => ({
   role: role._tag === "Leader" ? "leader" : role._tag === "Preparing" ? "candidate" : "follower",
   term: Ballots.roundOf(durable.promised),
