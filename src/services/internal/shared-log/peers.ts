@@ -106,7 +106,7 @@ class Peers {
       if (note.to === node) this.port.onMail(note.from, note.bytes)
       return
     }
-    if (note._tag === "Farewell") this.peers.delete(note.from)
+    if (note._tag === "Farewell") this.left(note.from)
     else {
       const { declaration, from, protocol } = note
       const before = this.peers.get(from)
@@ -115,6 +115,12 @@ class Peers {
       this.peers.set(from, { greeting: note, speech, heard: this.now() })
     }
     this.tellLeader()
+  }
+
+  /** The speech of the node stays known, because a member without one counts as an earlier release. */
+  private left(node: NodeId): void {
+    const peer = this.peers.get(node)
+    if (peer !== undefined) this.peers.set(node, { ...peer, heard: Number.NEGATIVE_INFINITY })
   }
 
   private greeting(): Greeting {
@@ -179,7 +185,7 @@ class Peers {
     Effect.map(this.reopen, (log) => {
       this.log = log
       this.through = this.greetAt = this.newest = 0
-      this.peers.clear()
+      for (const node of this.peers.keys()) this.left(node)
       Queue.unsafeOffer(this.wake, 0)
     })
   )
