@@ -54,6 +54,12 @@ export interface Options {
    * @internal
    */
   readonly fork?: ((request: Effect.Effect<unknown>) => Effect.Effect<unknown>) | undefined
+  /**
+   * The clock of the engine, in milliseconds. Defaults to the clock of the client that asks.
+   *
+   * @internal
+   */
+  readonly now?: Effect.Effect<number> | undefined
 }
 
 /**
@@ -107,6 +113,7 @@ export interface MemoryLog {
 export const make = (options: Options = {}): MemoryLog => {
   const limits: Limits = { appendBytes: 4_194_304, appendEntries: 1_024, pieceBytes: 262_144, ...options.limits }
   const choice = options.choice ?? Choice.random(0)
+  const { now = Effect.map(Clock.currentTimeNanos, (nanos) => Number(nanos) / 1e6) } = options
   const ledgers = new Map<string, Ledger>()
   const connections = new Connections(choice, options.timeout ?? "1 second", options.faults ?? {}, options.fork)
 
@@ -134,8 +141,7 @@ export const make = (options: Options = {}): MemoryLog => {
       )),
       campaign: (candidate) => {
         const millis = Duration.toMillis(options.lease ?? "3 seconds")
-        const leased = <A>(f: (now: number) => A) =>
-          request(() => Effect.map(Clock.currentTimeNanos, (nanos) => f(Number(nanos) / 1e6)))
+        const leased = <A>(f: (now: number) => A) => request(() => Effect.map(now, f))
         return campaign({
           millis,
           acquire: leased((now) => ledger.acquire(candidate, now, millis)),

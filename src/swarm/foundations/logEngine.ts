@@ -64,6 +64,7 @@ export class LogEngine {
       choice: draws.fork("engine").choice,
       faults: { delay: this.delay },
       fork: (request) => Queue.offer(work, request),
+      now: Effect.sync(run.now),
       step: draws.pick([1, 1, 3]),
       limits: { appendEntries: draws.pick([1, 2, 1_024]), pieceBytes: draws.size(64, 4_096) },
       timeout: draws.between(tempo, 4 * tempo),
