@@ -135,15 +135,19 @@ export class Operator {
     if (changes.length === 0) return Effect.void
     const id = `change ${++this.changes}`
     this.run.tell(`the operator requests ${JSON.stringify(changes)}`)
+    // a node that one machine has removed can still be the only one through which another machine is reached
+    const changed = new Set<string>()
     const attempt = Effect.suspend(() =>
       ofReplicas(
         this.deployment,
         this.run.draws.pick(this.deployment.active).start.node,
-        ({ replica }) =>
-          Effect.match(replica.changeMembership(changes, { id }), {
-            onSuccess: () => undefined,
-            onFailure: ({ message }) => message
-          })
+        ({ machine, replica }) =>
+          changed.has(machine.name) ?
+            Effect.succeed(undefined) :
+            Effect.match(replica.changeMembership(changes, { id }), {
+              onSuccess: () => void changed.add(machine.name),
+              onFailure: ({ message }) => message
+            })
       )
     )
     return this.until(`the change ${JSON.stringify(changes)}`, attempt)
