@@ -182,10 +182,13 @@ const sentenceOf = (result: FileResult): string => {
   return ` (${result.anomalies?.[0]?.name ?? pattern}: ${few(operations)})`
 }
 
-const placeOf = ({ keys = [], lines }: FileResult): string => {
+const placeOf = (result: FileResult): string => {
+  const { keys = [], lines } = result
   if (lines === undefined) return ""
   const named = `${keys.slice(0, 9).map(quoted).join(", ")}${keys.length > 9 ? ", ..." : ""}`
   const key = keys.length === 0 ? "" : `${keys.length === 1 ? "key" : "keys"} ${named}, `
+  // a whole history may be one line
+  if (lines.length === 1 && "blocked" in result) return `; see ${key}line ${lines[0]}, operation ${result.blocked}`
   return `; see ${key}${lines.length === 1 ? "line" : "lines"} ${few(lines)}`
 }
 

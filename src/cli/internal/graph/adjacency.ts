@@ -32,7 +32,9 @@ export interface Matrix {
 }
 
 /** Separates the labels above and to the left of a matrix from its numbers. The corner may be empty or missing. */
-export const matrixOf = (rows: ReadonlyArray<Row>): Matrix => {
+export const matrixOf = (all: ReadonlyArray<Row>): Matrix => {
+  const hasTitle = all.length > 1 && all[0]!.cells.length === 1 && all[1]!.cells.length > 2
+  const rows = hasTitle ? all.slice(1) : all
   const [first, ...others] = rows
   const top = first?.cells ?? []
   const hasTop = top[0] === "" || top.some((cell) => Number.isNaN(entryOf(cell))) || top.length === others.length

@@ -88,7 +88,7 @@ const adviceFor = (expected: string): string =>
     : ""
 
 /** The number of bytes that show the format of a file. */
-const headBytes = 262_144
+const headBytes = 65_536
 
 /** Chooses the reader when the first lines have arrived. Standard input cannot be read twice. */
 const afterHead = <A>(choose: (head: string, isWhole: boolean) => Reader<A>): Reader<A> => {

@@ -105,6 +105,10 @@ const isMatrix = (all: ReadonlyArray<Row>, isWhole: boolean, { warn }: Choices):
   const { labels, rows } = matrixOf(all)
   const entries = rows.map(({ cells }) => cells.map(entryOf))
   const size = labels?.length ?? entries[0]?.length ?? 0
+  // equal labels on both sides show a matrix, even if it has a mistake
+  const above = new Set(labels?.map((label) => label.toLowerCase()))
+  const matching = new Set(rows.flatMap(({ label = "" }) => above.has(label.toLowerCase()) ? [label] : []))
+  if (all.slice(0, 2).some(({ cells }) => cells[0] === "") && matching.size > Math.max(1, rows.length / 2)) return true
   if (rows.length === 0 || entries.some((row) => row.some(Number.isNaN))) return false
   const isSquare = isWhole ? rows.length === size : rows.length <= size
   if (size > 1 && isSquare && rows.every(({ label }) => label !== undefined && labels!.includes(label))) return true

@@ -125,6 +125,10 @@ export class GraphBuilder {
     const hasLabels = new Set(labels.values()).size === numbers.size
     if (!hasLabels && labels.size > 0) options.warn("some labels are missing or equal, so vertices have their ids")
     const names = hasLabels ? Array.from(numbers.values(), (number) => labels.get(number)!) : [...numbers.keys()]
+    const twin = lookAlike(names)
+    if (twin !== undefined) {
+      options.warn(`two vertices look like ${quoted(twin)}, but differ in their Unicode characters`)
+    }
     const order = ascending(names)
     const places = new Uint32Array(order.length)
     order.forEach((number, place) => places[number] = place)
@@ -155,6 +159,12 @@ export class GraphBuilder {
       }
     }
   }
+}
+
+/** Returns a name that is there in two forms, such as with a combining accent or a no-break space. */
+const lookAlike = (names: ReadonlyArray<string>): string | undefined => {
+  const changed = new Set(names.flatMap((name) => name.normalize("NFKC") === name ? [] : [name.normalize("NFKC")]))
+  return names.find((name) => changed.has(name))
 }
 
 /** Returns the indexes of names in their order. Digits at the end count as a number, so n2 comes before n10. */
