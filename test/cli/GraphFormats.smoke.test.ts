@@ -59,6 +59,7 @@ describe.sequential("synod graph", () => {
     ["lists", "a: b, c\nd:\n", "a a,b a,c a,d d", ""],
     ["matrix", "0,1,1,0\n1,0,0,0\n1,0,0,0\n0,0,0,0\n", "0 0,1 0,2 0,3 3", "adjacency matrix"],
     ["letters", "c a\na b\n", "a a,b a,c a", ""],
+    ["accents", "source,target\n\u00e9,e\u0301\n", "e\u0301 e\u0301,\u00e9 e\u0301", "differ in their Unicode"],
     ["padded", "007 7\n", "007 007,7 007", ""],
     ["three", "1 2 3\n2 1 4\n", "1 1,2 1", "column 3 is not read"],
     ["unclear", "ann,bob\ncy,di\n", "ann ann,bob ann,cy cy,di cy", "--header yes"],
@@ -83,6 +84,7 @@ describe.sequential("synod graph", () => {
     ["graph [ node [ id 1 ]", "may be incomplete"],
     ["<graphml><graph><node id='a'/>", "the XML is damaged"],
     ["*Vertices 2\n*Edges\n1 3\n", "line 3: expected vertices from 1 to 2"],
+    ["Roads\n,a,b,c\na,0,n/a,0\nb,0,0,2\nc,1,0,0\n", "line 3: expected a row of 3 numbers"],
     ["digraph { a -> b }", "DOT"]
   ])("refuses %j", async (text, cause) => expect(refusal(await run("bad", text, "wcc"))).toContain(cause))
 })
