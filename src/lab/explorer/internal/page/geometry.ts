@@ -63,7 +63,7 @@ export const geometryOf = ({ lanes, operations, steps }: Trace): Geometry => {
     wrapped(assignment(steps, step, lane), Math.floor((gap - 14) / characterWidth))
   const heights = steps.map(({ label }, step) => {
     const lines = lanes.map((lane) => assigned(step, lane).length)
-    return Math.max(rowHeight, 2 + lineHeight * Math.max(wrapped(label, labelColumns).length, ...lines))
+    return Math.max(rowHeight, 8 + lineHeight * Math.max(wrapped(label, labelColumns).length, ...lines))
   })
   const tops = [0]
   for (const height of heights) tops.push(tops.at(-1)! + height)
@@ -82,21 +82,31 @@ export const geometryOf = ({ lanes, operations, steps }: Trace): Geometry => {
   }
 }
 
-/** Splits a text into lines. A character of East Asia takes two columns. */
+/** Splits a text into lines as a browser does: at blanks, and within words that are longer than a line. */
 const wrapped = (whole: string, columns: number): ReadonlyArray<string> => {
   const lines: Array<string> = []
-  let used = columns
-  for (const character of cut(whole, labelLimit)) {
-    const width = character >= "\u2e80" ? 2 : 1
+  let used = Infinity
+  const add = (part: string, width: number): void => {
     if (used + width > columns) {
       lines.push("")
       used = 0
     }
-    lines[lines.length - 1] += character
-    used += width
+    lines[lines.length - 1] += part
+    used += columnsOf(part)
+  }
+  for (const word of cut(whole, labelLimit).match(/[^ ]+ */g) ?? []) {
+    const width = columnsOf(word.trimEnd())
+    if (width <= columns) add(word, width)
+    else {
+      used = Infinity
+      for (const character of word) add(character, character === " " ? -Infinity : columnsOf(character))
+    }
   }
   return lines
 }
+
+/** A character of East Asia takes two columns. */
+const columnsOf = (part: string): number => part.length + (part.match(/[\u2e80-\ud7ff\uf900-\uffef]/g)?.length ?? 0)
 
 /** Maximum length of a value in the diagram. The details of the step have the changes. */
 const valueLimit = 120

@@ -41,7 +41,7 @@ main { display: grid; grid-template-columns: minmax(0, 1fr) minmax(320px, 364px)
 #steps .number { width: 34px; flex: none; text-align: right; color: var(--soft); }
 #steps .label { flex: none; width: ${
   labelColumns + 0.5
-}ch; line-height: ${lineHeight}px; white-space: break-spaces; line-break: anywhere; }
+}ch; line-height: ${lineHeight}px; white-space: pre-wrap; overflow-wrap: anywhere; }
 #steps .false { margin-left: auto; color: var(--bad); font-weight: 700; flex: none; }
 #steps .looping .number::before { content: "\\21bb "; color: var(--mark); }
 svg { display: block; flex: none; }
