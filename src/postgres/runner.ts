@@ -9,11 +9,21 @@
 import { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
+import { createHash } from "node:crypto"
 import type { Done, Query, Rows, Sessions } from "./sessions.js"
 import { codeOf, readCommitted, readOnly, reasonOf } from "./sql.js"
 
 /** The statements of an array are one transaction, in which each sees what was committed before it began. */
 export type Statement = Query | string | ReadonlyArray<string>
+
+/**
+ * A statement that each connection prepares once, because planning it takes the server two to four times as long as
+ * executing it. Its name depends on its text, so that no other program can mean another statement by it.
+ */
+export const prepared = (text: string): Query => ({
+  name: `synod_${createHash("sha256").update(text).digest("hex").slice(0, 16)}`,
+  text
+})
 
 const noAnswer = "no answer in time"
 
@@ -94,7 +104,8 @@ export class Runner {
   private queryOf(statement: Statement, values: ReadonlyArray<unknown>): [Query, ReadonlyArray<unknown>] {
     if (typeof statement !== "string" && !("text" in statement)) return [{ text: readCommitted(statement, values) }, []]
     const query = typeof statement === "string" ? { text: statement } : statement
-    if (this.isStrict) return this.queryOf([query.text], values)
+    // a procedure sets its own level, and cannot commit as one of several statements
+    if (this.isStrict && !query.text.startsWith("CALL ")) return this.queryOf([query.text], values)
     return [this.isForgetful ? { text: query.text } : query, values]
   }
 

@@ -16,6 +16,13 @@ export const quoted = (text: string): string =>
 export const unquoted = (literal: string): string =>
   literal.replace(/^E?'|'$/g, "").replaceAll("''", "'").replaceAll("\\\\", "\\")
 
+/** A readable form of a name that any database can store. */
+export const printable = (name: string): string =>
+  JSON.stringify(name).slice(1, -1).replaceAll(
+    /[^ -~]/g,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`
+  )
+
 const literal = (value: unknown): string =>
   value instanceof Uint8Array
     ? `E'\\\\x${Buffer.from(value.buffer, value.byteOffset, value.length).toString("hex")}'`

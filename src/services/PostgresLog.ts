@@ -40,6 +40,7 @@ import { configured } from "../network/internal/config.js"
 import { driverOf, sharing } from "../postgres/driver.js"
 import { listenerOf } from "../postgres/listen.js"
 import { Runner } from "../postgres/runner.js"
+import { checkedSchema } from "../postgres/schema.js"
 import { sessionsOf } from "../postgres/sessions.js"
 import { engine, failure } from "./internal/shared-log/postgres/errors.js"
 import { open } from "./internal/shared-log/postgres/log.js"
@@ -202,8 +203,4 @@ export const migrate = (options: Pick<Options, "schema"> = {}): Effect.Effect<vo
   return Effect.flatMap(PgClient, (client) => prepare(client.withoutTransforms(), tables))
 }
 
-const schemaOf = ({ schema = "synod" }: Pick<Options, "schema">): string => {
-  const bytes = new TextEncoder().encode(schema).length
-  if (bytes >= 1 && bytes <= 63 && !schema.includes("\0")) return schema
-  throw new RangeError(`postgres log: a schema has a name of 1 to 63 bytes, got ${JSON.stringify(schema)}`)
-}
+const schemaOf = ({ schema = "synod" }: Pick<Options, "schema">): string => checkedSchema("postgres log", schema)

@@ -11,6 +11,7 @@ import { Buffer } from "node:buffer"
 import { bufferOf } from "../../../../codec/slab.js"
 import type { Runner } from "../../../../postgres/runner.js"
 import type { Row } from "../../../../postgres/sessions.js"
+import { printable } from "../../../../postgres/sql.js"
 import type { LogError } from "../../../SharedLogError.js"
 import { LogCompacted, LogRefused, LogWentBack } from "../../../SharedLogError.js"
 import { appendBy } from "../directAppend.js"
@@ -31,13 +32,6 @@ interface Database {
   readonly news: Notifications
   readonly leaseMillis: number
 }
-
-/** A readable form of a name that any database can store. */
-const printable = (name: string): string =>
-  JSON.stringify(name).slice(1, -1).replaceAll(
-    /[^ -~]/g,
-    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`
-  )
 
 export const open = (database: Database, name: string): Effect.Effect<Log, LogError> =>
   Effect.flatMap(Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER), (firstMark) => openAt(database, name, firstMark))

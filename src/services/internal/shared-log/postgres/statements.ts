@@ -9,7 +9,8 @@
 import type * as Effect from "effect/Effect"
 import { createHash } from "node:crypto"
 import type { Statement } from "../../../../postgres/runner.js"
-import type { Query, Row, Rows } from "../../../../postgres/sessions.js"
+import { prepared } from "../../../../postgres/runner.js"
+import type { Row, Rows } from "../../../../postgres/sessions.js"
 import { replicationBarrier, server } from "../../../../postgres/sql.js"
 import type { LogError } from "../../../SharedLogError.js"
 import type { Tables } from "./tables.js"
@@ -20,12 +21,6 @@ import type { Tables } from "./tables.js"
  */
 export const idOf = (name: string): string =>
   createHash("sha256").update(JSON.stringify(name)).digest().readBigInt64BE(0).toString()
-
-/**
- * A statement that each connection prepares once, because planning it takes the server two to four times as long as
- * executing it. Its name depends on its text, so that no other program can mean another statement by it.
- */
-const prepared = (text: string): Query => ({ name: `synod_${idOf(text)}`, text })
 
 /** Bytes of one page, unless one entry has more. */
 const pageBytes = 8_388_608
