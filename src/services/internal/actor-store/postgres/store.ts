@@ -1,0 +1,223 @@
+/**
+ * The store of durable actors in PostgreSQL. Each call is one statement, which calls a routine of `routines.ts`.
+ *
+ * A database goes back when a backup is restored, or an asynchronous standby is promoted. An owner would then write on
+ * top of rows that are gone, or share its epoch with another node. So each view and each batch is compared with what
+ * this node has seen. If the database lacks that, the partition gets a later epoch, whose owner reads the rows again.
+ *
+ * @internal
+ */
+import type { SqlError } from "@effect/sql/SqlError"
+import * as Effect from "effect/Effect"
+import { Buffer } from "node:buffer"
+import { detailOf, refusalOf } from "../../../../postgres/refusal.js"
+import type { Runner } from "../../../../postgres/runner.js"
+import { prepared } from "../../../../postgres/runner.js"
+import type { Query, Rows } from "../../../../postgres/sessions.js"
+import { codeOf, identifier, printable, replicationBarrier, server } from "../../../../postgres/sql.js"
+import type { Batch, Claim, Verdict, View, Write } from "../../../../protocols/durable-actors/Rows.js"
+import { checkCommit, checkCoordinate } from "../arguments.js"
+import type { ActorStoreService } from "../types.js"
+import { ActorStoreError } from "../types.js"
+
+const maxCommitBytes = 8_388_608
+
+/** Bytes of the pages of one scan, unless their first rows have more. */
+const scanBytes = 4_194_304
+
+/** It sorts after each key. */
+const end = "\x7f"
+
+const remedies: { readonly [code: string]: string } = {
+  "42P07": "the schema has a table of another program; choose another one with the option schema",
+  "53100": "free some space on the disk of the server",
+  "55P03": "a transaction of another program has locked the tables; see pg_locks"
+}
+
+export const failure = (error: SqlError): ActorStoreError => {
+  const remedy = remedies[codeOf(error) ?? ""]
+  const detail = remedy === undefined
+    ? refusalOf(error, "PostgresActorStore")?.detail ?? detailOf(error)
+    : `${detailOf(error)}; ${remedy}`
+  return new ActorStoreError({ detail: `PostgreSQL: ${detail}` })
+}
+
+/** What this node has seen of the newest epoch of a partition. */
+interface Seen {
+  readonly epoch: number
+  readonly owner: string
+  sequence: number
+}
+
+type Calls = Omit<ActorStoreService, "network" | "node">
+
+interface Settings {
+  readonly partitions: number
+  readonly schema: string
+  readonly timeoutMillis: number
+}
+
+/** A claim that names the epoch which it begins. */
+interface Change extends Claim {
+  readonly next: number
+}
+
+export const callsOf = (runner: Runner, { partitions, schema, timeoutMillis }: Settings): Calls => {
+  const limits = { partitions, maxCommitBytes }
+  const statements = statementsOf(identifier(schema))
+  const run: Run = (statement, ...values) => Effect.mapError(runner.run(statement, ...values), failure)
+  const waitMillis = Math.min(Math.ceil(timeoutMillis), 2 ** 31 - 1)
+  const seen: Array<Seen | undefined> = []
+  const seenOf = ({ epoch, partition }: Batch<unknown>) =>
+    seen[partition]?.epoch === epoch ? seen[partition] : undefined
+
+  const change = (
+    writes: ReadonlyArray<Write<Uint8Array>>,
+    changes: ReadonlyArray<Change>
+  ): Effect.Effect<View<Uint8Array>, ActorStoreError> =>
+    Effect.gen(function*() {
+      const before = [...seen] // the answer of a later call may arrive first
+      const rows = writes.toSorted((a, b) => compare(a.table, b.table) || compare(a.key, b.key))
+      const sorted = changes.toSorted((a, b) => a.partition - b.partition)
+      const owners = sorted.map(({ owner }) => printable(owner))
+      const claimed = [column(sorted, "partition"), column(sorted, "epoch"), owners, column(sorted, "next")]
+      const [row] = yield* run(statements.coordinate, waitMillis, ...columnsOf(rows), ...claimed)
+      const [members, found] = JSON.parse(String(row?.["answer"])) as [Pairs<string>, Pairs<number>]
+      const lost = found.flatMap(([owner, epoch], partition) => {
+        if (epoch > (seen[partition]?.epoch ?? -1)) seen[partition] = { epoch, owner, sequence: 0 }
+        const known = before[partition]
+        return known === undefined || epoch > known.epoch || (epoch === known.epoch && owner === known.owner)
+          ? []
+          : [{ partition, epoch, owner: "", next: known.epoch + 1 }]
+      })
+      return lost.length > 0 ? yield* recover(lost) : {
+        members: members.map(([key, hex]) => [key, plain(Buffer.from(hex, "hex"))] as const),
+        partitions: found.map(([owner, epoch]) => ({ owner: JSON.parse(`"${owner}"`) as string, epoch }))
+      }
+    })
+
+  const recover = (lost: ReadonlyArray<Change>) =>
+    Effect.logError(
+      `durable actors: PostgreSQL has lost confirmed commits of the partitions ${
+        column(lost, "partition").join(", ")
+      }. ` +
+        "Their actors continue with the older rows. A backup was restored, or an asynchronous standby was promoted"
+    ).pipe(Effect.zipRight(change([], lost)))
+
+  const commit: Calls["commit"] = (batches) =>
+    Effect.flatMap(
+      Effect.suspend(() => run(statements.commit, waitMillis, ...argumentsOf(batches, batches.map(seenOf)))),
+      ([row]) => {
+        const letters = String(row?.["answer"])
+        const lost: Array<Change> = []
+        const verdicts = batches.map((batch, i): Verdict => {
+          const { epoch, partition, sequence, writes } = batch
+          if (letters[i] === "L") lost.push({ partition, epoch, owner: "", next: epoch + 1 })
+          if (letters[i] !== "W" && letters[i] !== "S") return "Fenced"
+          const known = seenOf(batch)
+          if (known !== undefined && writes.length > 0) known.sequence = Math.max(known.sequence, sequence)
+          return "Committed"
+        })
+        return lost.length > 0 ? Effect.as(recover(lost), verdicts) : Effect.succeed(verdicts)
+      }
+    )
+
+  return {
+    ...limits,
+    coordinate: (writes, claims) =>
+      checkCoordinate(limits, writes, claims) ?? change(writes, claims.map((one) => ({ ...one, next: one.epoch + 1 }))),
+    commit: (batches) => checkCommit(limits, batches) ?? commit(batches),
+    ...readsOf(run, statements)
+  }
+}
+
+/** The arguments of `commit_batches`, after the first one. */
+const argumentsOf = (
+  batches: ReadonlyArray<Batch<Uint8Array>>,
+  known: ReadonlyArray<Seen | undefined>
+): ReadonlyArray<unknown> => {
+  const writes = batches.flatMap((batch) => batch.writes)
+  const tables = (
+    isDelete: boolean
+  ) => [...new Set(column(writes.filter(({ value }) => (value === undefined) === isDelete), "table"))]
+  return [
+    column(batches, "partition"),
+    column(batches, "epoch"),
+    batches.map((batch) => batch.writes.length > 0 ? batch.sequence : 0),
+    known.map((one) => one?.owner ?? null),
+    known.map((one) => one?.sequence ?? 0),
+    tables(false),
+    tables(true),
+    batches.flatMap((batch) => batch.writes.map(() => batch.partition)),
+    ...columnsOf(writes)
+  ]
+}
+
+type Run = (statement: Query, ...values: ReadonlyArray<unknown>) => Effect.Effect<Rows, ActorStoreError>
+
+const readsOf = (run: Run, statements: ReturnType<typeof statementsOf>): Pick<Calls, "get" | "scan"> => ({
+  get: (keys) =>
+    Effect.map(run(statements.get, column(keys, "table"), column(keys, "partition"), column(keys, "key")), (rows) => {
+      const values = keys.map((): Uint8Array | undefined => undefined)
+      for (const { data, place } of rows) if (data instanceof Uint8Array) values[Number(place) - 1] = plain(data)
+      return values
+    }),
+  scan: (ranges) =>
+    Effect.map(
+      run(
+        statements.scan,
+        column(ranges, "table"),
+        column(ranges, "partition"),
+        column(ranges, "after"),
+        ranges.map(({ before }) => before ?? end),
+        ranges.map(({ limit }) => Math.min(limit, 2 ** 31 - 1)),
+        Math.ceil(scanBytes / Math.max(ranges.length, 1))
+      ),
+      (rows) => {
+        const pages = ranges.map(() => ({ rows: [] as Array<readonly [string, Uint8Array]>, hasMore: false }))
+        for (const { data, place, row_key: key } of rows) {
+          const page = pages[Number(place) - 1]
+          if (page === undefined) continue // the only row of an answer without rows
+          if (data instanceof Uint8Array) page.rows.push([String(key), plain(data)])
+          else page.hasMore = true
+        }
+        return pages
+      }
+    )
+})
+
+type Pairs<A> = ReadonlyArray<readonly [string, A]>
+
+const compare = (a: string, b: string): number => a < b ? -1 : a > b ? 1 : 0
+
+const column = <A, K extends keyof A>(rows: ReadonlyArray<A>, name: K): Array<A[K]> => rows.map((row) => row[name])
+
+/** The driver returns a `Buffer`, whose `slice` does not copy. */
+const plain = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length)
+
+/** Tables, keys, starts, lengths and data. One parameter with all values travels as bytes, and an array as text. */
+const columnsOf = (writes: ReadonlyArray<Write<Uint8Array>>): ReadonlyArray<unknown> => {
+  const values: Array<Uint8Array> = []
+  let next = 1
+  const starts = writes.map(({ value }) => {
+    if (value === undefined) return 0
+    values.push(value)
+    return (next += value.length) - value.length
+  })
+  const lengths = writes.map(({ value }) => value?.length ?? -1)
+  return [column(writes, "table"), column(writes, "key"), starts, lengths, Buffer.concat(values)]
+}
+
+const parameters = (count: number): string => Array.from({ length: count }, (_, i) => `$${i + 1}`).join(", ")
+
+/** A read has at least one row, which finds a standby. It is answered when the synchronous standbys have its rows. */
+const read = (call: string): string =>
+  `SELECT standby, found.*, (SELECT ${replicationBarrier("true")}) AS barrier
+  FROM ${server} LEFT JOIN ${call} AS found ON true`
+
+const statementsOf = (schema: string) => ({
+  coordinate: prepared(`CALL ${schema}.coordinate(${parameters(10)}, NULL)`),
+  commit: prepared(`CALL ${schema}.commit_batches(${parameters(14)}, NULL)`),
+  get: prepared(read(`${schema}.get_rows(${parameters(3)})`)),
+  scan: prepared(read(`${schema}.scan_rows(${parameters(6)})`))
+})

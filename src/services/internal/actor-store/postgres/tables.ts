@@ -1,0 +1,91 @@
+/**
+ * The tables of durable actors in PostgreSQL, and their migrations.
+ *
+ * @internal
+ */
+import type { SqlClient } from "@effect/sql/SqlClient"
+import * as Effect from "effect/Effect"
+import * as Schema from "../../../../postgres/schema.js"
+import { identifier } from "../../../../postgres/sql.js"
+import type { Table } from "../../../../protocols/durable-actors/Rows.js"
+import { checkRecorded, defaultPartitions } from "../arguments.js"
+import { ActorStoreError } from "../types.js"
+import { routinesOf } from "./routines.js"
+import { failure } from "./store.js"
+
+/**
+ * Rows come and go all the time. Vacuum begins after a few dead rows whatever the size of the table, never rests, always
+ * cleans the index, and does not take the lock that shortening the file needs.
+ */
+const queue = "autovacuum_vacuum_scale_factor = 0.01, autovacuum_vacuum_threshold = 1000, " +
+  "autovacuum_vacuum_cost_delay = 0, vacuum_index_cleanup = on, vacuum_truncate = false"
+
+/** Rows are updated. With free space in its page, an update changes no index and needs no vacuum. */
+const updated = (fillfactor: number): string => `fillfactor = ${fillfactor}, vacuum_truncate = false`
+
+/** The tables of version 1, with their storage parameters. Another table needs another migration. */
+const storage: { readonly [table in Table]: string } = {
+  actors: `${updated(80)}, autovacuum_vacuum_scale_factor = 0.05`,
+  answers: queue,
+  counters: updated(50),
+  dead_letters: queue,
+  events: queue,
+  expiry: queue,
+  jobs: queue,
+  keys: queue,
+  outbox: queue,
+  reminders: queue,
+  members: updated(20),
+  schemas: updated(100)
+}
+
+/** `partitions` is the number of partitions that a new store gets. */
+const layoutOf = (name: string, partitions: number): Schema.Layout => {
+  const schema = identifier(name)
+  const tables = Object.keys(storage)
+  return {
+    schema: name,
+    version: `${schema}.store_version`, // a shared log in the same schema has the table `version`
+    tables: ["partitions", ...tables].map((table) => `${schema}.${table}`),
+    migrations: [[
+      `CREATE TABLE ${schema}.partitions (
+        partition int PRIMARY KEY,
+        owner text NOT NULL DEFAULT '',
+        epoch bigint NOT NULL DEFAULT 0,
+        sequence bigint NOT NULL DEFAULT 0
+      ) WITH (${updated(10)})`,
+      `INSERT INTO ${schema}.partitions (partition) SELECT generate_series(0, ${partitions - 1})`,
+      ...Object.entries(storage).map(([table, parameters]) =>
+        `CREATE TABLE ${schema}.${table} (
+          partition int NOT NULL,
+          key text COLLATE "C" NOT NULL,
+          value bytea NOT NULL,
+          PRIMARY KEY (partition, key)
+        ) WITH (${parameters})`
+      ),
+      ...routinesOf(schema, tables)
+    ]]
+  }
+}
+
+/** Makes the tables or brings them to this version. Returns the recorded number of partitions. */
+export const prepare = (
+  sql: SqlClient,
+  schema: string,
+  wanted: number | undefined
+): Effect.Effect<number, ActorStoreError> =>
+  Effect.gen(function*() {
+    yield* Schema.prepare(sql, layoutOf(schema, wanted ?? defaultPartitions))
+    const [row] = yield* sql.unsafe<{ readonly count: number; readonly last: number | null }>(
+      `SELECT count(*)::int AS count, max(partition) AS last FROM ${identifier(schema)}.partitions`
+    )
+    const count = Number(row?.count)
+    const store = `the store in the schema ${identifier(schema)}`
+    if (row?.last !== count - 1) {
+      return yield* new ActorStoreError({ detail: `${store} lacks rows of its table partitions; restore the database` })
+    }
+    return yield* checkRecorded(wanted, count) ?? Effect.succeed(count)
+  }).pipe(Effect.catchTags({
+    Refusal: ({ detail }) => new ActorStoreError({ detail: `PostgreSQL: ${detail}` }),
+    SqlError: failure
+  }))
