@@ -1,0 +1,230 @@
+import { PgClient } from "@effect/sql-pg/PgClient"
+import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
+import { Context, Effect, Fiber, Layer, Schedule } from "effect"
+import * as Net from "node:net"
+import * as Network from "synod/network/Network"
+import { ActorStore } from "synod/services/ActorStore"
+import * as PostgresActorStore from "synod/services/PostgresActorStore"
+import * as PostgresLog from "synod/services/PostgresLog"
+import { binaries, type Server, start } from "../../benchmarks/suites/commit/postgres.js"
+import { address, clientOf, kinds } from "../network/postgresClient.js"
+import { quiet } from "../services/support.js"
+import { batch, claim, conformance, put, read, whole } from "./conformance.js"
+
+const often = Schedule.spaced(10)
+
+const open = (sql: PgClient, schema: string, options: Partial<PostgresActorStore.Options> = {}) =>
+  PostgresActorStore.layer({ node: "a", schema, timeout: "1 minute", ...options }).pipe(
+    Layer.provide([Layer.succeed(PgClient, sql), Network.layerMemory()]),
+    Layer.build,
+    Effect.map(Context.get(ActorStore)),
+    quiet
+  )
+
+const refusal = <A, R>(effect: Effect.Effect<A, { readonly detail: string }, R>) =>
+  Effect.map(Effect.flip(effect), ({ detail }) => detail)
+
+const untilWaiting = (admin: PgClient, event: string, count: number) =>
+  Effect.repeat(admin`SELECT FROM pg_stat_activity WHERE ${event} IN (wait_event, wait_event_type)`, {
+    until: (rows) => rows.length === count,
+    schedule: often
+  })
+
+/** A proxy that can keep back the last message of each request, as if the client were paused just before it. */
+const stalling = (target: number) =>
+  Effect.gen(function*() {
+    const sync = Buffer.from("S\0\0\0\x04")
+    const state = { port: 0, isStalled: false }
+    const proxy = Net.createServer((near) => {
+      const far = Net.connect(target, "127.0.0.1")
+      far.on("error", () => {}).on("close", () => near.destroy()).pipe(near)
+      near.on("error", () => {}).on("close", () => far.destroy()).on("data", (data) => {
+        far.write(state.isStalled && sync.equals(data.subarray(-5)) ? data.subarray(0, -5) : data)
+      })
+    })
+    yield* Effect.acquireRelease(
+      Effect.async<void>((resume) => void proxy.listen(0, "127.0.0.1", () => resume(Effect.void))),
+      () => Effect.sync(() => void proxy.close())
+    )
+    return Object.assign(state, { port: (proxy.address() as Net.AddressInfo).port })
+  })
+
+describe.skipIf(binaries() === undefined)("the store of durable actors in PostgreSQL", { concurrent: false }, () => {
+  let server: Server
+  const connect = Effect.suspend(() => clientOf("own", server.port))
+  beforeAll(async () => void (server = await start()))
+  afterAll(() => server?.stop())
+
+  let schemas = 0
+  conformance({
+    open: (partitions) =>
+      Effect.suspend(() => {
+        const schema = `it's "$1" $$ \\ ${schemas++}`
+        return Effect.forEach(
+          kinds,
+          (kind) => Effect.flatMap(clientOf(kind, server.port), (sql) => open(sql, schema, { partitions })),
+          { concurrency: 2 }
+        )
+      })
+  })
+
+  it.scopedLive("records the number of partitions, and shares a schema with a log", () =>
+    Effect.gen(function*() {
+      const sql = yield* connect
+      yield* quiet(Effect.provideService(PostgresLog.migrate({ schema: "both" }), PgClient, sql))
+      expect((yield* open(sql, "both", { partitions: 3 })).partitions).toBe(3)
+      expect((yield* open(sql, "both")).partitions).toBe(3)
+      expect(yield* refusal(open(sql, "both", { partitions: 64 }))).toContain("the store has 3 partitions")
+      expect((yield* open(sql, "new")).partitions).toBe(64)
+      expect(() => PostgresActorStore.layer({ node: "a", partitions: 0 })).toThrow(RangeError)
+    }))
+
+  it.scopedLive("refuses newer tables, tables of others and missing rights, with the way forward", () =>
+    Effect.gen(function*() {
+      const admin = yield* connect
+      yield* admin.unsafe("CREATE SCHEMA shop; CREATE TABLE shop.events (id int); CREATE ROLE clerk LOGIN")
+      expect(yield* refusal(open(admin, "shop"))).toContain("choose another one")
+      const clerk = yield* clientOf("own", server.port, { username: "clerk" })
+      expect(yield* refusal(open(clerk, "rights"))).toContain("PostgresActorStore.migrate")
+      yield* quiet(Effect.provideService(PostgresActorStore.migrate({ schema: "rights" }), PgClient, admin))
+      yield* admin.unsafe("GRANT USAGE ON SCHEMA rights TO clerk; GRANT SELECT ON ALL TABLES IN SCHEMA rights TO clerk")
+      expect(yield* refusal(open(clerk, "rights"))).toContain("the user lacks")
+      yield* admin.unsafe("GRANT INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA rights TO clerk")
+      const store = yield* open(clerk, "rights")
+      const owner = "1:\"é\\\u{1f600}\ud800"
+      expect((yield* store.coordinate([], [claim(0, 0, owner)])).partitions[0]).toEqual({ owner, epoch: 1 })
+      expect(yield* store.commit([batch(0, 1, 1, put("actors", "ann", "1"))])).toEqual(["Committed"])
+      yield* admin.unsafe("INSERT INTO rights.store_version VALUES (99)")
+      expect(yield* refusal(open(clerk, "rights"))).toContain("have version 99")
+    }))
+
+  it.scopedLive("a node that is paused in a request holds no lock", () =>
+    Effect.gen(function*() {
+      const proxy = yield* stalling(server.port)
+      const paused = yield* open(yield* clientOf("own", proxy.port), "paused")
+      const other = yield* open(yield* connect, "paused")
+      yield* paused.coordinate([], [claim(0, 0)])
+      proxy.isStalled = true
+      yield* Effect.fork(paused.commit([batch(0, 1, 1, put("actors", "ann", "1"))]))
+      yield* Effect.fork(paused.coordinate([put("members", "a", "1")], [claim(1, 0)]))
+      yield* Effect.repeat(read(other, "actors", 0, "ann"), { until: (value) => value === "1", schedule: often })
+      yield* Effect.repeat(other.coordinate([], []), { until: ({ members }) => members.length === 1, schedule: often })
+      const view = yield* other.coordinate([put("members", "a")], [claim(0, 1, "b"), claim(1, 1, "b")])
+      expect(view.partitions.slice(0, 2)).toEqual([{ owner: "b", epoch: 2 }, { owner: "b", epoch: 2 }])
+    }))
+
+  it.scopedLive.each(["read committed", "serializable"])(
+    "a commit that has waited for a lock sees what came before it (%s)",
+    (level) =>
+      Effect.gen(function*() {
+        const admin = yield* connect
+        const username = level.replace(" ", "_")
+        yield* admin.unsafe(`CREATE ROLE ${username} LOGIN SUPERUSER;
+          ALTER ROLE ${username} SET default_transaction_isolation = '${level}'`)
+        const store = yield* open(yield* clientOf("own", server.port, { username }), username)
+        yield* store.coordinate([], [claim(0, 0), claim(1, 0)])
+        const holder = yield* admin.reserve
+        // a claim of the partition 0, and an earlier batch of the partition 1
+        yield* holder.executeRaw(
+          `BEGIN; UPDATE ${username}.partitions SET epoch = 2 WHERE partition = 0;
+          UPDATE ${username}.partitions SET sequence = 1 WHERE partition = 1;
+          INSERT INTO ${username}.outbox VALUES (1, 'sent', '')`,
+          []
+        )
+        expect(yield* store.commit([batch(0, 1, 1)])).toEqual(["Committed"]) // a check of the epoch does not wait
+        const late = yield* Effect.fork(
+          store.commit([batch(1, 1, 2, put("outbox", "sent")), batch(0, 1, 1, put("actors", "ann", "1"))])
+        )
+        yield* untilWaiting(admin, "Lock", 1)
+        yield* holder.executeRaw("COMMIT", [])
+        expect(yield* Fiber.join(late)).toEqual(["Committed", "Fenced"])
+        expect([yield* read(store, "outbox", 1, "sent"), yield* read(store, "actors", 0, "ann")])
+          .toEqual([undefined, undefined])
+      })
+  )
+
+  it.scopedLive("reads no whole table after it was empty at a vacuum", () =>
+    Effect.gen(function*() {
+      const admin = yield* connect
+      yield* Effect.scoped(Effect.gen(function*() {
+        const store = yield* open(yield* clientOf("own", server.port, { max: 1 }), "churn")
+        yield* admin.unsafe("VACUUM ANALYZE churn.outbox")
+        yield* store.coordinate([], [claim(0, 0)])
+        for (let n = 1; n <= 20; n++) {
+          yield* store.commit([batch(0, 1, n, put("outbox", `${n}`, "sent"), put("outbox", `${n - 1}`))])
+          yield* Effect.zip(store.scan([whole("outbox", 0)]), read(store, "outbox", 0, "1"))
+        }
+      }))
+      const statistics = admin`SELECT seq_tup_read::int AS rows, n_tup_del::int AS deleted FROM pg_stat_user_tables
+        WHERE relid = 'churn.outbox'::regclass`
+      yield* Effect.repeat(statistics, { until: ([row]) => row!.deleted === 19, schedule: often })
+      expect(yield* statistics).toEqual([{ rows: 0, deleted: 19 }])
+    }))
+
+  it.scopedLive("ends an epoch whose commits the database has lost, and never reports an earlier epoch", () =>
+    quiet(Effect.gen(function*() {
+      const admin = yield* connect
+      const store = yield* open(admin, "lost", { partitions: 3 })
+      yield* store.coordinate([], [claim(0, 0), claim(1, 0), claim(2, 0)])
+      yield* store.commit([batch(0, 1, 5, put("actors", "ann", "5"))])
+      yield* admin.unsafe(`UPDATE lost.partitions SET sequence = 4 WHERE partition = 0;
+        UPDATE lost.partitions SET owner = 'b' WHERE partition = 1;
+        UPDATE lost.partitions SET epoch = 0, owner = '' WHERE partition = 2`)
+      expect(yield* store.commit([0, 1, 2].map((partition) => batch(partition, 1, 6, put("actors", "bob", "6")))))
+        .toEqual(["Fenced", "Fenced", "Fenced"])
+      expect((yield* store.coordinate([], [])).partitions).toEqual(Array(3).fill({ owner: "", epoch: 2 }))
+    })))
+
+  it.scopedLive("keeps what it has confirmed through a crash of the server, which confirms before it writes", () =>
+    Effect.gen(function*() {
+      const admin = yield* connect
+      yield* admin.unsafe("CREATE ROLE hasty LOGIN SUPERUSER; ALTER ROLE hasty SET synchronous_commit = off")
+      const store = yield* open(yield* clientOf("own", server.port, { username: "hasty" }), "crash")
+      yield* store.coordinate([], [claim(0, 0)])
+      yield* store.commit([batch(0, 1, 1, put("actors", "ann", "1"))])
+      server.kill()
+      yield* Effect.flip(read(store, "actors", 0, "ann"))
+      yield* Effect.retry(Effect.try(server.restart), { times: 20, schedule: often })
+      expect(yield* Effect.retry(read(store, "actors", 0, "ann"), often)).toBe("1")
+    }))
+
+  it.scopedLive("takes nothing from a standby, and reports nothing that a synchronous standby lacks", () =>
+    Effect.gen(function*() {
+      const admin = yield* connect
+      const name = yield* address(server.port)
+      const store = yield* open(yield* clientOf("own", name.port), "standby")
+      yield* store.coordinate([], [claim(0, 0)])
+      const standby = yield* Effect.acquireRelease(
+        Effect.promise(() => start({ standbyOf: server })),
+        (one) => Effect.sync(one.stop)
+      )
+      const write = store.commit([batch(0, 1, 1, put("actors", "ann", "1"))])
+      const calls = [write, store.coordinate([], []), read(store, "actors", 0, "ann"), store.scan([whole("actors", 0)])]
+      name.leadTo(standby.port)
+      name.cut()
+      for (const call of [store.commit([batch(0, 1, 1)]), ...calls]) {
+        yield* Effect.repeat(refusal(call), { until: (detail) => detail.includes("is a standby"), schedule: often })
+      }
+      name.leadTo(server.port)
+
+      const requireStandby = (names: string) =>
+        admin.unsafe(`ALTER SYSTEM SET synchronous_standby_names = '${names}'`).pipe(
+          Effect.zipRight(admin`SELECT pg_reload_conf()`)
+        )
+      yield* requireStandby("absent")
+      yield* Effect.repeat(admin`SELECT FROM current_setting('synchronous_standby_names') name WHERE name = 'absent'`, {
+        until: (rows) => rows.length === 1,
+        schedule: often
+      })
+      const first = yield* Effect.fork(Effect.flip(write))
+      yield* untilWaiting(admin, "SyncRep", 1)
+      yield* admin`SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'`
+      yield* Fiber.join(first) // its rows are visible now
+      const fibers = yield* Effect.forEach(calls, (call) => Effect.fork(call))
+      const endings = fibers.map((fiber) => Effect.as(fiber.await, "has ended"))
+      // the repeated batch waits for the standby with its lock, which no other call needs
+      expect(yield* Effect.raceAll([Effect.as(untilWaiting(admin, "SyncRep", 4), "waits"), ...endings])).toBe("waits")
+      yield* requireStandby("")
+      expect(yield* Fiber.joinAll(fibers)).toMatchObject([["Committed"], {}, "1", [{ hasMore: false }]])
+    }))
+})
