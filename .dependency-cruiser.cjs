@@ -102,7 +102,7 @@ const shared = {
   "network/internal/(channels/|config|tls|version)": ["actor/", "services/"],
   "network/internal/faults/links": ["lab/testing/"],
   "node/internal/": ["services/internal/(replica|key-value)/"],
-  "storage/internal/": ["services/internal/(replica|key-value|sort)/", "cli/internal/admin/"],
+  "storage/internal/": ["services/internal/(actor-store|replica|key-value|sort)/", "cli/internal/admin/"],
   "services/internal/(replica|key-value)/": [
     "server/",
     "swarm/",

@@ -124,6 +124,8 @@ export * as TerminationProtocol from "./protocols/termination/index.js"
 /** @since 0.1.0 */
 export * as TwoPhaseCommitProtocol from "./protocols/two-phase-commit/index.js"
 /** @since 0.3.0 */
+export * as ActorArchive from "./services/ActorArchive.js"
+/** @since 0.3.0 */
 export * as ActorStore from "./services/ActorStore.js"
 /** @since 0.1.0 */
 export * as Datasets from "./services/Datasets.js"

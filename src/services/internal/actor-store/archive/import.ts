@@ -1,0 +1,125 @@
+/**
+ * The import into a store. It owns all partitions from before its first write until it has read the whole archive, so no
+ * host starts with a part of the rows. A later import takes the partitions from one that was cut, and deletes its rows.
+ */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Random from "effect/Random"
+import * as Stream from "effect/Stream"
+import { importerOf, isImporter } from "../../../../protocols/durable-actors/Imports.js"
+import type { Ownership, Write } from "../../../../protocols/durable-actors/Rows.js"
+import { overheadBytes, ownedTables } from "../../../../protocols/durable-actors/Rows.js"
+import type { ActorStoreService } from "../types.js"
+import { areEqual, claim, type Failure, idle, inUse, pagesOf, persistently, type Rows, viewOf } from "./access.js"
+import { ActorArchiveError } from "./error.js"
+import { Decoder } from "./format.js"
+
+/** A batch ends after this many bytes, so that a slow store commits it in time. */
+const batchBytes = 1_048_576
+
+export const importInto = <E, R>(
+  store: ActorStoreService,
+  archive: Stream.Stream<Uint8Array, E, R>
+): Effect.Effect<void, E | Failure, R> =>
+  Effect.gen(function*() {
+    const decoder = new Decoder()
+    let target: Target | undefined
+    yield* Stream.runForEach(archive, (piece) =>
+      Effect.gen(function*() {
+        for (const frame of yield* decoding(() => decoder.push(piece))) {
+          if (frame._tag === "Epochs") target = yield* begin(store, frame.epochs)
+          else if (frame._tag === "Rows") yield* target!.write(frame, "set") // the decoder returns the epochs first
+        }
+      }))
+    yield* decoding(() => decoder.end())
+    yield* target!.finish
+  })
+
+const decoding = <A>(step: () => A): Effect.Effect<A, ActorArchiveError> =>
+  Effect.catchAllDefect(Effect.sync(step), (error) => error instanceof ActorArchiveError ? error : Effect.die(error))
+
+interface Target {
+  readonly write: (page: Rows, how: "set" | "delete") => Effect.Effect<void, Failure>
+  readonly finish: Effect.Effect<void, Failure>
+}
+
+/** Takes the partitions of an empty store, with at least the epochs of the source. */
+const begin = (store: ActorStoreService, epochs: ReadonlyArray<number>): Effect.Effect<Target, Failure> =>
+  Effect.gen(function*() {
+    if (epochs.length !== store.partitions) {
+      const detail = `the archive has ${epochs.length} partitions, and the store has ${store.partitions}; ` +
+        `import it into a new store with the option partitions: ${epochs.length}`
+      return yield* new ActorArchiveError({ reason: "Partitions", detail })
+    }
+    let owners = yield* idle(store)
+    if (!owners.every(({ owner }) => isImporter(owner))) {
+      yield* expectEmpty(store) // a store with data is refused before any change
+      owners = yield* claim(store, owners, "")
+      yield* expectEmpty(store) // a paused host may have written before the claim
+    }
+    const importer = importerOf(yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER))
+    owners = yield* claim(store, owners, importer)
+    const isBehind = (partition: number) => owners[partition]!.epoch < epochs[partition]!
+    while (epochs.some((_, partition) => isBehind(partition))) owners = yield* claim(store, owners, importer, isBehind)
+    const target = targetOf(store, owners)
+    yield* Stream.runForEach(pagesOf(store), (page) => target.write(page, "delete"))
+    return target
+  })
+
+/** Schemas without actors are no data: a node records them when it starts. */
+const expectEmpty = (store: ActorStoreService): Effect.Effect<void, Failure> =>
+  Effect.flatMap(
+    Stream.runHead(pagesOf(store, ownedTables)),
+    Option.match({
+      onNone: () => Effect.void,
+      onSome: ({ table }) =>
+        new ActorArchiveError({
+          reason: "NotEmpty",
+          detail: `the store has rows in its table ${table}; import into a new store`
+        })
+    })
+  )
+
+const targetOf = (store: ActorStoreService, owners: ReadonlyArray<Ownership>): Target => {
+  let sequence = 0
+  const noRoom = (detail: string) =>
+    new ActorArchiveError({ reason: "NoRoom", detail: `${detail}; raise its limit, and run the import again` })
+  const expectOwners = ({ partitions }: { readonly partitions: ReadonlyArray<Ownership> }) =>
+    areEqual(owners, partitions) ? Effect.void : inUse
+
+  const commit = ({ partition, table }: Rows, writes: ReadonlyArray<Write<Uint8Array>>) =>
+    Effect.gen(function*() {
+      if (table === "schemas") {
+        // no epoch protects a shared row
+        yield* Effect.flatMap(viewOf(store), expectOwners)
+        return yield* Effect.asVoid(persistently(store.coordinate(writes, [])))
+      }
+      const batch = { partition, epoch: owners[partition]?.epoch ?? 0, sequence: ++sequence, writes }
+      const [verdict] = yield* persistently(store.commit([batch]))
+      if (verdict !== "Committed") return yield* verdict === "Full" ? noRoom("the store is full") : inUse
+    })
+
+  const write: Target["write"] = (page, how) =>
+    Effect.gen(function*() {
+      const room = store.maxCommitBytes - overheadBytes
+      let writes: Array<Write<Uint8Array>> = []
+      let bytes = 0
+      for (const [key, stored] of page.rows) {
+        const value = how === "set" ? stored : undefined
+        const size = overheadBytes + key.length + (value?.length ?? 0)
+        if (size > room) {
+          return yield* noRoom(`the row ${key} of ${page.table} has ${size} bytes, and the store accepts ${room}`)
+        }
+        if (writes.length > 0 && bytes + size > Math.min(room, batchBytes)) {
+          yield* commit(page, writes)
+          writes = []
+          bytes = 0
+        }
+        writes.push({ table: page.table, key, value })
+        bytes += size
+      }
+      yield* commit(page, writes)
+    })
+
+  return { write, finish: Effect.asVoid(claim(store, owners, "")) }
+}
