@@ -1,0 +1,46 @@
+/** Stores with generated rows, and their archives. */
+import { Effect, Stream } from "effect"
+import * as Prng from "synod/core/Prng"
+import { ownedTables } from "synod/protocols/durable-actors/Rows"
+import * as ActorArchive from "synod/services/ActorArchive"
+import { ActorStore } from "synod/services/ActorStore"
+import { batch, claim, put, scanAll, whole } from "./conformance.js"
+
+export type Store = ActorStore["Type"]
+
+/** Gives each partition an epoch and at most this many rows. */
+export const fill = (store: Store, seed: number, rows: number) =>
+  Effect.gen(function*() {
+    const random = Prng.make(seed)
+    for (let partition = 0; partition < store.partitions; partition++) {
+      const epoch = 1 + random.below(9)
+      for (let i = 0; i < epoch; i++) yield* store.coordinate([], [claim(partition, i)])
+      const writes = Array.from({ length: partition === 0 ? rows : random.below(Math.min(rows, 40)) }, (_, i) => {
+        const table = i % 2 === 0 ? "actors" : ownedTables[random.below(ownedTables.length)]!
+        return put(table, `${seed} "${i}`, "é".repeat(random.below(30)))
+      })
+      yield* store.commit([batch(partition, epoch, 1, ...writes)])
+    }
+    yield* store.coordinate([put("schemas", `Account ${seed}`, "Int")], [])
+  })
+
+/** All rows but the members, as text. */
+export const contentOf = (store: Store) =>
+  Effect.gen(function*() {
+    const ranges = ownedTables.flatMap((table) => Array.from({ length: store.partitions }, (_, i) => whole(table, i)))
+    const all: Array<string> = []
+    for (const range of [...ranges, whole("schemas", 0)]) {
+      for (const [key, value] of yield* scanAll(store, range)) {
+        all.push(`${range.table} ${range.partition} ${key} ${Buffer.from(value).toString("hex")}`)
+      }
+    }
+    return all
+  })
+
+export const exportOf = (store: Store) => Stream.provideService(ActorArchive.exportStream, ActorStore, store)
+
+export const exported = (store: Store) =>
+  Effect.map(Stream.runCollect(exportOf(store)), (pieces): Uint8Array => Buffer.concat([...pieces]))
+
+export const imported = (store: Store, ...pieces: ReadonlyArray<Uint8Array>) =>
+  Effect.provideService(ActorArchive.importStream(Stream.fromIterable(pieces)), ActorStore, store)
