@@ -172,7 +172,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
         UPDATE lost.partitions SET epoch = 0, owner = '' WHERE partition = 2`)
       expect(yield* store.commit([0, 1, 2].map((partition) => batch(partition, 1, 6, put("actors", "bob", "6")))))
         .toEqual(["Fenced", "Fenced", "Fenced"])
-      expect((yield* store.coordinate([], [])).partitions).toEqual(Array(3).fill({ owner: "", epoch: 2 }))
+      expect((yield* store.coordinate([], [])).partitions).toEqual([0, 1, 2].map(() => ({ owner: "", epoch: 2 })))
     })))
 
   it.scopedLive("keeps what it has confirmed through a crash of the server, which confirms before it writes", () =>
