@@ -11,6 +11,8 @@ import { BadInput, CheckFailed } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { integer } from "./internal/arguments/options.js"
+import { refusing } from "./internal/check/search.js"
+import { assuming, neverLine } from "./internal/check/subject.js"
 import type { Subjects } from "./internal/models/subjectOptions.js"
 import { stopSignal } from "./internal/process/signals.js"
 import { printJson, printLine, status } from "./Output.js"
@@ -59,12 +61,12 @@ const runRow = (
   { faults, start }: Verification,
   limits: Limits,
   { end, isAsked, now, show }: Stop
-): Effect.Effect<RowReport> =>
+): Effect.Effect<RowReport, BadInput> =>
   Effect.gen(function*() {
-    const { run } = start()
+    const { run } = yield* refusing(start)
     for (let turn = firstTurnMillis;; turn = Math.min(2 * turn, longestTurnMillis)) {
       const turnEnd = Math.min(end, now() + turn)
-      const report = run({ ...limits, isInterrupted: () => now() >= turnEnd })
+      const report = yield* refusing(() => run({ ...limits, isInterrupted: () => now() >= turnEnd }))
       show(`${protocol}, ${faults}: ${report.distinctStates} states`)
       yield* Effect.sleep(0) // one turn of the event loop, in which signals are handled
       if (report.end !== "interrupted" || isAsked() || now() >= end) return report
@@ -75,7 +77,7 @@ const verifying = (subject: Subject, mutant: string | undefined, limits: Limits,
   Effect.gen(function*() {
     const rows = yield* Effect.try({
       try: () => begin(subject, mutant),
-      catch: (error) => new BadInput({ message: `--mutant: ${error instanceof Error ? error.message : String(error)}` })
+      catch: (error) => new BadInput({ message: `${mutant === undefined ? "" : "--mutant: "}${error instanceof Error ? error.message : String(error)}` })
     })
     const now = yield* Durations.makeStopwatch
     const line = status()
@@ -152,22 +154,24 @@ const summary = (table: Table, mutant: string | undefined, times: object): objec
   pack: table.pack,
   ...(mutant === undefined ? {} : { mutant }),
   results: table.rows.flatMap(({ results }) =>
-    results.map(({ faults, isExpected, limit, loop, property, trace, traceLength, verdict }) => ({
+    results.map(({ assumptions, faults, isExpected, limit, loop, property, trace, traceLength, verdict }) => ({
       property,
       faults,
       verdict,
       ...(traceLength === undefined ? {} : { traceLength }),
+      ...(assumptions === undefined ? {} : { assumptions }),
       expected: isExpected,
       ...(limit === undefined ? {} : { limit }),
       ...(trace === undefined ? {} : { trace }),
       ...(loop === undefined ? {} : { loop })
     }))
   ),
-  rows: table.rows.map(({ bound, distinctStates, end, failure, faults }) => ({
+  rows: table.rows.map(({ bound, distinctStates, end, failure, faults, neverHappened }) => ({
     faults,
     distinctStates,
     end,
     ...(bound === undefined ? {} : { bound }),
+    ...(neverHappened === undefined ? {} : { neverHappened }),
     ...(failure === undefined ? {} : { failure })
   })),
   asDocumented: isAsDocumented(table),
@@ -198,6 +202,11 @@ const people = (table: Table, cpuMillis: number): void => {
   ]
   const widths = lines[0]!.map((_, column) => Math.max(...lines.map((line) => line[column]!.length)))
   for (const line of lines) printLine(line.map((text, column) => text.padEnd(widths[column]!)).join("  ").trimEnd())
+  for (const [at, { neverHappened, results }] of rows.entries()) {
+    if (neverHappened !== undefined) printLine(`[${at + 1}] ${neverLine(neverHappened)}`)
+    const clauses = new Set(results.map(({ assumptions }) => assuming(assumptions)).filter((text) => text !== ""))
+    for (const clause of clauses) printLine(`[${at + 1}] * holds${clause}`)
+  }
   for (const [limit, cells] of limits(rows)) printLine(`expected: ${cells.join(", ")}: ${limit}`)
   for (const { failure, faults } of rows) if (failure !== undefined) printLine(`${faults}: ${failure}`)
   for (const property of properties) {
@@ -218,7 +227,8 @@ const cell = ({ results }: RowReport, property: string): string => {
     const found = result.traceLength === undefined ? "violated" : `violated in ${result.traceLength}`
     return result.isExpected ? `${found}, expected` : `${found} !`
   }
-  return result.isExpected ? result.verdict : `${result.verdict} !`
+  const verdict = result.assumptions === undefined ? result.verdict : `${result.verdict} *`
+  return result.isExpected ? verdict : `${verdict} !`
 }
 
 /** Returns each documented reason with its cells. */

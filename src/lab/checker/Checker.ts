@@ -21,6 +21,7 @@ import { SystemSpace } from "./internal/space/SystemSpace.js"
 import { reducedActions, reducedSystem } from "./internal/symmetry/reduction.js"
 import type { SymmetricSpace } from "./internal/symmetry/SymmetricSpace.js"
 import type { Exploration, Limits, Settings } from "./internal/types.js"
+import { validateActions, validSystem } from "./internal/validation.js"
 
 export { Refusal } from "./internal/Refusal.js"
 export type { Coverage } from "./internal/search/coverage.js"
@@ -113,6 +114,7 @@ export const start = <V extends { readonly [name: string]: unknown }>(
   model: ActionModel<V>,
   settings: Settings = {}
 ): Exploration<V> => {
+  validateActions(model)
   const plain = new ActionSpace(model, new Purity(settings.purity))
   const { name, properties } = model
   return settings.symmetry === true
@@ -137,9 +139,10 @@ export const start = <V extends { readonly [name: string]: unknown }>(
  * @category checking
  */
 export const startSystem = <P extends Vocabulary, H>(
-  model: SystemModel<P, H>,
+  given: SystemModel<P, H>,
   settings: Settings = {}
 ): Exploration<System<P, H>> => {
+  const model = validSystem(given)
   const plain = new SystemSpace(model, new Purity(settings.purity))
   const { name, properties } = model
   return settings.symmetry === true

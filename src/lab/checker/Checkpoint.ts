@@ -27,6 +27,8 @@ export interface Checkpoint {
   readonly search: Saved
   readonly claims: Saved
   readonly covered: number
+  /** @since 0.3.0 */
+  readonly occurrences?: ReadonlyMap<string, boolean> | undefined
 }
 
 /** The model and its properties, which are code, room for one state, and what only saves time. */
@@ -62,6 +64,7 @@ export const save = <S>(exploration: Exploration<S>): Checkpoint => {
     stores: (space.stores?.() ?? []).map(({ values }) => values.map(toPlain)),
     search: Fields.save(search, notSaved),
     claims: claims.save(),
+    occurrences: insideOf(exploration).occurrences(),
     covered: space instanceof SymmetricSpace ? space.covered : 0
   }
 }
@@ -85,12 +88,14 @@ export const save = <S>(exploration: Exploration<S>): Checkpoint => {
  * @since 0.2.0
  * @category checkpoints
  */
-export const load = <S>(exploration: Exploration<S>, { claims, covered, search, stores }: Checkpoint): void => {
+export const load = <S>(exploration: Exploration<S>, checkpoint: Checkpoint): void => {
+  const { claims, covered, occurrences = new Map(), search, stores } = checkpoint
   const inside = insideOf(exploration)
   for (const [at, store] of (inside.space.stores?.() ?? []).entries()) {
     for (const value of stores[at] ?? []) store.intern(fromPlain(value))
   }
   Fields.load(inside.search, search)
   inside.claims.load(claims)
+  inside.include(occurrences)
   if (inside.space instanceof SymmetricSpace) inside.space.resume(inside.search, covered)
 }

@@ -38,6 +38,12 @@ export interface Result {
   readonly limit: string | undefined
   /** Whether the verdict is the documented one. */
   readonly isExpected: boolean
+  /**
+   * What `holds` depends on, and the search has not shown. Absent if there is nothing.
+   *
+   * @since 0.3.0
+   */
+  readonly assumptions?: ReadonlyArray<string> | undefined
 }
 
 /**
@@ -54,6 +60,12 @@ export interface RowReport {
   /** What bounds the model in addition to its faults, such as "4 timers". Undefined if nothing does. */
   readonly bound: string | undefined
   readonly results: ReadonlyArray<Result>
+  /**
+   * The actions and faults of the row that happened in no run. Absent if there are none.
+   *
+   * @since 0.3.0
+   */
+  readonly neverHappened?: ReadonlyArray<string> | undefined
   /** The error of a model function that threw. A row with a failure is never as documented. */
   readonly failure: string | undefined
 }
@@ -235,7 +247,10 @@ const reportOf = ({ statements }: Pack, row: Prepared, report: Report<unknown>):
   distinctStates: report.distinctStates,
   end: report.end,
   bound: row.bound,
-  failure: report.failure && `${report.failure.place} threw: ${report.failure.reason}`,
+  ...(report.neverHappened === undefined ? {} : { neverHappened: report.neverHappened }),
+  failure: report.failure === undefined
+    ? report.properties.find(({ reason }) => reason !== undefined)?.reason
+    : `${report.failure.place} threw: ${report.failure.reason}`,
   results: [...row.claims].map((name) => resultOf(row, name, statements[name]!.kind, report))
 })
 
@@ -251,7 +266,9 @@ const resultOf = (row: Prepared, name: string, kind: Result["kind"], report: Rep
   const holds = row.bound === undefined || kind === "witness" ? "holds" : "holds up to bound"
   const verdict = worst === undefined ? isOpen ? "unknown" : holds : "violated"
   const limit = row.limits[name]
+  const assumptions = verdict === holds ? [...new Set(verdicts.flatMap((one) => one.assumptions ?? []))] : []
   return {
+    ...(assumptions.length === 0 ? {} : { assumptions }),
     property: name,
     kind,
     faults: row.faults,

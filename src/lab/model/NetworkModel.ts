@@ -21,6 +21,16 @@ export interface NetworkModel {
   readonly remembersLast: boolean
 }
 
+/** Throws a `RangeError` for an unknown option, which would leave the network better than its author believes. */
+const network = (kind: NetworkModel["kind"], options: Partial<Omit<NetworkModel, "kind">>): NetworkModel => {
+  const { lossy = false, remembersLast = false, ...others } = options
+  const [unknown] = typeof options === "object" ? Object.keys(others).filter((name) => name !== "kind") : [options]
+  if (unknown !== undefined) {
+    throw new RangeError(`a network has no option ${unknown}: it has \`lossy\`, and the model has \`faults\``)
+  }
+  return { kind, lossy, remembersLast: kind === "set" && remembersLast }
+}
+
 /**
  * Messages arrive at most once, in any order. `lossy` defaults to false.
  *
@@ -35,11 +45,7 @@ export interface NetworkModel {
  * @since 0.1.0
  * @category constructors
  */
-export const unordered = (options: { readonly lossy?: boolean } = {}): NetworkModel => ({
-  kind: "unordered",
-  lossy: options.lossy ?? false,
-  remembersLast: false
-})
+export const unordered = (options: { readonly lossy?: boolean } = {}): NetworkModel => network("unordered", options)
 
 /**
  * Each message may arrive any number of times, in any order. Both options default to false.
@@ -57,11 +63,7 @@ export const unordered = (options: { readonly lossy?: boolean } = {}): NetworkMo
  */
 export const set = (
   options: { readonly lossy?: boolean; readonly remembersLast?: boolean } = {}
-): NetworkModel => ({
-  kind: "set",
-  lossy: options.lossy ?? false,
-  remembersLast: options.remembersLast ?? false
-})
+): NetworkModel => network("set", options)
 
 /**
  * Messages from one node to another arrive at most once, in the order in which they were sent. `lossy` defaults to
@@ -78,8 +80,4 @@ export const set = (
  * @since 0.1.0
  * @category constructors
  */
-export const ordered = (options: { readonly lossy?: boolean } = {}): NetworkModel => ({
-  kind: "ordered",
-  lossy: options.lossy ?? false,
-  remembersLast: false
-})
+export const ordered = (options: { readonly lossy?: boolean } = {}): NetworkModel => network("ordered", options)

@@ -172,7 +172,7 @@ export interface SystemModel<P extends Vocabulary, H> {
    * crash before it leaves any prefix on the disk.
    */
   readonly durability: "atomic" | "delayed"
-  /** How often each fault may happen. With drops of 0, the losses of a lossy network are not limited. */
+  /** How often each fault may happen. `drops` applies to any network. With 0, a lossy one loses any number. */
   readonly faults: Used
   readonly partitions: Partitions
   /** Nodes that may return with an older disk: a crash leaves any prefix of everything that they ever wrote. */
@@ -287,6 +287,16 @@ const conflicts = <P extends Vocabulary, H>(
 ): ReadonlyArray<readonly [isWrong: boolean, reason: string]> => [
   [nodes.length === 0, "there are no nodes"],
   [new Set(nodes).size < nodes.length, "a node is named twice"],
+  ...Object.keys(faults).map((name) =>
+    [!Object.hasOwn(noFaults, name), `there is no fault ${name}; the faults: ${Object.keys(noFaults).join(", ")}`] as const
+  ),
+  ...Object.entries(faults).map(([name, bound]) =>
+    [
+      !(name === "timers" && typeof bound === "object" ? TimerBudget.bounds(bound) : [bound])
+        .every((most) => Number.isInteger(most) || most === Number.POSITIVE_INFINITY),
+      `the bound of the fault \`${name}\` is not a whole number`
+    ] as const
+  ),
   [
     [...Object.values({ ...faults, timers: 0 }), ...TimerBudget.bounds(faults.timers)].some((bound) => !(bound >= 0)),
     "the bound of a fault is negative"
@@ -306,7 +316,7 @@ const conflicts = <P extends Vocabulary, H>(
   ],
   [
     time.kind === "synchronous" &&
-    (network.lossy || network.kind !== "unordered" || faults.duplicates > 0 || faults.partitions > 0 ||
+    (network.lossy || faults.drops > 0 || network.kind !== "unordered" || faults.duplicates > 0 || faults.partitions > 0 ||
       forgetful.length > 0),
     "synchronous time allows crashes only: use an unordered network without loss, duplicates and " +
     "partitions, and no forgetful nodes"

@@ -164,7 +164,7 @@ const ofNetwork = <P extends Vocabulary, H>(
       })
     }
     if (isOwn || system.isStable) continue
-    if (lossy && (faults.drops === 0 || used.drops < faults.drops)) {
+    if (faults.drops === 0 ? lossy : used.drops < faults.drops) {
       const after = faults.drops === 0 ? used : spend(used, "drops")
       found.push({ event: { _tag: "Drop", envelope }, after: () => ({ ...without, used: after }) })
     }

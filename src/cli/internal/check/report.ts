@@ -5,7 +5,7 @@ import { toText } from "../../../lab/explorer/Text.js"
 import type { Trace } from "../../../lab/explorer/Trace.js"
 import { printLine } from "../../Output.js"
 import type { Unreached } from "./branches.js"
-import { sentence, type Subject } from "./subject.js"
+import { neverLine, sentence, type Subject } from "./subject.js"
 import * as CheckWalks from "./walks.js"
 
 // Traces of the checker as JSON, for programs.
@@ -66,15 +66,18 @@ export const countsOf = (report: Report<unknown>, unreached: ReadonlyArray<Unrea
     depth: report.depth,
     complete: report.complete,
     ...(report.reachedBoundary === undefined ? {} : { reachedBoundary: report.reachedBoundary }),
+    ...(report.neverHappened === undefined ? {} : { neverHappened: report.neverHappened }),
+    ...(report.orderSeenBy === undefined ? {} : { orderSeenBy: report.orderSeenBy }),
     end: report.end,
     finishedDepth: report.finishedDepth,
     frontier: report.frontier,
     ...(walks === undefined ? {} : { walks }),
     ...(coverage === undefined ? {} : { coverage: { ...coverage, unreached } }),
-    properties: report.properties.map(({ kind, loop, name, reason, trace, verdict }) => ({
+    properties: report.properties.map(({ assumptions, kind, loop, name, reason, trace, verdict }) => ({
       name,
       kind,
       verdict,
+      ...(assumptions === undefined ? {} : { assumptions }),
       // the number of steps, without the initial state
       ...(trace === undefined ? {} : { traceLength: trace.length - 1 }),
       ...(loop === undefined ? {} : { loop }),
@@ -91,10 +94,13 @@ export const countsOf = (report: Report<unknown>, unreached: ReadonlyArray<Unrea
 /** Returns what a search covered, as lines. */
 const coverageLines = (
   { idle, steps }: Coverage,
-  unreached: ReadonlyArray<Unreached>
+  unreached: ReadonlyArray<Unreached>,
+  neverHappened: ReadonlyArray<string>
 ): ReadonlyArray<string> => {
   const counts = Object.entries(steps)
-  const never = counts.filter(([, count]) => count === 0).map(([kind]) => kind)
+  const kinds = counts.filter(([, count]) => count === 0).map(([kind]) => kind)
+  const declared = neverHappened.slice(0, neverHappened.length - idle.length) // the idle claims have their own lines
+  const never = [...new Set([...kinds, ...declared])]
   return [
     `steps: ${counts.filter(([, count]) => count > 0).map(([kind, count]) => `${kind} ${count}`).join(", ")}`,
     ...never.length === 0 ? [] : [`never happened: ${never.join(", ")}`],
@@ -144,6 +150,9 @@ export const people = (
         "that stay inside it"
     )
   }
+  if (report.orderSeenBy !== undefined) {
+    printLine(`The order of Sets, Maps and records is part of each state, because ${report.orderSeenBy} depends on it`)
+  }
   const coverage = CheckWalks.coverageOf(report)
   const isFound = report.properties.some(({ verdict }) => verdict === "violated")
   if (limits.has(report.end) && coverage === undefined && !isFound) {
@@ -160,7 +169,9 @@ export const people = (
     if (trace === undefined) printLine(sentence(property))
     else printTrace(trace)
   }
-  if (report.coverage !== undefined) { for (const line of coverageLines(report.coverage, unreached)) printLine(line) }
+  if (report.coverage !== undefined) {
+    for (const line of coverageLines(report.coverage, unreached, report.neverHappened ?? [])) printLine(line)
+  } else if (report.neverHappened !== undefined) printLine(neverLine(report.neverHappened))
   const failure = subject.failure()
   if (failure !== undefined) printTrace(failure)
 }

@@ -75,13 +75,13 @@ export const explore = (
     yield* Effect.forkScoped(Effect.map(stopSignal, () => isStopped = true))
     for (let turn = firstTurnMillis;; turn = Math.min(2 * turn, longestTurnMillis)) {
       const turnEnd = Math.min(end, now() + turn)
-      const report = subject.run({
+      const report = yield* refusing(() => subject.run({
         ...limits,
         isInterrupted: () => {
           line.look()
           return now() >= turnEnd
         }
-      })
+      }))
       yield* Effect.sleep(0) // one turn of the event loop, in which signals are handled
       if (report.end !== "interrupted" || isDone(report) || isStopped || now() >= end) {
         line.done()

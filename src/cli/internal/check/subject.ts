@@ -64,8 +64,16 @@ const subject = <S, R>(
 }
 
 /** Returns the verdict on a property as a line. */
-export const sentence = ({ kind, name, reason, verdict }: Report<unknown>["properties"][number]): string =>
-  `${kind} ${name}: ${verdict}${reason === undefined ? "" : `: ${reason}`}`
+export const sentence = ({ assumptions, kind, name, reason, verdict }: Report<unknown>["properties"][number]): string =>
+  `${kind} ${name}: ${verdict}${reason === undefined ? "" : `: ${reason}`}${assuming(assumptions)}`
+
+/** Returns the words that follow "holds". */
+export const assuming = (assumptions: ReadonlyArray<string> | undefined): string =>
+  assumptions === undefined ? "" : `, assuming that ${assumptions.join(", and that ")}`
+
+/** Returns the line for what a model declares, and no run contains. */
+export const neverLine = (names: ReadonlyArray<string>): string =>
+  `never happened: ${names.slice(0, 12).join(", ")}${names.length > 12 ? `, and ${names.length - 12} more` : ""}`
 
 /** Returns what to do with either kind of model. */
 export const checking = (settings: Settings): Reader<Subject> => ({

@@ -75,7 +75,13 @@ const growing = (faults: Used): ReadonlyArray<Used> => {
 const rows: Reader<ReadonlyArray<Row>> = {
   actions: (model) => [{ build: (reader) => reader.actions(model) }],
   system: <P extends Vocabulary, H>(model: SystemModel<P, H>) =>
-    growing(model.faults).map((faults): Row => ({ build: (reader) => reader.system({ ...model, faults }) }))
+    growing(model.faults).map((faults): Row => {
+      // a row has only its own faults: a lossy network without a budget would lose any number of messages
+      const network = faults.drops < model.faults.drops ? { ...model.network, lossy: false } : model.network
+      const partitions = faults.partitions < model.faults.partitions ? { ...model.partitions, cuts: [] } : model.partitions
+      const forgetful = faults.restarts < model.faults.restarts ? [] : model.forgetful
+      return { build: (reader) => reader.system({ ...model, faults, forgetful, network, partitions }) }
+    })
 }
 
 const kindOf = <S, R>(property: Property<S, R>): Statement["kind"] =>

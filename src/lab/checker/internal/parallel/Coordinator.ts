@@ -249,6 +249,9 @@ export class Coordinator<S> {
 
   private async report(end: End): Promise<Report<S>> {
     const { explored } = this
+    for (const answer of await this.all(() => ({ _tag: "Finish" }))) {
+      if (answer._tag === "Finished") explored.include(answer.occurrences)
+    }
     const verdicts: Array<Verdict<S>> = []
     for (const [at, property] of explored.properties.entries()) {
       const finder = this.finder(at) ?? 0

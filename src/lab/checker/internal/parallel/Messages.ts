@@ -4,6 +4,7 @@
  */
 import type { Refusal } from "../Refusal.js"
 import type { End } from "../search/SearchOptions.js"
+import type { Occurrences } from "../space/Space.js"
 import type { Shape } from "../tables/Capacities.js"
 import type { Allocation, Cells } from "./SharedTable.js"
 import type { Waypoint } from "./Waypoints.js"
@@ -26,11 +27,14 @@ export type Order =
   | { readonly _tag: "Allow"; readonly allocation: Allocation }
   /** Expand the states of a level. */
   | { readonly _tag: "Level"; readonly depth: number; readonly maxBytes: number }
+  /** Return what only this worker has seen, at the end of the search. */
+  | { readonly _tag: "Finish" }
   /** Return the path to the state that decided the property, or, for -1, to the state in which a function threw. */
   | { readonly _tag: "Path"; readonly property: number }
 
 export type Answer =
   | { readonly _tag: "Done" }
+  | { readonly _tag: "Finished"; readonly occurrences: Occurrences }
   | Tally
   | Found
   | {

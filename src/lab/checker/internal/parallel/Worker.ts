@@ -54,6 +54,8 @@ export class Worker<S> {
       case "Level":
         if (this.explored.search.failure?.error instanceof Full) this.explored.search.retry()
         return this.run(order.depth, order.maxBytes)
+      case "Finish":
+        return { _tag: "Finished", occurrences: this.explored.occurrences() }
       case "Path":
         return order.property < 0 ? this.failed() : this.found(order.property)
     }

@@ -48,6 +48,13 @@ export interface Verdict<S> {
   readonly loop: number | undefined
   /** The error message, if the property counts as violated because it threw. */
   readonly reason: string | undefined
+  /**
+   * What `holds` depends on, and the search has not shown. Each text continues "assuming that". Absent if there is
+   * nothing.
+   *
+   * @since 0.3.0
+   */
+  readonly assumptions?: ReadonlyArray<string> | undefined
 }
 
 /**
@@ -100,6 +107,20 @@ export interface Report<S> {
   readonly end: End
   readonly properties: ReadonlyArray<Verdict<S>>
   readonly failure: Failure<S> | undefined
+  /**
+   * After a complete search: the actions and faults of the model that happened in no run, and the conditions of claims
+   * that were never true. Absent if there are none.
+   *
+   * @since 0.3.0
+   */
+  readonly neverHappened?: ReadonlyArray<string> | undefined
+  /**
+   * The function whose result depends on the order of a Set, a Map or a record. The search then tells states apart by
+   * this order. Otherwise absent.
+   *
+   * @since 0.3.0
+   */
+  readonly orderSeenBy?: string | undefined
   /** What the search covered of the model. Present only if it was requested. */
   readonly coverage?: Coverage | undefined
   /**

@@ -6,7 +6,7 @@ import { Refusal } from "../Refusal.js"
 import { Claims } from "../space/Claims.js"
 import { Thrown } from "../space/ModelError.js"
 import { Purity } from "../space/Purity.js"
-import type { Readable, Space } from "../space/Space.js"
+import type { Occurrences, Readable, Space } from "../space/Space.js"
 import type { Exploration, Limits, Progress, Settings } from "../types.js"
 import { stepsByKind } from "./coverage.js"
 import type { Visit } from "./Replay.js"
@@ -31,6 +31,8 @@ export interface Counts {
 export class Explored<S, R> implements Exploration<S> {
   readonly claims: Claims<S, R>
   readonly search: Search
+  /** What has happened in other threads, and before a checkpoint. */
+  private readonly elsewhere = new Map<string, boolean>()
 
   /** `states` describes the parts of the states that `space` visits. */
   constructor(
@@ -104,8 +106,13 @@ export class Explored<S, R> implements Exploration<S> {
     properties: ReadonlyArray<Verdict<S>>,
     failure: Failure<S> | undefined
   ): Report<S> {
+    if (end === "exhausted" && distinct === 0) {
+      throw new Refusal("invalid", "boundary", `no initial state of ${this.model} is inside its boundary`)
+    }
+    const neverHappened = end === "exhausted" ? this.neverHappened() : []
     return {
       model: this.model,
+      ...(neverHappened.length === 0 ? {} : { neverHappened }),
       distinctStates: distinct,
       ...(covered === undefined ? {} : { coveredStates: covered }),
       generatedStates: generated,
@@ -115,11 +122,46 @@ export class Explored<S, R> implements Exploration<S> {
       complete: end === "exhausted",
       ...(isCut === undefined ? {} : { reachedBoundary: isCut }),
       end,
-      properties,
+      properties: properties.map((verdict, at) => {
+        const assumptions = verdict.verdict === "holds" ? this.assumptionsOf(this.properties[at]!, isCut) : []
+        return assumptions.length === 0 ? verdict : { ...verdict, assumptions }
+      }),
       failure,
       bytesPerState: distinct === 0 ? 0 : bytes / distinct,
       collisionProbability: this.isExact ? 0 : distinct ** 2 / 2 ** 65
     }
+  }
+
+  /** Adds what has happened in another part of this search. */
+  include(occurrences: Occurrences): void {
+    for (const [name, happened] of occurrences) this.elsewhere.set(name, happened || this.elsewhere.get(name) === true)
+  }
+
+  occurrences(): Occurrences {
+    this.include(this.states.occurrences())
+    return this.elsewhere
+  }
+
+  private neverHappened(): ReadonlyArray<string> {
+    const all = [...this.occurrences()]
+    // with symmetry, an action also stands for the same action with other names
+    const keyOf = (name: string) => this.settings.symmetry === true ? /^[^\s(]*/.exec(name)![0] : name
+    const happened = new Set(all.flatMap(([name, has]) => has ? [keyOf(name)] : []))
+    return [
+      ...all.flatMap(([name]) => happened.has(keyOf(name)) ? [] : [name]),
+      ...this.claims.idle().map(({ property, reason }) => `a test of ${property} (${reason})`)
+    ]
+  }
+
+  /** Returns what the search has not shown of a claim that holds. */
+  private assumptionsOf(property: Property<S, R>, isCut: boolean | undefined): ReadonlyArray<string> {
+    const assumptions: Array<string> = []
+    if (property.kind === "sometimes") return assumptions // its trace shows it
+    if (isCut === true) assumptions.push("no run that leaves the boundary violates it")
+    if (this.settings.symmetry === true) {
+      assumptions.push("the model has the declared symmetry, which was only sampled")
+    }
+    return assumptions
   }
 
   /** The verdict on a property without a finding. */

@@ -13,9 +13,9 @@ import { Grid } from "../tables/Grid.js"
 import { Tuples } from "../tables/Tuples.js"
 import { declaredOnly } from "./DeclaredReads.js"
 import { assertUnchanged, Interner, SlotKeys } from "./Interner.js"
-import { guarded } from "./ModelError.js"
+import { guarded, refuseResult, truthOf } from "./ModelError.js"
 import { Purity } from "./Purity.js"
-import type { Batch, Course, Parts, Readable, Reader, Say, Sink, Space, Store } from "./Space.js"
+import type { Batch, Course, Occurrences, Parts, Readable, Reader, Say, Sink, Space, Store } from "./Space.js"
 import { maxParts } from "./Space.js"
 
 type Values = { readonly [name: string]: unknown }
@@ -65,6 +65,10 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
   private readonly components: ReadonlyArray<Interner<unknown>>
   private readonly keys: ReadonlyArray<SlotKeys>
   private readonly compiled: ReadonlyArray<Compiled>
+  /** The actions that were enabled in some state. */
+  private readonly enabled = new Set<string>()
+  /** How often the running action has listed its variables, other than for a copy. */
+  private listings = 0
   private readonly tuples = new Tuples()
   /** The fair classes of each action. */
   private readonly fairClasses: ReadonlyArray<ReadonlyArray<number>>
@@ -73,7 +77,7 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
     const { boundary, name } = model
     this.isInside = boundary === undefined
       ? undefined
-      : (vector, length) => guarded(() => `boundary of ${name}`, () => boundary(this.decode(vector, length)))
+      : (vector, length) => truthOf(() => `boundary of ${name}`, () => boundary(this.decode(vector, length)))
     const [first] = model.initial
     if (first === undefined) throw new Refusal("invalid", model.name, `${model.name} has no initial state`)
     this.names = Object.keys(first)
@@ -90,7 +94,7 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
       const member: Member = {
         action: action as unknown as Action<Values>, // it receives exactly the variables that it reads
         label,
-        declared: declaredOnly(variables, () => `action ${action.name} of ${name}`, false)
+        declared: declaredOnly(variables, () => `action ${action.name} of ${name}`, (n) => this.listings += n)
       }
       const last = compiled.at(-1)
       // an impure action is named, so each has results of its own
@@ -224,7 +228,16 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
     const { action, label } = member
     const location = () => this.locationOf(member)
     const read = member.declared(values)
-    const instances = this.purity.call(location, read, () => action.step(read))
+    const instances = this.purity.call(location, values, () => {
+      this.listings = 0
+      return action.step(read)
+    })
+    if (this.listings > 0) {
+      const reason = "it lists the variables, but its reads do not name all of them"
+      throw new Refusal("impure", location(), `${location()} depends on more than it reads: ${reason}`)
+    }
+    if (!Array.isArray(instances as unknown)) refuseResult(location(), "a list of assignments", instances)
+    if (instances.length > 0) this.enabled.add(action.name)
     if (instances.length > maxInstances) {
       throw new Refusal(
         "limit",
@@ -234,6 +247,9 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
     }
     for (let instance = 0; instance < instances.length; instance++) {
       const assignment = instances[instance]!
+      if (Object.prototype.toString.call(assignment) !== "[object Object]") {
+        refuseResult(location(), "a record in each place of its list", assignment)
+      }
       const names = Object.keys(assignment)
       const outcome = new Int32Array(head + 4 * names.length)
       outcome[0] = instance * this.model.actions.length + label
@@ -251,7 +267,7 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
 
   reader(reads: ReadonlyArray<string>, of: string): Reader<V> {
     const slots = Int32Array.from(reads, (name) => this.slotOf(`property ${of}`, name))
-    const declared = declaredOnly(new Set(this.names), () => `property ${of} of ${this.model.name}`, true)
+    const declared = declaredOnly(new Set(this.names), () => `property ${of} of ${this.model.name}`)
     return {
       slots: [...slots],
       key: (vector) => this.tuples.of(vector, slots),
@@ -285,6 +301,10 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
 
   stores(): ReadonlyArray<Store> {
     return this.components
+  }
+
+  occurrences(): Occurrences {
+    return new Map(this.model.actions.map(({ name }) => [name, this.enabled.has(name)]))
   }
 
   kinds(): Iterable<string> {

@@ -26,7 +26,7 @@ import { load, save } from "../search/SavedSearch.js"
 import type { Judge, Questions } from "../search/SearchOptions.js"
 import { Marks } from "../tables/Columns.js"
 import { PairTable } from "../tables/PairTable.js"
-import { guarded, Thrown } from "./ModelError.js"
+import { Thrown, truthOf } from "./ModelError.js"
 import type { Purity } from "./Purity.js"
 import type { Readable, Reader } from "./Space.js"
 
@@ -283,7 +283,7 @@ export class Claims<S, R> implements Judge {
 
   private ask(property: number, run: () => boolean): Answer {
     try {
-      return guarded(() => `property ${this.properties[property]!.name} of ${this.model}`, run) ? yes : no
+      return truthOf(() => `property ${this.properties[property]!.name} of ${this.model}`, run) ? yes : no
     } catch (error) {
       if (error instanceof Thrown) return error
       throw error

@@ -5,14 +5,21 @@
  */
 import { Refusal } from "../Refusal.js"
 
+/** A key that only a copy asks for. `Object.keys`, `Object.values` and `for in` skip symbols. */
+const copied = Symbol("copied")
+
+/** Names that libraries read from any object. */
+const probes: ReadonlySet<string> = new Set(["toJSON", "then", "_tag", "_op"])
+
 /**
- * Wraps values by name. Reading any other name of `parts` throws. With `isWhole`, listing all names throws too, because
- * the function would take the values for the whole state.
+ * Wraps values by name. Reading any other name of `parts` throws. Listing the names throws too, because the function
+ * would take the values for the whole state. With `onCopy`, a copy such as `{ ...values }` is allowed: `onCopy` gets 1
+ * for each listing, and -1 for each listing that was part of a copy.
  */
 export const declaredOnly = (
   parts: ReadonlySet<string>,
   location: () => string,
-  isWhole: boolean
+  onCopy?: (change: number) => void
 ): (values: Readonly<Record<string, unknown>>) => Readonly<Record<string, unknown>> => {
   const refuse = (what: string): never => {
     throw new Refusal(
@@ -22,18 +29,27 @@ export const declaredOnly = (
     )
   }
   const handler: ProxyHandler<Readonly<Record<string, unknown>>> = {
-    get: (values, name) =>
-      typeof name === "string" && parts.has(name) && !Object.hasOwn(values, name)
-        ? refuse(name)
-        : Reflect.get(values, name),
+    get: (values, name) => {
+      if (typeof name === "symbol" || name in values || probes.has(name)) return Reflect.get(values, name)
+      if (parts.has(name)) return refuse(name)
+      const known = [...parts].join(", ")
+      throw new Refusal("invalid", location(), `${location()} accesses ${name}, but a state has only ${known}`)
+    },
     has: (values, name) =>
       typeof name === "string" && parts.has(name) && !Object.hasOwn(values, name)
         ? refuse(name)
         : Reflect.has(values, name),
-    ...(isWhole && {
-      ownKeys: (values) => {
-        const [missing] = [...parts].filter((name) => !Object.hasOwn(values, name))
-        return missing === undefined ? Reflect.ownKeys(values) : refuse(missing)
+    ownKeys: (values) => {
+      const names = Reflect.ownKeys(values)
+      if (names.length === parts.size) return names
+      if (onCopy === undefined) return refuse([...parts].find((name) => !Object.hasOwn(values, name))!)
+      onCopy(1)
+      return [...names, copied]
+    },
+    ...(onCopy !== undefined && {
+      getOwnPropertyDescriptor: (values, name) => {
+        if (name === copied) onCopy(-1)
+        return Reflect.getOwnPropertyDescriptor(values, name)
       }
     })
   }

@@ -15,7 +15,7 @@ import { PairTable } from "../tables/PairTable.js"
 import type { Note } from "./Histories.js"
 import { Stories } from "./Histories.js"
 import { assertUnchanged, Interner, SlotKeys } from "./Interner.js"
-import { guarded } from "./ModelError.js"
+import { refuseResult, truthOf } from "./ModelError.js"
 import type { Purity } from "./Purity.js"
 
 /** One outcome of an event at a node. */
@@ -103,6 +103,8 @@ export class Moves<P extends Vocabulary, H> {
   readonly isOwn: Array<boolean> = []
   /** Whether any node has sent a message to itself. */
   hasOwn = false
+  /** The receivers of messages and requests that are not nodes of the model. */
+  readonly strangers = new Set<NodeId>()
   readonly clients: ReadonlyArray<ClientMemo<P>>
   readonly stories: Stories<P, H>
   private readonly questions = new Interner<{ readonly id: RequestId; readonly request: P["request"] }>()
@@ -152,6 +154,7 @@ export class Moves<P extends Vocabulary, H> {
     const number = this.envelopes.intern(envelope)
     if (this.receivers[number] === undefined) {
       this.receivers[number] = this.index.get(envelope.to) ?? none
+      if (this.receivers[number] === none) this.strangers.add(envelope.to)
       this.isOwn[number] = envelope.from === envelope.to
       this.hasOwn ||= envelope.from === envelope.to
     }
@@ -283,9 +286,9 @@ export class Moves<P extends Vocabulary, H> {
   /** Whether the local state is inside the model's `nodeBoundary`. */
   isInside(slot: number, local: number): boolean {
     const node = this.nodes[slot]!
-    return node.isInside[local] ??= guarded(
+    return node.isInside[local] ??= truthOf(
       () => locationOf("nodeBoundary", node),
-      () => this.model.nodeBoundary?.(node.locals.values[local]!, node.id) ?? true
+      () => this.model.nodeBoundary === undefined || this.model.nodeBoundary(node.locals.values[local]!, node.id)
     )
   }
 
@@ -303,9 +306,13 @@ export class Moves<P extends Vocabulary, H> {
       state,
       () => this.model.clients[client]!.asks(state)
     )
+    if (!Array.isArray(asks as unknown)) refuseResult(`asks of client ${client}`, "a list of requests", asks)
     return memo.asks[local] = asks.flatMap((ask) => {
       const slot = this.index.get(ask.node)
-      if (slot === undefined) return []
+      if (slot === undefined) {
+        this.strangers.add(ask.node)
+        return []
+      }
       const id = requestId(client, asked)
       const { node, request } = ask
       const after: ClientLocal<P> = { state, asked: asked + 1, open: { node, request, id } }

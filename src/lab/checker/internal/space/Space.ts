@@ -57,6 +57,9 @@ export interface Batch {
   readonly failure: { readonly number: number; readonly error: unknown } | undefined
 }
 
+/** The actions and faults that a model declares, and whether each has happened. */
+export type Occurrences = ReadonlyMap<string, boolean>
+
 export interface Space extends Partial<FairClasses> {
   /** Reports the initial states. */
   readonly begin: (sink: Sink) => void
@@ -109,6 +112,7 @@ export interface Reader<S> {
 
 /** States whose parts are numbered, so that a property is evaluated once for each combination of parts. */
 export interface Readable<S, R> {
+  readonly occurrences: () => Occurrences
   /** Throws a `Refusal` if a function of the model changed a state in place. */
   readonly assertUnchanged: () => void
   readonly decode: (vector: Int32Array, length: number) => S

@@ -54,6 +54,8 @@ export class Successor<P extends Vocabulary, H> {
   readonly head: number
   readonly channels: Channels<P, H>
   readonly conditions = new Interner<Conditions>()
+  /** The conditions of the states inside `boundary`, if the model has one. */
+  readonly inside = new Set<number>()
   sink!: Sink
   edges = 0
   watch: Watch<P> | undefined = undefined
@@ -272,7 +274,7 @@ export class Successor<P extends Vocabulary, H> {
 
   mayDrop({ isStable, used }: Conditions): boolean {
     const { faults, network } = this.moves.model
-    return network.lossy && !isStable && (faults.drops === 0 || used.drops < faults.drops)
+    return !isStable && (faults.drops === 0 ? network.lossy : used.drops < faults.drops)
   }
 
   mayRepeat({ isStable, used }: Conditions): boolean {
@@ -312,6 +314,7 @@ export class Successor<P extends Vocabulary, H> {
       this.sink.beyond?.(label)
       return
     }
+    if (this.moves.model.boundary !== undefined) this.inside.add(this.vector[this.conditionsAt]!)
     if (!this.sink.edge(this.print.low, this.print.high, index, label)) return
     this.sink.commit(this.write(this.sink.vector))
   }

@@ -14,13 +14,13 @@ import type { Entry } from "../search/Frontier.js"
 import { Clock } from "./Clock.js"
 import type { Interner } from "./Interner.js"
 import { Labels } from "./Labels.js"
-import { guarded } from "./ModelError.js"
+import { truthOf } from "./ModelError.js"
 import type { Move } from "./Moves.js"
 import { ignored, Moves, none } from "./Moves.js"
 import { Purity } from "./Purity.js"
 import { Rounds } from "./Rounds.js"
-import type { Batch, Course, Readable, Reader, Sink, Space, Store } from "./Space.js"
-import type { Conditions } from "./Successor.js"
+import type { Batch, Course, Occurrences, Readable, Reader, Sink, Space, Store } from "./Space.js"
+import type { Conditions, Fault } from "./Successor.js"
 import { Successor } from "./Successor.js"
 import { SystemParts } from "./SystemParts.js"
 import { SystemStates } from "./SystemStates.js"
@@ -48,7 +48,7 @@ export class SystemSpace<P extends Vocabulary, H>
     this.nodes = this.moves.nodes
     this.next = new Successor(
       this.moves,
-      (vector, length) => guarded(() => `boundary of ${model.name}`, () => model.boundary!(this.decode(vector, length)))
+      (vector, length) => truthOf(() => `boundary of ${model.name}`, () => model.boundary!(this.decode(vector, length)))
     )
     this.clock = new Clock(this.moves, this.next)
     this.rounds = new Rounds(this.moves, this.next)
@@ -333,6 +333,10 @@ export class SystemSpace<P extends Vocabulary, H>
     return storesOf(this.moves, this.next, this.labels)
   }
 
+  occurrences(): Occurrences {
+    return occurrencesOf(this.moves, this.next)
+  }
+
   kinds(): Iterable<string> {
     return expectedKinds(this.moves)
   }
@@ -384,6 +388,27 @@ const expectedKinds = <P extends Vocabulary, H>({ envelopes, model, nodes }: Mov
     ...faults.partitions > 0 ? ["partition"] : [],
     ...faults.heals > 0 ? ["heal"] : []
   ])
+}
+
+/** Returns the faults that the model declares, and whether the conditions of some state have counted them. */
+const occurrencesOf = <P extends Vocabulary, H>(moves: Moves<P, H>, next: Successor<P, H>): Occurrences => {
+  const { boundary, faults, forgetful, network, partitions } = moves.model
+  const used = next.conditions.values.filter((_, at) => boundary === undefined || next.inside.has(at))
+    .map((conditions) => conditions.used)
+  const names = { crashes: "crash", restarts: "restart", drops: "drop", duplicates: "duplicate" }
+  const found = new Map<string, boolean>()
+  for (const [fault, name] of Object.entries({ ...names, partitions: "partition", heals: "heal" })) {
+    const key = fault as Fault // the keys above
+    const isImplied = key === "partitions" ? partitions.cuts.length > 0 : key === "restarts" && forgetful.length > 0
+    if (faults[key] > 0 || isImplied) found.set(name, used.some((counts) => counts[key] > 0))
+  }
+  if (network.lossy && faults.drops === 0) found.set("drop", moves.isOwn.includes(false))
+  for (const [name, most] of typeof faults.timers === "number" ? [] : Object.entries(faults.timers)) {
+    if (most === 0 || !Number.isFinite(most)) continue
+    found.set(`timer ${name}`, used.some(({ timers }) => typeof timers !== "number" && name in timers))
+  }
+  for (const name of moves.strangers) found.set(`delivery to ${name} (not a node)`, false)
+  return found
 }
 
 // The stores of a system: everything to which its vectors and labels refer by number.

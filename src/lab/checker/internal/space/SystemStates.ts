@@ -46,7 +46,7 @@ export class SystemStates<P extends Vocabulary, H> {
 
   reader(reads: "history" | "nodes" | "system", of: string): Reader<System<P, H>> | undefined {
     const { historyAt } = this.next
-    const declared = declaredOnly(systemParts, () => `property ${of} of ${this.model.name}`, true)
+    const declared = declaredOnly(systemParts, () => `property ${of} of ${this.model.name}`)
     const see = (part: object) => declared({ ...part }) as unknown as System<P, H> // reading a missing field throws
     switch (reads) {
       case "history":
