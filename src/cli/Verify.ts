@@ -77,7 +77,12 @@ const verifying = (subject: Subject, mutant: string | undefined, limits: Limits,
   Effect.gen(function*() {
     const rows = yield* Effect.try({
       try: () => begin(subject, mutant),
-      catch: (error) => new BadInput({ message: `${mutant === undefined ? "" : "--mutant: "}${error instanceof Error ? error.message : String(error)}` })
+      catch: (error) =>
+        new BadInput({
+          message: `${mutant === undefined ? "" : "--mutant: "}${
+            error instanceof Error ? error.message : String(error)
+          }`
+        })
     })
     const now = yield* Durations.makeStopwatch
     const line = status()

@@ -9,7 +9,8 @@ import { quickText } from "./internal/quickText.js"
 
 /**
  * Returns the canonical encoding of a plain value. Supported are records, arrays, Map and Set, bytes and other typed
- * arrays, strings, all numbers including -0, bigint, booleans, null, undefined, and objects with `toJSON` (core/Log).
+ * arrays, strings, all numbers including -0, bigint, booleans, null, undefined, Effect's `Data` and Schema classes,
+ * and objects with `toJSON` (core/Log).
  *
  * The keys of a record are sorted, and a key with the value `undefined` counts as absent. Members of a Map or Set are
  * sorted by their encodings. Throws a `TypeError` that names the path for a function, a symbol, or an unknown class.

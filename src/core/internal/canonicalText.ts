@@ -33,8 +33,8 @@ const hasToJSON = (value: object): value is { toJSON(): unknown } =>
 const writeObject = (value: object, path: string, say: Say): string => {
   if (Array.isArray(value)) return `[${value.map((item, i) => write(item, `${path}[${i}]`, say)).join()}]`
   if (value instanceof Uint8Array) return `b"${hex(value)}"`
-  if (value instanceof Int32Array || value instanceof Uint32Array || value instanceof Float64Array) {
-    return `${value.constructor.name}${write(Array.from(value), path, say)}`
+  if (ArrayBuffer.isView(value) && Symbol.iterator in value) {
+    return `${value.constructor.name}${write(Array.from(value as Iterable<unknown>), path, say)}`
   }
   if (value instanceof Map) {
     const members = [...value].map(([k, v]) => `${write(k, `${path}(key)`, say)}=>${write(v, `${path}(value)`, say)}`)
@@ -43,7 +43,8 @@ const writeObject = (value: object, path: string, say: Say): string => {
   if (value instanceof Set) return `S{${[...value].map((v) => write(v, `${path}(member)`, say)).sort().join()}}`
   if (hasToJSON(value)) return `J${write(value.toJSON(), path, say)}`
   const prototype: unknown = Object.getPrototypeOf(value)
-  if (prototype !== Object.prototype && prototype !== null) {
+  // Effect compares its `Data` and the classes of its Schema by their fields
+  if (prototype !== Object.prototype && prototype !== null && !(Symbol.for("effect/Equal") in value)) {
     throw new TypeError(`${path}: a ${value.constructor.name} has no canonical encoding`)
   }
   const parts: Array<string> = []

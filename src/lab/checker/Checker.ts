@@ -13,7 +13,7 @@ import type { Vocabulary } from "../../core/Protocol.js"
 import type { ActionModel } from "../model/ActionModel.js"
 import type { Property } from "../model/Property.js"
 import type { System, SystemModel } from "../model/SystemModel.js"
-import { Explored } from "./internal/search/exploration.js"
+import { Check, Explored } from "./internal/search/exploration.js"
 import { ActionSpace } from "./internal/space/ActionSpace.js"
 import { Purity } from "./internal/space/Purity.js"
 import type { Readable } from "./internal/space/Space.js"
@@ -115,11 +115,13 @@ export const start = <V extends { readonly [name: string]: unknown }>(
   settings: Settings = {}
 ): Exploration<V> => {
   validateActions(model)
-  const plain = new ActionSpace(model, new Purity(settings.purity))
-  const { name, properties } = model
-  return settings.symmetry === true
-    ? new Reduced(reducedActions(plain, model, settings), plain, name, properties, settings)
-    : new Explored(plain, plain, name, properties, settings)
+  return new Check((audit) => {
+    const plain = new ActionSpace(model, new Purity(settings.purity), audit)
+    const { name, properties } = model
+    return settings.symmetry === true
+      ? new Reduced(reducedActions(plain, model, settings), plain, name, properties, settings)
+      : new Explored(plain, plain, name, properties, settings)
+  })
 }
 
 /**
@@ -143,11 +145,13 @@ export const startSystem = <P extends Vocabulary, H>(
   settings: Settings = {}
 ): Exploration<System<P, H>> => {
   const model = validSystem(given)
-  const plain = new SystemSpace(model, new Purity(settings.purity))
-  const { name, properties } = model
-  return settings.symmetry === true
-    ? new Reduced(reducedSystem(plain, model, settings), plain, name, properties, settings)
-    : new Explored(plain, plain, name, properties, settings)
+  return new Check((audit) => {
+    const plain = new SystemSpace(model, new Purity(settings.purity), audit)
+    const { name, properties } = model
+    return settings.symmetry === true
+      ? new Reduced(reducedSystem(plain, model, settings), plain, name, properties, settings)
+      : new Explored(plain, plain, name, properties, settings)
+  })
 }
 
 /** A search that visits one state of each orbit. */

@@ -10,10 +10,12 @@
  */
 import type { Exploration } from "./Checker.js"
 import { Refusal } from "./internal/Refusal.js"
-import { insideOf } from "./internal/search/exploration.js"
+import { checkOf, complete, insideOf } from "./internal/search/exploration.js"
 import type { Saved } from "./internal/search/SavedSearch.js"
 import * as Fields from "./internal/search/SavedSearch.js"
-import { fromPlain, toPlain } from "./internal/space/plainValue.js"
+import type { SavedCalls } from "./internal/space/Audit.js"
+import { Audit } from "./internal/space/Audit.js"
+import { fromPlain, refuseSaving, toPlain } from "./internal/space/plainValue.js"
 import { SymmetricSpace } from "./internal/symmetry/SymmetricSpace.js"
 
 /**
@@ -29,6 +31,15 @@ export interface Checkpoint {
   readonly covered: number
   /** @since 0.3.0 */
   readonly occurrences?: ReadonlyMap<string, boolean> | undefined
+  /** @since 0.3.0 */
+  readonly audit?: {
+    readonly orderSeenBy: string | undefined
+    readonly classes: ReadonlyArray<string>
+    readonly variants: ReadonlyArray<ReadonlyArray<unknown>>
+    readonly calls: SavedCalls
+    readonly isSampled: boolean
+    readonly callsRandom: boolean
+  } | undefined
 }
 
 /** The model and its properties, which are code, room for one state, and what only saves time. */
@@ -36,7 +47,7 @@ const notSaved = new Set(["space", "judge", "vector", "batch"])
 
 /**
  * Returns the state of a search between two calls of `run`. Change nothing in it: the search still uses it. Throws a
- * `Refusal` if a function of the model threw, or if a state has an object of an unknown class.
+ * `Refusal` if a function of the model threw, or if a state has an object that hides its content.
  *
  * @example
  * ```ts
@@ -55,13 +66,20 @@ const notSaved = new Set(["space", "judge", "vector", "batch"])
  * @category checkpoints
  */
 export const save = <S>(exploration: Exploration<S>): Checkpoint => {
-  const { claims, search, space } = insideOf(exploration)
+  const { claims, search, space, states: { audit } } = insideOf(exploration)
   if (search.failure !== undefined || claims.findings.some((finding) => finding?.thrown !== undefined)) {
     throw new Refusal("unsupported", "checkpoint", "a function of the model threw, so there is nothing to continue")
   }
+  const { callsRandom, encoder, isSampled, orderSeenBy } = audit
+  if (encoder.hidden !== undefined) refuseSaving(`the content of a ${encoder.hidden}`)
   search.gather()
+  const classes = new Set<string>()
+  const plain = (value: unknown) => toPlain(value, encoder, (name) => classes.add(name))
+  const stores = (space.stores?.() ?? []).map(({ values }) => values.map(plain))
+  const variants = audit.stores.map((store) => [...store.variants.values()].flat().map(({ value }) => plain(value)))
   return {
-    stores: (space.stores?.() ?? []).map(({ values }) => values.map(toPlain)),
+    stores,
+    audit: { orderSeenBy, classes: [...classes], variants, calls: audit.save(), isSampled, callsRandom },
     search: Fields.save(search, notSaved),
     claims: claims.save(),
     occurrences: insideOf(exploration).occurrences(),
@@ -90,12 +108,43 @@ export const save = <S>(exploration: Exploration<S>): Checkpoint => {
  */
 export const load = <S>(exploration: Exploration<S>, checkpoint: Checkpoint): void => {
   const { claims, covered, occurrences = new Map(), search, stores } = checkpoint
+  const saved = checkpoint.audit
+  if (saved?.orderSeenBy !== undefined) checkOf(exploration).keepOrder(saved.orderSeenBy)
   const inside = insideOf(exploration)
+  const { audit } = inside.states
+  const prototypes = prototypesOf(exploration, saved?.classes ?? [])
+  audit.encoder.adopt(prototypes)
   for (const [at, store] of (inside.space.stores?.() ?? []).entries()) {
-    for (const value of stores[at] ?? []) store.intern(fromPlain(value))
+    for (const value of stores[at] ?? []) store.intern(fromPlain(value, prototypes))
   }
+  for (const [at, variants] of saved?.variants.entries() ?? []) {
+    for (const value of variants) audit.stores[at]!.intern(fromPlain(value, prototypes))
+  }
+  audit.load(saved?.calls ?? [])
+  audit.isSampled = saved?.isSampled ?? true
+  audit.callsRandom = saved?.callsRandom ?? false
   Fields.load(inside.search, search)
   inside.claims.load(claims)
   inside.include(occurrences)
   if (inside.space instanceof SymmetricSpace) inside.space.resume(inside.search, covered)
+}
+
+/** Only the model has its classes. So a second search runs until it has met all of them, which is mostly at once. */
+const prototypesOf = <S>(
+  exploration: Exploration<S>,
+  classes: ReadonlyArray<string>
+): ReadonlyMap<string, object | null> => {
+  const { inside, make } = checkOf(exploration)
+  if (classes.length === 0) return new Map()
+  const { search, states: { audit } } = make(new Audit(inside.states.audit.orderSeenBy))
+  const { encoder } = audit
+  for (let maxStates = 1;; maxStates *= 2) {
+    const end = search.run(complete({ maxStates }, () => 0))
+    for (const { values } of audit.stores) toPlain(values, encoder, () => {})
+    const missing = classes.find((name) => !encoder.prototypes.has(name))
+    if (missing === undefined) return encoder.prototypes
+    if (end !== "states") {
+      throw new Refusal("invalid", "checkpoint", `the checkpoint has a ${missing}, and the model has none`)
+    }
+  }
 }

@@ -14,7 +14,7 @@
 import * as Choice from "../../core/Choice.js"
 import type { Exploration, Limits } from "./Checker.js"
 import { Refusal } from "./internal/Refusal.js"
-import { complete, insideOf } from "./internal/search/exploration.js"
+import { checkOf, complete, insideOf } from "./internal/search/exploration.js"
 import type { Failure, Report, Step, Verdict } from "./internal/search/Report.js"
 import type { Pick as Named } from "./internal/walks/EnabledSteps.js"
 import { bound, Priorities, Swarm, Uniform } from "./internal/walks/Strategy.js"
@@ -122,7 +122,14 @@ const maxStepsOfWalk = 1_000_000
  * @since 0.1.0
  * @category checking
  */
-export const run = <S>(exploration: Exploration<S>, options: Options): WalkReport<S> => {
+export const run = <S>(exploration: Exploration<S>, options: Options): WalkReport<S> =>
+  checkOf(exploration).attempt(({ states: { audit } }) => {
+    const report = audit.watching(() => walked(exploration, options))
+    audit.verify()
+    return report
+  })
+
+const walked = <S>(exploration: Exploration<S>, options: Options): WalkReport<S> => {
   const { exhaustive = false, maxSteps = 1_000, pctDepth = 3, seed, strategy: name = "uniform", walks } = options
   positive("walks", walks, maxWalks)
   positive("maxSteps", maxSteps, maxStepsOfWalk)
@@ -251,6 +258,10 @@ export const replay = <S>(
   }
   const again = new Walker(explored).follow(tape, at)
   if (again === undefined || again.picks.length < tape.length) {
+    if (!explored.states.audit.encoder.keepsOrder) {
+      checkOf(exploration).keepOrder("the tape") // the walk may have depended on the order
+      return replay(exploration, tape, property)
+    }
     throw new Refusal("invalid", "tape", `the tape does not reproduce its result in ${explored.model}`)
   }
   return explored.traceOf(again.visits)

@@ -34,8 +34,9 @@ import type { Order } from "./internal/parallel/Messages.js"
 import type { Port } from "./internal/parallel/Peer.js"
 import { Remote } from "./internal/parallel/Peer.js"
 import { Worker } from "./internal/parallel/Worker.js"
-import { complete, insideOf } from "./internal/search/exploration.js"
+import { checkOf, complete } from "./internal/search/exploration.js"
 import type { Report } from "./internal/search/Report.js"
+import { Dependence } from "./internal/space/Audit.js"
 
 export type { Port } from "./internal/parallel/Peer.js"
 export { WorkerDied } from "./internal/parallel/Peer.js"
@@ -111,16 +112,26 @@ export const explore = <S>(
     ports.push(port)
     return new Remote(port, i + 1)
   })
-  const coordinator = new Coordinator(insideOf(exploration), begin, complete(limits, () => 0), {
-    turn,
-    untilViolated
-  })
+  const check = checkOf(exploration)
+  const make = () => new Coordinator(check, begin, complete(limits, () => 0), { turn, untilViolated })
+  let coordinator = make()
+  let isStopped = false
+  const again = (error: unknown): Promise<Report<S>> => {
+    if (!(error instanceof Dependence)) throw error
+    check.keepOrder(error.place)
+    coordinator = make()
+    if (isStopped) coordinator.stop()
+    return coordinator.run()
+  }
   const end = async (): Promise<void> => {
     await Promise.all(ports.map((port) => port.terminate?.()))
   }
   return {
-    report: coordinator.run().finally(end),
-    stop: () => coordinator.stop(),
+    report: coordinator.run().catch(again).finally(end),
+    stop: () => {
+      isStopped = true
+      coordinator.stop()
+    },
     progress: () => {
       const { depth, distinct, generated } = coordinator.counts
       return { depth, distinctStates: distinct, generatedStates: generated }
@@ -144,7 +155,7 @@ export const explore = <S>(
  * @category checking
  */
 export const serve = <S>(exploration: Exploration<S>, port: Port): void => {
-  const worker = new Worker(insideOf(exploration))
+  const worker = new Worker(checkOf(exploration))
   // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread's port has no origin
   port.on("message", (order) => port.postMessage(worker.answer(order as Order))) // only `explore` sends messages here
 }

@@ -106,7 +106,7 @@ const arrangements = (atoms: ReadonlyArray<string>): ReadonlyArray<ReadonlyArray
  */
 export const permute = (value: unknown, permutation: Permutation, order: NodeOrder = noOrder): unknown => {
   if (typeof value === "string") return permutation.get(value) ?? value
-  if (typeof value !== "object" || value === null || value instanceof Uint8Array) return value
+  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return value
   const image = (item: unknown): unknown => permute(item, permutation, order)
   if (Array.isArray(value)) return value.map(image)
   if (value instanceof Set) return new Set([...value].map(image))
@@ -123,7 +123,12 @@ export const permute = (value: unknown, permutation: Permutation, order: NodeOrd
   }
   const prototype: unknown = Object.getPrototypeOf(value)
   if (prototype !== Object.prototype && prototype !== null) {
-    throw new TypeError(`a ${value.constructor.name} cannot be renamed`)
+    // the data types of Effect, without its collections
+    const isCollection = Symbol.iterator in value && !(Symbol.for("effect/Effect") in value)
+    if (!(Symbol.for("effect/Equal") in value) || isCollection || Symbol.for("effect/Redacted") in value) {
+      throw new TypeError(`a ${value.constructor.name} cannot be renamed`)
+    }
+    return Object.setPrototypeOf(image({ ...value }), prototype as object)
   }
   return Object.fromEntries(
     Object.entries(value).map(([key, item]) => {

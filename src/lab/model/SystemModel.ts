@@ -288,7 +288,10 @@ const conflicts = <P extends Vocabulary, H>(
   [nodes.length === 0, "there are no nodes"],
   [new Set(nodes).size < nodes.length, "a node is named twice"],
   ...Object.keys(faults).map((name) =>
-    [!Object.hasOwn(noFaults, name), `there is no fault ${name}; the faults: ${Object.keys(noFaults).join(", ")}`] as const
+    [
+      !Object.hasOwn(noFaults, name),
+      `there is no fault ${name}; the faults: ${Object.keys(noFaults).join(", ")}`
+    ] as const
   ),
   ...Object.entries(faults).map(([name, bound]) =>
     [
@@ -316,7 +319,8 @@ const conflicts = <P extends Vocabulary, H>(
   ],
   [
     time.kind === "synchronous" &&
-    (network.lossy || faults.drops > 0 || network.kind !== "unordered" || faults.duplicates > 0 || faults.partitions > 0 ||
+    (network.lossy || faults.drops > 0 || network.kind !== "unordered" || faults.duplicates > 0 ||
+      faults.partitions > 0 ||
       forgetful.length > 0),
     "synchronous time allows crashes only: use an unordered network without loss, duplicates and " +
     "partitions, and no forgetful nodes"

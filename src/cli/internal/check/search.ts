@@ -70,18 +70,22 @@ export const explore = (
     })
     if (keeper !== undefined) {
       const kept = yield* (yield* files).read(keeper.output, keeper.check)
-      if (kept !== undefined) subject.load(kept)
+      if (kept !== undefined) yield* refusing(() => subject.load(kept))
+      // refuses a state that cannot be kept, before the search
+      else if (stops.has((yield* refusing(() => subject.run({ maxStates: 1 }))).end)) yield* refusing(subject.save)
     }
     yield* Effect.forkScoped(Effect.map(stopSignal, () => isStopped = true))
     for (let turn = firstTurnMillis;; turn = Math.min(2 * turn, longestTurnMillis)) {
       const turnEnd = Math.min(end, now() + turn)
-      const report = yield* refusing(() => subject.run({
-        ...limits,
-        isInterrupted: () => {
-          line.look()
-          return now() >= turnEnd
-        }
-      }))
+      const report = yield* refusing(() =>
+        subject.run({
+          ...limits,
+          isInterrupted: () => {
+            line.look()
+            return now() >= turnEnd
+          }
+        })
+      )
       yield* Effect.sleep(0) // one turn of the event loop, in which signals are handled
       if (report.end !== "interrupted" || isDone(report) || isStopped || now() >= end) {
         line.done()

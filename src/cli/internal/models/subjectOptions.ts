@@ -78,7 +78,9 @@ const rows: Reader<ReadonlyArray<Row>> = {
     growing(model.faults).map((faults): Row => {
       // a row has only its own faults: a lossy network without a budget would lose any number of messages
       const network = faults.drops < model.faults.drops ? { ...model.network, lossy: false } : model.network
-      const partitions = faults.partitions < model.faults.partitions ? { ...model.partitions, cuts: [] } : model.partitions
+      const partitions = faults.partitions < model.faults.partitions
+        ? { ...model.partitions, cuts: [] }
+        : model.partitions
       const forgetful = faults.restarts < model.faults.restarts ? [] : model.forgetful
       return { build: (reader) => reader.system({ ...model, faults, forgetful, network, partitions }) }
     })

@@ -5,6 +5,7 @@ import { ofSystems } from "../../model/Fairness.js"
 import type { SystemModel } from "../../model/SystemModel.js"
 import { make, noFaults, protocolOf } from "../../model/SystemModel.js"
 import { Refusal } from "./Refusal.js"
+import { Encoder } from "./space/Encoder.js"
 import { shown } from "./space/ModelError.js"
 
 /** Throws a `Refusal` if the value at this place has another form. */
@@ -119,6 +120,11 @@ const actionModel = record({
 export const validateActions = <V extends Fields>(model: ActionModel<V>): void => {
   actionModel(model, nameOf(model))
   for (const [at, state] of model.initial.entries()) {
+    try {
+      new Encoder(false).text(state)
+    } catch (error) {
+      refuse(`${model.name}.initial[${at}]`, `is not data: ${error instanceof Error ? error.message : String(error)}`)
+    }
     const name = Object.keys(state).find((variable) => !Object.hasOwn(model.initial[0]!, variable))
     if (name === undefined) continue
     refuse(`${model.name}.initial[${at}]`, `has the variable ${name}, which the first initial state must have too`)

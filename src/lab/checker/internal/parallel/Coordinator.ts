@@ -11,9 +11,10 @@
  * differ from run to run. The counts and verdicts of a complete search do not.
  */
 import { Refusal } from "../Refusal.js"
-import type { Counts, Explored } from "../search/exploration.js"
+import type { Check, Counts, Explored } from "../search/exploration.js"
 import type { Failure, Report, Verdict } from "../search/Report.js"
 import type { End, Limits } from "../search/SearchOptions.js"
+import { Dependence } from "../space/Audit.js"
 import { Thrown } from "../space/ModelError.js"
 import type { Shape } from "../tables/Capacities.js"
 import { capacityOf, larger, mostOf, shapeFor } from "../tables/Capacities.js"
@@ -50,20 +51,22 @@ export class Coordinator<S> {
   private isStopped = false
   private readonly workers: number
   private readonly untilViolated: boolean
+  private readonly explored: Explored<S, unknown>
   private peers: ReadonlyArray<Peer>
 
   constructor(
-    private readonly explored: Explored<S, unknown>,
+    check: Check<S, unknown>,
     /** Start the workers on other threads. */
     private readonly others: ReadonlyArray<() => Peer>,
     private readonly limits: Limits,
     turns: { readonly turn: () => Promise<void>; readonly untilViolated: boolean }
   ) {
-    refuse(explored)
+    this.explored = check.inside
+    refuse(this.explored)
     this.workers = 1 + others.length
     this.untilViolated = turns.untilViolated
     this.base = this.known()
-    this.peers = [new Local(new Worker(explored, turnStates), turns.turn)]
+    this.peers = [new Local(new Worker(check, turnStates), turns.turn)]
   }
 
   /** The counts so far. */
@@ -92,7 +95,7 @@ export class Coordinator<S> {
   }
 
   async run(): Promise<Report<S>> {
-    const alone = this.alone()
+    const alone = this.explored.states.audit.watching(() => this.alone())
     if (alone !== undefined) return this.explored.conclude(alone)
     try {
       return await this.report(await this.together())
@@ -104,9 +107,10 @@ export class Coordinator<S> {
 
   private async together(): Promise<End> {
     this.peers = [...this.peers, ...this.others.map((begin) => begin())]
+    const { orderSeenBy } = this.explored.states.audit
     const levels = this.base.depth
     // this thread starts its part while the others reach the same level
-    const begun = this.tally((index) => ({ _tag: "Begin", levels, index, workers: this.workers }))
+    const begun = this.tally((index) => ({ _tag: "Begin", levels, index, workers: this.workers, orderSeenBy }))
     const shared = this.table(shapeFor(Math.max(firstCapacity, 4 * this.base.stored)))
     const compared = Promise.all([begun, shared]).then(([tallies]) => this.compare(tallies))
     const [end] = await Promise.all([this.levels(), compared])
@@ -247,11 +251,26 @@ export class Coordinator<S> {
     return nearest
   }
 
+  /** Collects what only single workers have seen. No worker has tried the forms of the others. */
+  private async finish(): Promise<void> {
+    const { audit } = this.explored.states
+    const known = new Map<number, number>()
+    for (const answer of await this.all(() => ({ _tag: "Finish" }))) {
+      if (answer._tag !== "Finished") continue
+      if (answer.dependent !== undefined) throw new Dependence(answer.dependent)
+      this.explored.include(answer.occurrences)
+      audit.callsRandom ||= answer.callsRandom
+      audit.isSampled ||= answer.forms === undefined
+      for (const [digest, form] of answer.forms ?? []) {
+        audit.isSampled ||= (known.get(digest) ?? form) !== form
+        known.set(digest, form)
+      }
+    }
+  }
+
   private async report(end: End): Promise<Report<S>> {
     const { explored } = this
-    for (const answer of await this.all(() => ({ _tag: "Finish" }))) {
-      if (answer._tag === "Finished") explored.include(answer.occurrences)
-    }
+    await this.finish()
     const verdicts: Array<Verdict<S>> = []
     for (const [at, property] of explored.properties.entries()) {
       const finder = this.finder(at) ?? 0

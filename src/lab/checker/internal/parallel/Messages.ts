@@ -11,7 +11,13 @@ import type { Waypoint } from "./Waypoints.js"
 
 export type Order =
   /** Search this many levels alone, as all workers do. */
-  | { readonly _tag: "Begin"; readonly levels: number; readonly index: number; readonly workers: number }
+  | {
+    readonly _tag: "Begin"
+    readonly levels: number
+    readonly index: number
+    readonly workers: number
+    readonly orderSeenBy: string | undefined
+  }
   /**
    * Continue with this table of states. Worker 0 adds the states that all workers know to the first table. When a table
    * is replaced, each worker moves its part.
@@ -34,7 +40,15 @@ export type Order =
 
 export type Answer =
   | { readonly _tag: "Done" }
-  | { readonly _tag: "Finished"; readonly occurrences: Occurrences }
+  | {
+    readonly _tag: "Finished"
+    readonly occurrences: Occurrences
+    /** The function that depends on the order, if the audit of this worker has found one. */
+    readonly dependent: string | undefined
+    readonly callsRandom: boolean
+    /** The form of each component by its digest, or undefined if a component has several. */
+    readonly forms: ReadonlyMap<number, number> | undefined
+  }
   | Tally
   | Found
   | {

@@ -4,8 +4,9 @@
  * to its own states.
  */
 import { Refusal } from "../Refusal.js"
-import type { Explored } from "../search/exploration.js"
+import type { Check, Explored } from "../search/exploration.js"
 import { pathTo } from "../search/Replay.js"
+import { Dependence } from "../space/Audit.js"
 import { Thrown } from "../space/ModelError.js"
 import { StateTable } from "../tables/StateTable.js"
 import type { Answer, Order, Tally } from "./Messages.js"
@@ -23,8 +24,35 @@ export class Worker<S> {
   /** Number of states until other tasks on the thread may run. */
   private left: number
 
-  constructor(private readonly explored: Explored<S, unknown>, private readonly turn = unlimited) {
+  constructor(private readonly check: Check<S, unknown>, private readonly turn = unlimited) {
     this.left = turn
+  }
+
+  private get explored(): Explored<S, unknown> {
+    return this.check.inside
+  }
+
+  private finish(): Answer {
+    const { audit } = this.explored.states
+    let dependent: string | undefined
+    try {
+      audit.verify()
+    } catch (error) {
+      if (!(error instanceof Dependence)) throw error
+      dependent = error.place
+    }
+    const forms = audit.variants > 0 ? undefined : new Map(
+      audit.stores.flatMap((store, at) =>
+        store.forms.map((form, i) => [store.low[i]! * 2 ** 21 + ((store.high[i]! >>> 11) ^ at), form] as const)
+      )
+    )
+    return {
+      _tag: "Finished",
+      occurrences: this.explored.occurrences(),
+      dependent,
+      callsRandom: audit.callsRandom,
+      forms
+    }
   }
 
   /** Executes an order. Errors become answers. */
@@ -42,6 +70,7 @@ export class Worker<S> {
   obey(order: Order): Answer {
     switch (order._tag) {
       case "Begin":
+        if (order.orderSeenBy !== this.explored.states.audit.orderSeenBy) this.check.keepOrder(order.orderSeenBy!)
         this.index = order.index
         this.workers = order.workers
         return this.run(order.levels, unlimited)
@@ -55,7 +84,7 @@ export class Worker<S> {
         if (this.explored.search.failure?.error instanceof Full) this.explored.search.retry()
         return this.run(order.depth, order.maxBytes)
       case "Finish":
-        return { _tag: "Finished", occurrences: this.explored.occurrences() }
+        return this.finish()
       case "Path":
         return order.property < 0 ? this.failed() : this.found(order.property)
     }
@@ -66,7 +95,8 @@ export class Worker<S> {
     // the coordinator may have stopped, and its table with it
     if (control.isStopping) return this.tally("interrupted")
     const isInterrupted = () => control.isStopping || (this.left -= 1_024) <= 0
-    const end = this.explored.search.run({ maxDepth, maxBytes, maxStates: unlimited, isInterrupted })
+    const { search, states: { audit } } = this.explored
+    const end = audit.watching(() => search.run({ maxDepth, maxBytes, maxStates: unlimited, isInterrupted }))
     if (end !== "interrupted" || control.isStopping) return this.tally(end)
     this.left = this.turn
     return this.tally("turn")

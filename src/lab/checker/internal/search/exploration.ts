@@ -3,6 +3,7 @@ import type { Property } from "../../../model/Property.js"
 import { isLiveness } from "../../../model/Property.js"
 import { Runs } from "../liveness/liveness.js"
 import { Refusal } from "../Refusal.js"
+import { Audit, Dependence } from "../space/Audit.js"
 import { Claims } from "../space/Claims.js"
 import { Thrown } from "../space/ModelError.js"
 import { Purity } from "../space/Purity.js"
@@ -69,12 +70,15 @@ export class Explored<S, R> implements Exploration<S> {
     if (this.settings.lean === true && limits.maxDepth !== undefined) {
       throw new Refusal("unsupported", "maxDepth", "a lean search has no limit of depth")
     }
-    return this.conclude(this.search.run(complete(limits, () => this.claims.bytes)))
+    return this.conclude(this.states.audit.watching(() => this.search.run(complete(limits, () => this.claims.bytes))))
   }
 
   /** Builds the report of a search that ended with `end`. */
   conclude(end: End): Report<S> {
     this.states.assertUnchanged()
+    if (end === "exhausted" || end === "failed" || this.claims.found > 0 || this.claims.asksLiveness) {
+      this.states.audit.verify()
+    }
     const runs = this.claims.asksLiveness ? new Runs(this.search, this.space) : undefined
     const report = this.report(
       end,
@@ -109,9 +113,11 @@ export class Explored<S, R> implements Exploration<S> {
     if (end === "exhausted" && distinct === 0) {
       throw new Refusal("invalid", "boundary", `no initial state of ${this.model} is inside its boundary`)
     }
+    const { orderSeenBy } = this.states.audit
     const neverHappened = end === "exhausted" ? this.neverHappened() : []
     return {
       model: this.model,
+      ...(orderSeenBy === undefined ? {} : { orderSeenBy }),
       ...(neverHappened.length === 0 ? {} : { neverHappened }),
       distinctStates: distinct,
       ...(covered === undefined ? {} : { coveredStates: covered }),
@@ -161,7 +167,7 @@ export class Explored<S, R> implements Exploration<S> {
     if (this.settings.symmetry === true) {
       assumptions.push("the model has the declared symmetry, which was only sampled")
     }
-    return assumptions
+    return [...assumptions, ...this.states.audit.assumptions()]
   }
 
   /** The verdict on a property without a finding. */
@@ -208,9 +214,45 @@ export class Explored<S, R> implements Exploration<S> {
   }
 }
 
+/** A search that starts again, and keeps the order, if a function of the model depends on it. */
+export class Check<S, R> implements Exploration<S> {
+  inside: Explored<S, R>
+
+  constructor(readonly make: (audit: Audit) => Explored<S, R>) {
+    this.inside = make(new Audit())
+  }
+
+  readonly run = (limits?: Limits): Report<S> => this.attempt((inside) => inside.run(limits))
+
+  readonly progress = (): Progress => this.inside.progress()
+
+  attempt<A>(search: (inside: Explored<S, R>) => A): A {
+    try {
+      return search(this.inside)
+    } catch (error) {
+      if (!(error instanceof Dependence)) throw error
+      this.keepOrder(error.place)
+      return search(this.inside)
+    }
+  }
+
+  /** Starts again, because the function at this place depends on the order. */
+  keepOrder(place: string): void {
+    const { settings, states: { audit } } = this.inside
+    if (audit.encoder.hidden !== undefined) audit.refuseHidden(place)
+    if (settings.symmetry === true) {
+      const reason = "depends on the order of a Set, a Map or a record, which symmetry does not keep"
+      throw new Refusal("unsound", place, `${place} ${reason}: check it without symmetry`)
+    }
+    this.inside = this.make(new Audit(place))
+  }
+}
+
 /** Returns the internal object of an exploration. Only `Checker.start` and `Checker.startSystem` create them. */
-export const insideOf = <S>(exploration: Exploration<S>): Explored<S, unknown> => {
-  if (exploration instanceof Explored) return exploration
+export const insideOf = <S>(exploration: Exploration<S>): Explored<S, unknown> => checkOf(exploration).inside
+
+export const checkOf = <S>(exploration: Exploration<S>): Check<S, unknown> => {
+  if (exploration instanceof Check) return exploration
   throw new Refusal("invalid", "exploration", "an exploration must be created by Checker.start or Checker.startSystem")
 }
 

@@ -11,9 +11,12 @@ import { Refusal } from "../Refusal.js"
 import type { Entry } from "../search/Frontier.js"
 import { Grid } from "../tables/Grid.js"
 import { Tuples } from "../tables/Tuples.js"
+import type { Part, Site } from "./Audit.js"
+import { Audit } from "./Audit.js"
+import { boundaryOf } from "./boundary.js"
 import { declaredOnly } from "./DeclaredReads.js"
 import { assertUnchanged, Interner, SlotKeys } from "./Interner.js"
-import { guarded, refuseResult, truthOf } from "./ModelError.js"
+import { guarded, refuseResult } from "./ModelError.js"
 import { Purity } from "./Purity.js"
 import type { Batch, Course, Occurrences, Parts, Readable, Reader, Say, Sink, Space, Store } from "./Space.js"
 import { maxParts } from "./Space.js"
@@ -33,6 +36,7 @@ interface Member {
   readonly action: Action<Values>
   /** The position of the action in the model. */
   readonly label: number
+  readonly reads: ReadonlyArray<number>
   /** Wraps the values that the action receives, so that reading another variable throws. */
   readonly declared: (values: Values) => Values
 }
@@ -69,15 +73,35 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
   private readonly enabled = new Set<string>()
   /** How often the running action has listed its variables, other than for a copy. */
   private listings = 0
+  private readonly members: Array<Member> = []
+  private readonly steps: Site<ReadonlyArray<Outcome>>
   private readonly tuples = new Tuples()
   /** The fair classes of each action. */
   private readonly fairClasses: ReadonlyArray<ReadonlyArray<number>>
 
-  constructor(private readonly model: ActionModel<V>, private readonly purity = new Purity()) {
+  constructor(
+    private readonly model: ActionModel<V>,
+    private readonly purity = new Purity(),
+    readonly audit = new Audit()
+  ) {
     const { boundary, name } = model
-    this.isInside = boundary === undefined
-      ? undefined
-      : (vector, length) => truthOf(() => `boundary of ${name}`, () => boundary(this.decode(vector, length)))
+    this.isInside = boundary && boundaryOf(this, `boundary of ${name}`, boundary)
+    this.steps = audit.site({
+      place: ([label]) => `action ${model.actions[label!]!.name} of ${name}`,
+      parts: ([label, ...read]) => this.members[label!]!.reads.map((slot, i) => [this.components[slot]!, read[i]!]),
+      run: ([label, ...read]) => {
+        const member = this.members[label!]!
+        const values: Record<string, unknown> = {}
+        for (const [i, slot] of member.reads.entries()) {
+          values[this.names[slot]!] = this.components[slot]!.values[read[i]!]
+        }
+        const outcomes: Array<Outcome> = []
+        this.addOutcomes(outcomes, member, values)
+        return outcomes
+      },
+      // the instances are a set of successors
+      essence: (outcomes) => outcomes.map((outcome) => outcome.subarray(head).join()).toSorted()
+    })
     const [first] = model.initial
     if (first === undefined) throw new Refusal("invalid", model.name, `${model.name} has no initial state`)
     this.names = Object.keys(first)
@@ -85,7 +109,7 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
       const count = this.names.length
       throw new Refusal("limit", model.name, `${model.name} has ${count} variables, more than ${maxParts}`)
     }
-    this.components = this.names.map(() => new Interner<unknown>(purity.isOn))
+    this.components = this.names.map(() => new Interner<unknown>(purity.isOn, audit))
     this.keys = this.components.map((components, slot) => new SlotKeys(components, slot))
     const variables = new Set(this.names)
     const compiled: Array<Compiled> = []
@@ -94,8 +118,10 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
       const member: Member = {
         action: action as unknown as Action<Values>, // it receives exactly the variables that it reads
         label,
+        reads,
         declared: declaredOnly(variables, () => `action ${action.name} of ${name}`, (n) => this.listings += n)
       }
+      this.members.push(member)
       const last = compiled.at(-1)
       // an impure action is named, so each has results of its own
       if (!purity.isOn && last?.reads.join() === reads.join()) last.members.push(member)
@@ -220,7 +246,13 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
 
   private run({ members, reads }: Compiled, vector: Int32Array): ReadonlyArray<Outcome> {
     const outcomes: Array<Outcome> = []
-    for (let m = 0; m < members.length; m++) this.addOutcomes(outcomes, members[m]!, this.valuesOf(reads, vector))
+    for (const member of members) {
+      const before = outcomes.length
+      this.addOutcomes(outcomes, member, this.valuesOf(reads, vector))
+      if (this.steps.isDue()) {
+        this.steps.keep([member.label, ...reads.map((slot) => vector[slot]!)], outcomes.slice(before))
+      }
+    }
     return outcomes
   }
 
@@ -283,6 +315,16 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
       values[names[slot]!] = components[slot]!.values[vector[slot]!]
     }
     return values
+  }
+
+  partsOf(vector: ReadonlyArray<number>, slots: ReadonlyArray<number> = [...vector.keys()]): ReadonlyArray<Part> {
+    return slots.map((slot) => [this.components[slot]!, vector[slot]!])
+  }
+
+  /** Returns a whole state, in which reading an unknown variable throws. */
+  whole(of: string): (state: V) => V {
+    const declared = declaredOnly(new Set(this.names), () => `property ${of} of ${this.model.name}`)
+    return (state) => declared(state) as V
   }
 
   assertUnchanged(): void {

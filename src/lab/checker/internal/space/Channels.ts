@@ -7,11 +7,18 @@ import type { Moves } from "./Moves.js"
 import { none } from "./Moves.js"
 
 export class Channels<P extends Vocabulary, H> {
-  readonly queues = new Interner<ReadonlyArray<Envelope<P["message"]>>>()
+  readonly queues: Interner<ReadonlyArray<Envelope<P["message"]>>>
+  private readonly numbers: Array<ReadonlyArray<number> | undefined> = []
   private readonly appended = new PairTable()
   private readonly shifted: Array<{ readonly envelope: number; readonly rest: number } | undefined> = []
 
-  constructor(private readonly moves: Moves<P, H>) {}
+  constructor(private readonly moves: Moves<P, H>) {
+    this.queues = new Interner(false, moves.audit)
+  }
+
+  envelopesOf(queue: number): ReadonlyArray<number> {
+    return this.numbers[queue] ??= this.queues.values[queue]!.map((envelope) => this.moves.envelope(envelope))
+  }
 
   /** Returns the channel of an envelope, or `none` if its receiver is not a node of the model. */
   channelOf(envelope: number): number {

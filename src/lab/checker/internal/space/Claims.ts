@@ -26,6 +26,7 @@ import { load, save } from "../search/SavedSearch.js"
 import type { Judge, Questions } from "../search/SearchOptions.js"
 import { Marks } from "../tables/Columns.js"
 import { PairTable } from "../tables/PairTable.js"
+import type { Site } from "./Audit.js"
 import { Thrown, truthOf } from "./ModelError.js"
 import type { Purity } from "./Purity.js"
 import type { Readable, Reader } from "./Space.js"
@@ -53,6 +54,7 @@ interface Question<S> {
   readonly memo: Array<Answer | undefined>
   /** Shows the predicate only the parts of the state that it may read. */
   readonly view: Reader<S>["view"] | undefined
+  readonly site: Site<Answer>
 }
 
 interface StepQuestion<S> {
@@ -66,6 +68,8 @@ interface StepQuestion<S> {
   readonly pairs: PairTable
   readonly answerIndexes: PairTable
   readonly answers: Array<Answer>
+  /** Its arguments are the label, the length of the first state, and both states. */
+  readonly site: Site<Answer>
 }
 
 /** The recorded answers for the atoms of a liveness property. */
@@ -88,6 +92,8 @@ export class Claims<S, R> implements Judge {
     readonly questions: ReadonlyArray<Question<S>>
   }>
   private readonly marks: Array<Marks> = []
+  /** By property: the predicate of `noDeadlock`. */
+  private readonly ends: ReadonlyArray<Site<Answer> | undefined>
 
   constructor(
     private readonly model: string,
@@ -109,7 +115,8 @@ export class Claims<S, R> implements Judge {
       const reader = readerOf(property)
       if (group === undefined) groups.set(key, group = { reader, questions: [] })
       const marks = settles === undefined ? this.mark() : undefined
-      group.questions.push({ property: at, ask, settles, marks, memo: [], view: reader?.view })
+      const site = this.stateSite(at, ask, reader)
+      group.questions.push({ property: at, ask, settles, marks, memo: [], view: reader?.view, site })
       return marks
     }
     const addStep = (at: number, ask: (step: Step<S>) => boolean, settles: boolean): Marks | undefined => {
@@ -123,7 +130,8 @@ export class Claims<S, R> implements Judge {
         reader,
         pairs: new PairTable(),
         answerIndexes: new PairTable(),
-        answers: []
+        answers: [],
+        site: this.stepSite(at, ask, reader)
       })
       return marks
     }
@@ -158,6 +166,9 @@ export class Claims<S, R> implements Judge {
           return states([add(at, property.holds, undefined)!])
       }
     })
+    this.ends = properties.map((property, at) =>
+      property.kind === "noDeadlock" ? this.stateSite(at, property.done, undefined) : undefined
+    )
     this.groups = [...groups.values()]
     this.questions = {
       reads: this.groups.map(({ reader }) => reader?.slots),
@@ -167,6 +178,47 @@ export class Claims<S, R> implements Judge {
       for (const question of steps) this.judgeStep(question, from, event, label, vector, length, edge)
     }
     this.ended = properties.some(({ kind }) => kind === "noDeadlock") ? (state) => this.judgeEnd(state) : undefined
+  }
+
+  private placeOf(property: number): string {
+    return `property ${this.properties[property]!.name} of ${this.model}`
+  }
+
+  /** Returns the state that a property sees in an audit. */
+  private viewOf(property: number, reader: Reader<S> | undefined): (vector: ReadonlyArray<number>) => S {
+    const whole = this.space.whole?.(this.properties[property]!.name) ?? ((state: S) => state)
+    return (numbers) => {
+      const vector = Int32Array.from(numbers)
+      return reader === undefined ? whole(this.space.decode(vector, vector.length)) : reader.view(vector)
+    }
+  }
+
+  private stateSite(at: number, ask: (state: S) => boolean, reader: Reader<S> | undefined): Site<Answer> {
+    const view = this.viewOf(at, reader)
+    return this.space.audit.site({
+      place: () => this.placeOf(at),
+      parts: (vector) => this.space.partsOf(vector, reader?.slots),
+      run: (vector) => {
+        const answer = this.ask(at, () => ask(view(vector)))
+        if (reader !== undefined || !(answer instanceof Thrown)) return answer
+        // `structuredClone` throws for a guarded state
+        return this.ask(at, () => ask(this.space.decode(Int32Array.from(vector), vector.length)))
+      }
+    })
+  }
+
+  private stepSite(at: number, ask: (step: Step<S>) => boolean, reader: Reader<S> | undefined): Site<Answer> {
+    const view = this.viewOf(at, reader)
+    const split = ([, length, ...both]: ReadonlyArray<number>) => [both.slice(0, length), both.slice(length)] as const
+    this.space.audit.stepClaim ??= this.placeOf(at)
+    return this.space.audit.site({
+      place: () => this.placeOf(at),
+      parts: (args) => split(args).flatMap((vector) => this.space.partsOf(vector, reader?.slots)),
+      run: (args) => {
+        const [before, after] = split(args)
+        return this.ask(at, () => ask({ before: view(before), event: this.labelName(args[0]!), after: view(after) }))
+      }
+    })
   }
 
   get isDecided(): boolean {
@@ -220,12 +272,13 @@ export class Claims<S, R> implements Judge {
       const { questions, reader } = groups[g]!
       const key = reader === undefined ? -1 : reader.key(vector)
       for (let q = 0; q < questions.length; q++) {
-        const { ask, marks, memo, property, settles, view } = questions[q]!
+        const { ask, marks, memo, property, settles, site, view } = questions[q]!
         if (findings[property] !== undefined) continue
         let answer = key < 0 ? undefined : memo[key]
         if (answer === undefined) {
           const state = view === undefined ? decoded ??= this.space.decode(vector, length) : view(vector)
           answer = this.ask(property, () => ask(state))
+          if (site.isDue()) site.keep(Array.from(vector.subarray(0, length)), answer)
           if (key >= 0) memo[key] = answer
         } else if (this.purity.isOn && this.purity.isDue()) {
           const state = view!(vector) // only properties with a reader are cached
@@ -239,7 +292,7 @@ export class Claims<S, R> implements Judge {
   }
 
   private judgeStep(
-    { answers, ask, marks, pairs, answerIndexes, property, reader, settles }: StepQuestion<S>,
+    { answers, ask, marks, pairs, answerIndexes, property, reader, settles, site }: StepQuestion<S>,
     from: Entry,
     event: number,
     label: number,
@@ -251,7 +304,11 @@ export class Claims<S, R> implements Judge {
     const decide = (): Answer => {
       const before = reader === undefined ? this.space.decode(from.vector, from.length) : reader.view(from.vector)
       const after = reader === undefined ? this.space.decode(vector, length) : reader.view(vector)
-      return this.ask(property, () => ask({ before, event: this.labelName(label), after }))
+      const made = this.ask(property, () => ask({ before, event: this.labelName(label), after }))
+      if (site.isDue()) {
+        site.keep([label, from.length, ...from.vector.subarray(0, from.length), ...vector.subarray(0, length)], made)
+      }
+      return made
     }
     let answer: Answer
     if (reader === undefined) answer = decide()
@@ -275,7 +332,7 @@ export class Claims<S, R> implements Judge {
   private judgeEnd(state: Entry): void {
     for (const [at, property] of this.properties.entries()) {
       if (property.kind !== "noDeadlock" || this.findings[at] !== undefined) continue
-      const answer = this.ask(at, () => property.done(this.space.decode(state.vector, state.length)))
+      const answer = this.ends[at]!.call(Array.from(state.vector.subarray(0, state.length)))
       if (answer instanceof Thrown) this.settle(at, state.number, undefined, answer)
       else if (answer === no) this.settle(at, state.number, undefined, undefined)
     }
@@ -283,7 +340,7 @@ export class Claims<S, R> implements Judge {
 
   private ask(property: number, run: () => boolean): Answer {
     try {
-      return truthOf(() => `property ${this.properties[property]!.name} of ${this.model}`, run) ? yes : no
+      return truthOf(() => this.placeOf(property), run) ? yes : no
     } catch (error) {
       if (error instanceof Thrown) return error
       throw error

@@ -2,11 +2,11 @@
  * Updates the histories of a model, and caches the results. A history hook runs once for each pair of history and
  * sequence of notes.
  */
-import { encode } from "../../../../core/Canonical.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import type { Envelope, SystemModel } from "../../../model/SystemModel.js"
 import { PairTable } from "../tables/PairTable.js"
+import type { Audit, Part, Site } from "./Audit.js"
 import { Interner } from "./Interner.js"
 import type { Purity } from "./Purity.js"
 
@@ -29,28 +29,54 @@ export class Stories<P extends Vocabulary, H> {
   readonly histories: Interner<H>
   /** Whether the note of a send includes the durable state of the sender. */
   readonly seesDisks: boolean
+  readonly sequences: Interner<ReadonlyArray<Note<P>>>
+  /** The numbers of the sequences that only name envelopes. */
   private readonly hooks = new Map<string, number>()
-  private readonly sequences: Array<ReadonlyArray<Note<P>>> = []
+  private readonly site: Site<number>
   private readonly moves = new PairTable()
 
   constructor(
     private readonly model: SystemModel<P, H>,
     private readonly envelopes: Interner<Envelope<P["message"]>>,
-    private readonly purity: Purity
+    private readonly purity: Purity,
+    audit: Audit
   ) {
-    this.histories = new Interner(purity.isOn)
+    this.histories = new Interner(purity.isOn, audit)
+    this.sequences = new Interner(false, audit)
+    this.site = audit.site({
+      place: () => this.place(),
+      parts: ([history, hook]) => [
+        [this.histories, history!],
+        [this.sequences, hook!],
+        ...this.sequences.values[hook!]!.flatMap((note): Array<Part> =>
+          "envelope" in note ? [[envelopes, note.envelope]] : []
+        )
+      ],
+      run: ([history, hook]) => this.told(history!, hook!)
+    })
     this.seesDisks = model.history.onSendFrom !== undefined
     this.hook([])
   }
 
   /** Returns the number of a sequence of notes. 0 is the empty sequence. */
   hook(notes: ReadonlyArray<Note<P>>): number {
-    const key = notes.map(keyOf).join()
+    const keys = notes.map(keyOf)
+    if (keys.includes(undefined)) return this.sequences.intern(notes)
+    const key = keys.join()
     const known = this.hooks.get(key)
     if (known !== undefined) return known
-    const hook = this.sequences.push(notes) - 1
+    const hook = this.sequences.intern(notes)
     this.hooks.set(key, hook)
     return hook
+  }
+
+  /** Returns a sequence of notes without its sends, if the history ignores them. */
+  essenceOf(hook: number): unknown {
+    const notes = this.sequences.values[hook]!
+    if (!notes.some(({ _tag }) => _tag === "Send")) return hook
+    const { onSend, onSendFrom } = this.model.history
+    if (onSendFrom !== undefined || !isIdentity(onSend)) return hook
+    return this.hook(notes.filter(({ _tag }) => _tag !== "Send"))
   }
 
   after(history: number, hook: number): number {
@@ -60,7 +86,7 @@ export class Stories<P extends Vocabulary, H> {
       if (this.purity.isOn && this.purity.isDue()) this.purity.compare(this.place, known, this.told(history, hook))
       return known
     }
-    const next = this.told(history, hook)
+    const next = this.site.call([history, hook])
     this.moves.set(history, hook, next)
     return next
   }
@@ -70,7 +96,7 @@ export class Stories<P extends Vocabulary, H> {
   private told(history: number, hook: number): number {
     const first = this.histories.values[history] as H
     let value = first
-    for (const note of this.sequences[hook]!) {
+    for (const note of this.sequences.values[hook]!) {
       const before = value
       value = this.purity.call(this.place, before, () => this.tell(before, note))
     }
@@ -98,10 +124,13 @@ export class Stories<P extends Vocabulary, H> {
   }
 }
 
+/** Whether a hook is written as `(history) => history` or `() => undefined`. */
+const isIdentity = (hook: unknown): boolean => /^\(?(\w*)\)?\s*=>\s*(\1|undefined|void 0)$/.test(String(hook))
+
 /** Most notes are about messages, and most of these are identified by the envelope alone. */
-const keyOf = <P extends Vocabulary>(note: Note<P>): string =>
+const keyOf = <P extends Vocabulary>(note: Note<P>): string | undefined =>
   note._tag === "Deliver"
     ? `<${note.envelope}`
     : note._tag === "Send" && note.durable === undefined
     ? `>${note.envelope}`
-    : encode(note)
+    : undefined

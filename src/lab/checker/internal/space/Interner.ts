@@ -5,8 +5,9 @@
  * The 64-bit key of a component depends only on its content and its slot, not on its number. So all runs, workers and
  * machines use the same keys.
  */
-import { deepFreeze, Digest, encode } from "../../../../core/Canonical.js"
+import { deepFreeze, Digest } from "../../../../core/Canonical.js"
 import { Refusal } from "../Refusal.js"
+import { Audit } from "./Audit.js"
 
 /** Mixes bits: every input bit affects every output bit. */
 const mix = (x: number): number => {
@@ -16,6 +17,15 @@ const mix = (x: number): number => {
   return h ^ (h >>> 16)
 }
 
+/** After this number of variants, each component keeps only one more. */
+const mostVariants = 1 << 15
+
+/** A value with the text of a component, and another form (see `Encoder`). */
+interface Variant<A> {
+  readonly form: number
+  readonly value: A
+}
+
 export class Interner<A> {
   readonly values: Array<A> = []
   /** The two words of each component's digest. */
@@ -23,17 +33,38 @@ export class Interner<A> {
   readonly high: Array<number> = []
   private readonly numbers = new Map<string, number>()
 
-  /** With `isFrozen`, values are frozen, so that a function that changes one throws. */
-  constructor(private readonly isFrozen = false) {}
+  readonly forms: Array<number> = []
+  readonly variants = new Map<number, Array<Variant<A>>>()
+  /** During an audit: the form that a function sees of a component, and the value that it replaces. */
+  private readonly shown = new Map<number, Variant<A>>()
+
+  /**
+   * With `isFrozen`, values are frozen, so that a function that changes one throws. With `isFrame`, they are records
+   * of the checker. Without an audit, they contain no values of the model that are not stored elsewhere.
+   */
+  constructor(
+    private readonly isFrozen = false,
+    private readonly audit = new Audit(),
+    private readonly isFrame = false
+  ) {
+    audit.stores.push(this)
+  }
 
   get size(): number {
     return this.values.length
   }
 
   intern(value: A): number {
-    const text = encode(value)
+    const { encoder } = this.audit
+    const text = encoder.text(value, this.isFrame)
+    const { form } = encoder
     const known = this.numbers.get(text)
-    if (known !== undefined) return known
+    if (known !== undefined) {
+      if (this.shown.size > 0 && (this.shown.get(known)?.form ?? form) !== form) this.audit.isReordered = true
+      if (form !== this.forms[known]) this.vary(known, { form, value })
+      return known
+    }
+    this.forms.push(form)
     const number = this.values.length
     const words = new Digest().string(text).lanes()
     this.values.push(this.isFrozen ? deepFreeze(value) : value)
@@ -43,9 +74,40 @@ export class Interner<A> {
     return number
   }
 
+  private vary(component: number, variant: Variant<A>): void {
+    const variants = this.variants.get(component) ?? []
+    if (variants.some(({ form }) => form === variant.form)) return
+    this.variants.set(component, variants)
+    if (variants.length >= (this.audit.variants < mostVariants ? 720 : 1)) {
+      this.audit.isSampled = true
+      variants.pop()
+    } else this.audit.variants++
+    variants.push(variant)
+  }
+
+  formsOf(component: number): number {
+    return 1 + (this.variants.get(component)?.length ?? 0)
+  }
+
+  /** Replaces a value by one of its forms, until `restore`. 0 is its own. */
+  show(component: number, index: number): void {
+    const own = this.shown.has(component) ? this.shown.get(component)!.value : this.values[component] as A
+    const { form, value } = this.variants.get(component)?.[index - 1] ?? { form: this.forms[component]!, value: own }
+    this.shown.set(component, { form, value: own })
+    this.values[component] = value
+  }
+
+  restore(): void {
+    for (const [component, { value }] of this.shown) this.values[component] = value
+    this.shown.clear()
+  }
+
   /** Whether a value has changed since it was stored. */
   isChanged(): boolean {
-    for (const [text, number] of this.numbers) if (encode(this.values[number]) !== text) return true
+    const { encoder } = this.audit
+    for (const [text, number] of this.numbers) {
+      if (encoder.text(this.values[number], this.isFrame) !== text || encoder.form !== this.forms[number]) return true
+    }
     return false
   }
 }

@@ -12,6 +12,7 @@ import * as TimerBudget from "../../../model/internal/TimerBudget.js"
 import type { Envelope, Local, SystemModel } from "../../../model/SystemModel.js"
 import type { Ask, ClientLocal } from "../../../model/Workload.js"
 import { PairTable } from "../tables/PairTable.js"
+import type { Audit, Part, Site } from "./Audit.js"
 import type { Note } from "./Histories.js"
 import { Stories } from "./Histories.js"
 import { assertUnchanged, Interner, SlotKeys } from "./Interner.js"
@@ -35,6 +36,7 @@ type Choices<A> = ReadonlyArray<A & { readonly moves: ReadonlyArray<Move> }>
 /** The cached results of one node, by local state. */
 export interface NodeMemo<P extends Vocabulary> {
   readonly id: NodeId
+  readonly slot: number
   readonly stepping: Stepping<P>
   readonly locals: Interner<Local<P>>
   readonly keys: SlotKeys
@@ -86,6 +88,23 @@ interface Answer<P extends Vocabulary> {
   readonly state: P["state"]
 }
 
+/** The functions of the model. The arguments are the node or client, its state, and the input. */
+interface Sites<P extends Vocabulary> {
+  readonly deliver: Site<ReadonlyArray<Move>>
+  readonly request: Site<ReadonlyArray<Move>>
+  readonly fire: Site<Choices<TimerOf>>
+  readonly flush: Site<Choices<{ readonly frames: number }>>
+  readonly start: Site<ReadonlyArray<Move>>
+  readonly crash: Site<ReadonlyArray<number>>
+  readonly isInside: Site<boolean>
+  readonly asks: Site<ReadonlyArray<Asking<P>>>
+  readonly answer: Site<Answered>
+  readonly lose: Site<Answered>
+}
+
+const partOf = (store: Interner<unknown> | undefined, component: number | undefined): ReadonlyArray<Part> =>
+  store === undefined ? [] : [[store, component!]]
+
 /** Stands for no component or no position. */
 export const none = -1
 
@@ -107,19 +126,24 @@ export class Moves<P extends Vocabulary, H> {
   readonly strangers = new Set<NodeId>()
   readonly clients: ReadonlyArray<ClientMemo<P>>
   readonly stories: Stories<P, H>
-  private readonly questions = new Interner<{ readonly id: RequestId; readonly request: P["request"] }>()
-  private readonly answers = new Interner<Answer<P>>()
+  readonly questions: Interner<{ readonly id: RequestId; readonly request: P["request"] }>
+  readonly answers: Interner<Answer<P>>
+  private readonly sites: Sites<P>
   private readonly answered: Array<Answered> = []
   private readonly lists: Array<ReadonlyArray<Move>> = []
 
-  constructor(readonly model: SystemModel<P, H>, private readonly purity: Purity) {
-    this.envelopes = new Interner(purity.isOn)
-    this.stories = new Stories(model, this.envelopes, purity)
+  constructor(readonly model: SystemModel<P, H>, private readonly purity: Purity, readonly audit: Audit) {
+    this.envelopes = new Interner(purity.isOn, audit, true)
+    this.questions = new Interner(false, audit, true)
+    this.answers = new Interner(false, audit, true)
+    this.stories = new Stories(model, this.envelopes, purity, audit)
+    this.sites = this.track()
     this.nodes = model.nodes.map((id, slot) => {
       this.index.set(id, slot)
-      const locals = new Interner<Local<P>>(purity.isOn)
+      const locals = new Interner<Local<P>>(purity.isOn, audit, true)
       return {
         id,
+        slot,
         stepping: Steps.steppingOf(model, id),
         locals,
         keys: new SlotKeys(locals, slot),
@@ -134,10 +158,57 @@ export class Moves<P extends Vocabulary, H> {
       }
     })
     this.clients = model.clients.map((_, client) => {
-      const locals = new Interner<ClientLocal<P>>(purity.isOn)
+      const locals = new Interner<ClientLocal<P>>(purity.isOn, audit, true)
       const slot = model.nodes.length + 3 + client
       return { locals, keys: new SlotKeys(locals, slot), asks: [], answers: new PairTable(), lost: [] }
     })
+  }
+
+  /** Returns the functions of the model, as the audit repeats them. */
+  private track(): Sites<P> {
+    const { audit } = this
+    const ofNode = <A>(
+      handler: string,
+      run: (node: NodeMemo<P>, local: number, input: number, client: number) => A,
+      essence: (result: A) => unknown,
+      inputs?: Interner<unknown>
+    ) =>
+      audit.site<A>({
+        place: ([slot]) => locationOf(handler, this.nodes[slot!]!),
+        parts: ([slot, local, input]) => [[this.nodes[slot!]!.locals, local!], ...partOf(inputs, input)],
+        run: ([slot, local, input, client]) => run(this.nodes[slot!]!, local!, input!, client!),
+        essence
+      })
+    const ofClient = <A>(
+      name: string,
+      run: (client: number, local: number, input: number) => A,
+      inputs?: Interner<unknown>
+    ) =>
+      audit.site<A>({
+        place: ([client]) => `${name} of client ${client}`,
+        parts: ([client, local, input]) => [[this.clients[client!]!.locals, local!], ...partOf(inputs, input)],
+        run: ([client, local, input]) => run(client!, local!, input!)
+      })
+    const moves = (list: ReadonlyArray<Move>) => list.map((move) => this.essenceOf(move)).toSorted()
+    const choices = (list: Choices<object>) => list.map((choice) => ({ ...choice, moves: moves(choice.moves) }))
+    return {
+      deliver: ofNode("onMessage", this.deliver.bind(this), moves, this.envelopes),
+      request: ofNode("onRequest", this.request.bind(this), moves, this.questions),
+      fire: ofNode<Choices<TimerOf>>("onTimer", this.fire.bind(this), choices),
+      flush: ofNode<Choices<{ readonly frames: number }>>("onDurable", this.flush.bind(this), choices),
+      start: ofNode("start", this.start.bind(this), moves),
+      crash: ofNode("durable.fold", this.crash.bind(this), (downs) => downs),
+      isInside: ofNode("nodeBoundary", this.bound.bind(this), (answer) => answer),
+      asks: ofClient("asks", this.asks.bind(this)),
+      answer: ofClient("onReply", this.answer.bind(this), this.answers),
+      lose: ofClient("onLost", this.lose.bind(this))
+    }
+  }
+
+  /** Returns a move without the order of its messages that the network does not keep. */
+  essenceOf({ hook, local, replies, sends }: Move): string {
+    const rank = (envelope: number) => this.model.network.kind === "ordered" ? this.receivers[envelope]! : envelope
+    return `${local}/${sends.toSorted((a, b) => rank(a) - rank(b))}/${replies}/${this.stories.essenceOf(hook)}`
   }
 
   assertUnchanged(): void {
@@ -198,7 +269,7 @@ export class Moves<P extends Vocabulary, H> {
       return list
     }
     if (!node.locals.values[local]!.up) return ignored // the message waits until the node is up
-    const made = this.deliver(node, local, envelope)
+    const made = this.sites.deliver.call([node.slot, local, envelope])
     const list = made.length === 0 ? ignored : made
     node.deliveries.set(local, envelope, this.lists.push(list) - 1)
     return list
@@ -228,7 +299,7 @@ export class Moves<P extends Vocabulary, H> {
 
   timersOf(node: NodeMemo<P>, local: number): Choices<TimerOf> {
     const known = node.timers[local]
-    if (known === undefined) return node.timers[local] = this.fire(node, local)
+    if (known === undefined) return node.timers[local] = this.sites.fire.call([node.slot, local])
     if (this.purity.isOn && this.purity.isDue()) {
       this.purity.compare(() => locationOf("onTimer", node), known, this.fire(node, local))
     }
@@ -258,8 +329,12 @@ export class Moves<P extends Vocabulary, H> {
   }
 
   flushesOf(node: NodeMemo<P>, local: number): Choices<{ readonly frames: number }> {
+    return node.flushes[local] ??= this.sites.flush.call([node.slot, local])
+  }
+
+  private flush(node: NodeMemo<P>, local: number): Choices<{ readonly frames: number }> {
     const before = node.locals.values[local]!
-    return node.flushes[local] ??= Array.from({ length: Steps.frames(before) }, (_, i) => ({
+    return Array.from({ length: Steps.frames(before) }, (_, i) => ({
       frames: i + 1,
       moves: this.call("onDurable", node, before, () => Steps.flushes(node.stepping, before, i + 1))
         .map((outcome, o) => this.move(node, [], outcome, o))
@@ -267,13 +342,21 @@ export class Moves<P extends Vocabulary, H> {
   }
 
   crashOf(node: NodeMemo<P>, local: number): ReadonlyArray<number> {
-    return node.crashed[local] ??= Steps.crashes(node.stepping, node.locals.values[local]!)
+    return node.crashed[local] ??= this.sites.crash.call([node.slot, local])
+  }
+
+  private crash(node: NodeMemo<P>, local: number): ReadonlyArray<number> {
+    return Steps.crashes(node.stepping, node.locals.values[local]!)
       .map((down) => node.locals.intern(down))
   }
 
   restartOf(node: NodeMemo<P>, local: number): ReadonlyArray<Move> {
+    return node.restarted[local] ??= this.sites.start.call([node.slot, local])
+  }
+
+  private start(node: NodeMemo<P>, local: number): ReadonlyArray<Move> {
     const before = node.locals.values[local]!
-    return node.restarted[local] ??= this.call("start", node, before, () => Steps.starts(node.stepping, before))
+    return this.call("start", node, before, () => Steps.starts(node.stepping, before))
       .map((outcome, i) => this.move(node, [], outcome, i))
   }
 
@@ -285,8 +368,11 @@ export class Moves<P extends Vocabulary, H> {
 
   /** Whether the local state is inside the model's `nodeBoundary`. */
   isInside(slot: number, local: number): boolean {
-    const node = this.nodes[slot]!
-    return node.isInside[local] ??= truthOf(
+    return this.nodes[slot]!.isInside[local] ??= this.sites.isInside.call([slot, local])
+  }
+
+  private bound(node: NodeMemo<P>, local: number): boolean {
+    return truthOf(
       () => locationOf("nodeBoundary", node),
       () => this.model.nodeBoundary === undefined || this.model.nodeBoundary(node.locals.values[local]!, node.id)
     )
@@ -295,11 +381,13 @@ export class Moves<P extends Vocabulary, H> {
   // ---- clients
 
   asksOf(client: number, local: number): ReadonlyArray<Asking<P>> {
+    return this.clients[client]!.asks[local] ??= this.sites.asks.call([client, local])
+  }
+
+  private asks(client: number, local: number): ReadonlyArray<Asking<P>> {
     const memo = this.clients[client]!
-    const known = memo.asks[local]
-    if (known !== undefined) return known
     const before = memo.locals.values[local]!
-    if (before.open !== undefined) return memo.asks[local] = []
+    if (before.open !== undefined) return []
     const { asked, state } = before
     const asks = this.purity.call(
       () => `asks of client ${client}`,
@@ -307,7 +395,7 @@ export class Moves<P extends Vocabulary, H> {
       () => this.model.clients[client]!.asks(state)
     )
     if (!Array.isArray(asks as unknown)) refuseResult(`asks of client ${client}`, "a list of requests", asks)
-    return memo.asks[local] = asks.flatMap((ask) => {
+    return asks.flatMap((ask) => {
       const slot = this.index.get(ask.node)
       if (slot === undefined) {
         this.strangers.add(ask.node)
@@ -320,16 +408,20 @@ export class Moves<P extends Vocabulary, H> {
     })
   }
 
-  requestOf(node: NodeMemo<P>, local: number, client: number, { ask, question }: Asking<P>): ReadonlyArray<Move> {
+  requestOf(node: NodeMemo<P>, local: number, client: number, { question }: Asking<P>): ReadonlyArray<Move> {
     const known = node.requests.get(local, question)
     if (known >= 0) return this.lists[known]!
-    const { id, request } = this.questions.values[question]!
-    const note: Note<P> = { _tag: "Request", client, request, node: ask.node }
-    const before = node.locals.values[local]!
-    const made = this.call("onRequest", node, before, () => Steps.requests(node.stepping, before, id, request))
-      .map((outcome, i) => this.move(node, [note], outcome, i))
+    const made = this.sites.request.call([node.slot, local, question, client])
     node.requests.set(local, question, this.lists.push(made) - 1)
     return made
+  }
+
+  private request(node: NodeMemo<P>, local: number, question: number, client: number): ReadonlyArray<Move> {
+    const { id, request } = this.questions.values[question]!
+    const note: Note<P> = { _tag: "Request", client, request, node: node.id }
+    const before = node.locals.values[local]!
+    return this.call("onRequest", node, before, () => Steps.requests(node.stepping, before, id, request))
+      .map((outcome, i) => this.move(node, [note], outcome, i))
   }
 
   /** The client that a reply is for. */
@@ -342,30 +434,42 @@ export class Moves<P extends Vocabulary, H> {
     const memo = this.clients[client]!
     const known = memo.answers.get(local, answer)
     if (known >= 0) return this.answered[known]
-    const { id, reply, state } = this.answers.values[answer]!
-    const { asked, open, state: before } = memo.locals.values[local]!
-    if (open?.id !== id) return undefined
+    if (memo.locals.values[local]!.open?.id !== this.answers.values[answer]!.id) return undefined
+    const made = this.sites.answer.call([client, local, answer])
+    memo.answers.set(local, answer, this.answered.push(made) - 1)
+    return made
+  }
+
+  private answer(client: number, local: number, answer: number): Answered {
+    const memo = this.clients[client]!
+    const { reply, state } = this.answers.values[answer]!
+    const { asked, state: before } = memo.locals.values[local]!
+    const open = memo.locals.values[local]!.open!
     const after = this.purity.call(
       () => `onReply of client ${client}`,
       [before, reply],
       () => this.model.clients[client]!.onReply(before, reply, open)
     )
-    const made: Answered = {
+    return {
       client: memo.locals.intern({ state: after, asked, open: undefined }),
       hook: this.stories.hook([{ _tag: "Reply", client, reply, request: open.request, state }])
     }
-    memo.answers.set(local, answer, this.answered.push(made) - 1)
-    return made
   }
 
   /** Returns the client after the crash of a node, or undefined if it did not wait for this node. */
   lostOf(client: number, local: number, node: NodeId): Answered | undefined {
     const memo = this.clients[client]!
-    const { asked, open, state } = memo.locals.values[local]!
-    if (open?.node !== node) return undefined
+    if (memo.locals.values[local]!.open?.node !== node) return undefined
+    return memo.lost[local] ??= this.sites.lose.call([client, local])
+  }
+
+  private lose(client: number, local: number): Answered {
+    const memo = this.clients[client]!
+    const { asked, state } = memo.locals.values[local]!
+    const open = memo.locals.values[local]!.open!
     const after = () =>
       this.purity.call(() => `onLost of client ${client}`, state, () => this.model.clients[client]!.onLost(state, open))
-    return memo.lost[local] ??= {
+    return {
       client: memo.locals.intern({
         state: after(),
         asked,

@@ -4,6 +4,7 @@ import type { Part } from "../../../model/Event.js"
 import { inboxOf, options } from "../../../model/internal/Rounds.js"
 import type { Entry } from "../search/Frontier.js"
 import { PairTable } from "../tables/PairTable.js"
+import type { Site } from "./Audit.js"
 import type { Move, Moves, NodeMemo } from "./Moves.js"
 import { none } from "./Moves.js"
 import type { Conditions, Successor } from "./Successor.js"
@@ -24,8 +25,19 @@ export class Rounds<P extends Vocabulary, H> {
   /** The options of each node, by whether it may crash or restart, and by local state and inbox. */
   private readonly known: ReadonlyArray<ReadonlyArray<PairTable>>
   private readonly lists: Array<ReadonlyArray<Option>> = []
+  /** The arguments are the node, its state, whether it may crash and restart, and its messages. */
+  private readonly site: Site<ReadonlyArray<Option>>
 
   constructor(private readonly moves: Moves<P, H>, private readonly next: Successor<P, H>) {
+    this.site = moves.audit.site({
+      place: ([slot]) => `a round of ${moves.model.name} at ${moves.nodes[slot!]!.id}`,
+      parts: ([slot, local, , , ...inbox]) => [
+        [moves.nodes[slot!]!.locals, local!],
+        ...inbox.map((envelope) => [moves.envelopes, envelope] as const)
+      ],
+      run: (args) => this.make(args),
+      essence: (made) => made.map(({ down, move }) => `${down} ${move && moves.essenceOf(move)}`).toSorted()
+    })
     this.known = moves.nodes.map(() => [new PairTable(), new PairTable(), new PairTable(), new PairTable()])
   }
 
@@ -86,7 +98,8 @@ export class Rounds<P extends Vocabulary, H> {
     const inbox = this.inbox(state, slot)
     const known = table.get(vector[slot]!, inbox)
     if (known >= 0) return this.lists[known]!
-    const made = this.make(state, slot, mayCrash, mayRestart)
+    const flight = vector.subarray(this.next.head, state.length).filter((e) => this.moves.receivers[e] === slot)
+    const made = this.site.call([slot, vector[slot]!, Number(mayCrash), Number(mayRestart), ...flight])
     table.set(vector[slot]!, inbox, this.lists.push(made) - 1)
     return made
   }
@@ -104,14 +117,16 @@ export class Rounds<P extends Vocabulary, H> {
     return prefix
   }
 
-  private make(state: Entry, slot: number, mayCrash: boolean, mayRestart: boolean): ReadonlyArray<Option> {
+  private make([slot, before, mayCrash, mayRestart, ...envelopes]: ReadonlyArray<number>): ReadonlyArray<Option> {
     const { moves } = this
-    const node: NodeMemo<P> = moves.nodes[slot]!
-    const flight = Array.from(state.vector.subarray(this.next.head, state.length), (e) => moves.envelopes.values[e]!)
+    const node: NodeMemo<P> = moves.nodes[slot!]!
+    const flight = envelopes.map((e) => moves.envelopes.values[e]!)
     const inbox = inboxOf<P>(moves.model.nodes, flight, node.id)
-    const local = node.locals.values[state.vector[slot]!]!
+    const local = node.locals.values[before!]!
     const notes = inbox.map((envelope) => ({ _tag: "Deliver", envelope: moves.envelope(envelope) }) as const)
-    return options(node.stepping, local, inbox, mayCrash, mayRestart).map(({ down, outcome, part }): Option => ({
+    return options(node.stepping, local, inbox, mayCrash === 1, mayRestart === 1).map((
+      { down, outcome, part }
+    ): Option => ({
       part,
       move: outcome === undefined
         ? undefined

@@ -6,6 +6,7 @@ import type { Entry } from "../search/Frontier.js"
 import type { Judge } from "../search/SearchOptions.js"
 import type { Trail } from "../search/Trail.js"
 import type { States } from "../tables/StateTable.js"
+import type { Audit, Part } from "./Audit.js"
 
 /** Maximum number of parts in one state. */
 export const maxParts = 4_096
@@ -112,6 +113,11 @@ export interface Reader<S> {
 
 /** States whose parts are numbered, so that a property is evaluated once for each combination of parts. */
 export interface Readable<S, R> {
+  readonly audit: Audit
+  /** Returns a guard for the states that a property without `reads` sees. */
+  readonly whole?: (of: string) => (state: S) => S
+  /** Returns the components of a state that have values of the model: all, or those in these slots. */
+  readonly partsOf: (vector: ReadonlyArray<number>, slots?: ReadonlyArray<number>) => ReadonlyArray<Part>
   readonly occurrences: () => Occurrences
   /** Throws a `Refusal` if a function of the model changed a state in place. */
   readonly assertUnchanged: () => void

@@ -11,10 +11,12 @@ import { type Envelope, noFaults, type System, type SystemModel } from "../../..
 import { Kernel, largestPart } from "../kernel/Kernel.js"
 import { systemPrograms } from "../kernel/SystemPrograms.js"
 import type { Entry } from "../search/Frontier.js"
+import type { Part } from "./Audit.js"
+import { Audit } from "./Audit.js"
+import { boundaryOf } from "./boundary.js"
 import { Clock } from "./Clock.js"
 import type { Interner } from "./Interner.js"
 import { Labels } from "./Labels.js"
-import { truthOf } from "./ModelError.js"
 import type { Move } from "./Moves.js"
 import { ignored, Moves, none } from "./Moves.js"
 import { Purity } from "./Purity.js"
@@ -40,15 +42,19 @@ export class SystemSpace<P extends Vocabulary, H>
   /** Whether partitions or GST are possible. */
   private readonly hasWorld: boolean
 
-  constructor(private readonly model: SystemModel<P, H>, private readonly purity = new Purity()) {
+  constructor(
+    private readonly model: SystemModel<P, H>,
+    private readonly purity = new Purity(),
+    readonly audit = new Audit()
+  ) {
     this.isOrdered = model.network.kind === "ordered"
     this.isSet = model.network.kind === "set"
     this.hasWorld = model.faults.partitions > 0 || model.time.kind === "partiallySynchronous"
-    this.moves = new Moves(model, purity)
+    this.moves = new Moves(model, purity, audit)
     this.nodes = this.moves.nodes
     this.next = new Successor(
       this.moves,
-      (vector, length) => truthOf(() => `boundary of ${model.name}`, () => model.boundary!(this.decode(vector, length)))
+      boundaryOf(this, `boundary of ${model.name}`, (system) => model.boundary!(system))
     )
     this.clock = new Clock(this.moves, this.next)
     this.rounds = new Rounds(this.moves, this.next)
@@ -313,6 +319,19 @@ export class SystemSpace<P extends Vocabulary, H>
     return this.states.reader(reads, of)
   }
 
+  partsOf(vector: ReadonlyArray<number>, slots: ReadonlyArray<number> = [...vector.keys()]): ReadonlyArray<Part> {
+    const { moves, next } = this
+    return slots.flatMap((slot): ReadonlyArray<Part> => {
+      const component = vector[slot]!
+      if (component === none || slot === next.conditionsAt) return []
+      if (slot < next.historyAt) return [[this.nodes[slot]!.locals, component]]
+      if (slot === next.historyAt) return [[moves.stories.histories, component]]
+      if (slot >= next.clientsAt && slot < next.head) return [[moves.clients[slot - next.clientsAt]!.locals, component]]
+      const envelopes = this.isOrdered && slot >= next.head ? next.channels.envelopesOf(component) : [component]
+      return envelopes.map((envelope) => [moves.envelopes, envelope])
+    })
+  }
+
   assertUnchanged(): void {
     this.moves.assertUnchanged()
   }
@@ -437,7 +456,10 @@ const storesOf = <P extends Vocabulary, H>(
     ...moves.clients.map(({ locals }) => locals),
     moves.stories.histories,
     conditions,
-    channels.queues
+    channels.queues,
+    moves.questions,
+    moves.answers,
+    moves.stories.sequences
   ]
   // each store gets back the values that it had
   return [envelopes, events, ...others.map((store): Store => store as Interner<unknown>)]

@@ -1,55 +1,81 @@
-/**
- * Values of a model as plain data. Logs and persistent maps are the only classes that a state may have besides those of
- * JavaScript.
- */
+/** Values of a model as plain data, for checkpoints. An object of a class is the name of its prototype and its fields. */
 import { Log } from "../../../../core/Log.js"
 import { PersistentMap } from "../../../../core/PersistentMap.js"
 import { isLog, isPersistentMap } from "../../../model/Symmetry.js"
 import { Refusal } from "../Refusal.js"
+import type { Encoder } from "./Encoder.js"
+import { dataKeys } from "./Encoder.js"
 
 type Entry = { readonly term: number }
 
-/** The key that marks the record of a log or of a persistent map. */
+/** The key that marks the record of a log, of a persistent map, or of an object. */
 const mark = "synod/core"
 
-/** Converts a value to records, lists, Maps, Sets and bytes. */
-export const toPlain = (value: unknown): unknown => {
-  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return value
-  if (Array.isArray(value)) return value.map(toPlain)
-  if (value instanceof Set) return new Set([...value].map(toPlain))
-  if (value instanceof Map) return new Map([...value].map(([key, item]) => [toPlain(key), toPlain(item)]))
-  if (isLog(value)) {
-    return { [mark]: "Log", floor: value.floor, term: value.floorTerm, entries: [...value.entries()].map(toPlain) }
+export const refuseSaving = (what: string): never => {
+  throw new Refusal("unsupported", "checkpoint", `a checkpoint cannot hold ${what}: keep it as plain data`)
+}
+
+/** Converts a value to records, lists, Maps, Sets and bytes. `onClass` gets the names that `fromPlain` will need. */
+export const toPlain = (given: unknown, encoder: Encoder, onClass: (name: string) => void): unknown => {
+  const pairs = (entries: Iterable<readonly [unknown, unknown]>) =>
+    Array.from(entries, ([key, item]) => [plain(key), plain(item)] as const)
+  const plain = (value: unknown): unknown => {
+    if (typeof value === "function" || typeof value === "symbol") return refuseSaving(`a ${typeof value}`)
+    if (typeof value !== "object" || value === null || value instanceof Date) return value
+    const prototype: unknown = Object.getPrototypeOf(value)
+    if (prototype === Array.prototype) return (value as Array<unknown>).map(plain)
+    if (prototype === Set.prototype) return new Set(Array.from(value as Set<unknown>, plain))
+    if (prototype === Map.prototype) return new Map(pairs(value as Map<unknown, unknown>))
+    if (ArrayBuffer.isView(value)) {
+      return {
+        [mark]: "Numbers",
+        name: Reflect.get(value, Symbol.toStringTag),
+        entries: Array.from(value as Uint8Array)
+      }
+    }
+    if (isLog(value)) {
+      return { [mark]: "Log", floor: value.floor, term: value.floorTerm, entries: [...value.entries()].map(plain) }
+    }
+    if (isPersistentMap(value)) return { [mark]: "PersistentMap", entries: pairs(value) }
+    const entries = pairs(dataKeys(value).map((key) => [key, Reflect.get(value, key)]))
+    if (prototype === Object.prototype) return Object.fromEntries(entries)
+    const { name } = encoder.classOf(value)
+    if (value instanceof Set || value instanceof Map) return refuseSaving(`a ${name}`)
+    onClass(name)
+    return { [mark]: Array.isArray(value) ? "List" : "Object", name, entries }
   }
-  if (isPersistentMap(value)) {
-    return { [mark]: "PersistentMap", entries: [...value].map(([key, item]) => [key, toPlain(item)]) }
-  }
-  const prototype: unknown = Object.getPrototypeOf(value)
-  if (prototype !== Object.prototype && prototype !== null) {
-    throw new Refusal("unsupported", "checkpoint", `a checkpoint cannot hold a ${value.constructor.name}`)
-  }
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, toPlain(item)]))
+  return plain(given)
 }
 
 /** Converts it back. */
-export const fromPlain = (value: unknown): unknown => {
-  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value)) return value
-  if (Array.isArray(value)) return value.map(fromPlain)
-  if (value instanceof Set) return new Set([...value].map(fromPlain))
-  if (value instanceof Map) return new Map([...value].map(([key, item]) => [fromPlain(key), fromPlain(item)]))
-  const fields = value as { readonly [field: string]: unknown }
-  const entries = fields["entries"] as ReadonlyArray<unknown>
-  switch (fields[mark]) {
-    case "Log":
-      return entries.reduce<Log<Entry>>(
-        (log, entry) => log.append(fromPlain(entry) as Entry),
-        Log.fromSnapshot(Number(fields["floor"]), Number(fields["term"]))
-      )
-    case "PersistentMap":
-      return PersistentMap.from(
-        (entries as ReadonlyArray<readonly [string, unknown]>).map(([key, item]) => [key, fromPlain(item)] as const)
-      )
-    default:
-      return Object.fromEntries(Object.entries(fields).map(([key, item]) => [key, fromPlain(item)]))
+export const fromPlain = (given: unknown, prototypes: ReadonlyMap<string, object | null>): unknown => {
+  const revive = (value: unknown): unknown => {
+    if (typeof value !== "object" || value === null || ArrayBuffer.isView(value) || value instanceof Date) return value
+    if (Array.isArray(value)) return value.map(revive)
+    if (value instanceof Set) return new Set([...value].map(revive))
+    if (value instanceof Map) return new Map([...value].map(([key, item]) => [revive(key), revive(item)]))
+    const fields = value as { readonly [field: string]: unknown }
+    if (fields[mark] === undefined) {
+      return Object.fromEntries(Object.entries(fields).map(([key, item]) => [key, revive(item)]))
+    }
+    const entries = revive(fields["entries"]) as ReadonlyArray<never> // as `toPlain` wrote them
+    const name = String(fields["name"])
+    switch (fields[mark]) {
+      case "Log":
+        return entries.reduce<Log<Entry>>(
+          (log, entry) => log.append(entry),
+          Log.fromSnapshot(Number(fields["floor"]), Number(fields["term"]))
+        )
+      case "PersistentMap":
+        return PersistentMap.from(entries)
+      case "Numbers":
+        return (Reflect.get(globalThis, name) as Uint8ArrayConstructor).from(entries)
+      default:
+        return Object.setPrototypeOf(
+          Object.assign(fields[mark] === "List" ? [] : {}, Object.fromEntries(entries)),
+          prototypes.get(name)!
+        )
+    }
   }
+  return revive(given)
 }

@@ -32,7 +32,7 @@ export const reducedActions = <V extends { readonly [name: string]: unknown }>(
       actions.flatMap((action) =>
         action.step(state).map((next) => ({ event: action.name, after: { ...state, ...next } }))
       ),
-    rename: permuteState,
+    rename: (state, permutation) => renaming(name, () => permuteState(state, permutation)),
     textOf: encode,
     ...claimsOf(properties)
   }, symmetry)

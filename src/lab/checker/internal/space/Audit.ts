@@ -1,0 +1,251 @@
+/**
+ * Checks what the caches of a search rely on: that each function of the model depends only on the texts of its
+ * arguments.
+ *
+ * A search calls a function with the first value of each text. The interners also keep the variants: values with the
+ * same text and another form. The audit repeats each call with every combination of variants, which may produce more
+ * variants, until none is left. If all results agree, the order cannot matter in any run, by induction on its length.
+ * If one differs, the search must start again and keep the order. If there are too many calls, the audit repeats a
+ * sample, and the verdicts name the assumption.
+ */
+import { encode } from "../../../../core/Canonical.js"
+import { Refusal } from "../Refusal.js"
+import { Encoder } from "./Encoder.js"
+import type { Interner } from "./Interner.js"
+import { Thrown } from "./ModelError.js"
+
+/** A component of a state. */
+export type Part = readonly [store: Interner<unknown>, component: number]
+
+/** A function whose result depends on the form of a value. */
+export class Dependence extends Refusal {
+  constructor(place: string) {
+    super("unsound", place, `${place} depends on the order of a Set, a Map or a record`)
+  }
+}
+
+/** A function of the model. Its arguments are numbers, so that a checkpoint can keep them. */
+interface Definition<A> {
+  readonly place: (args: ReadonlyArray<number>) => string
+  readonly parts: (args: ReadonlyArray<number>) => ReadonlyArray<Part>
+  readonly run: (args: ReadonlyArray<number>) => A
+  /** Returns the part of a result that must not depend on the order. Defaults to all of it. */
+  readonly essence?: (result: A) => unknown
+}
+
+interface Call {
+  readonly args: ReadonlyArray<number>
+  result: unknown
+  isRepeated: boolean
+  /** The number of combinations of variants, and how many of them are not yet tried. */
+  total: number
+  left: number
+}
+
+/** Maximum number of calls that are kept of all functions, and of one function at least. */
+const mostCalls = 1 << 15
+const fewCalls = 256
+
+/** Number of calls with variants in one audit. */
+const budget = 20_000
+
+/** Number of calls that an audit repeats without variants. */
+const repeats = 128
+
+/** Stands for a result that a checkpoint has not kept. */
+const lost = Symbol("lost")
+
+/** The calls of one function: all, or one in `stride`. */
+export class Site<A> {
+  calls: Array<Call> = []
+  stride = 1
+  private skipped = 0
+
+  constructor(readonly definition: Definition<A>, private readonly audit: Audit) {}
+
+  call(args: ReadonlyArray<number>): A {
+    const result = this.definition.run(args)
+    if (this.isDue()) this.keep(args, result)
+    return result
+  }
+
+  /** Counts a call, and returns whether it must be kept. */
+  isDue(): boolean {
+    return !this.audit.isRunning && this.skipped++ % this.stride === 0
+  }
+
+  keep(args: ReadonlyArray<number>, result: A | typeof lost): void {
+    if (this.calls.length >= Math.max(fewCalls, mostCalls / this.audit.sites.length)) {
+      this.calls = this.calls.filter((_, at) => at % 2 === 0)
+      this.stride *= 2
+    }
+    this.calls.push({ args, result, isRepeated: false, total: 1, left: 0 })
+  }
+}
+
+/** The calls of each function, and its stride. */
+export type SavedCalls = ReadonlyArray<readonly [stride: number, calls: ReadonlyArray<ReadonlyArray<number>>]>
+
+export class Audit {
+  readonly encoder: Encoder
+  readonly sites: Array<Site<unknown>> = []
+  readonly stores: Array<Interner<unknown>> = []
+  isRunning = false
+  /** Whether some variants were not kept or not tried. */
+  isSampled = false
+  /** Whether a function has returned one of its arguments in another form. */
+  isReordered = false
+  /** The claim about steps, if the model has one. For it, a change of the order alone is a step. */
+  stepClaim: string | undefined = undefined
+  callsRandom = false
+  variants = 0
+  private isOpen = false
+
+  /** With `orderSeenBy`, the order is part of each state. */
+  constructor(readonly orderSeenBy?: string | undefined) {
+    this.encoder = new Encoder(orderSeenBy !== undefined)
+  }
+
+  site<A>(definition: Definition<A>): Site<A> {
+    const site = new Site(definition, this)
+    this.sites.push(site as Site<unknown>) // it gets back only its own results
+    return site
+  }
+
+  /** Returns what the audit could not show. */
+  assumptions(): ReadonlyArray<string> {
+    const { hidden } = this.encoder
+    const what = `the order of Sets, Maps and records${hidden === undefined ? "" : ` and the content of a ${hidden}`}`
+    return [
+      ...this.isSampled || this.isOpen ? [`no result depends on ${what}, which was only sampled`] : [],
+      ...this.callsRandom ? ["no result depends on Math.random(), which the model calls"] : []
+    ]
+  }
+
+  /** Runs a search, and notes whether the model draws random numbers. Effect draws them for hashes of identities. */
+  watching<A>(search: () => A): A {
+    const { random } = Math
+    const watched = (): number => {
+      this.callsRandom ||= !/at (\S+\.)?random\d* .*\n.*at (\S+\.)?hash\d* /.test(new Error("random").stack ?? "")
+      return random()
+    }
+    return replacing(Math, "random", watched, search)
+  }
+
+  /** Throws a `Dependence`, or a `Refusal` for an impure function. */
+  verify(): void {
+    this.isRunning = true
+    try {
+      this.repeat()
+      this.isOpen = this.variants > 0 && !this.vary()
+    } finally {
+      this.isRunning = false
+    }
+    if (this.isReordered && this.stepClaim !== undefined) throw new Dependence(this.stepClaim)
+    if (this.encoder.keepsOrder && this.encoder.hidden !== undefined) this.refuseHidden(this.orderSeenBy!)
+  }
+
+  refuseHidden(place: string): never {
+    const reason = `may depend on the content of a ${this.encoder.hidden}, which the checker cannot read`
+    throw new Refusal("unsupported", place, `${place} ${reason}: keep that content as plain data`)
+  }
+
+  /** Repeats calls at another time of day, and with extreme random numbers. */
+  private repeat(): void {
+    const { now } = Date
+    const most = this.callsRandom ? mostCalls : Math.max(4, repeats / this.sites.length)
+    for (const { calls, definition } of this.sites) {
+      const stride = Math.ceil(calls.length / most)
+      for (let at = 0; at < calls.length; at += stride) {
+        const call = calls[at]!
+        if (call.isRepeated) continue
+        const run = () => replacing(Date, "now", () => now() + 1e11 + 1, () => this.resultOf(definition, call.args))
+        const results = this.callsRandom
+          ? [0, 1 - 2 ** -53].map((drawn) => replacing(Math, "random", () => drawn, run))
+          : [run()]
+        const expected = this.expected(definition, call)
+        call.isRepeated = results.every((result) => result === expected)
+        if (call.isRepeated) continue
+        const place = definition.place(call.args)
+        const reason = "it may not use Math.random(), a clock, or a variable outside of the state"
+        throw new Refusal("impure", place, `${place} returns different results for the same arguments: ${reason}`)
+      }
+    }
+  }
+
+  /** Tries the variants, one for each call in turn. Returns true if all were tried. */
+  private vary(): boolean {
+    const all = this.sites.flatMap(({ calls, definition, stride }) =>
+      calls.map((call) => ({ call, definition, stride, parts: definition.parts(call.args) }))
+    )
+    let left = budget
+    for (let isBusy = true; isBusy;) {
+      isBusy = false
+      // steps of a prime spread a sample over all functions and depths
+      for (let i = 0; i < all.length; i++) {
+        const { call, definition, parts } = all[i * 1_000_003 % all.length]!
+        const total = parts.reduce((product, [store, component]) => product * store.formsOf(component), 1)
+        if (total > call.total) [call.total, call.left] = [total, Math.min(total, 2 ** 52) - 1]
+        if (call.left === 0) continue
+        if (left-- === 0) return false
+        isBusy = true
+        this.compare(definition, call, parts, call.left--)
+      }
+    }
+    return !all.some(({ parts, stride }) => stride > 1 && parts.some(([store]) => store.variants.size > 0))
+  }
+
+  private compare(definition: Definition<unknown>, call: Call, parts: ReadonlyArray<Part>, combination: number): void {
+    const expected = this.expected(definition, call)
+    let rest = combination
+    for (const [store, component] of parts) {
+      const forms = store.formsOf(component)
+      store.show(component, rest % forms)
+      rest = Math.floor(rest / forms)
+    }
+    try {
+      if (this.resultOf(definition, call.args) !== expected) throw new Dependence(definition.place(call.args))
+    } finally {
+      for (const [store] of parts) store.restore()
+    }
+  }
+
+  private expected(definition: Definition<unknown>, { args, result }: Call): string {
+    return result === lost ? this.resultOf(definition, args) : textOf(definition, result)
+  }
+
+  private resultOf(definition: Definition<unknown>, args: ReadonlyArray<number>): string {
+    try {
+      return textOf(definition, definition.run(args))
+    } catch (error) {
+      if (error instanceof Thrown) return "thrown"
+      throw error
+    }
+  }
+
+  save(): SavedCalls {
+    return this.sites.map(({ calls, stride }) => [stride, calls.map(({ args }) => args)])
+  }
+
+  load(saved: SavedCalls): void {
+    for (const [at, [stride, calls]] of saved.entries()) {
+      const site = this.sites[at]!
+      site.stride = stride
+      for (const args of calls) site.keep(args, lost)
+    }
+  }
+}
+
+const textOf = ({ essence }: Definition<unknown>, result: unknown): string =>
+  result instanceof Thrown ? "thrown" : encode(essence === undefined ? result : essence(result))
+
+/** Replaces a global function while `run` runs. */
+const replacing = <A>(owner: object, name: string, by: () => number, run: () => A): A => {
+  const before: unknown = Reflect.get(owner, name)
+  Reflect.set(owner, name, by)
+  try {
+    return run()
+  } finally {
+    Reflect.set(owner, name, before)
+  }
+}
