@@ -63,9 +63,10 @@ export const twoPhaseCommit = (resourceManagers: number, mutant?: Mutant): Actio
       {
         name: `TMRcvPrepared(${rm})`,
         reads: ["tm", said],
+        // a sorted set has one order, so the checker has no others to try
         step: (v) =>
           v.tm.state === "init" && v[said]
-            ? [{ tm: { ...v.tm, prepared: new Set(v.tm.prepared).add(rm) } }]
+            ? [{ tm: { ...v.tm, prepared: new Set([...v.tm.prepared, rm].toSorted()) } }]
             : []
       },
       {

@@ -86,7 +86,7 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
   ) {
     const { boundary, name } = model
     this.isInside = boundary && boundaryOf(this, `boundary of ${name}`, boundary)
-    this.steps = audit.site({
+    this.steps = audit.site<ReadonlyArray<Outcome>>({
       place: ([label]) => `action ${model.actions[label!]!.name} of ${name}`,
       parts: ([label, ...read]) => this.members[label!]!.reads.map((slot, i) => [this.components[slot]!, read[i]!]),
       run: ([label, ...read]) => {

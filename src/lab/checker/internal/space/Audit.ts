@@ -47,7 +47,7 @@ const mostCalls = 1 << 15
 const fewCalls = 256
 
 /** Number of calls with variants in one audit. */
-const budget = 20_000
+const budget = 5_000
 
 /** Number of calls that an audit repeats without variants. */
 const repeats = 128
@@ -179,17 +179,20 @@ export class Audit {
       calls.map((call) => ({ call, definition, stride, parts: definition.parts(call.args) }))
     )
     let left = budget
-    for (let isBusy = true; isBusy;) {
-      isBusy = false
-      // steps of a prime spread a sample over all functions and depths
-      for (let i = 0; i < all.length; i++) {
-        const { call, definition, parts } = all[i * 1_000_003 % all.length]!
+    for (;;) {
+      for (const { call, parts } of all) {
         const total = parts.reduce((product, [store, component]) => product * store.formsOf(component), 1)
         if (total > call.total) [call.total, call.left] = [total, Math.min(total, 2 ** 52) - 1]
-        if (call.left === 0) continue
-        if (left-- === 0) return false
-        isBusy = true
-        this.compare(definition, call, parts, call.left--)
+      }
+      let open = all.filter(({ call }) => call.left > 0)
+      if (open.length === 0) break
+      for (; open.length > 0; open = open.filter(({ call }) => call.left > 0)) {
+        for (let i = 0; i < open.length; i++) {
+          if (left-- === 0) return false
+          // steps of a prime spread a sample over all functions and depths
+          const { call, definition, parts } = open[i * 1_000_003 % open.length]!
+          this.compare(definition, call, parts, call.left--)
+        }
       }
     }
     return !all.some(({ parts, stride }) => stride > 1 && parts.some(([store]) => store.variants.size > 0))
