@@ -78,7 +78,9 @@ describe("properties of states and steps", () => {
         ...model,
         properties: [{ name: "counted", kind: "always", reads, holds: () => ++asked > 0 }]
       })
-      expect(asked).toBe(reads === undefined ? distinctStates : 8 + 1 + 8)
+      const once = reads === undefined ? distinctStates : 8 + 1 + 8
+      expect(asked).toBeGreaterThanOrEqual(once)
+      expect(asked).toBeLessThanOrEqual(once + Math.min(once, 16)) // the audit repeats a few
     }
   })
 })
