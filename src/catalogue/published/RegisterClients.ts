@@ -95,7 +95,9 @@ export const registerHistory: HistoryModel<RegisterMessage<unknown>, RegisterHis
     const open: Operation = message._tag === "Put"
       ? { kind: "put", value: message.value, seen }
       : { kind: "get", value: undefined, seen }
-    return { ...history, [from]: { done: history[from]?.done ?? [], open } }
+    const next = { ...history, [from]: { done: history[from]?.done ?? [], open } }
+    // sorted keys have one order, so the checker has no others to try
+    return from in history ? next : Object.fromEntries(Object.entries(next).toSorted(([a], [b]) => a < b ? -1 : 1))
   },
   onDeliver: (history, { message, to }: Envelope<RegisterMessage<unknown>>) => {
     if (message._tag !== "PutOk" && message._tag !== "GetOk") return history
