@@ -88,6 +88,7 @@ const slips = [
   [claim({ holds: ({ wonn }) => wonn !== "a" }), /never seen.*wonn/],
   [step(() => ({ won: "a" })), /slip.*list of assignments/],
   [step(() => [true]), /slip.*a record/],
+  // oxlint-disable-next-line no-restricted-properties -- this is the slip
   [step(() => Math.random() < 1e-9 ? [{ won: "a" }] : []), /slip.*different results/],
   [step((state) => Object.values(state).length > 1 ? [{}] : []), /slip.*more than it reads/],
   [(model) => ({ ...model, initial: [...model.initial, { owner: 1 }] }), /initial\[1\].*owner/],

@@ -124,6 +124,7 @@ export class Audit {
 
   /** Runs a search, and notes whether the model draws random numbers. Effect draws them for hashes of identities. */
   watching<A>(search: () => A): A {
+    // oxlint-disable-next-line no-restricted-properties -- only the model draws from it
     const { random } = Math
     const watched = (): number => {
       this.callsRandom ||= !/at (\S+\.)?random\d* .*\n.*at (\S+\.)?hash\d* /.test(new Error("random").stack ?? "")
@@ -152,6 +153,7 @@ export class Audit {
 
   /** Repeats calls at another time of day, and with extreme random numbers. */
   private repeat(): void {
+    // oxlint-disable-next-line no-restricted-properties -- only the model reads it
     const { now } = Date
     const most = this.callsRandom ? mostCalls : Math.max(4, repeats / this.sites.length)
     for (const { calls, definition } of this.sites) {
