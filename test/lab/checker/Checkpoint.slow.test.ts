@@ -73,6 +73,6 @@ describe("a search that continues from a checkpoint", () => {
     expect(() => save(thrown)).toThrow("a function of the model threw")
     const odd = model(() => new Odd())
     odd.run()
-    expect(() => save(odd)).toThrow("a checkpoint cannot hold a Odd")
+    expect(() => save(odd)).toThrow("a checkpoint cannot hold the content of a Odd")
   })
 })
