@@ -1,0 +1,142 @@
+/**
+ * The caller's side. A lane sends each call until it has an answer, and only to the latest known epoch of its partition.
+ *
+ * It accepts an answer only from that epoch. A step that changes nothing leaves no receipt, so a later epoch executes
+ * its call again, perhaps with another result. The caller must then get that result.
+ */
+import { PersistentMap } from "../../core/PersistentMap.js"
+import { type Answer, type Config, type Lane, nodeOf, type Out, type Pending, type State } from "./Types.js"
+
+const keyOf = (session: string, partition: number): string => `${partition}<${session}`
+
+export const laneOf = <V>(state: State<V>, session: string, partition: number): Lane<V> | undefined =>
+  state.lanes.get(keyOf(session, partition))
+
+/** Returns the number that the next call of this node to a partition gets. */
+export const nextSequence = <V>(state: State<V>, partition: number): number =>
+  laneOf(state, state.session, partition)?.next ?? 1
+
+const withLane = <V>(state: State<V>, lane: Lane<V>): State<V> => ({
+  ...state,
+  lanes: state.lanes.set(keyOf(lane.session, lane.partition), lane)
+})
+
+/** Adds a call behind all others of its lane, and sends it. `source` is the sending partition, or -1. */
+export const add = <V>(
+  config: Config<V>,
+  state: State<V>,
+  { partition, session, source }: Pick<Lane<V>, "partition" | "session" | "source">,
+  sequence: number,
+  call: Pending<V>,
+  out: Out<V>
+): State<V> => {
+  const before = laneOf(state, session, partition)
+  const isBusy = before !== undefined && before.calls.size > 0
+  const floor = isBusy ? before.floor : sequence
+  const lane: Lane<V> = {
+    session,
+    source,
+    partition,
+    calls: (before?.calls ?? PersistentMap.empty<Pending<V>>()).set(String(sequence), call),
+    floor,
+    next: sequence + 1,
+    told: floor,
+    overdue: isBusy ? before.overdue : sequence + 1,
+    wait: isBusy ? before.wait : config.minResendTicks,
+    delay: isBusy ? before.delay : config.minResendTicks
+  }
+  transmit(state, lane, sequence, call, false, out)
+  return withLane(state, lane)
+}
+
+const transmit = <V>(
+  state: State<V>,
+  { floor, partition, session }: Lane<V>,
+  sequence: number,
+  { after, body, sentAt }: Pending<V>,
+  isRetry: boolean,
+  out: Out<V>
+): void => {
+  const { epoch, owner } = state.routes[partition]!
+  if (owner === "") return
+  out.send(nodeOf(owner), { _tag: "Call", partition, epoch, session, sequence, floor, after, sentAt, isRetry, body })
+}
+
+/** Sends the calls below a number again, in order. */
+const resend = <V>(state: State<V>, lane: Lane<V>, below: number, out: Out<V>): void => {
+  if (lane.floor >= below) return
+  const calls = Array.from(lane.calls, ([key, call]) => [Number(key), call] as const)
+  for (const [sequence, call] of calls.filter(([sequence]) => sequence < below).sort(([a], [b]) => a - b)) {
+    transmit(state, lane, sequence, call, true, out)
+  }
+}
+
+export const remove = <V>(state: State<V>, lane: Lane<V>, sequence: number): State<V> => {
+  const calls = lane.calls.delete(String(sequence))
+  let floor = calls.size === 0 ? lane.next : lane.floor
+  while (floor < lane.next && !calls.has(String(floor))) floor++
+  return withLane(state, { ...lane, calls, floor })
+}
+
+/** Returns the lane and the call that wait for this answer. */
+export const awaiting = <V>(state: State<V>, answer: Answer<V>): readonly [Lane<V>, Pending<V>] | undefined => {
+  const lane = laneOf(state, answer.session, answer.partition)
+  const call = lane?.calls.get(String(answer.sequence))
+  return lane && call && answer.epoch === state.routes[answer.partition]!.epoch ? [lane, call] : undefined
+}
+
+/** After `Moved`: the next tick asks for a view, and sends all calls of the lane again. */
+export const hurry = <V>(state: State<V>, lane: Lane<V>): State<V> =>
+  lane.wait === 0 && lane.overdue === lane.next && state.isStale
+    ? state
+    : { ...withLane(state, { ...lane, wait: 0, overdue: lane.next }), isStale: true }
+
+/** Sends all calls to the partitions whose epoch has changed since `before`. */
+export const reroute = <V>(config: Config<V>, before: State<V>, state: State<V>, out: Out<V>): State<V> => {
+  let next = state
+  for (const [, lane] of state.lanes) {
+    if (lane.calls.size === 0 || before.routes[lane.partition] === state.routes[lane.partition]) continue
+    resend(state, lane, lane.next, out)
+    const { minResendTicks } = config
+    next = withLane(next, {
+      ...lane,
+      told: lane.floor,
+      overdue: lane.next,
+      wait: minResendTicks,
+      delay: minResendTicks
+    })
+  }
+  return next
+}
+
+export const tick = <V>(config: Config<V>, state: State<V>, out: Out<V>): State<V> => {
+  let next = state
+  for (const [, lane] of state.lanes) {
+    const { floor, overdue, partition, session, wait } = lane
+    if (lane.told < floor) {
+      const { owner } = state.routes[partition]!
+      if (owner !== "") out.send(nodeOf(owner), { _tag: "Release", partition, session, floor })
+    } else if (lane.calls.size === 0) continue
+    if (lane.calls.size === 0 || wait > 0) {
+      next = withLane(next, { ...lane, told: floor, wait: Math.max(0, wait - 1) })
+      continue
+    }
+    resend(state, lane, overdue, out)
+    const delay = floor < overdue ? Math.min(2 * lane.delay, config.maxResendTicks) : config.minResendTicks
+    next = withLane(next, { ...lane, told: floor, overdue: lane.next, wait: delay, delay })
+  }
+  return next
+}
+
+/** Whether a tick has anything to do for the lanes. */
+export const areBusy = <V>(state: State<V>): boolean => {
+  for (const [, lane] of state.lanes) if (lane.calls.size > 0 || lane.told < lane.floor) return true
+  return false
+}
+
+/** Removes the lanes of a partition that this node no longer owns. */
+export const drop = <V>(state: State<V>, source: number): State<V> => {
+  let { lanes } = state
+  for (const [key, lane] of state.lanes) if (lane.source === source) lanes = lanes.delete(key)
+  return { ...state, lanes }
+}

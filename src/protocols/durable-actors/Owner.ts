@@ -1,0 +1,143 @@
+/** A partition at its owner: its rows at the start of an epoch, the calls that it accepts, and its steps. */
+import * as Commits from "./Commits.js"
+import type { Write } from "./Rows.js"
+import * as Sessions from "./Sessions.js"
+import {
+  type Config,
+  type Delivery,
+  isDurable,
+  type Out,
+  type Outgoing,
+  type Owned,
+  type Pending,
+  type Release,
+  type Step
+} from "./Types.js"
+
+const pairOf = <V>({ from, to }: Pick<Pending<V>, "from" | "to">): string => `${from.length}:${from}${to}`
+
+const outboxKey = (partition: number, sequence: number): string => `${partition}/${sequence}`
+
+/** Counts a send as unanswered. */
+const track = <V>(owned: Owned<V>, { call, sequence }: Outgoing<V>): Owned<V> => ({
+  ...owned,
+  last: owned.last.set(pairOf(call), sequence),
+  backlog: owned.backlog.set(call.from, (owned.backlog.get(call.from) ?? 0) + 1)
+})
+
+/**
+ * Takes the stored rows. A later owner may have changed them while they were read, so the partition sends and serves
+ * only after a commit.
+ */
+export const load = <V>(config: Config<V>, blank: Owned<V>, rows: ReadonlyArray<Write<V>>, out: Out<V>): Owned<V> => {
+  let { forgotten, next, sessions } = blank
+  const sends: Array<Outgoing<V>> = []
+  for (const { key, value } of rows) {
+    const stored = config.decode(value!)
+    const [head = "", tail = ""] = key.split("/")
+    if (stored._tag === "Sent") {
+      const { after, body, from, to } = stored
+      sends.push({ partition: Number(head), sequence: Number(tail), call: { from, to, after, sentAt: 0, body } })
+    } else if (stored._tag === "Receipt") {
+      const session = sessions.get(head) ?? Sessions.empty(1)
+      const entries = session.entries.set(tail, { isHandled: true, isStored: true, outcome: stored.outcome })
+      sessions = sessions.set(head, {
+        ...session,
+        entries,
+        latestSentAt: Math.max(session.latestSentAt, stored.sentAt)
+      })
+    } else if (stored._tag === "Counter") {
+      if (head === "next") next = next.set(tail, stored.value)
+      else if (head === "forgotten") forgotten = stored.value
+      else sessions = sessions.set(tail, { ...sessions.get(tail) ?? Sessions.empty(1), floor: stored.value })
+    }
+  }
+  const stale: Array<Write<V>> = []
+  for (const [name, session] of sessions) {
+    // the deletion of a receipt may have been lost after the floor had passed it
+    sessions = sessions.set(name, Sessions.raise(config, name, { ...session, floor: 1 }, session.floor, stale))
+  }
+  sends.sort((a, b) => a.sequence - b.sequence || a.partition - b.partition)
+  const owned = sends.reduce(track<V>, { ...blank, phase: "checking", forgotten, next, sessions })
+  const check = Commits.stage(owned, { ticket: 0, writes: [], sends, answer: undefined }, out)
+  return Commits.tidy(check, stale.filter(({ table }) => table === "answers"))
+}
+
+/** Delivers a call, unless it is a duplicate. */
+export const accept = <V>(config: Config<V>, owned: Owned<V>, delivery: Delivery<V>, out: Out<V>): Owned<V> => {
+  const { floor, isRetry, sentAt, sequence, session: name } = delivery.call
+  const writes: Array<Write<V>> = []
+  const session = Sessions.raise(config, name, owned.sessions.get(name) ?? Sessions.empty(1), floor, writes)
+  const entry = session.entries.get(String(sequence))
+  let { entries } = session
+  if (sequence < session.floor) {
+    // the sending partition has lost the answer with its former owner
+    if (isDurable(name)) Commits.reply(delivery, "Done", undefined, out)
+  } else if (entry !== undefined) {
+    if (entry.outcome !== undefined) Commits.reply(delivery, "Done", entry.outcome, out)
+  } else if (isRetry && !isDurable(name) && sentAt <= owned.forgotten) {
+    Commits.reply(delivery, "Forgotten", undefined, out)
+  } else {
+    entries = entries.set(String(sequence), running)
+    out.emit({ _tag: "Deliver", delivery })
+  }
+  const latestSentAt = Math.max(session.latestSentAt, sentAt)
+  const sessions = owned.sessions.set(name, { floor: session.floor, entries, latestSentAt, isIdle: false })
+  return Commits.tidy({ ...owned, sessions }, writes)
+}
+
+const running = { isHandled: false, isStored: false, outcome: undefined }
+
+export const release = <V>(config: Config<V>, owned: Owned<V>, { floor, session: name }: Release): Owned<V> => {
+  const before = owned.sessions.get(name)
+  if (before === undefined || floor <= before.floor) return owned
+  const writes: Array<Write<V>> = []
+  const sessions = owned.sessions.set(name, Sessions.raise(config, name, before, floor, writes))
+  return Commits.tidy({ ...owned, sessions }, writes)
+}
+
+export const decline = <V>(owned: Owned<V>, delivery: Delivery<V>, outcome: V, out: Out<V>): Owned<V> => {
+  if (isDurable(delivery.call.session)) return Sessions.withEntry(owned, delivery.call, undefined)
+  Commits.reply(delivery, "Done", outcome, out)
+  return Sessions.withEntry(owned, delivery.call, { isHandled: true, isStored: false, outcome })
+}
+
+/** Adds the rows of the outbox and the receipt to a step, and queues it. */
+export const step = <V>(config: Config<V>, before: Owned<V>, step: Step<V>, out: Out<V>): Owned<V> => {
+  const { answer, ticket } = step
+  const writes = [...step.writes]
+  const sends: Array<Outgoing<V>> = []
+  let owned = before
+  for (const { body, from, partition, to } of step.sends) {
+    const sequence = owned.next.get(String(partition)) ?? 1
+    const after = owned.last.get(pairOf({ from, to })) ?? 0
+    const send = { partition, sequence, call: { from, to, after, sentAt: 0, body } }
+    const value = config.encode({ _tag: "Sent", from, to, after, body })
+    sends.push(send)
+    writes.push({ table: "outbox", key: outboxKey(partition, sequence), value })
+    owned = track({ ...owned, next: owned.next.set(String(partition), sequence + 1) }, send)
+  }
+  for (const partition of new Set(sends.map(({ partition }) => partition))) {
+    writes.push(Sessions.counter(config, `next/${partition}`, owned.next.get(String(partition))!))
+  }
+  if (answer !== undefined && Sessions.entryOf(owned, answer.delivery.call) !== undefined) {
+    const { call } = answer.delivery
+    // a send may be repeated after any time, and the state may then give it another effect
+    const isStored = writes.length > 0 || isDurable(call.session)
+    if (isStored) {
+      const value = config.encode({ _tag: "Receipt", sentAt: call.sentAt, outcome: answer.outcome })
+      writes.push({ table: "answers", key: Sessions.receiptKey(call.session, call.sequence), value })
+    }
+    owned = Sessions.withEntry(owned, call, { isHandled: true, isStored, outcome: undefined })
+  }
+  return Commits.stage(owned, { ticket, writes, sends, answer }, out)
+}
+
+/** Removes a send that has been handled from the outbox. */
+export const delivered = <V>(owned: Owned<V>, { call, partition, sequence }: Outgoing<V>): Owned<V> => {
+  const count = owned.backlog.get(call.from)! - 1
+  const backlog = count === 0 ? owned.backlog.delete(call.from) : owned.backlog.set(call.from, count)
+  const last = owned.last.get(pairOf(call)) === sequence ? owned.last.delete(pairOf(call)) : owned.last
+  const removal: Write<V> = { table: "outbox", key: outboxKey(partition, sequence), value: undefined }
+  return Commits.tidy({ ...owned, backlog, last }, [removal])
+}

@@ -1,0 +1,89 @@
+/**
+ * The removal of duplicates at an owner. It remembers each call from the floor of its session on. A step that changes
+ * something also stores a receipt, from which a later epoch answers the call.
+ *
+ * The floor of a partition's session is durable, because a former owner of that partition may send any old call again.
+ * A node never repeats a call below its floor, and its old messages name an old epoch. Its session is forgotten when it
+ * is idle. The owner then refuses the retries that may belong to it, so no clock is needed for safety.
+ *
+ * Source of the last rule: B. Liskov, L. Shrira and J. Wroclawski, "Efficient At-Most-Once Messages Based on
+ * Synchronized Clocks", 1991.
+ */
+import { PersistentMap } from "../../core/PersistentMap.js"
+import type { Write } from "./Rows.js"
+import { type Call, type Config, type Entry, isDurable, type Owned, type Session } from "./Types.js"
+
+export const receiptKey = (session: string, sequence: number | string): string => `${session}/${sequence}`
+
+export const counter = <V>(config: Config<V>, key: string, value: number): Write<V> => ({
+  table: "counters",
+  key,
+  value: config.encode({ _tag: "Counter", value })
+})
+
+export const empty = <V>(floor: number): Session<V> => ({
+  floor,
+  entries: PersistentMap.empty(),
+  latestSentAt: 0,
+  isIdle: false
+})
+
+export const entryOf = <V>(owned: Owned<V>, { sequence, session }: Call<V>): Entry<V> | undefined =>
+  owned.sessions.get(session)?.entries.get(String(sequence))
+
+/** Replaces or removes the entry of a call, if it has one. */
+export const withEntry = <V>(owned: Owned<V>, call: Call<V>, entry: Entry<V> | undefined): Owned<V> => {
+  const session = owned.sessions.get(call.session)
+  const key = String(call.sequence)
+  if (session === undefined || !session.entries.has(key)) return owned
+  const entries = entry === undefined ? session.entries.delete(key) : session.entries.set(key, entry)
+  return { ...owned, sessions: owned.sessions.set(call.session, { ...session, entries }) }
+}
+
+/** Raises the floor of a session, and adds the deletions of its receipts to `writes`. */
+export const raise = <V>(
+  config: Config<V>,
+  name: string,
+  session: Session<V>,
+  floor: number,
+  writes: Array<Write<V>>
+): Session<V> => {
+  if (floor <= session.floor) return session
+  let { entries } = session
+  const keys = floor - session.floor <= entries.size
+    ? Array.from({ length: floor - session.floor }, (_, i) => String(session.floor + i))
+    : Array.from(entries, ([key]) => key).filter((key) => Number(key) < floor)
+  for (const key of keys) {
+    if (entries.get(key)?.isStored === true) {
+      writes.push({ table: "answers", key: receiptKey(name, key), value: undefined })
+    }
+    entries = entries.delete(key)
+  }
+  if (isDurable(name)) writes.push(counter(config, `floor/${name}`, floor))
+  return { ...session, floor, entries }
+}
+
+/**
+ * Whether the driver may execute a call that it was delivered: its caller still waits, and the call before it has been
+ * handled. The driver declines any other.
+ */
+export const isNext = <V>(owned: Owned<V>, call: Call<V>): boolean => {
+  const session = owned.sessions.get(call.session)
+  if (session === undefined || !session.entries.has(String(call.sequence))) return false
+  return call.after < session.floor || session.entries.get(String(call.after))?.isHandled === true
+}
+
+/** Forgets the sessions of nodes that have been idle since the last sweep, and marks the others. */
+export const sweep = <V>(config: Config<V>, owned: Owned<V>, writes: Array<Write<V>>): Owned<V> => {
+  let { forgotten, sessions } = owned
+  for (const [name, session] of owned.sessions) {
+    if (isDurable(name) || [...session.entries].some(([, { outcome }]) => outcome === undefined)) continue
+    if (session.isIdle) {
+      raise(config, name, session, Infinity, writes)
+      forgotten = Math.max(forgotten, session.latestSentAt)
+      sessions = sessions.delete(name)
+    } else sessions = sessions.set(name, { ...session, isIdle: true })
+  }
+  if (forgotten > owned.forgotten) writes.push(counter(config, "forgotten", forgotten))
+  return { ...owned, forgotten, sessions }
+}
