@@ -135,6 +135,10 @@ export * as DistributedGraph from "./services/DistributedGraph.js"
 export * as DistributedLock from "./services/DistributedLock.js"
 /** @since 0.1.0 */
 export * as DistributedSort from "./services/DistributedSort.js"
+/** @since 0.3.0 */
+export * as DurableActor from "./services/DurableActor.js"
+/** @since 0.3.0 */
+export * as DurableActors from "./services/DurableActors.js"
 /** @since 0.1.0 */
 export * as FailureDetector from "./services/FailureDetector.js"
 /** @since 0.1.0 */

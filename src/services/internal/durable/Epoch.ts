@@ -1,0 +1,120 @@
+/** One epoch of a partition at its owner: it submits steps, and tells when they are durable. */
+import * as Effect from "effect/Effect"
+import { Ring } from "../../../actor/internal/Ring.js"
+import { serving } from "../../../protocols/durable-actors/Host.js"
+import { overheadBytes, type Table, type Write } from "../../../protocols/durable-actors/Rows.js"
+import { isNext } from "../../../protocols/durable-actors/Sessions.js"
+import type * as Protocol from "../../../protocols/durable-actors/Types.js"
+import * as records from "./records.js"
+import { actorKey, ordered, partitionOf, timeOf } from "./rowKeys.js"
+import type { Site } from "./Site.js"
+
+export type Row = Write<Uint8Array>
+export type Send = Protocol.Send<Uint8Array>
+export type Delivery = Protocol.Delivery<Uint8Array>
+
+/** The tables whose keys begin with the time at which the row is due. */
+export type Calendar = "reminders" | "expiry"
+
+export const done = records.outcome.encode.bind(undefined, { _tag: "Done" })
+
+/** Returns an upper bound of the bytes that a step adds to a commit, with its receipt and the rows of its sends. */
+export const sizeOf = (rows: ReadonlyArray<Row>, sends: ReadonlyArray<Send>, outcome: Uint8Array): number => {
+  let bytes = 4 * overheadBytes + outcome.length
+  for (const { key, value } of rows) bytes += overheadBytes + key.length + (value?.length ?? 0)
+  for (const { body, from, to } of sends) bytes += 4 * overheadBytes + body.length + from.length + to.length
+  return bytes
+}
+
+export class Epoch {
+  isOpen = true
+  /** Whether it is being handed over. No further handler begins. */
+  isDraining = false
+  /** The ticket of the last step, and of the last durable one. */
+  ticket = 0
+  committed = 0
+  /** The earliest time at which a row may be due that has not been looked at. */
+  readonly due: Record<Calendar, number> = { reminders: 0, expiry: 0 }
+  private readonly waiting = new Ring<readonly [ticket: number, then: () => void]>()
+
+  constructor(readonly site: Site, readonly partition: number, readonly epoch: number) {}
+
+  private get owned(): Protocol.Owned<Uint8Array> | undefined {
+    return serving(this.site.driver.state, this.partition, this.epoch)
+  }
+
+  /** Submits a step, and returns its ticket. */
+  step(
+    writes: ReadonlyArray<Row>,
+    sends: ReadonlyArray<Send>,
+    delivery?: Delivery,
+    outcome: Uint8Array = done(),
+    onCommitted?: () => void
+  ): number {
+    const { epoch, partition } = this
+    const ticket = ++this.ticket
+    for (const { key, table, value } of writes) {
+      if (value === undefined || (table !== "reminders" && table !== "expiry")) continue
+      this.waiting.push([ticket, () => this.due[table] = Math.min(this.due[table], timeOf(key))])
+    }
+    if (onCommitted !== undefined) this.waiting.push([ticket, onCommitted])
+    const answer = delivery && { delivery, outcome }
+    this.site.driver.request({ _tag: "Step", partition, epoch, ticket, writes, sends, answer })
+    return ticket
+  }
+
+  /** Answers with a step that changes nothing. */
+  answer(delivery: Delivery, outcome: records.Outcome): void {
+    this.step([], [], delivery, records.outcome.encode(outcome))
+  }
+
+  decline(delivery: Delivery, reason: (records.Outcome & { _tag: "Refused" })["reason"], detail: string): void {
+    const outcome = records.outcome.encode({ _tag: "Refused", reason, detail })
+    this.site.driver.request({ _tag: "Decline", delivery, outcome })
+  }
+
+  /** Waits until the steps so far are durable, and the store has confirmed the epoch. Never ends if it has not. */
+  readonly gate: Effect.Effect<void> = Effect.async((resume) => {
+    this.step([], [], undefined, undefined, () => resume(Effect.void))
+  })
+
+  confirm(ticket: number): void {
+    this.committed = ticket
+    while (this.isOpen && (this.waiting.peek()?.[0] ?? Infinity) <= ticket) {
+      this.site.tasks.guard(this.waiting.shift()![1])
+    }
+  }
+
+  isNext({ call }: Delivery): boolean {
+    const { owned } = this
+    return owned !== undefined && isNext(owned, call)
+  }
+
+  /** Returns the number of unanswered sends of an actor. */
+  backlog(actorKey: string): number {
+    return this.owned?.backlog.get(actorKey) ?? 0
+  }
+
+  get(table: Table, key: string, onValue: (value: Uint8Array | undefined) => void): void {
+    this.site.reads.get(this, { table, partition: this.partition, key }, onValue)
+  }
+
+  sendOf(from: string, type: string, id: string, message: records.Value, trace?: records.Trace): Send {
+    const to = actorKey(type, id)
+    const body = records.body.encode({ _tag: "Message", type, id, message, isAsk: false, key: undefined, trace })
+    return { partition: partitionOf(to, this.site.store.partitions), from, to, body }
+  }
+
+  /** Returns the row of a new dead letter. */
+  deadLetter(letter: records.DeadLetterRow): Row {
+    const { counters, tasks, unique } = this.site
+    const { cause, id, message, type } = letter
+    counters.deadLetters++
+    tasks.warn(
+      `dead ${type} ${message.tag}`,
+      `${message.tag} for ${type} ${JSON.stringify(id)} is a dead letter: ${cause}`
+    )
+    const key = `${ordered(tasks.timeOfDay())}/${unique()}`
+    return { table: "dead_letters", key, value: records.deadLetterRow.encode(letter) }
+  }
+}

@@ -1,0 +1,207 @@
+/** The actors of the partitions that a node owns. It wakes them for calls and reminders, and lets them sleep. */
+import * as Effect from "effect/Effect"
+import { Activation } from "./Activation.js"
+import { Agenda } from "./Agenda.js"
+import { type Delivery, Epoch, type Row } from "./Epoch.js"
+import { textOf } from "./errors.js"
+import { Jobs } from "./Jobs.js"
+import { Keys } from "./Keys.js"
+import * as records from "./records.js"
+import { actorKey, partitionOf } from "./rowKeys.js"
+import type { Site } from "./Site.js"
+
+interface Partition {
+  readonly epoch: Epoch
+  readonly keys: Keys
+  readonly actors: Map<string, Activation>
+  /** When the running handlers of a handover are interrupted. */
+  deadline: number
+}
+
+/** The number of expired keys that a node deletes in a second. */
+const keysPerSecond = 100_000
+
+export class Hosting {
+  readonly jobs: Jobs
+  readonly partitions = new Map<number, Partition>()
+  /** The actors that may sleep, from the one whose last message is the oldest. */
+  readonly awake = new Set<Activation>()
+  private awakeBytes = 0
+  private readonly polled = new Set<Activation>()
+  private readonly reminders: Agenda
+  private readonly expiry: Agenda
+
+  constructor(private readonly site: Site) {
+    this.jobs = new Jobs(site)
+    this.reminders = new Agenda(site, "reminders", (epoch, key, value, onEnd) => {
+      const row = records.reminderRow.decode(value)
+      const actor = this.wake(this.partitions.get(epoch.partition)!, row.type, row.id)
+      site.counters.reminders++
+      if (actor === undefined) onEnd(false)
+      else actor.offer({ message: row.message, reminder: { key, row, onEnd } })
+    })
+    this.expiry = new Agenda(site, "expiry", (epoch, key, value, onEnd) => {
+      const rows: ReadonlyArray<Row> = [
+        { table: "expiry", key, value: undefined },
+        { table: "keys", key: records.expiryRow.decode(value), value: undefined }
+      ]
+      epoch.step(rows, [], undefined, undefined, () => onEnd(true))
+    })
+  }
+
+  readonly onResize = (bytes: number): void => void (this.awakeBytes += bytes)
+
+  open(number: number, count: number): void {
+    const epoch = new Epoch(this.site, number, count)
+    const partition = { epoch, keys: new Keys(epoch), actors: new Map<string, Activation>(), deadline: Infinity }
+    this.partitions.set(number, partition)
+    this.jobs.load(epoch)
+    for (const { type } of this.site.types.values()) {
+      for (const id of type.declared.singletons ?? []) {
+        if (partitionOf(actorKey(type.name, id), this.site.store.partitions) === number) {
+          this.wake(partition, type.name, id)
+        }
+      }
+    }
+  }
+
+  /** Returns undefined if this node has no such type. */
+  private wake({ actors, epoch }: Partition, name: string, id: string): Activation | undefined {
+    const { counters, settings, tasks, types } = this.site
+    const key = actorKey(name, id)
+    let actor = actors.get(key)
+    if (actor === undefined) {
+      const { code, type } = types.get(name) ?? {}
+      if (type === undefined || code === undefined) {
+        tasks.warn(`type ${name}`, `messages wait for ${JSON.stringify(name)}, which is not in DurableActors.layer`)
+        return undefined
+      }
+      if (this.awake.size >= settings.maxAwakeActors * 1.1) this.putToSleep()
+      counters.wakes++
+      actors.set(key, actor = new Activation(epoch, type, code, id, key, this))
+      if (type.declared.singletons?.includes(id) === true) return actor
+    } else if (!this.awake.delete(actor)) return actor
+    actor.lastUsed = tasks.now()
+    this.awake.add(actor)
+    return actor
+  }
+
+  deliver(delivery: Delivery): void {
+    const partition = this.partitions.get(delivery.call.partition)
+    if (partition === undefined) return
+    const { epoch, keys } = partition
+    let body: records.Body
+    try {
+      body = records.body.decode(delivery.call.body)
+    } catch (error) {
+      return epoch.decline(delivery, "Unsupported", textOf(error))
+    }
+    if (body._tag === "Remove") return this.removeDeadLetter(partition, delivery, body)
+    const { id, type } = body
+    const offer = (claim?: Parameters<Activation["offer"]>[0]["claim"]): void => {
+      const actor = this.wake(partition, type, id)
+      if (actor === undefined) {
+        claim?.release()
+        return epoch.decline(delivery, "Unsupported", `${this.site.store.node} has no actor ${JSON.stringify(type)}`)
+      }
+      if (body._tag === "Poll") this.polled.add(actor)
+      actor.offer({ message: body._tag === "Message" ? body.message : undefined, delivery, body, claim })
+    }
+    if (body._tag === "Poll" || body.key === undefined) offer()
+    else keys.admit(actorKey(type, id), body.key, body.message, delivery, offer)
+  }
+
+  private removeDeadLetter(
+    { epoch, keys }: Partition,
+    delivery: Delivery,
+    { isResent, key }: records.BodyOf<"Remove">
+  ): void {
+    keys.hold("dead_letters", key, (value, release) => {
+      if (value === undefined) {
+        release()
+        return epoch.answer(delivery, { _tag: "Absent" })
+      }
+      const { id, jobKey, message, type } = records.deadLetterRow.decode(value)
+      const rows: Array<Row> = [{ table: "dead_letters", key, value: undefined }]
+      const sends = isResent && jobKey === undefined ? [epoch.sendOf(actorKey(type, id), type, id, message)] : []
+      let start: (() => void) | undefined
+      if (isResent && jobKey !== undefined) {
+        const [name, job] = [`${epoch.epoch}/${jobKey}`, { type, id, key: jobKey, job: message }]
+        rows.push({ table: "jobs", key: name, value: records.jobRow.encode(job) })
+        start = this.jobs.add(epoch, name, job)
+      }
+      epoch.step(rows, sends, delivery, undefined, () => {
+        release()
+        start?.()
+      })
+    })
+  }
+
+  /** Begins a handover. Messages that have not begun stay with their senders, which send them to the next owner. */
+  drain(number: number): void {
+    const partition = this.partitions.get(number)
+    if (partition === undefined) return
+    partition.epoch.isDraining = true
+    partition.deadline = this.site.tasks.now() + this.site.settings.handoverTimeout
+    this.handOver(partition)
+  }
+
+  private handOver({ actors, deadline, epoch }: Partition): void {
+    const { driver, tasks } = this.site
+    const isBusy = [...actors.values()].some((actor) => actor.isBusy) || this.jobs.isBusy(epoch)
+    if (isBusy && tasks.now() < deadline) return
+    driver.request({ _tag: "Drained", partition: epoch.partition, epoch: epoch.epoch })
+  }
+
+  close(number: number): void {
+    const partition = this.partitions.get(number)
+    if (partition === undefined) return
+    this.partitions.delete(number)
+    partition.epoch.isOpen = false
+    this.jobs.close(partition.epoch)
+    for (const actor of partition.actors.values()) this.end(actor)
+    if (partition.epoch.isDraining) this.site.driver.hurry()
+  }
+
+  private end(actor: Activation): void {
+    this.awake.delete(actor)
+    this.polled.delete(actor)
+    const rest = actor.close()
+    if (rest !== undefined) this.site.tasks.run(Effect.catchAllCause(rest, Effect.logWarning))
+  }
+
+  /** Ends the actors that are idle, and then the oldest ones, until the others are within the limits. */
+  private putToSleep(): void {
+    const { settings: { maxAwakeActors, maxAwakeBytes, sleepAfter }, tasks } = this.site
+    const idleSince = tasks.now() - sleepAfter
+    let busy = 0
+    for (const actor of this.awake) {
+      const isCrowded = this.awake.size > maxAwakeActors || this.awakeBytes > maxAwakeBytes
+      if (!isCrowded && actor.lastUsed > idleSince) return
+      if (actor.canSleep) {
+        this.partitions.get(actor.epoch.partition)!.actors.delete(actor.key)
+        this.end(actor)
+      } else {
+        // it gets another turn behind the others
+        this.awake.delete(actor)
+        this.awake.add(actor)
+        if (++busy >= Math.min(64, this.awake.size)) return
+      }
+    }
+  }
+
+  /** `seconds` is the interval of the ticks. */
+  tick(seconds: number): void {
+    const now = this.site.tasks.now()
+    const partitions = [...this.partitions.values()]
+    const epochs = partitions.map(({ epoch }) => epoch)
+    for (const partition of partitions) if (partition.epoch.isDraining) this.handOver(partition)
+    for (const actor of this.polled) {
+      actor.subscribers?.expire(now)
+      if (actor.canSleep) this.polled.delete(actor)
+    }
+    this.reminders.tick(epochs, this.site.settings.maxRemindersPerSecond * seconds)
+    this.expiry.tick(epochs, keysPerSecond * seconds)
+    this.putToSleep()
+  }
+}

@@ -1,0 +1,74 @@
+/** The keys of messages in one partition. A message whose key has a row gets the answer in that row. */
+import { createHash } from "node:crypto"
+import { Ring } from "../../../actor/internal/Ring.js"
+import type { Delivery, Epoch, Row } from "./Epoch.js"
+import * as records from "./records.js"
+import { ordered, part } from "./rowKeys.js"
+
+/** The right to execute a message with a key. Others with that key wait until it is released. */
+export interface Claim {
+  /** The name of the message, which is the same for each repetition. */
+  readonly name: string
+  readonly rowsFor: (outcome: Uint8Array) => ReadonlyArray<Row>
+  /** Call it when the rows are durable, or when the message is not executed. */
+  readonly release: () => void
+}
+
+export class Keys {
+  private readonly held = new Map<string, Ring<() => void>>()
+
+  constructor(private readonly epoch: Epoch) {}
+
+  /** Reads a row when no earlier reader of it is at work. */
+  hold(
+    table: "keys" | "dead_letters",
+    key: string,
+    use: (value: Uint8Array | undefined, release: () => void) => void
+  ): void {
+    const name = `${table}/${key}`
+    const release = (): void => {
+      const next = this.held.get(name)?.shift()
+      if (next === undefined) this.held.delete(name)
+      else next()
+    }
+    const read = () => this.epoch.get(table, key, (value) => use(value, release))
+    const waiting = this.held.get(name)
+    if (waiting !== undefined) return waiting.push(read)
+    this.held.set(name, new Ring())
+    read()
+  }
+
+  /** Answers a message whose key is known, and otherwise passes it on. */
+  admit(
+    actorKey: string,
+    key: records.Key,
+    message: records.Value,
+    delivery: Delivery,
+    onNew: (claim: Claim) => void
+  ): void {
+    const { epoch } = this
+    const { format, tag } = message
+    const name = `${actorKey}/${key.isDerived ? "d" : "k"}${part(key.text)}`
+    const digest = key.isDerived ? "" : createHash("sha256").update(message.bytes).digest("base64url").slice(0, 16)
+    this.hold("keys", name, (value, release) => {
+      if (value === undefined) {
+        const { settings, tasks, unique } = epoch.site
+        const rowsFor = (outcome: Uint8Array): ReadonlyArray<Row> => [
+          { table: "keys", key: name, value: records.keyRow.encode({ format, tag, digest, outcome }) },
+          {
+            table: "expiry",
+            key: `${ordered(tasks.timeOfDay() + settings.keyLifetime)}/${unique()}`,
+            value: records.expiryRow.encode(name)
+          }
+        ]
+        return onNew({ name, rowsFor, release })
+      }
+      release()
+      const first = records.keyRow.decode(value)
+      // the bytes of another format cannot be compared
+      if (first.tag === tag && (first.format !== format || first.digest === digest)) {
+        epoch.step([], [], delivery, first.outcome)
+      } else epoch.decline(delivery, "KeyReused", `the key ${JSON.stringify(key.text)} belongs to another ${first.tag}`)
+    })
+  }
+}

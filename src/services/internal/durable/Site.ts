@@ -1,0 +1,53 @@
+/** What the parts of a node share. */
+import * as Context from "effect/Context"
+import type * as Effect from "effect/Effect"
+import type { ActorStoreService } from "../actor-store/types.js"
+import type { ActorType } from "./ActorType.js"
+import type { Driver } from "./Driver.js"
+import type { Formats } from "./Formats.js"
+import type { Reads } from "./Reads.js"
+import type { Settings } from "./settings.js"
+import type { Tasks } from "./Tasks.js"
+import type { Code } from "./types.js"
+
+export interface Counters {
+  steps: number
+  crashes: number
+  deadLetters: number
+  reminders: number
+  wakes: number
+}
+
+export interface Site {
+  readonly settings: Settings
+  readonly store: ActorStoreService
+  readonly tasks: Tasks
+  readonly reads: Reads
+  readonly formats: Formats
+  readonly driver: Driver
+  /** The types of this node by name. Only a host has their code. */
+  readonly types: ReadonlyMap<string, { readonly type: ActorType; readonly code: Code | undefined }>
+  readonly counters: Counters
+  /** Returns a name that no node has used. */
+  readonly unique: () => string
+}
+
+/** The step or the job in which a fiber runs. */
+export interface Origin {
+  /** Returns the key of a call, which is the same when the step or the job runs again. Undefined after its end. */
+  readonly keyFor: (actorKey: string, tag: string) => string | undefined
+  /** Waits until the earlier steps of the actor are durable. */
+  readonly gate: Effect.Effect<void>
+}
+
+export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}
+
+/** Numbers the calls of one run for each actor and tag. So the calls to different actors may change their order. */
+export const callKeys = (name: string): (actorKey: string, tag: string) => string => {
+  const counts = new Map<string, number>()
+  return (actorKey, tag) => {
+    const target = `${actorKey}/${tag}`
+    counts.set(target, (counts.get(target) ?? 0) + 1)
+    return `${name}/${tag}/${counts.get(target)}`
+  }
+}

@@ -1,0 +1,68 @@
+/** The fibers and clocks of a node, for code that runs without a fiber. */
+import type * as Clock from "effect/Clock"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import { type AnyFiber, fork, interruptAll, type References } from "../../../actor/internal/fiber.js"
+import * as Durations from "../../../time/Durations.js"
+
+/** A warning is repeated after this time at the earliest. */
+const quietMillis = 10_000
+
+export class Tasks {
+  isStopped = false
+  /** Milliseconds on the monotonic clock. */
+  readonly now: () => number
+  private readonly fibers = new Set<AnyFiber>()
+  private readonly warned = new Map<string, number>()
+
+  constructor(private readonly references: References, private readonly clock: Clock.Clock) {
+    this.now = Durations.stopwatch(clock)
+  }
+
+  timeOfDay(): number {
+    // oxlint-disable-next-line house/no-wall-clock -- reminders and keys outlive the process
+    return this.clock.unsafeCurrentTimeMillis()
+  }
+
+  /** Starts a fiber. `onExit` may be called before this returns. It is not called after the node has stopped. */
+  run<A, E>(effect: Effect.Effect<A, E>, onExit?: (exit: Exit.Exit<A, E>) => void): AnyFiber | undefined {
+    if (this.isStopped) return undefined
+    const fiber = fork(this.references, Effect.exit(effect)) // Effect logs the failure of a fiber
+    this.fibers.add(fiber)
+    fiber.addObserver((exit) => {
+      this.fibers.delete(fiber)
+      if (!this.isStopped) this.guard(() => onExit?.(Exit.flatten(exit)))
+    })
+    return fiber
+  }
+
+  /** Calls a function in a later turn of the event loop. */
+  soon(f: () => void): void {
+    setImmediate(() => {
+      if (!this.isStopped) this.guard(f)
+    })
+  }
+
+  /** Logs what a function throws. */
+  guard(f: () => void): void {
+    try {
+      f()
+    } catch (error) {
+      this.warn("defect", `an input was dropped: ${error instanceof Error ? error.stack : String(error)}`)
+    }
+  }
+
+  /** Logs a warning, unless one about the same topic is recent. */
+  warn(topic: string, text: string): void {
+    const now = this.now()
+    if (now - (this.warned.get(topic) ?? -Infinity) < quietMillis) return
+    if (this.warned.size >= 1_000) this.warned.clear()
+    this.warned.set(topic, now)
+    this.run(Effect.logWarning(`durable actors: ${text}`))
+  }
+
+  readonly stop: Effect.Effect<void> = Effect.suspend(() => {
+    this.isStopped = true
+    return interruptAll([...this.fibers])
+  })
+}

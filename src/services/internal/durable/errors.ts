@@ -1,0 +1,93 @@
+/** The errors of calls to durable actors. `DurableActor` exports them. */
+import * as Data from "effect/Data"
+
+export const refusals = [
+  "Unreachable",
+  "Overloaded",
+  "OutboxFull",
+  "Full",
+  "TooLarge",
+  "KeyReused",
+  "Unsupported"
+] as const
+
+/**
+ * The message was not executed, and never will be. `detail` names the cause, and the limit if there is one.
+ *
+ * - `Unreachable`: no owner of the actor was reached before the deadline, or this node has stopped.
+ * - `Overloaded`: too many messages wait, at this node or at the actor.
+ * - `OutboxFull`: too many sends and jobs of the actor are not done.
+ * - `Full`: the store has reached its maximum size.
+ * - `TooLarge`: the message, the id or the key is too large.
+ * - `KeyReused`: the key belongs to another message.
+ * - `Unsupported`: the code at the owner cannot read the message or the state.
+ *
+ * @since 0.3.0
+ * @category errors
+ */
+export class Refused extends Data.TaggedError("Refused")<{
+  readonly reason: (typeof refusals)[number]
+  readonly detail: string
+}> {
+  override get message(): string {
+    return `${this.detail}; the message was not executed`
+  }
+}
+
+/**
+ * The handler crashed, or its result could not be stored. The step has changed nothing.
+ *
+ * @since 0.3.0
+ * @category errors
+ */
+export class StepFailed extends Data.TaggedError("StepFailed")<{ readonly detail: string }> {
+  override get message(): string {
+    return `${this.detail}; the step has changed nothing`
+  }
+}
+
+/**
+ * The events after the number `after` are no longer kept, or the actor has never published that many. It keeps those
+ * from `first` to `last`.
+ *
+ * @since 0.3.0
+ * @category errors
+ */
+export class EventsLost extends Data.TaggedError("EventsLost")<{
+  readonly after: number
+  readonly first: number
+  readonly last: number
+}> {
+  override get message(): string {
+    const kept = this.last < this.first ? "no events" : `the events ${this.first} to ${this.last}`
+    return `cannot continue after event ${this.after}: the actor has ${kept}. Read its state, and subscribe again`
+  }
+}
+
+/**
+ * The Schemas of an actor cannot read what an earlier release has stored. The node hosts and calls no actors.
+ *
+ * @since 0.3.0
+ * @category errors
+ */
+export class IncompatibleActor extends Data.TaggedError("IncompatibleActor")<{
+  readonly type: string
+  readonly differences: ReadonlyArray<string>
+}> {
+  override get message(): string {
+    return `the state of ${JSON.stringify(this.type)} has changed in a way that needs a migration and a higher ` +
+      `version: ${this.differences.join(" ")}`
+  }
+}
+
+/** Returns the text of anything that was thrown, at most 2,000 characters of it. */
+export const textOf = (error: unknown): string => {
+  try {
+    return (error instanceof Error && error.message !== "" ? error.message : describe(error)).slice(0, 2_000)
+  } catch {
+    return "an error that cannot be printed"
+  }
+}
+
+const describe = (error: unknown): string =>
+  typeof error === "object" && error !== null ? JSON.stringify(error) : String(error)

@@ -1,0 +1,144 @@
+/** Reads of the store for operators. They wake no actor, and see each step that was answered before they began. */
+import * as Chunk from "effect/Chunk"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
+import type { Tagged } from "../../../actor/internal/types.js"
+import type { Table } from "../../../protocols/durable-actors/Rows.js"
+import type { OutcomeUnknown } from "../../ReplicatedStateMachine.js"
+import type { ActorStoreError } from "../actor-store/types.js"
+import { readValue, type Target } from "./calls.js"
+import type { Refused } from "./errors.js"
+import type { Node } from "./node.js"
+import * as records from "./records.js"
+import { endOf, part, timeOf } from "./rowKeys.js"
+
+/**
+ * A reminder that waits. `message` is undefined if this node cannot read it.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Reminder {
+  readonly type: string
+  readonly id: string
+  readonly name: string
+  readonly due: Date
+  readonly repeats: boolean
+  readonly message: Tagged | undefined
+}
+
+/**
+ * A message or a job that could not be handled. `key` names it for `resend` and `discard`. `message` is undefined if this
+ * node cannot read it.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface DeadLetter {
+  readonly key: string
+  readonly type: string
+  readonly id: string
+  readonly time: Date
+  readonly cause: string
+  readonly tag: string
+  readonly message: Tagged | undefined
+}
+
+type Row = readonly [partition: number, key: string, value: Uint8Array]
+
+const rowsOf = ({ site: { store } }: Node, table: Table, prefix?: string): Stream.Stream<Row, ActorStoreError> => {
+  const [start, before] = prefix === undefined ? ["", undefined] : [`${prefix}/`, endOf(prefix)]
+  const from = (partition: number, after: string) => ({ partition, after })
+  const pages = Stream.paginateChunkEffect(from(0, start), ({ after, partition }) =>
+    Effect.gen(function*() {
+      const [page] = yield* store.scan([{ table, partition, after, before, limit: 256 }])
+      // the actor with the empty id has the key at which the range begins
+      const [first] = prefix !== undefined && after === start
+        ? yield* store.get([{ table, partition, key: start }])
+        : []
+      const rows = page!.rows.map(([key, value]): Row => [partition, key, value])
+      const next = page!.hasMore ? from(partition, rows.at(-1)![1]) : from(partition + 1, start)
+      const all = first === undefined ? rows : [[partition, start, first] as const, ...rows]
+      return [
+        Chunk.unsafeFromArray(all),
+        next.partition < store.partitions ? Option.some(next) : Option.none()
+      ] as const
+    }))
+  return Stream.unwrap(Effect.as(store.coordinate([], []), pages))
+}
+
+const messageOf = (
+  node: Node,
+  name: string,
+  value: records.Value
+): Effect.Effect<Tagged | undefined, ActorStoreError> => {
+  const type = node.site.types.get(name)?.type
+  if (type === undefined) return Effect.succeed(undefined)
+  const message = readValue(node, type, "message", value) as Effect.Effect<Tagged, ActorStoreError> // it is one
+  return Effect.catchAllDefect(message, () => Effect.succeed(undefined))
+}
+
+export const ids = (node: Node, type: string): Stream.Stream<string, ActorStoreError> =>
+  rowsOf(node, "actors", part(type)).pipe(
+    Stream.map(([, , value]) => records.actorRow.decode(value)),
+    Stream.filter(({ reminders, state }) => state !== undefined || reminders.some(([name]) => name.startsWith(":"))),
+    Stream.map(({ id }) => id)
+  )
+
+export const reminders = (node: Node): Stream.Stream<Reminder, ActorStoreError> =>
+  rowsOf(node, "reminders").pipe(
+    Stream.map(([, key, value]) => [key, records.reminderRow.decode(value)] as const),
+    Stream.filter(([, { message }]) => message !== undefined),
+    Stream.mapEffect(([key, { id, message, name, repeat, type }]) =>
+      Effect.map(messageOf(node, type, message!), (message) => ({
+        type,
+        id,
+        name: name.slice(1),
+        due: new Date(timeOf(key)),
+        repeats: repeat !== undefined,
+        message
+      }))
+    )
+  )
+
+export const deadLetters = (node: Node): Stream.Stream<DeadLetter, ActorStoreError> =>
+  Stream.mapEffect(rowsOf(node, "dead_letters"), ([partition, key, value]) => {
+    const { cause, id, message: stored, type } = records.deadLetterRow.decode(value)
+    const fields = { key: `${partition}/${key}`, type, id, time: new Date(timeOf(key)), cause, tag: stored.tag }
+    return Effect.map(messageOf(node, type, stored), (message) => ({ ...fields, message }))
+  })
+
+export const removeDeadLetter = (
+  { caller, site: { settings, store } }: Node,
+  name: string,
+  isResent: boolean
+): Effect.Effect<boolean, Refused | OutcomeUnknown> => {
+  const [, partition, key] = /^(\d{1,9})\/([!-~]{1,200})$/.exec(name) ?? []
+  if (key === undefined || Number(partition) >= store.partitions) return Effect.succeed(false)
+  const body = records.body.encode({ _tag: "Remove", key, isResent })
+  return Effect.map(caller.call(Number(partition), body, settings.timeout), ({ _tag }) => _tag === "Done")
+}
+
+/** Encoded forms that JSON cannot represent become arrays and strings. */
+const jsonOf = (_: string, value: unknown): unknown =>
+  typeof value === "bigint"
+    ? String(value)
+    : value instanceof Map || value instanceof Set || value instanceof Uint8Array
+    ? [...value]
+    : value
+
+export const stateJson = (
+  { id, key, node, partition, type }: Target
+): Effect.Effect<Option.Option<string>, ActorStoreError> =>
+  Effect.gen(function*() {
+    const { store } = node.site
+    yield* store.coordinate([], [])
+    const [row] = yield* store.get([{ table: "actors", partition, key }])
+    const value = row && records.actorRow.decode(row).state
+    if (value === undefined) return Option.none()
+    const state = yield* readValue(node, type, "state", value, id)
+    const schema = Schema.make<unknown, unknown>(type.declared.state.ast)
+    return Option.some(JSON.stringify(Schema.encodeSync(schema)(state), jsonOf) ?? "null")
+  })

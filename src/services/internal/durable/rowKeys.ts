@@ -1,0 +1,31 @@
+/** The keys of rows. They are a stored format. */
+import { createHash } from "node:crypto"
+import { hash } from "../../../protocols/durable-actors/Placement.js"
+
+const longest = 256
+
+const escaped = (unit: string): string => `%${unit.charCodeAt(0).toString(16).padStart(4, "0")}`
+
+/** Returns printable ASCII without a slash. Different texts stay different. A long one ends with its SHA-256. */
+export const part = (text: string): string => {
+  const plain = text.replace(/[^ -$&-.0-~]/g, escaped)
+  if (plain.length <= longest) return plain
+  return `${plain.slice(0, longest - 48)}%h${createHash("sha256").update(plain).digest("base64url")}`
+}
+
+export const actorKey = (type: string, id: string): string => `${part(type)}/${part(id)}`
+
+export const partitionOf = (actorKey: string, partitions: number): number => hash(actorKey) % partitions
+
+/** The bound below which all keys with the prefix `${key}/` lie. */
+export const endOf = (key: string): string => `${key}0`
+
+const digits = 16
+
+/** Returns a text that sorts like the number. Times beyond the range of a Date become its end. */
+export const ordered = (n: number): string => String(Math.min(Math.max(0, Math.ceil(n)), 8.64e15)).padStart(digits, "0")
+
+/** Returns the time with which a key begins. */
+export const timeOf = (key: string): number => Number(key.slice(0, digits))
+
+export const eventKey = (actorKey: string, number: number): string => `${actorKey}/${ordered(number)}`
