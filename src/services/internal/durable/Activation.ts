@@ -63,7 +63,7 @@ export class Activation implements Subject {
   private row: records.ActorRow
   private state: unknown = undefined
   /** Why this node cannot run the actor. */
-  private problem: string | undefined = undefined
+  problem: string | undefined = undefined
   private isMigrated = false
   private ticket = 0
   private isLooping = false

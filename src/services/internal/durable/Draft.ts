@@ -1,5 +1,6 @@
 /** What a running step has done so far. Nothing of it has an effect until the step is submitted. */
 import type { Tagged } from "../../../actor/internal/types.js"
+import { maxKeyLength } from "../../../protocols/durable-actors/Rows.js"
 import { type ActorType, typeOf } from "./ActorType.js"
 import type { Epoch, Row, Send } from "./Epoch.js"
 import * as records from "./records.js"
@@ -93,7 +94,7 @@ export class Draft {
     if (repeat === undefined) this.cancel(name)
     else this.schedule(nextTime(repeat, timeOf(key), this.subject.epoch.site.tasks.timeOfDay()), reminder)
     if (name !== purge || this.row.state !== undefined) return
-    this.trim(0, purgedAtOnce)
+    this.trim(0, Math.ceil(Math.min(this.subject.epoch.site.settings.maxStepBytes / 2 / maxKeyLength, purgedAtOnce)))
     if (this.row.firstEvent <= this.row.lastEvent) this.schedule(0, reminder)
   }
 

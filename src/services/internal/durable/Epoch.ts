@@ -5,6 +5,7 @@ import { serving } from "../../../protocols/durable-actors/Host.js"
 import { overheadBytes, type Table, type Write } from "../../../protocols/durable-actors/Rows.js"
 import { isNext } from "../../../protocols/durable-actors/Sessions.js"
 import type * as Protocol from "../../../protocols/durable-actors/Types.js"
+import { Refused } from "./errors.js"
 import * as records from "./records.js"
 import { actorKey, ordered, partitionOf, timeOf } from "./rowKeys.js"
 import type { Site } from "./Site.js"
@@ -35,6 +36,7 @@ export class Epoch {
   committed = 0
   /** The earliest time at which a row may be due that has not been looked at. */
   readonly due: Record<Calendar, number> = { reminders: 0, expiry: 0 }
+  private readonly gates = new Set<() => void>()
   private readonly waiting = new Ring<readonly [ticket: number, then: () => void]>()
 
   constructor(readonly site: Site, readonly partition: number, readonly epoch: number) {}
@@ -73,10 +75,22 @@ export class Epoch {
     this.site.driver.request({ _tag: "Decline", delivery, outcome })
   }
 
-  /** Waits until the steps so far are durable, and the store has confirmed the epoch. Never ends if it has not. */
-  readonly gate: Effect.Effect<void> = Effect.async((resume) => {
-    this.step([], [], undefined, undefined, () => resume(Effect.void))
+  /** Waits until the steps so far are durable, and the store has confirmed the epoch. */
+  readonly gate: Effect.Effect<void, Refused> = Effect.async((resume) => {
+    const refuse = () =>
+      resume(Effect.fail(new Refused({ reason: "Unreachable", detail: "the calling actor has moved" })))
+    if (!this.isOpen) return refuse()
+    this.gates.add(refuse)
+    this.step([], [], undefined, undefined, () => {
+      this.gates.delete(refuse)
+      resume(Effect.void)
+    })
   })
+
+  close(): void {
+    this.isOpen = false
+    for (const refuse of this.gates) refuse()
+  }
 
   confirm(ticket: number): void {
     this.committed = ticket

@@ -5,7 +5,7 @@ import { Agenda } from "./Agenda.js"
 import { type Delivery, Epoch, type Row } from "./Epoch.js"
 import { textOf } from "./errors.js"
 import { Jobs } from "./Jobs.js"
-import { Keys } from "./Keys.js"
+import { type Claim, Keys } from "./Keys.js"
 import * as records from "./records.js"
 import { actorKey, partitionOf } from "./rowKeys.js"
 import type { Site } from "./Site.js"
@@ -70,6 +70,11 @@ export class Hosting {
     const { counters, settings, tasks, types } = this.site
     const key = actorKey(name, id)
     let actor = actors.get(key)
+    if (actor?.problem !== undefined && actor.canSleep) {
+      // `initial` or a migration may succeed this time
+      this.end(actor)
+      actor = undefined
+    }
     if (actor === undefined) {
       const { code, type } = types.get(name) ?? {}
       if (type === undefined || code === undefined) {
@@ -98,7 +103,7 @@ export class Hosting {
     }
     if (body._tag === "Remove") return this.removeDeadLetter(partition, delivery, body)
     const { id, type } = body
-    const offer = (claim?: Parameters<Activation["offer"]>[0]["claim"]): void => {
+    const offer = (claim?: Claim): void => {
       const actor = this.wake(partition, type, id)
       if (actor === undefined) {
         claim?.release()
@@ -157,7 +162,7 @@ export class Hosting {
     const partition = this.partitions.get(number)
     if (partition === undefined) return
     this.partitions.delete(number)
-    partition.epoch.isOpen = false
+    partition.epoch.close()
     this.jobs.close(partition.epoch)
     for (const actor of partition.actors.values()) this.end(actor)
     if (partition.epoch.isDraining) this.site.driver.hurry()

@@ -4,6 +4,7 @@ import type * as Effect from "effect/Effect"
 import type { ActorStoreService } from "../actor-store/types.js"
 import type { ActorType } from "./ActorType.js"
 import type { Driver } from "./Driver.js"
+import type { Refused } from "./errors.js"
 import type { Formats } from "./Formats.js"
 import type { Reads } from "./Reads.js"
 import type { Settings } from "./settings.js"
@@ -37,7 +38,7 @@ export interface Origin {
   /** Returns the key of a call, which is the same when the step or the job runs again. Undefined after its end. */
   readonly keyFor: (actorKey: string, tag: string) => string | undefined
   /** Waits until the earlier steps of the actor are durable. */
-  readonly gate: Effect.Effect<void>
+  readonly gate: Effect.Effect<void, Refused>
 }
 
 export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}
