@@ -1,0 +1,28 @@
+// A bank of durable actors. Run it twice: the balances stay in the folder.
+import { Console, Effect, Layer, Schema } from "effect"
+import { Actor, ActorStore, DurableActor, DurableActors, Network, Raft, Storage } from "synod"
+
+class Deposit extends Actor.Request("Deposit", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
+const payload = { to: Schema.String, amount: Schema.Int }
+class Transfer extends Actor.Request("Transfer", { payload, success: Schema.Int, failure: Schema.String }) {}
+
+const Account = DurableActor.make("Account", { messages: [Deposit, Transfer], state: Schema.Int, initial: () => 0 })
+  .on((self) => ({
+    Deposit: (balance, { amount }) => Actor.reply(balance + amount, balance + amount),
+    Transfer: (balance, { amount, to }) => {
+      if (amount > balance) return Effect.fail("not enough")
+      self.send(Account, to, new Deposit({ amount })) // commits with this step, and is handled exactly once
+      return Actor.reply(balance - amount, balance - amount)
+    }
+  }))
+
+const program = Effect.gen(function*() {
+  const ann = yield* DurableActor.ref(Account, "ann")
+  yield* DurableActor.ask(ann, new Deposit({ amount: 100 }), { key: "opening" }) // counts once, also in a second run
+  yield* Console.log("ann has", yield* DurableActor.ask(ann, new Transfer({ to: "bob", amount: 5 })))
+})
+
+const disk = Storage.layerFile({ directory: process.env["BANK_DATA"] ?? "build/bank" })
+const raft = Layer.provide(Raft.layer({ node: "a", nodes: ["a"] }), disk)
+const store = ActorStore.layerConsensus.pipe(Layer.provide(raft), Layer.provide(Network.layerMemory()))
+await Effect.runPromise(Effect.provide(program, Layer.provide(DurableActors.layer([Account]), store)))
