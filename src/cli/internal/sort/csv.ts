@@ -198,7 +198,9 @@ const placeOf = ({ hasHeader, name }: Column, cells: ReadonlyArray<string>, line
   }
   if (number < 0 || number >= cells.length) return -1
   if (hasHeader && isNumber(cells[number]!)) {
-    throw new Error(`line ${line} has a number where the header names the column; if there is none, add --header no`)
+    throw new Error(
+      `line ${line} has a number where the header names the column; for a file without a header, add --header no`
+    )
   }
   return hasHeader && cells.length > 1 && cells.slice(1).every((cell) => cell === "") ? -1 : number
 }

@@ -3,9 +3,8 @@
  *
  * @since 0.1.0
  */
-import type { CounterInput, LogInput, PriorityQueueInput, QueueInput, StackInput } from "../Collections.js"
+import type { CounterInput, LogInput, PriorityQueueInput, QueueInput, SetInput, StackInput } from "../Collections.js"
 import { type Event, fromEvents, type History, MalformedHistory, type ProcessId } from "../History.js"
-import type { WholeSetInput } from "../internal/wholeSet.js"
 import type { LockInput } from "../Locks.js"
 import type { KeyValueInput, RegisterInput, Value } from "../Specification.js"
 import type { TransactionInput, Transactions } from "../Transactions.js"
@@ -37,7 +36,8 @@ export type Input =
   | QueueInput
   | StackInput
   | PriorityQueueInput
-  | WholeSetInput
+  | SetInput
+  | { readonly _tag: "Members"; readonly key: string } // returns the text of a JSON array
   | CounterInput
   | LogInput
   | LockInput

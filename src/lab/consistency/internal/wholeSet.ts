@@ -5,15 +5,14 @@
  * that the smallest read shows, that read, the adds that the next one shows, and so on. The history is linearizable if
  * and only if no operation returned before one of an earlier layer was called.
  */
-import type { SetInput } from "../Collections.js"
 import type { History, Operation } from "../History.js"
+import type { Input } from "../importers/Source.js"
 import type { Specification, Value } from "../Specification.js"
 import type { Pattern, Verdict, Violation } from "../Verdict.js"
 import { parseJson } from "./json.js"
 import { acknowledged, answers, isValue, valueKey } from "./values.js"
 
-/** `Members` returns the text of a JSON array. */
-export type WholeSetInput = SetInput | { readonly _tag: "Members"; readonly key: string }
+export type WholeSetInput = Extract<Input, { readonly _tag: "Add" | "Remove" | "Contains" | "Members" }>
 
 /** Returns the members in the result of a read, or undefined if it is no list of distinct values. */
 export const membersOf = (output: Value): ReadonlySet<Value> | undefined => {
