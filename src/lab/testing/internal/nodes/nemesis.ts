@@ -137,7 +137,8 @@ const episodes: { readonly [F in Fault]: (stage: Stage) => Episode } = {
     return {
       end: () => {
         victim.setDiskFaults({})
-        if (victim.status === "failed") quietly(victim, () => victim.restart())
+        // a process that somebody else has started meanwhile has met the same disk
+        if (["failed", "running", "starting"].includes(victim.status)) quietly(victim, () => victim.restart())
         else restart()
       }
     }
