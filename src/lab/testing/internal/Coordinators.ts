@@ -18,7 +18,7 @@ interface Internals extends AnyFiber {
 
 const internals = (fiber: AnyFiber) => fiber as Internals // every fiber of effect 3.22 has them
 
-/** Whether a task does something other than run its fiber. Only concurrent operators schedule such tasks. */
+/** Whether a task does something other than run its fiber. Concurrent operators schedule such tasks for new fibers, and latches and semaphores for the fiber that calls them. */
 export const isIndirect = (run: () => void, fiber: AnyFiber): boolean => internals(fiber).run !== run
 
 const hasStarted = (fiber: AnyFiber): boolean =>
@@ -36,7 +36,7 @@ export class Coordinators {
 
   /** Called for an indirect task. Returns whether the caller must yield, because it is already interrupted. */
   add(caller: AnyFiber | undefined, fiber: AnyFiber): boolean {
-    if (caller === undefined || this.known.has(fiber)) return false
+    if (caller === undefined || caller === fiber || this.known.has(fiber)) return false
     this.known.add(fiber)
     if (caller.unsafePoll() !== null) return false
     this.created.set(caller, fiber)
