@@ -54,6 +54,9 @@ export const enter = (next: World | undefined): void => {
   world = next
 }
 
+/** Returns a number that grows by one with each new fiber. */
+export const fiberCount = (): number => fiberIds.current
+
 /** Returns the current simulation. */
 export const current = (): World | undefined => world
 

@@ -113,6 +113,8 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   private readonly held = process.getActiveResourcesInfo()
   /** The maximum number of operations in the current turn. */
   private quota = 0
+  /** The count of fibers before the last operation of a turn. */
+  private fibersBeforeCut = 0
   private instant = 0
   private stirs = false
   /** How often in a row the run has waited for microtasks, and the process of the last reaction to a promise. */
@@ -183,9 +185,22 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
 
   shouldYield(fiber: Fiber.RuntimeFiber<unknown, unknown>): number | false {
     if (fiber !== this.admitted && !this.admit(fiber)) return noPriority
-    if (fiber.currentOpCount <= this.quota) return false
+    if (fiber.currentOpCount < this.quota) return false
+    if (fiber.currentOpCount === this.quota) {
+      this.fibersBeforeCut = Globals.fiberCount()
+      return false
+    }
+    if (fiber.currentOpCount === this.quota + 1 && this.isStartingRace) return false
     this.tell(fiber, "cut", () => `is put aside after ${fiber.currentOpCount - 1} operations`)
     return noPriority
+  }
+
+  /**
+   * A race creates its two fibers in one operation, and starts them in the next. If it is interrupted in between, Effect
+   * waits for them forever. No program can avoid that, so no turn ends there.
+   */
+  private get isStartingRace(): boolean {
+    return this.quota > 0 && Globals.fiberCount() === this.fibersBeforeCut + 2
   }
 
   /** A fiber can start on the stack of other code. It must yield if that code belongs to another process. */
