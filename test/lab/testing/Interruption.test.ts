@@ -16,3 +16,20 @@ it.each<Deterministic.Schedule>([{}, { strategy: "pct" }, { stall: { chance: 0.2
     expect(await Effect.runPromise(Deterministic.check(program, { ...schedule, seeds }))).toBe(seeds)
   }
 )
+
+const wakingAnother = Effect.gen(function*() {
+  const latch = yield* Effect.makeLatch()
+  yield* Effect.fork(latch.await)
+  yield* Effect.zipRight(Effect.sleep(1), latch.open)
+  for (let i = 0; i < 20; i++) yield* Effect.yieldNow()
+})
+
+it.each([
+  ["a race", Effect.forever(Effect.raceFirst(Effect.never, Effect.void)), 0],
+  ["a fiber that has opened a latch", wakingAnother, 1]
+])("%s ends whenever it is interrupted", async (_, effect, delay) => {
+  const once = Effect.flatMap(Effect.fork(effect), (fiber) => Effect.delay(Fiber.interrupt(fiber), delay))
+  const program = Effect.replicateEffect(delay === 0 ? interrupted(effect) : once, 20)
+  const seeds = scaled(30)
+  expect(await Effect.runPromise(Deterministic.check(program, { seeds }))).toBe(seeds)
+})

@@ -1,0 +1,19 @@
+import { Effect, Layer } from "effect"
+import { Nodes } from "synod/testing"
+import { expect, it } from "vitest"
+import { simulate } from "./nodesSupport.js"
+
+it("the nemesis leaves no process running that has met a failing disk, whoever has started it", async () => {
+  const kinds: Array<string> = []
+  await simulate(Effect.gen(function*() {
+    const cluster = yield* Nodes.make({ onEvent: ({ kind }) => void kinds.push(kind) })
+    const node = yield* cluster.start("a", Layer.empty)
+    const nemesis = yield* Effect.fork(cluster.nemesis({ duration: 1_000, interval: 50, faults: ["failing-disk"] }))
+    while ((yield* nemesis.poll)._tag === "None") {
+      if (kinds.filter((kind) => kind === "disk").length % 2 === 1) yield* node.restart()
+      yield* Effect.sleep(1)
+    }
+    kinds.push("healed")
+  }))
+  expect(kinds.slice(kinds.lastIndexOf("disk"), kinds.indexOf("healed"))).toContain("start")
+})
