@@ -14,6 +14,7 @@ const threads = [
   "graph/graphThread",
   "simulate/seedWorker",
   "simulate/systemWorker",
+  "demo/bankNode",
   "sort/sortThread"
 ]
 

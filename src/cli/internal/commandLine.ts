@@ -47,7 +47,10 @@ const namesSystem = (words: ReadonlyArray<string>): boolean =>
 
 /** Each command is loaded on request, because loading all of them takes longer than many commands run. */
 const commands = {
-  demo: () => import("../Demo.js").then(({ demo }): Loaded => ({ command: demo })),
+  demo: async (words: ReadonlyArray<string>): Promise<Loaded> =>
+    words.some((word, at) => word === "bank" && words[at - 1] !== "--history")
+      ? { command: (await import("../DemoBank.js")).demoBank }
+      : { command: (await import("../Demo.js")).demo },
   node: () => import("../Node.js").then(({ node }): Loaded => ({ command: node })),
   admin: (words: ReadonlyArray<string>) =>
     import("../Admin.js").then(({ adminOf, chooser }): Loaded => ({ command: adminOf(words), chooser })),

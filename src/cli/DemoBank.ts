@@ -1,0 +1,80 @@
+/** `synod demo bank` runs a bank of durable actors on three processes, through a kill and a pause, and audits it. */
+import * as NodeContext from "@effect/platform-node/NodeContext"
+import * as FileSystem from "@effect/platform/FileSystem"
+import * as Effect from "effect/Effect"
+import { randomBytes } from "node:crypto"
+import path from "node:path"
+import * as Durations from "../time/Durations.js"
+import { BadInput, CheckFailed } from "./Errors.js"
+import * as Command from "./internal/arguments/command.js"
+import * as Options from "./internal/arguments/inputs.js"
+import { integer } from "./internal/arguments/options.js"
+import { play } from "./internal/demo/bank.js"
+import { freePorts } from "./internal/process/ports.js"
+import { stopSignal } from "./internal/process/signals.js"
+import { printJson, printLine, status } from "./Output.js"
+
+const options = {
+  bank: Options.argument("bank").pipe(Options.withDescription("the word bank")),
+  accounts: integer("accounts", { min: 1, max: 100_000 }).pipe(
+    Options.withDefault(10_000),
+    Options.withDescription("number of accounts; defaults to 10,000")
+  ),
+  seed: integer("seed", { min: 0, max: Number.MAX_SAFE_INTEGER }).pipe(
+    Options.withDefault(1),
+    Options.withDescription("seed for the transfers; timing still varies; defaults to 1")
+  ),
+  json: Options.boolean("json").pipe(Options.withDescription("print one JSON object"))
+}
+
+const ids = ["a", "b", "c"]
+const deadline = "5 minutes"
+
+const run = (accounts: number, seed: number, json: boolean) =>
+  Effect.gen(function*() {
+    const files = yield* FileSystem.FileSystem
+    const elapsed = yield* Durations.makeStopwatch
+    const bar = status()
+    const tell = (line: string) =>
+      (json ? bar.show : printLine)(`${(elapsed() / 1000).toFixed(2).padStart(6)} s  ${line}`)
+    yield* Effect.addFinalizer(() => Effect.sync(bar.done))
+    const folder = yield* Effect.mapError(
+      files.makeTempDirectoryScoped({ prefix: "synod-bank-" }),
+      (error) => new BadInput({ message: `a temporary folder: ${error.message}` })
+    )
+    const ports = yield* freePorts(ids.length)
+    const peers = Object.fromEntries(ids.map((id, i) => [id, { host: "127.0.0.1", port: ports[i]! }]))
+    const secret = randomBytes(16).toString("hex")
+    const setups = ids.map((node) => ({ node, peers, secret, directory: path.join(folder, node) }))
+    const report = yield* Effect.scoped(play({ setups, accounts, seed, tell }))
+    const { deposited, repeatedOrders, total, transfers, wrongAccounts } = report
+    bar.done()
+    if (json) printJson({ ...report, elapsedMillis: Math.round(elapsed()) })
+    else printLine(`${transfers} transfers; clients repeated an order ${repeatedOrders} times, with the same key`)
+    if (wrongAccounts > 0) {
+      return yield* new CheckFailed({ message: `${wrongAccounts} accounts are wrong: ${total} of ${deposited} cents` })
+    }
+    if (!json) printLine(`no cent was lost: the bank has ${total} of ${deposited}, and each account is right`)
+  })
+
+/**
+ * The command. The exit status is 1 if an account is wrong, or if the demo does not end in time.
+ *
+ * @category commands
+ */
+export const demoBank = Command.make(
+  "demo",
+  "Run a bank of durable actors on three processes, kill one, pause another, and audit each account",
+  options,
+  ({ accounts, json, seed }) =>
+    Effect.scoped(run(accounts, seed, json)).pipe(
+      Effect.timeoutFail({
+        duration: deadline,
+        onTimeout: () => new CheckFailed({ message: `the demo did not end within ${deadline}` })
+      }),
+      Effect.raceFirst(
+        Effect.flatMap(stopSignal, (signal) => new CheckFailed({ message: `${signal}: the demo was interrupted` }))
+      ),
+      Effect.provide(NodeContext.layer)
+    )
+)

@@ -1,0 +1,76 @@
+/** A process of `synod demo bank`, as its parent controls it. */
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import type * as Scope from "effect/Scope"
+import { fork } from "node:child_process"
+import process from "node:process"
+import type { Address } from "../../../network/Network.js"
+import { CheckFailed } from "../../Errors.js"
+
+export interface Setup {
+  readonly node: string
+  readonly peers: Readonly<Record<string, Address>>
+  readonly secret: string
+  readonly directory: string
+}
+
+/** A transfer if it has `to`, a question for the balance if `amount` is 0, and otherwise a deposit. */
+export interface Order {
+  readonly account: string
+  readonly amount: number
+  readonly to?: string
+  readonly key?: string
+}
+
+/** The number of an order and its answer, or null after an error. The number 0 says that the process is ready. */
+export type Receipt = readonly [number: number, answer: number | null]
+
+export interface BankProcess {
+  readonly pid: number | undefined
+  /** Returns null if the order has failed or the process has ended. */
+  readonly execute: (order: Order) => Effect.Effect<number | null>
+  readonly ready: Effect.Effect<void, CheckFailed>
+  readonly signal: (signal: "SIGSTOP" | "SIGCONT") => void
+  /** Sends SIGKILL, and waits for the end. */
+  readonly kill: Effect.Effect<void>
+}
+
+/** Starts a process, which is killed when the Scope closes. */
+export const start = (setup: Setup): Effect.Effect<BankProcess, never, Scope.Scope> =>
+  Effect.acquireRelease(
+    Effect.map(Deferred.make<void, CheckFailed>(), (ready): BankProcess => {
+      const env = { ...process.env, SYNOD_DEMO: JSON.stringify(setup) }
+      const child = fork(new URL("bankNode.js", import.meta.url), { env, stdio: ["ignore", "ignore", "pipe", "ipc"] })
+      const waiting = new Map<number, (answer: number | null) => void>()
+      const ended = Effect.unsafeMakeLatch()
+      let errors = ""
+      let count = 0
+      child.stderr?.on("data", (text) => errors += String(text))
+      child.on("message", ([number, answer]: Receipt) => {
+        if (number === 0) Deferred.unsafeDone(ready, Exit.void)
+        waiting.get(number)?.(answer)
+        waiting.delete(number)
+      })
+      child.on("error", (error) => errors += error.message)
+      child.on("close", () => {
+        const message = `the process of ${setup.node} did not start: ${errors}`
+        Deferred.unsafeDone(ready, Exit.fail(new CheckFailed({ message })))
+        for (const answer of waiting.values()) answer(null)
+        ended.unsafeOpen()
+      })
+      return {
+        pid: child.pid,
+        execute: (order) =>
+          Effect.async((resume) => {
+            if (!child.connected) return resume(Effect.succeed(null))
+            waiting.set(++count, (answer) => resume(Effect.succeed(answer)))
+            child.send([count, order], (error) => error !== null && resume(Effect.succeed(null)))
+          }),
+        ready: Deferred.await(ready),
+        signal: (signal) => void child.kill(signal),
+        kill: Effect.zipRight(Effect.sync(() => child.kill("SIGKILL")), ended.await)
+      }
+    }),
+    ({ kill }) => kill
+  )
