@@ -1,4 +1,4 @@
-// A bank of durable actors. Run it twice: the balances stay in the folder.
+// A bank of durable actors, on Raft. With Storage.layerFile, the balances outlast the process.
 import { Console, Effect, Layer, Schema } from "effect"
 import { Actor, ActorStore, DurableActor, DurableActors, Network, Raft, Storage } from "synod"
 
@@ -18,11 +18,13 @@ const Account = DurableActor.make("Account", { messages: [Deposit, Transfer], st
 
 const program = Effect.gen(function*() {
   const ann = yield* DurableActor.ref(Account, "ann")
-  yield* DurableActor.ask(ann, new Deposit({ amount: 100 }), { key: "opening" }) // counts once, also in a second run
+  yield* DurableActor.ask(ann, new Deposit({ amount: 100 }), { key: "opening" }) // safe to repeat
   yield* Console.log("ann has", yield* DurableActor.ask(ann, new Transfer({ to: "bob", amount: 5 })))
 })
 
-const disk = Storage.layerFile({ directory: process.env["BANK_DATA"] ?? "build/bank" })
-const raft = Layer.provide(Raft.layer({ node: "a", nodes: ["a"] }), disk)
+const raft = Layer.provide(Raft.layer({ node: "a", nodes: ["a"] }), Storage.layerMemory)
 const store = ActorStore.layerConsensus.pipe(Layer.provide(raft), Layer.provide(Network.layerMemory()))
 await Effect.runPromise(Effect.provide(program, Layer.provide(DurableActors.layer([Account]), store)))
+/* prints
+ann has 95
+*/

@@ -14,7 +14,7 @@ const Room = DurableActor.make("Room", {
 }).on((self) => ({
   Say: (lines, { name, text }) => {
     self.publish(`${name}: ${text}`)
-    self.remind("silence", { after: "300 millis" }, new Close()) // replaces the reminder of the last line
+    self.remind("silence", { after: "1 second" }, new Close()) // replaces the reminder of the last line
     return lines + 1
   },
   Close: (lines) => {
@@ -33,3 +33,8 @@ const program = Effect.gen(function*() {
 })
 
 await Effect.runPromise(Effect.provide(program, Layer.provide(DurableActors.layer([Room]), ActorStore.layerMemory)))
+/* prints
+1 ann: hello
+2 bob: hi
+3 lobby closes after 2 lines
+*/
