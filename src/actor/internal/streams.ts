@@ -17,6 +17,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Codec from "../../network/Codec.js"
+import { sleep } from "../../time/Durations.js"
 import { ActorTerminated, AskTimeout } from "../ActorError.js"
 import * as Mailbox from "../Mailbox.js"
 import { askFromFiber } from "./actorFiber.js"
@@ -28,6 +29,7 @@ import { stop } from "./Lifecycle.js"
 import { endAsk } from "./MailboxSlowPath.js"
 import { makeClass } from "./messageClass.js"
 import { RefFromSelf } from "./remote/refSchema.js"
+import { RemoteRef } from "./remote/RemoteRef.js"
 import { Ring } from "./Ring.js"
 import type { ActorRef, Self, Tagged } from "./types.js"
 
@@ -38,6 +40,8 @@ const maxBatchLength = 4_096
 const maxBatchBytes = 128 * 1_024
 /** How long a reader waits before it repeats a Pull, in milliseconds. */
 const pullMillis = 5_000
+/** How often a reader checks whether the connection to its source has returned, in milliseconds. */
+const interruptedMillis = 50
 /** How long a source waits for its first Pull, in milliseconds. Its ref may have been lost on the way. */
 const unreadMillis = 60_000
 
@@ -187,8 +191,14 @@ export const read = (actor: Cell, request: Tagged, source: Cell): Stream.Stream<
     () => new ActorTerminated({ address, reason: { _tag: "Stopped" } })
   )
   const pull = (reader: ActorRef<never>, batch: number): Effect.Effect<Batch, unknown> =>
+    Effect.suspend(() =>
+      source instanceof RemoteRef && source.isInterrupted
+        ? Effect.zipRight(sleep(interruptedMillis), pull(reader, batch))
+        : askForBatch(reader, batch)
+    )
+  const askForBatch = (reader: ActorRef<never>, batch: number): Effect.Effect<Batch, unknown> =>
     askFromFiber(source, new Pull({ reader, batch }), pullMillis).pipe(
-      Effect.retry({ while: (error) => error instanceof AskTimeout && isSource(error) }),
+      Effect.catchIf((error) => error instanceof AskTimeout && isSource(error), () => pull(reader, batch)),
       Effect.mapError((error) =>
         error instanceof ActorTerminated && isSource(error)
           ? new ActorTerminated({

@@ -71,6 +71,13 @@ export interface JoinOptions<M> {
    * @since 0.3.0
    */
   readonly onDrop?: ((to: NodeId, message: M, reason: DropReason) => void) | undefined
+  /**
+   * Whether this endpoint still waits for a node. Meanwhile the network keeps a silent connection to it, so that a pause
+   * of that node loses no message. A `silenceTimeoutMillis` in the options of the network takes precedence.
+   *
+   * @since 0.3.0
+   */
+  readonly waitsFor?: ((node: NodeId) => boolean) | undefined
 }
 
 /**
@@ -119,6 +126,13 @@ export interface Endpoint<in M> {
    * @since 0.3.0
    */
   readonly isRunning?: (node: NodeId) => boolean
+  /**
+   * Whether nothing listened at the address of a node at the last attempt to connect. Absent if the network cannot know
+   * this.
+   *
+   * @since 0.3.0
+   */
+  readonly isAbsent?: (node: NodeId) => boolean
   /** Whether the network knows the address of a node. Absent if nodes need no address. */
   readonly hasAddress?: (to: NodeId) => boolean
   /**

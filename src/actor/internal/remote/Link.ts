@@ -34,7 +34,7 @@ export interface Link {
   readonly isLinked: boolean
   /** Whether the other node speaks `currentVersion`. */
   readonly isCurrent: boolean
-  /** Whether so much waits to be sent that senders should wait too. */
+  /** Whether senders should wait: much waits to be sent, or the session has lost its connection. */
   readonly isBusy: boolean
   /** Returns the number of messages that may be told to the actor with this incarnation now. */
   creditOf(lane: number): number

@@ -100,6 +100,12 @@ export class Peer implements Link, RemoteNode {
     return this.isOpen && this.isLinked
   }
 
+  get isInterrupted(): boolean {
+    if (!this.isOpen || this.isLinked) return false
+    const { endpoint } = this.host
+    return endpoint.isAbsent?.(this.node) !== true && endpoint.isRunning?.(this.node) !== false
+  }
+
   get isResponsive(): boolean {
     const { detector, endpoint } = this.host
     return this.isLinked && (!detector.isSuspected(this.node) || endpoint.isRunning?.(this.node) === true)
@@ -111,7 +117,9 @@ export class Peer implements Link, RemoteNode {
 
   get isBusy(): boolean {
     if (!this.isOpen) return this.queuedBytes > busyBytes && this.isLinked
-    return this.host.endpoint.isBusy?.(this.node, this.onDrain) === true
+    if (!this.isInterrupted) return this.host.endpoint.isBusy?.(this.node, this.onDrain) === true
+    this.awaitLink()
+    return true
   }
 
   private get version(): number {
@@ -202,7 +210,10 @@ export class Peer implements Link, RemoteNode {
   }
 
   private readonly look = (): boolean => {
-    if (!this.isLinked) return --this.looksLeft > 0
+    if (!this.isLinked) {
+      if (this.isOpen && !this.isInterrupted) this.onDrain() // the node has ended, so its senders wait no longer
+      return --this.looksLeft > 0
+    }
     this.repeat()
     return false
   }

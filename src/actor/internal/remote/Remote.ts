@@ -99,6 +99,10 @@ export class Remote implements PeerHost, RemoteNodes {
     return this.peers.get(node) ?? (this.isClosed ? undefined : this.add(node))
   }
 
+  hasSession(node: NodeId): boolean {
+    return this.peers.get(node)?.isOpen === true
+  }
+
   /** Ends the session with a node, and all asks and watches that depend on it. */
   lose(node: NodeId): void {
     this.peers.get(node)?.request({ _tag: "Lose" })
@@ -219,6 +223,7 @@ const prepare = (
       channel: "actors",
       codec,
       receive: (from, envelope) => remote?.receive(from, envelope),
+      waitsFor: (other) => remote?.hasSession(other) === true,
       onDrop: (_, { parcel }, reason) => {
         if (parcel === undefined) return
         parcel.isDropped = true

@@ -19,6 +19,8 @@ import { type Addressee, type Obstacle, terminated, unreachable } from "./Obstac
 export interface RemoteNode {
   /** Whether a frame could be sent at this moment, and the node is not suspected. */
   readonly isResponsive: boolean
+  /** Whether the session has lost its connection, which may return. */
+  readonly isInterrupted: boolean
   tell(to: Addressee, message: Tagged): Verdict
   offer(to: Addressee, message: Tagged): Effect.Effect<void> | undefined
   ask(to: Addressee, ask: Ask): void
@@ -92,6 +94,10 @@ export class RemoteRef implements LikeCell, Equal.Equal {
 
   get isReachable(): boolean {
     return this.peer?.isResponsive === true
+  }
+
+  get isInterrupted(): boolean {
+    return this.peer?.isInterrupted === true
   }
 
   get isOwn(): boolean {

@@ -4,6 +4,7 @@
  */
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import type { Address, TcpLimits, TcpOptions } from "../../TcpOptions.js"
+import type { Inbox } from "../channels/inbox.js"
 import type { Identified } from "../types.js"
 import type { AddressBook } from "./addressBook.js"
 import type { Link } from "./connection.js"
@@ -22,6 +23,7 @@ export interface Peers {
   readonly book: AddressBook
   /** Starts to dial a peer at its address in the address book, and closes earlier connections. */
   readonly toDial: (peer: NodeId) => void
+  readonly inboxes: ReadonlyMap<string, Inbox>
   readonly outbound: Map<NodeId, Outbound>
   readonly inbound: Map<NodeId, Link>
 }
@@ -32,15 +34,23 @@ export class Contacts {
   private readonly addresses = new Map<NodeId, Address>()
   /** The peers that have said goodbye, and have not connected since. */
   private readonly departed = new Set<NodeId>()
+  /** The peers at whose address nothing listened at the last attempt. */
+  readonly absent = new Set<NodeId>()
 
   constructor(private readonly host: Peers) {}
 
   /** How long a connection may be silent, in milliseconds. */
   patienceMillis(peer: string): number {
     const { limits, options } = this.host
+    if (options.limits?.silenceTimeoutMillis === undefined && this.isAwaited(peer as NodeId)) return Infinity
     const rhythm = this.rhythms.get(peer as NodeId) // an unknown peer has no interval
     if (rhythm !== undefined) return Math.max(limits.silenceTimeoutMillis, beats * rhythm)
     return options.limits?.silenceTimeoutMillis ?? unknownPatienceMillis
+  }
+
+  private isAwaited(peer: NodeId): boolean {
+    for (const { options } of this.host.inboxes.values()) if (options.waitsFor?.(peer) === true) return true
+    return false
   }
 
   /** A peer has dialled this node. `port` is where it listens, or 0 if it does not listen. */
@@ -80,7 +90,7 @@ export class Contacts {
   /** The address book no longer has this peer. */
   forget(peer: NodeId): void {
     if (this.host.inbound.has(peer)) return
-    for (const known of [this.rhythms, this.addresses, this.departed]) known.delete(peer)
+    for (const known of [this.rhythms, this.addresses, this.departed, this.absent]) known.delete(peer)
   }
 
   private introduce(peer: NodeId, address: Address): void {

@@ -120,7 +120,12 @@ const open = (
 ): Link => {
   const { contacts, inboxes, ledger, limits, options, outbound, peerSchemas } = host
   const { hello, onFrame } = Handshake.dial({ ...options, port: host.port }, peer)
-  const socket = host.connect(host, peer, address, () => socket.write(frame(hello)))
+  let isConnected = false
+  const socket = host.connect(host, peer, address, () => {
+    isConnected = true
+    contacts.absent.delete(peer)
+    socket.write(frame(hello))
+  })
   const writer = new Outbound(socket, limits, (bytes) => {
     ledger.bytesSent += bytes
   })
@@ -147,6 +152,7 @@ const open = (
     onClose: (wasEstablished) => {
       writer.close()
       if (outbound.get(peer) === writer) outbound.delete(peer)
+      if (!isConnected && !outbound.has(peer)) contacts.absent.add(peer)
       onClose(wasEstablished)
     }
   })

@@ -256,6 +256,7 @@ const join = <M>(host: Host, joining: JoinOptions<M>): Effect.Effect<Endpoint<M>
     },
     isBusy: (to, onDrain) => outbound.get(to)?.isBusy(onDrain) === true,
     reachable: (to) => inbox.isOpen && (to === node || outbound.has(to)),
+    isAbsent: (of) => host.contacts.absent.has(of),
     hasAddress: (to) => to === node || host.book.of(to).length > 0,
     peer: (of) => peerSchemas.of(of, channel),
     pause: () => {
