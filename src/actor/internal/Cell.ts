@@ -195,6 +195,8 @@ export class Extras {
   readonly lapsed = new WeakSet<Tagged>()
   /** Messages of other nodes that wait for room. `flush` adds them to the mailbox, so that no signal overtakes them. */
   backlogs: Set<{ readonly flush: () => void }> | undefined = undefined
+  /** In a router, chooses the routees of a message. */
+  route: ((message: Tagged) => ReadonlyArray<Cell>) | undefined = undefined
   restarts: Restarts | undefined = undefined
   /** Interrupts a handler that takes too long after a stop. */
   deadline: AnyFiber | undefined = undefined

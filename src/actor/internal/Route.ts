@@ -5,7 +5,7 @@
 import * as Effect from "effect/Effect"
 import { escape } from "../../core/Names.js"
 import { hashLabel, make, mix } from "../../core/Prng.js"
-import type { Cell } from "./Cell.js"
+import type { Cell, Extras } from "./Cell.js"
 import { Ask } from "./Envelope.js"
 import { deadLetter, endAsk } from "./MailboxSlowPath.js"
 import { RemoteRef } from "./remote/RemoteRef.js"
@@ -27,7 +27,7 @@ export type Strategy<M> = "round-robin" | "random" | "broadcast" | { readonly ha
 /** The routees of a pool, or a function that returns the present ones of a group. */
 export type Members = ReadonlyArray<ActorRef<never>> | (() => ReadonlyArray<ActorRef<never>>)
 
-type Entrance = Pick<Cell, "ask" | "offer" | "tell">
+type Entrance = Pick<Cell, "ask" | "offer" | "tell"> & Pick<Extras, "route">
 type Routees = () => ReadonlyArray<Cell>
 /** Returns the routee for a message among those that satisfy `isFit`, or undefined if no routee does. */
 type Choose = (message: Tagged, isFit: (routee: Cell) => boolean) => Cell | undefined
@@ -43,9 +43,10 @@ export const openRoute = (
   const router = ref as unknown as Cell // the cell is the ref (see ActorRef.ts)
   // the same holds for each routee
   const routees = (typeof refs === "function" ? refs : () => refs) as unknown as Routees
-  const entrance = strategy === "broadcast"
+  const { route, ...entrance } = strategy === "broadcast"
     ? toAll(router, routees)
     : toOne(router, choiceOf(strategy, routees, seed, typeof refs !== "function"))
+  router.more.route = route
   Object.assign(router, entrance, { definition: { ...router.definition, messages } })
 }
 
@@ -164,6 +165,10 @@ const toOne = (router: Cell, choose: Choose): Entrance => {
   // if no routee is reachable, one of them reports that
   const find = (message: Tagged) => isThere(router) ? choose(message, isNear) ?? choose(message, isOther) : undefined
   return {
+    route: (message) => {
+      const routee = find(message)
+      return routee === undefined ? [] : [routee]
+    },
     tell: (message) => find(message)?.tell(message) ?? refuse(router, message),
     offer: (message) => {
       const routee = find(message)
@@ -190,6 +195,7 @@ export const offerToAll = (all: ReadonlyArray<Cell>, message: Tagged): Effect.Ef
 const toAll = (router: Cell, routees: Routees): Entrance => {
   const present = () => isThere(router) ? routees().filter((routee) => routee !== router && isThere(routee)) : []
   return {
+    route: present,
     tell: (message) => {
       const verdicts = present().map((routee) => routee.tell(message))
       if (verdicts.length === 0) return refuse(router, message)

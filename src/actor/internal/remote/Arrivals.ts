@@ -1,9 +1,14 @@
-/** The messages of another node for the actors of this one: their decoding, and their way into the mailboxes. */
+/**
+ * The messages of another node for the actors of this one: their decoding, and their way into the mailboxes. A message
+ * for a router or a topic passes it at once, and waits at the actors behind it. So one actor has one queue for a node,
+ * and no message overtakes an earlier one that took another path.
+ */
 import * as Cause from "effect/Cause"
 import * as Tracer from "effect/Tracer"
 import { Reader } from "../../../network/Codec.js"
 import type { Reason } from "../../DeathWatch.js"
 import type { Cell } from "../Cell.js"
+import { Ask } from "../Envelope.js"
 import { READY } from "../Status.js"
 import { arrived } from "../Tracing.js"
 import type { Tagged } from "../types.js"
@@ -52,6 +57,11 @@ export class Arrivals {
 
   /** Delivers an ask, or a message that was sent without credit. */
   deliver(cell: Cell, message: Tagged): void {
+    const routees = cell.extras?.route?.(message instanceof Ask ? message.message : message)
+    if (routees !== undefined && routees.length > 0) {
+      if (message instanceof Ask) return this.deliver(message.target = routees[0]!, message)
+      return routees.forEach((routee) => this.deliver(routee, message))
+    }
     const mayWait = (this.backlogs.size > 0 && this.backlogs.has(cell)) || (isFull(cell) && cell.status === READY)
     if (mayWait) this.backlogOf(cell).push({ message, settle: undefined })
     else deliver(cell, message)
@@ -72,15 +82,31 @@ export class Arrivals {
       return settle(frame.count)
     }
     let settled = frame.count
-    let backlog = this.backlogs.get(cell)
     for (const message of reading(system, () => this.decodeBatch(cell, frame))) {
-      const waiting = backlog === undefined ? cell.offer(message) : undefined
-      if (backlog === undefined && waiting === undefined) continue
-      settled--
-      this.backlogOf(cell).push({ message, settle }, waiting)
-      backlog = this.backlogs.get(cell)
+      if (!this.offer(cell, message, settle)) settled--
     }
     if (settled > 0) settle(settled)
+  }
+
+  /** Returns whether the message has entered. Otherwise `settle` is called when it has. */
+  private offer(cell: Cell, message: Tagged, settle: (count: number) => void): boolean {
+    const routees = cell.extras?.route?.(message)
+    if (routees !== undefined && routees.length > 0) {
+      let missing = 1
+      const entered = (count: number): void => {
+        if ((missing -= count) === 0) settle(1)
+      }
+      for (const routee of routees) {
+        missing++
+        if (this.offer(routee, message, entered)) missing--
+      }
+      return --missing === 0
+    }
+    const isFirst = this.backlogs.size === 0 || !this.backlogs.has(cell)
+    const waiting = isFirst ? cell.offer(message) : undefined
+    if (isFirst && waiting === undefined) return true
+    this.backlogOf(cell).push({ message, settle }, waiting)
+    return false
   }
 
   /** Reports the messages of a frame as dead letters, because their actor or their session has ended. */

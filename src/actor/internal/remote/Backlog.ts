@@ -14,6 +14,7 @@ import { Ring } from "../Ring.js"
 import { READY } from "../Status.js"
 import type { Tagged } from "../types.js"
 import type { Host } from "./Link.js"
+import { RemoteRef } from "./RemoteRef.js"
 
 /** Maximum number of waiting entries without credit. */
 const maxUnpaced = 65_536
@@ -24,9 +25,9 @@ export interface Entry {
   readonly settle: ((count: number) => void) | undefined
 }
 
-/** Whether a local sender would wait for this mailbox. A router has none that could be full. */
+/** Whether a local sender would wait for this mailbox. A routee on another node has none here. */
 export const isFull = (cell: Cell): boolean =>
-  cell.mailbox.length >= cell.bound && cell.accepting && cell.options.mailbox.overflow === "suspend"
+  cell.accepting && cell.mailbox.length >= cell.bound && cell.options.mailbox.overflow === "suspend"
 
 /** Delivers a message or an ask without waiting. */
 export const deliver = (cell: Cell, message: Tagged): void => {
@@ -36,7 +37,7 @@ export const deliver = (cell: Cell, message: Tagged): void => {
 
 export class Backlog {
   private readonly entries = new Ring<Entry>()
-  /** The entry that waits at the actor. It has no sender if the actor is a router. */
+  /** The entry that waits at the actor. It has no sender if the actor is a routee on another node. */
   private head: { readonly entry: Entry; readonly sender: Sender | undefined } | undefined = undefined
   private unpaced = 0
   /** Whether an entry has left after the last look. */
@@ -44,7 +45,7 @@ export class Backlog {
   private isAdvancing = false
 
   constructor(private readonly host: Host, private readonly cell: Cell, private readonly onEmpty: () => void) {
-    ;(cell.more.backlogs ??= new Set()).add(this)
+    if (!(cell instanceof RemoteRef)) (cell.more.backlogs ??= new Set()).add(this)
   }
 
   /** `waiting` is the result of `offer`, if the message was offered already. */
@@ -86,7 +87,7 @@ export class Backlog {
     while (this.head === undefined && this.entries.length > 0) this.offer(this.entries.shift()!)
     this.isAdvancing = false
     if (this.head !== undefined) return
-    this.cell.more.backlogs?.delete(this)
+    this.cell.extras?.backlogs?.delete(this)
     this.onEmpty()
   }
 
