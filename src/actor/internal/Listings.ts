@@ -5,6 +5,7 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
 import type { Cell } from "./Cell.js"
+import type { Pace } from "./Pace.js"
 import { textOf } from "./remote/addressCodec.js"
 import { RemoteRef } from "./remote/RemoteRef.js"
 import type { ActorRef, Key, ReceptionistService } from "./types.js"
@@ -62,13 +63,15 @@ export class Listings implements ReceptionistService {
   /** The keys with actors of each other node. */
   private readonly keysAt = new Map<NodeId, Set<string>>()
 
+  constructor(private readonly pace: Pace) {}
+
   register<M>(key: Key<M>, ref: ActorRef<M>): Effect.Effect<void, never, Scope.Scope> {
     if (ref instanceof RemoteRef && !ref.isOwn) {
       return Effect.die(new RangeError(`an actor can only be registered on its own node, got ${textOf(ref.address)}`))
     }
     return Effect.acquireRelease(
-      Effect.sync(() => this.add(key.id, ref)),
-      () => Effect.sync(() => this.remove(key.id, ref))
+      Effect.map(this.pace.inLoop, () => this.add(key.id, ref)),
+      () => Effect.map(this.pace.inLoop, () => this.remove(key.id, ref))
     )
   }
 

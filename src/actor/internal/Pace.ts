@@ -1,10 +1,11 @@
 /**
- * Divides the starts and terminations of very many actors into slices. In each turn of the event loop they take half of
+ * Divides the starts, registrations and terminations of very many actors into slices. In each turn of the event loop they take half of
  * `maxMillis`, in addition to the messages, and continue in the next turn. Effect's own scheduler yields after 2,048
  * operations, however long they take: 10,000 terminations took one turn of 150 ms.
  */
 import * as Effect from "effect/Effect"
 import type { Turns } from "../Dispatcher.js"
+import { type AnyFiber, canWait } from "./fiber.js"
 import { Ring } from "./Ring.js"
 
 /**
@@ -13,12 +14,16 @@ import { Ring } from "./Ring.js"
  */
 const released = 16
 
+/** The number of operations of a loop between two readings of the clock. */
+const unchecked = 16
+
 export class Pace {
   private readonly waiting = new Ring<() => void>()
   /** When this work began in the current turn. */
   private began: number | undefined = undefined
 
   private isReleasing = false
+  private operations = 0
 
   constructor(private readonly turns: Turns) {}
 
@@ -39,6 +44,11 @@ export class Pace {
 
   /** Runs between two steps. Waits for the next turn if the time is used up. */
   readonly step: Effect.Effect<void> = Effect.suspend(() => this.isOver() ? this.nextTurn : Effect.void)
+
+  /** Like `step`, before an operation that a program may repeat in a loop of its own. */
+  readonly inLoop: Effect.Effect<void> = Effect.withFiberRuntime((fiber) =>
+    ++this.operations % unchecked === 0 && this.isOver() && canWait(fiber as AnyFiber) ? this.nextTurn : Effect.void
+  )
 
   private readonly release = (): void => {
     const next = Array.from({ length: Math.min(released, this.waiting.length) }, () => this.waiting.shift()!)

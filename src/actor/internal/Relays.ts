@@ -71,7 +71,7 @@ export const subscribe = (
     return relay
   }
   const subscriber = ref as Cell // the cell is the ref (see ActorRef.ts)
-  const add = Effect.suspend(() => {
+  const add = Effect.flatMap(system.pace.inLoop, () => {
     const known = relays.get(id)
     if (known !== undefined) return Effect.succeed(known.add(subscriber))
     return Effect.match(system.spawn(undefined, behaviorOf("topic", {})), {
@@ -83,7 +83,7 @@ export const subscribe = (
       }
     })
   })
-  return Effect.asVoid(Effect.acquireRelease(add, Effect.sync))
+  return Effect.asVoid(Effect.acquireRelease(add, (remove) => Effect.map(system.pace.inLoop, remove)))
 }
 
 /** Returns an Effect if the publisher has to wait. Subscribers of this node do not depend on the relay. */

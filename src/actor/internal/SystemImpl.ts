@@ -105,7 +105,7 @@ export class SystemImpl implements RemoteSystem {
   readonly noHandlers = new Table({})
   readonly deadLetters = new Feed<DeadLetter>()
   readonly events = new Feed<LifecycleEvent>()
-  readonly receptionist = new Listings()
+  readonly receptionist: Listings
   readonly refs = new KnownRefs()
   readonly counters = { spawned: 0, ended: 0, crashes: 0, deadLetters: 0, undecodable: 0 }
   remote: RemoteNodes | undefined = undefined
@@ -131,6 +131,7 @@ export class SystemImpl implements RemoteSystem {
     this.now = stopwatch(clock)
     this.dispatch = new DispatchLoop(turns)
     this.pace = new Pace(turns)
+    this.receptionist = new Listings(this.pace)
     this.inheritance = new Inheritance(!isTraced)
   }
 
@@ -350,7 +351,7 @@ export class SystemImpl implements RemoteSystem {
   }
 
   stop(ref: ActorRef<never>, millis: number | undefined): Effect.Effect<void> {
-    return Effect.suspend(() => {
+    return Effect.flatMap(this.pace.inLoop, () => {
       const cell = ref as unknown as Cell | RemoteRef // the cell is the ref (see ActorRef.ts)
       if (cell instanceof RemoteRef) return cell.stop(millis)
       return stopAndWait(cell, millis ?? cell.options.shutdownMillis)

@@ -130,7 +130,10 @@ export class Directory {
 
 class ChangeAnnouncer implements Announcer {
   /** The changes that were not sent yet, by actor and key. */
-  private readonly waiting = new Map<string, Change>()
+  private readonly waiting = new Map<
+    string,
+    { readonly key: string; readonly ref: ActorRef<never>; readonly isListed: boolean }
+  >()
   private readonly unconfirmed = new Ring<Of<"Changes">>()
   private sent = 0
   /** The last frame that had been sent at the previous heartbeat. */
@@ -162,11 +165,9 @@ class ChangeAnnouncer implements Announcer {
   }
 
   private add(key: string, ref: ActorRef<never>, isListed: boolean): void {
-    const { incarnation, path } = ref.address
-    const id = `${incarnation} ${key}`
-    if (isListed) exported(ref)
+    const id = `${ref.address.incarnation} ${key}`
     // the changes of one registration alternate, so two of them cancel out
-    if (!this.waiting.delete(id)) this.waiting.set(id, { key, path, incarnation, isListed })
+    if (!this.waiting.delete(id)) this.waiting.set(id, { key, ref, isListed })
   }
 
   private flush(): void {
@@ -176,10 +177,12 @@ class ChangeAnnouncer implements Announcer {
   private sendBatch(): void {
     const entries: Array<Change> = []
     let length = 0
-    for (const [id, change] of this.waiting) {
+    for (const [id, { isListed, key, ref }] of this.waiting) {
       this.waiting.delete(id)
-      entries.push(change)
-      length += change.key.length + change.path.length
+      const { incarnation, path } = ref.address
+      if (isListed) exported(ref)
+      entries.push({ key, path, incarnation, isListed })
+      length += key.length + path.length
       if (length >= batchLength) break
     }
     const frame: Of<"Changes"> = { _tag: "Changes", number: ++this.sent, entries }
