@@ -156,6 +156,12 @@ export interface GroupLifecycle {
 /** Starts the stream with which an actor has answered, and ends the ask with the ref of its source. */
 export type OpenStream = (cell: Cell, ask: Ask, stream: Stream.Stream<unknown, unknown>) => void
 
+/** A key of the receptionist, or a topic. */
+export interface List {
+  readonly kind: "key" | "topic"
+  readonly id: string
+}
+
 export interface Sender {
   readonly message: Tagged
   readonly resume: () => void
@@ -197,6 +203,8 @@ export class Extras {
   backlogs: Set<{ readonly flush: () => void }> | undefined = undefined
   /** In a router, chooses the routees of a message. */
   route: ((message: Tagged) => ReadonlyArray<Cell>) | undefined = undefined
+  /** In an actor on a thread, registers or subscribes its proxy in its place. */
+  enlist: ((list: List) => Effect.Effect<void, never, Scope.Scope>) | undefined = undefined
   restarts: Restarts | undefined = undefined
   /** Interrupts a handler that takes too long after a stop. */
   deadline: AnyFiber | undefined = undefined

@@ -69,6 +69,8 @@ export class Listings implements ReceptionistService {
     if (ref instanceof RemoteRef && !ref.isOwn) {
       return Effect.die(new RangeError(`an actor can only be registered on its own node, got ${textOf(ref.address)}`))
     }
+    const enlist = (ref as unknown as Cell).extras?.enlist // the cell is the ref (see ActorRef.ts)
+    if (enlist !== undefined) return enlist({ kind: "key", id: key.id })
     return Effect.acquireRelease(
       Effect.map(this.pace.inLoop, () => this.add(key.id, ref)),
       () => Effect.map(this.pace.inLoop, () => this.remove(key.id, ref))

@@ -58,6 +58,8 @@ export const subscribe = (
   { id, messages }: Topic,
   ref: ActorRef<never>
 ): Effect.Effect<void, never, Scope.Scope> => {
+  const subscriber = ref as Cell // the cell is the ref (see ActorRef.ts)
+  if (subscriber.extras?.enlist !== undefined) return subscriber.extras.enlist({ kind: "topic", id })
   const relays = relaysBySystem.get(system) ?? new Map<string, Relay>()
   relaysBySystem.set(system, relays)
   const open = (cell: Cell): Relay => {
@@ -70,7 +72,6 @@ export const subscribe = (
     system.receptionist.add(keyOf(id), cell)
     return relay
   }
-  const subscriber = ref as Cell // the cell is the ref (see ActorRef.ts)
   const add = Effect.flatMap(system.pace.inLoop, () => {
     const known = relays.get(id)
     if (known !== undefined) return Effect.succeed(known.add(subscriber))

@@ -16,10 +16,10 @@ export const textOf = ({ incarnation, node, path }: Address): string => `${escap
 
 /**
  * Returns the text of a ref that may leave its node. Its system remembers the ref, so that the text leads back to the
- * same object, also after the actor has terminated. An actor on a thread has the address of its proxy as `alias`.
+ * same object, also after the actor has terminated.
  */
-export const exported = (ref: ActorRef<never> & { readonly alias?: Address }): string => {
-  const text = textOf(ref.alias ?? ref.address)
+export const exported = (ref: ActorRef<never>): string => {
+  const text = textOf(ref.address)
   // the refs of `Isolated` have no system
   if (Object.hasOwn(ref, "status")) (ref as unknown as { system: { refs: KnownRefs } }).system.refs.add(text, ref)
   return text

@@ -1,16 +1,19 @@
 /** A worker thread that runs one actor, and the connection to it. See `control.ts`. */
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
 import { MessageChannel, Worker } from "node:worker_threads"
 import * as NodeId from "../../../core/NodeId.js"
 import { layerWorkers } from "../../../network/Network.js"
-import type { Cell } from "../Cell.js"
+import type { Cell, List } from "../Cell.js"
+import { fork } from "../fiber.js"
+import { subscribe } from "../Relays.js"
 import { connect, type Remote } from "../remote/Remote.js"
 import { type SystemImpl, systemOf } from "../SystemImpl.js"
-import { type Assignment, assignmentKey, type Close, errorOf, link, ownAssignment, type Report } from "./control.js"
+import { type Assignment, assignmentKey, type Close, type Command, errorOf, link, ownAssignment, type Report } from "./control.js"
 
 const prefixOf = (system: SystemImpl): string => `${system.node.slice(-200)}~thread-`
 
@@ -35,9 +38,11 @@ export class Thread {
   /** Whether a handler may be running. */
   isBusy = true
   private isClosing = false
+  /** The Scopes of the registrations and subscriptions that the actor has made, by their numbers. */
+  private readonly enlistments = new Map<number, Scope.CloseableScope>()
 
   /** `ready` ends with the ref of the actor on the thread. */
-  private constructor(private readonly worker: Worker, readonly ready: Deferred.Deferred<Cell>) {}
+  private constructor(private readonly worker: Worker, private readonly proxy: Cell, private readonly scope: Scope.Scope, readonly ready: Deferred.Deferred<Cell>) {}
 
   /** Starts a thread for the lifetime of the Scope. `onChange` is called when its actor may have crashed or stopped. */
   static start(
@@ -70,7 +75,7 @@ export class Thread {
         Effect.sync(() => new Worker(new URL(what.module), options)),
         () => disconnect
       )
-      const thread = new Thread(worker, ready)
+      const thread = new Thread(worker, proxy, yield* Effect.scope, ready)
       worker.on("message", (report: Report) => thread.onReport(report, system, onChange))
       worker.on("error", (error) => thread.error ??= error)
       const exit = new Promise<number>((resolve) => worker.once("exit", resolve))
@@ -94,9 +99,34 @@ export class Thread {
         return void (this.error ??= errorOf(report.fault))
       case "Changed":
         return onChange()
+      case "Enlist":
+        return void fork(this.proxy.inherited, this.enlist(report.number, report.list))
+      case "Delist":
+        return this.delist(report.number)
       case "DeadLetter":
         return system.deadLetter({ address: report.to }, { _tag: report.tag }, report.reason)
     }
+  }
+
+  private enlist(number: number, { id, kind }: List): Effect.Effect<void> {
+    const { proxy } = this
+    const [system, list] = [systemOf(proxy), { id, messages: proxy.definition.messages }]
+    const add = kind === "key" ? system.receptionist.register(list, proxy) : subscribe(system, list, proxy)
+    return Effect.flatMap(Scope.fork(this.scope, ExecutionStrategy.sequential), (scope) => {
+      this.enlistments.set(number, scope)
+      return Effect.map(Scope.extend(add, scope), () => this.send({ _tag: "Enlisted", number }))
+    })
+  }
+
+  private delist(number: number): void {
+    const scope = this.enlistments.get(number)
+    this.enlistments.delete(number)
+    if (scope !== undefined) fork(this.proxy.inherited, Scope.close(scope, Exit.void))
+  }
+
+  private send(command: Command): void {
+    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread's port has no origin
+    this.worker.postMessage(command)
   }
 
   private onExit({ behavior, module }: Pick<Assignment, "behavior" | "module">, code: number): void {
@@ -110,9 +140,7 @@ export class Thread {
   /** Lets the actor stop and run its finalizers. A thread in a handler or past the deadline is terminated instead. */
   private close(): Effect.Effect<void> {
     this.isClosing = true
-    const close: Close = { why: this.why }
-    // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread's port has no origin
-    this.worker.postMessage(close)
+    this.send({ _tag: "Close", why: this.why })
     const terminate = Effect.zipRight(Effect.sync(() => void this.worker.terminate()), this.ended.await)
     if (this.isBusy) return Effect.interruptible(terminate)
     return Effect.onInterrupt(

@@ -9,6 +9,8 @@
  *       <- Ready | Failed                   on the port of the Worker, like the following
  *       <- Changed                          the actor crashed or stopped: send a Confirm
  *       <- DeadLetter
+ *       <- Enlist | Delist                  the actor registers or subscribes `self.ref`, which is the proxy
+ *       -> Enlisted
  *       -> Close
  * ```
  */
@@ -18,6 +20,7 @@ import * as Schema from "effect/Schema"
 import { type MessagePort, workerData } from "node:worker_threads"
 import type { DeadLetterReason } from "../../DeadLetters.js"
 import type { Address } from "../../DeathWatch.js"
+import type { List } from "../Cell.js"
 import { makeClass } from "../messageClass.js"
 import type { Tagged } from "../types.js"
 
@@ -54,12 +57,17 @@ export type Report =
   | { readonly _tag: "Ready"; readonly address: Address }
   | { readonly _tag: "Failed"; readonly fault: Fault }
   | { readonly _tag: "Changed" }
+  | { readonly _tag: "Enlist"; readonly number: number; readonly list: List }
+  | { readonly _tag: "Delist"; readonly number: number }
   | { readonly _tag: "DeadLetter"; readonly to: Address; readonly tag: string; readonly reason: DeadLetterReason }
 
 /** `restart` skips `stopping`. A fault is the cause of a termination. */
 export interface Close {
+  readonly _tag: "Close"
   readonly why: "restart" | "stop" | Fault
 }
+
+export type Command = Close | { readonly _tag: "Enlisted"; readonly number: number }
 
 /** The options of the connection. The proxy knows when its thread ends, so silence means nothing. */
 export const link = { interval: 1_000, lostAfter: Number.POSITIVE_INFINITY }

@@ -5,13 +5,14 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import { ActorTerminated } from "../../ActorError.js"
-import type { Reason } from "../../DeathWatch.js"
+import type { Address, Reason } from "../../DeathWatch.js"
 import { askFromFiber } from "../actorFiber.js"
 import type { Cell } from "../Cell.js"
 import { isRequest } from "../DeclaredFailures.js"
 import { type Ask, later, Note, streamMark } from "../Envelope.js"
 import { forward } from "../forward.js"
 import { answer, endAsk } from "../MailboxSlowPath.js"
+import { textOf } from "../remote/addressCodec.js"
 import { read } from "../streams.js"
 import type { Behavior, Self, Tagged } from "../types.js"
 import { Confirm, errorOf, type Fault, faultOf } from "./control.js"
@@ -99,13 +100,18 @@ class Proxy {
     return Effect.failCause(cause)
   }
 
+  /** On its thread, the actor has the address of the proxy. */
+  private isOwn(address: Address): boolean {
+    return address.node === this.actor.address.node || textOf(address) === textOf(this.cell.address)
+  }
+
   /** Ends an ask as if the proxy had handled it. A stream passes through the proxy, which other nodes can reach. */
   private readonly onOutcome = (ask: Ask, exit: Exit.Exit<unknown, unknown>): void => {
     if (exit._tag === "Success" && streamMark in ask.message) {
       return answer(this.cell, ask, Exit.succeed(read(this.cell, ask.message, exit.value as Cell)))
     }
     const error = exit._tag === "Failure" && exit.cause._tag === "Fail" ? exit.cause.error : undefined
-    if (!(error instanceof ActorTerminated) || error.address.node !== this.actor.address.node) return void ask.end(exit)
+    if (!(error instanceof ActorTerminated) || !this.isOwn(error.address)) return void ask.end(exit)
     const { reason } = error
     if (reason._tag !== "NodeLost") return endAsk(ask, reason)
     const { error: death } = this.thread

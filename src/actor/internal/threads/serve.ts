@@ -1,10 +1,13 @@
 /** The program of a worker thread that runs one actor. See `control.ts`. */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as FiberId from "effect/FiberId"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as LogLevel from "effect/LogLevel"
+import type * as Scope from "effect/Scope"
 import process from "node:process"
 import { parentPort } from "node:worker_threads"
 import { layerWorkers } from "../../../network/Network.js"
@@ -12,6 +15,7 @@ import { SpawnError } from "../../ActorError.js"
 import type { Reason } from "../../DeathWatch.js"
 import * as Mailbox from "../../Mailbox.js"
 import * as Supervision from "../../Supervision.js"
+import type { List } from "../Cell.js"
 import { Answered } from "../Envelope.js"
 import { makeLocal } from "../localSystem.js"
 import { textOf } from "../remote/addressCodec.js"
@@ -19,7 +23,7 @@ import { connect } from "../remote/Remote.js"
 import { systemBehind } from "../SystemImpl.js"
 import { ActorSystem, type Behavior, type Definition, type Tagged } from "../types.js"
 import { type Assignment, type Close, Confirm, errorOf, type Fault, faultOf, link, ownAssignment } from "./control.js"
-import type { Report } from "./control.js"
+import type { Command, Report } from "./control.js"
 
 type Served = Behavior<never, unknown, ActorSystem>
 
@@ -60,9 +64,13 @@ const serve = ({ node, port, proxy, shutdownMillis }: Assignment, behavior: Serv
 
     const actor = new Actor(behavior.definition)
     const options = { mailbox: Mailbox.unbounded, supervision: actor.supervision, shutdown: shutdownMillis }
+    const commands = new Commands()
+    let address = proxy
     const ref = yield* system.spawn(undefined, { ...behavior, definition: actor.definition }, options, (cell) => {
-      // in messages, `self.ref` stands for the proxy, which all nodes and threads can reach
-      Object.assign(cell, { alias: proxy })
+      // `self.ref` stands for the proxy, which all nodes and threads can reach
+      address = cell.address
+      Object.defineProperty(cell, "address", { value: proxy })
+      cell.more.enlist = commands.enlist
       system.refs.add(textOf(proxy), cell)
     }).pipe(
       Effect.catchAll((error) =>
@@ -71,11 +79,35 @@ const serve = ({ node, port, proxy, shutdownMillis }: Assignment, behavior: Serv
       Effect.provide(Context.make(ActorSystem, service))
     )
     yield* Effect.forkScoped(Effect.map(system.await(ref), () => report({ _tag: "Changed" })))
-    report({ _tag: "Ready", address: ref.address })
-    actor.close = yield* Effect.async<Close>((resume) => {
-      parentPort!.once("message", (close: Close) => resume(Effect.succeed(close)))
-    })
+    report({ _tag: "Ready", address })
+    actor.close = yield* Deferred.await(commands.close)
   })
+
+/** Receives the commands of the proxy. */
+class Commands {
+  readonly close = Deferred.unsafeMake<Close>(FiberId.none)
+  private readonly waiting = new Map<number, () => void>()
+  private numbers = 0
+
+  constructor() {
+    parentPort!.on("message", (command: Command) => {
+      if (command._tag === "Close") return Deferred.unsafeDone(this.close, Effect.succeed(command))
+      this.waiting.get(command.number)?.()
+      this.waiting.delete(command.number)
+    })
+  }
+
+  /** Returns when the proxy is in the list. It stays there until the Scope closes. */
+  readonly enlist = (list: List): Effect.Effect<void, never, Scope.Scope> =>
+    Effect.suspend(() => {
+      const number = ++this.numbers
+      const enlisted = Effect.async<void>((resume) => {
+        this.waiting.set(number, () => resume(Effect.void))
+        report({ _tag: "Enlist", number, list })
+      })
+      return Effect.acquireRelease(enlisted, () => Effect.sync(() => report({ _tag: "Delist", number })))
+    })
+}
 
 /** The user's actor with a handler for `Confirm`. After a crash it keeps its state, until the proxy has decided. */
 class Actor {
