@@ -68,8 +68,8 @@ export class Thread {
       const remotes = remotesOf(system).set(node, remote)
       const disconnect = Effect.map(Scope.close(connection, Exit.void), () => void remotes.delete(node))
 
-      const { address, options: { shutdownMillis } } = proxy
-      const assignment: Assignment = { ...what, node, port, proxy: address, shutdownMillis }
+      const { address, options: { drain, shutdownMillis } } = proxy
+      const assignment: Assignment = { ...what, node, port, proxy: address, shutdownMillis, drains: drain === "process" }
       const options = { workerData: { [assignmentKey]: assignment }, transferList: [port] }
       const worker = yield* Effect.onError(
         Effect.sync(() => new Worker(new URL(what.module), options)),

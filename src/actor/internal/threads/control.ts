@@ -32,6 +32,8 @@ export interface Assignment {
   readonly proxy: Address
   readonly port: MessagePort
   readonly shutdownMillis: number
+  /** Whether the proxy handles its remaining messages after a stop. */
+  readonly drains: boolean
 }
 
 export const assignmentKey = "synod/ActorThread"
@@ -51,7 +53,8 @@ export const faultOf = (cause: Cause.Cause<unknown>): Fault => {
 
 export const errorOf = (fault: Fault): Error => Object.assign(new Error(fault.message), fault)
 
-export const Confirm = makeClass("synod/Confirm", {}, { success: Schema.Void, failure: Fault }) as new() => Tagged
+/** The answer is whether the actor wants to stop after the messages that wait at its proxy. */
+export const Confirm = makeClass("synod/Confirm", {}, { success: Schema.Boolean, failure: Fault }) as new() => Tagged
 
 export type Report =
   | { readonly _tag: "Ready"; readonly address: Address }

@@ -77,7 +77,11 @@ class Proxy {
     if (this.hasStopped) return Effect.void
     thread.isBusy = true
     return Effect.matchEffect(askFromFiber(this.actor, new Confirm(), Number.POSITIVE_INFINITY), {
-      onSuccess: () => Effect.sync(() => void (thread.isBusy = false)),
+      onSuccess: (wantsStop) =>
+        Effect.sync(() => {
+          thread.isBusy = false
+          if (wantsStop === true) this.self.stop()
+        }),
       onFailure: (error) => {
         thread.isBusy = false
         if (!(error instanceof ActorTerminated)) return Effect.die(errorOf(error as Fault)) // the declared failure

@@ -48,7 +48,7 @@ export const serveIfChosen = (module: string, behavior: Served): void => {
   })
 }
 
-const serve = ({ node, port, proxy, shutdownMillis }: Assignment, behavior: Served) =>
+const serve = ({ drains, node, port, proxy, shutdownMillis }: Assignment, behavior: Served) =>
   Effect.gen(function*() {
     const network = yield* Layer.build(layerWorkers({ node, peers: { [proxy.node]: port } }))
     // the proxy logs the crashes
@@ -62,7 +62,7 @@ const serve = ({ node, port, proxy, shutdownMillis }: Assignment, behavior: Serv
       if (reason !== "poison" && tag !== "synod/Confirm") report({ _tag: "DeadLetter", to, tag, reason })
     })
 
-    const actor = new Actor(behavior.definition)
+    const actor = new Actor(behavior.definition, drains)
     const options = { mailbox: Mailbox.unbounded, supervision: actor.supervision, shutdown: shutdownMillis }
     const commands = new Commands()
     let address = proxy
@@ -114,6 +114,7 @@ class Actor {
   readonly definition: Definition
   close: Close | undefined = undefined
   private crash: Fault | undefined = undefined
+  private wantsStop = false
 
   readonly supervision: Supervision.Supervision = {
     ...Supervision.resume,
@@ -124,19 +125,27 @@ class Actor {
     }
   }
 
-  constructor(definition: Definition) {
+  /** The mailbox is at the proxy, so the actor goes on until the proxy has emptied it. */
+  private readonly stopLater = (): void => {
+    this.wantsStop = true
+    report({ _tag: "Changed" })
+  }
+
+  private readonly confirm = (state: unknown) => {
+    const { crash } = this
+    this.crash = undefined
+    return crash === undefined ? new Answered(this.wantsStop, state) : Effect.fail(crash)
+  }
+
+  constructor(definition: Definition, drains: boolean) {
     const { handlers, messages, stopping } = definition
     this.definition = {
       ...definition,
       messages: [...messages, Confirm],
-      handlers: (self) => ({
-        ...typeof handlers === "function" ? handlers(self) : handlers,
-        "synod/Confirm": (state: unknown) => {
-          const { crash } = this
-          this.crash = undefined
-          return crash === undefined ? new Answered(undefined, state) : Effect.fail(crash)
-        }
-      }),
+      handlers: (self) => {
+        if (drains) Object.assign(self, { stop: this.stopLater })
+        return { ...typeof handlers === "function" ? handlers(self) : handlers, "synod/Confirm": this.confirm }
+      },
       stopping: stopping && ((state, reason) => {
         const why = this.close?.why ?? "stop"
         if (why === "restart") return Effect.void
