@@ -8,12 +8,25 @@ import * as Scope from "effect/Scope"
 import { MessageChannel, Worker } from "node:worker_threads"
 import * as NodeId from "../../../core/NodeId.js"
 import { layerWorkers } from "../../../network/Network.js"
+import { sleep } from "../../../time/Durations.js"
 import type { Cell, List } from "../Cell.js"
 import { fork } from "../fiber.js"
 import { subscribe } from "../Relays.js"
 import { connect, type Remote } from "../remote/Remote.js"
 import { type SystemImpl, systemOf } from "../SystemImpl.js"
-import { type Assignment, assignmentKey, type Close, type Command, errorOf, link, ownAssignment, type Report } from "./control.js"
+import {
+  type Assignment,
+  assignmentKey,
+  type Close,
+  type Command,
+  link,
+  ownAssignment,
+  type Report
+} from "./control.js"
+import { builtIn, errorClassesOf, errorOf } from "./faults.js"
+
+/** How long a start waits for the exports of a module. It is loaded already, unless its top level waits for this start. */
+const importMillis = 1_000
 
 const prefixOf = (system: SystemImpl): string => `${system.node.slice(-200)}~thread-`
 
@@ -37,12 +50,18 @@ export class Thread {
   why: Close["why"] = "restart"
   /** Whether a handler may be running. */
   isBusy = true
+  classes = builtIn
   private isClosing = false
   /** The Scopes of the registrations and subscriptions that the actor has made, by their numbers. */
   private readonly enlistments = new Map<number, Scope.CloseableScope>()
 
   /** `ready` ends with the ref of the actor on the thread. */
-  private constructor(private readonly worker: Worker, private readonly proxy: Cell, private readonly scope: Scope.Scope, readonly ready: Deferred.Deferred<Cell>) {}
+  private constructor(
+    private readonly worker: Worker,
+    private readonly proxy: Cell,
+    private readonly scope: Scope.Scope,
+    readonly ready: Deferred.Deferred<Cell>
+  ) {}
 
   /** Starts a thread for the lifetime of the Scope. `onChange` is called when its actor may have crashed or stopped. */
   static start(
@@ -69,14 +88,21 @@ export class Thread {
       const disconnect = Effect.map(Scope.close(connection, Exit.void), () => void remotes.delete(node))
 
       const { address, options: { drain, shutdownMillis } } = proxy
-      const assignment: Assignment = { ...what, node, port, proxy: address, shutdownMillis, drains: drain === "process" }
+      const assignment: Assignment = {
+        ...what,
+        node,
+        port,
+        proxy: address,
+        shutdownMillis,
+        drains: drain === "process"
+      }
       const options = { workerData: { [assignmentKey]: assignment }, transferList: [port] }
       const worker = yield* Effect.onError(
         Effect.sync(() => new Worker(new URL(what.module), options)),
         () => disconnect
       )
       const thread = new Thread(worker, proxy, yield* Effect.scope, ready)
-      worker.on("message", (report: Report) => thread.onReport(report, system, onChange))
+      worker.on("message", (report: Report) => thread.onReport(report, what.module, onChange))
       worker.on("error", (error) => thread.error ??= error)
       const exit = new Promise<number>((resolve) => worker.once("exit", resolve))
       void Promise.all([exit, new Promise((resolve) => port1.once("close", resolve))]).then(([code]) => {
@@ -90,13 +116,20 @@ export class Thread {
     }))
   }
 
-  private onReport(report: Report, system: SystemImpl, onChange: () => void): void {
+  private onReport(report: Report, module: string, onChange: () => void): void {
+    const system = systemOf(this.proxy)
     switch (report._tag) {
       case "Ready":
         this.isBusy = false
-        return Deferred.unsafeDone(this.ready, Exit.succeed(system.refAt(report.address) as Cell))
+        return void fork(
+          this.proxy.inherited,
+          Effect.zipRight(
+            report.exportsErrors ? this.learnClasses(module) : Effect.void,
+            Deferred.succeed(this.ready, system.refAt(report.address) as Cell)
+          )
+        )
       case "Failed":
-        return void (this.error ??= errorOf(report.fault))
+        return void (this.error ??= errorOf(report.fault, this.classes))
       case "Changed":
         return onChange()
       case "Enlist":
@@ -106,6 +139,12 @@ export class Thread {
       case "DeadLetter":
         return system.deadLetter({ address: report.to }, { _tag: report.tag }, report.reason)
     }
+  }
+
+  /** Without the module, errors keep their built-in class. */
+  private learnClasses(module: string): Effect.Effect<unknown> {
+    const load = Effect.tryPromise(async () => this.classes = errorClassesOf(await import(module)))
+    return Effect.interruptible(Effect.raceFirst(Effect.ignore(load), sleep(importMillis)))
   }
 
   private enlist(number: number, { id, kind }: List): Effect.Effect<void> {

@@ -14,8 +14,6 @@
  *       -> Close
  * ```
  */
-import * as Cause from "effect/Cause"
-import * as Inspectable from "effect/Inspectable"
 import * as Schema from "effect/Schema"
 import { type MessagePort, workerData } from "node:worker_threads"
 import type { DeadLetterReason } from "../../DeadLetters.js"
@@ -23,6 +21,7 @@ import type { Address } from "../../DeathWatch.js"
 import type { List } from "../Cell.js"
 import { makeClass } from "../messageClass.js"
 import type { Tagged } from "../types.js"
+import { Fault } from "./faults.js"
 
 /** What a thread has to run. */
 export interface Assignment {
@@ -41,23 +40,11 @@ export const assignmentKey = "synod/ActorThread"
 /** Returns the assignment of this thread, if a proxy started it. */
 export const ownAssignment = (): Assignment | undefined => workerData?.[assignmentKey]
 
-const Fault = Schema.Struct({ name: Schema.String, message: Schema.String, stack: Schema.String })
-export type Fault = typeof Fault.Type
-
-export const faultOf = (cause: Cause.Cause<unknown>): Fault => {
-  const error = Cause.squash(cause)
-  return error instanceof Error
-    ? { name: String(error.name), message: String(error.message), stack: String(error.stack) }
-    : { name: "Error", message: Inspectable.toStringUnknown(error, 0), stack: "" }
-}
-
-export const errorOf = (fault: Fault): Error => Object.assign(new Error(fault.message), fault)
-
 /** The answer is whether the actor wants to stop after the messages that wait at its proxy. */
 export const Confirm = makeClass("synod/Confirm", {}, { success: Schema.Boolean, failure: Fault }) as new() => Tagged
 
 export type Report =
-  | { readonly _tag: "Ready"; readonly address: Address }
+  | { readonly _tag: "Ready"; readonly address: Address; readonly exportsErrors: boolean }
   | { readonly _tag: "Failed"; readonly fault: Fault }
   | { readonly _tag: "Changed" }
   | { readonly _tag: "Enlist"; readonly number: number; readonly list: List }

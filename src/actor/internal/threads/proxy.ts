@@ -15,7 +15,8 @@ import { answer, endAsk } from "../MailboxSlowPath.js"
 import { textOf } from "../remote/addressCodec.js"
 import { read } from "../streams.js"
 import type { Behavior, Self, Tagged } from "../types.js"
-import { Confirm, errorOf, type Fault, faultOf } from "./control.js"
+import { Confirm } from "./control.js"
+import { errorOf, type Fault, faultOf } from "./faults.js"
 import { Thread } from "./Thread.js"
 
 const changed: Tagged = { _tag: "synod/Changed" }
@@ -84,7 +85,7 @@ class Proxy {
         }),
       onFailure: (error) => {
         thread.isBusy = false
-        if (!(error instanceof ActorTerminated)) return Effect.die(errorOf(error as Fault)) // the declared failure
+        if (!(error instanceof ActorTerminated)) return Effect.die(errorOf(error as Fault, thread.classes)) // the declared failure
         if (error.reason._tag === "NodeLost") return Effect.flatMap(thread.ended.await, () => this.die(thread.error))
         if (error.reason._tag === "Failed") return this.die(Cause.squash(error.reason.cause))
         this.hasStopped = true
@@ -94,7 +95,7 @@ class Proxy {
   }
 
   setReason(reason: Reason): void {
-    this.thread.why = reason._tag === "Failed" ? faultOf(reason.cause) : "stop"
+    this.thread.why = reason._tag === "Failed" ? faultOf(reason.cause, this.thread.classes) : "stop"
   }
 
   /** Crashes after the state was lost. So the actor cannot resume, and terminates instead. */

@@ -22,12 +22,14 @@ import { textOf } from "../remote/addressCodec.js"
 import { connect } from "../remote/Remote.js"
 import { systemBehind } from "../SystemImpl.js"
 import { ActorSystem, type Behavior, type Definition, type Tagged } from "../types.js"
-import { type Assignment, type Close, Confirm, errorOf, type Fault, faultOf, link, ownAssignment } from "./control.js"
+import { type Assignment, type Close, Confirm, link, ownAssignment } from "./control.js"
 import type { Command, Report } from "./control.js"
+import { builtIn, errorClassesOf, errorOf, type Fault, faultOf } from "./faults.js"
 
 type Served = Behavior<never, unknown, ActorSystem>
 
 let isServing = false
+let classes = builtIn
 
 // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread's port has no origin
 const report = (report: Report): void => parentPort!.postMessage(report)
@@ -39,10 +41,10 @@ export const serveIfChosen = (module: string, behavior: Served): void => {
   if (isServing) throw new RangeError(`${module} has two behaviours for threads with the name ${behavior.name}`)
   isServing = true
   // the import returns when the rest of the module has run
-  const loaded = Effect.promise(() => import(module))
+  const loaded = Effect.promise(async () => classes = errorClassesOf(await import(module)))
   Effect.runCallback(Effect.zipRight(loaded, Effect.scoped(serve(assignment, behavior))), {
     onExit: (exit) => {
-      if (exit._tag === "Failure") report({ _tag: "Failed", fault: faultOf(exit.cause) })
+      if (exit._tag === "Failure") report({ _tag: "Failed", fault: faultOf(exit.cause, classes) })
       process.exit() // it ends only this thread
     }
   })
@@ -79,7 +81,7 @@ const serve = ({ drains, node, port, proxy, shutdownMillis }: Assignment, behavi
       Effect.provide(Context.make(ActorSystem, service))
     )
     yield* Effect.forkScoped(Effect.map(system.await(ref), () => report({ _tag: "Changed" })))
-    report({ _tag: "Ready", address })
+    report({ _tag: "Ready", address, exportsErrors: classes.size > builtIn.size })
     actor.close = yield* Deferred.await(commands.close)
   })
 
@@ -119,7 +121,7 @@ class Actor {
   readonly supervision: Supervision.Supervision = {
     ...Supervision.resume,
     decide: (cause) => {
-      this.crash ??= faultOf(cause)
+      this.crash ??= faultOf(cause, classes)
       report({ _tag: "Changed" })
       return "resume"
     }
@@ -149,7 +151,7 @@ class Actor {
       stopping: stopping && ((state, reason) => {
         const why = this.close?.why ?? "stop"
         if (why === "restart") return Effect.void
-        const given: Reason = why === "stop" ? reason : { _tag: "Failed", cause: Cause.die(errorOf(why)) }
+        const given: Reason = why === "stop" ? reason : { _tag: "Failed", cause: Cause.die(errorOf(why, classes)) }
         return stopping(state, given)
       })
     }
