@@ -6,12 +6,12 @@ import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import { ActorTerminated } from "../../ActorError.js"
 import type { Address, Reason } from "../../DeathWatch.js"
-import { askFromFiber } from "../actorFiber.js"
+import { askFromFiber, onLeave } from "../actorFiber.js"
 import type { Cell } from "../Cell.js"
 import { isRequest } from "../DeclaredFailures.js"
-import { type Ask, later, Note, streamMark } from "../Envelope.js"
+import { type Ask, isAsked, later, Note, streamMark } from "../Envelope.js"
 import { forward } from "../forward.js"
-import { answer, endAsk } from "../MailboxSlowPath.js"
+import { answer, deadLetter, endAsk } from "../MailboxSlowPath.js"
 import { textOf } from "../remote/addressCodec.js"
 import { read } from "../streams.js"
 import type { Behavior, Self, Tagged } from "../types.js"
@@ -50,11 +50,20 @@ const start = (self: Self<never>, module: string, behavior: string): Effect.Effe
     const { instance } = cell
     const onChange = () => cell.note(new Note(() => cell.instance === instance ? changed : undefined))
     const thread = yield* Thread.start(cell, { module, behavior }, onChange)
-    return new Proxy(self, cell, thread, yield* Deferred.await(thread.ready))
+    const proxy = new Proxy(self, cell, thread, yield* Deferred.await(thread.ready))
+    yield* Effect.addFinalizer((exit) => Effect.sync(() => proxy.onEnd(exit)))
+    return proxy
   })
+
+const crashOf = (exit: Exit.Exit<unknown, unknown>): Reason | undefined =>
+  exit._tag === "Failure" && !Cause.isInterruptedOnly(exit.cause) ? { _tag: "Failed", cause: exit.cause } : undefined
 
 class Proxy {
   private hasStopped = false
+  /** The asks that the thread has not answered. */
+  private readonly open = new Set<Ask>()
+  /** The ask whose handler runs. If the thread ends it, the asker waits until `Confirm` has shown the cause. */
+  private current: { readonly ask: Ask; reason: Reason | undefined } | undefined = undefined
 
   constructor(
     private readonly self: Self<never>,
@@ -65,11 +74,32 @@ class Proxy {
 
   /** Sends a message to the thread, and returns when its handler has returned. */
   pass(message: Tagged): Effect.Effect<unknown> {
-    if (!isRequest(message)) {
+    const { current: entry } = this.cell
+    if (!isRequest(message) && !isAsked(entry)) {
       return Effect.as(Effect.zipRight(this.actor.offer(message) ?? Effect.void, this.confirm()), this)
     }
+    if (isAsked(entry) && entry.isWanted()) {
+      this.current = { ask: entry, reason: undefined }
+      this.open.add(entry)
+      onLeave(entry, () => this.open.delete(entry))
+    }
     forward(this.cell, this.actor, message, this.onOutcome)
-    return Effect.as(this.confirm(), later(this))
+    return Effect.as(Effect.onExit(this.confirm(), (exit) => Effect.sync(() => this.conclude(exit))), later(this))
+  }
+
+  private conclude(exit: Exit.Exit<unknown, unknown>): void {
+    const { current } = this
+    this.current = undefined
+    if (current?.reason === undefined || !current.ask.isWanted()) return
+    const crash = crashOf(exit)
+    if (crash !== undefined) deadLetter(this.cell, current.ask, "poison")
+    endAsk(current.ask, crash ?? current.reason)
+  }
+
+  /** Called before the thread is closed. After a crash its answers fail with the cause, like those of `Actor.later`. */
+  onEnd(exit: Exit.Exit<unknown, unknown>): void {
+    const crash = crashOf(exit)
+    if (crash !== undefined) this.open.forEach((ask) => endAsk(ask, crash))
   }
 
   /** Waits until the actor on the thread has handled its messages. Crashes or stops if that actor did. */
@@ -112,14 +142,19 @@ class Proxy {
 
   /** Ends an ask as if the proxy had handled it. A stream passes through the proxy, which other nodes can reach. */
   private readonly onOutcome = (ask: Ask, exit: Exit.Exit<unknown, unknown>): void => {
+    this.open.delete(ask)
     if (exit._tag === "Success" && streamMark in ask.message) {
       return answer(this.cell, ask, Exit.succeed(read(this.cell, ask.message, exit.value as Cell)))
     }
     const error = exit._tag === "Failure" && exit.cause._tag === "Fail" ? exit.cause.error : undefined
     if (!(error instanceof ActorTerminated) || !this.isOwn(error.address)) return void ask.end(exit)
-    const { reason } = error
-    if (reason._tag !== "NodeLost") return endAsk(ask, reason)
-    const { error: death } = this.thread
-    endAsk(ask, death === undefined ? { _tag: "Stopped" } : { _tag: "Failed", cause: Cause.die(death) })
+    const reason = error.reason._tag === "NodeLost" ? this.death : error.reason
+    if (this.current?.ask === ask) this.current.reason = reason
+    else endAsk(ask, reason)
+  }
+
+  private get death(): Reason {
+    const { error } = this.thread
+    return error === undefined ? { _tag: "Stopped" } : { _tag: "Failed", cause: Cause.die(error) }
   }
 }
