@@ -34,7 +34,15 @@ import { type RemoteNodes, RemoteRef, type RemoteSystem } from "./remote/RemoteR
 import { SelfImpl } from "./SelfImpl.js"
 import { GATED, IDLE } from "./Status.js"
 import { TracedCell, tracedTable } from "./Tracing.js"
-import type { ActorRef, ActorSystemService, Behavior, Definition, LifecycleEvent, SpawnOptions } from "./types.js"
+import type {
+  ActorRef,
+  ActorSystemService,
+  Behavior,
+  Definition,
+  LifecycleEvent,
+  SpawnOptions,
+  Tagged
+} from "./types.js"
 
 printAsAddress(CellImpl)
 printAsAddress(RemoteRef)
@@ -74,6 +82,9 @@ class Feed<A> {
  * concurrently. So a program with a few quick actors ends in the reverse of its start order.
  */
 const orderedMillis = 100
+
+/** The messages of streams and threads. Their senders handle a loss, and no user has sent them. */
+const internalTags = new Set<unknown>(["synod/Changed", "synod/Confirm", "synod/Leave", "synod/Pull"])
 
 const standard: CellOptions = {
   mailbox: Mailbox.standard,
@@ -295,6 +306,7 @@ export class SystemImpl implements RemoteSystem {
   }
 
   deadLetter(to: { readonly address: Address }, message: unknown, reason: DeadLetterReason): void {
+    if (internalTags.has((message as Tagged | undefined)?._tag)) return
     this.counters.deadLetters++
     if (reason === "undecodable") this.counters.undecodable++
     if (this.deadLetters.isHeard) this.deadLetters.publish({ to: to.address, message, reason })

@@ -59,9 +59,13 @@ const serve = ({ drains, node, port, proxy, shutdownMillis }: Assignment, behavi
     const remote = yield* Effect.provide(connect(system, { ...link, nodes: [proxy.node] }), network)
     system.remote = { peer: (to) => to === proxy.node ? remote.peer(to) : undefined }
     yield* Effect.addFinalizer(() => system.close(undefined, undefined)) // before the connection closes
+    const publicTags = new Set(behavior.definition.messages.map((Class) => Reflect.get(Class, "_tag")))
     system.deadLetters.listen(({ message, reason, to }) => {
       const { _tag: tag } = message as Tagged // only messages become dead letters
-      if (reason !== "poison" && tag !== "synod/Confirm") report({ _tag: "DeadLetter", to, tag, reason })
+      // the proxy reports the crashes on the messages that it has passed
+      if (reason !== "poison" || to.node !== proxy.node || !publicTags.has(tag)) {
+        report({ _tag: "DeadLetter", to, tag, reason })
+      }
     })
 
     const actor = new Actor(behavior.definition, drains)
