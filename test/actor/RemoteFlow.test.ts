@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import * as FastCheck from "effect/FastCheck"
 import * as Fiber from "effect/Fiber"
 import * as Schema from "effect/Schema"
+import * as Stream from "effect/Stream"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import type * as ActorSystem from "synod/actor/ActorSystem"
@@ -43,6 +44,11 @@ const flood = (ref: ActorRef.ActorRef<Add>, count: number) =>
     yield* settle
     return { fiber, progress }
   })
+
+class Numbers extends Actor.StreamRequest("Numbers", { success: Schema.Int }) {}
+const source = Actor.make("source", { messages: [Numbers], initial: () => 0 }).on({
+  Numbers: (state) => Actor.reply(Stream.range(1, 300, 10), state)
+})
 
 const deadLetters = (...systems: ReadonlyArray<System>) =>
   Effect.map(Effect.forEach(systems, ({ stats }) => stats), (all) => all.reduce((n, one) => n + one.deadLetters, 0))
@@ -93,6 +99,26 @@ describe("a tell to another node", () => {
         const interrupted = end === "the actor stops" ? 1 : 0
         expect(500 - seen.length - (yield* deadLetters(here, there))).toBeLessThanOrEqual(interrupted)
       })
+  )
+
+  it.effect.prop(
+    "law 70: waits through a cut that the session outlasts, and so does a stream",
+    [FastCheck.integer({ min: 1, max: 3_000 })],
+    ([millis]) =>
+      Effect.gen(function*() {
+        const { control, decorated } = yield* FaultInjection.make(yield* memory())
+        const [here, there] = [yield* system(decorated, a), yield* system(decorated, b)]
+        const { open, ref, seen } = yield* gated(there)
+        const { fiber } = yield* flood(sent(ref, here), 500)
+        const mayRead = yield* Effect.makeLatch()
+        const numbers = ActorRef.stream(sent(yield* there.spawn(source), here), new Numbers())
+        const reader = yield* Effect.fork(Stream.runCount(Stream.tap(numbers, () => mayRead.await)))
+        yield* Effect.all([settle, control.isolate(b), open, mayRead.open, pass(millis), control.heal])
+        yield* pass("2 seconds")
+        expect([yield* Fiber.join(reader), yield* isDone(fiber), seen]).toEqual([300, true, upTo(500)])
+        expect(yield* deadLetters(here, there)).toBe(0)
+      }).pipe(Effect.scoped),
+    { fastCheck: { numRuns: scaled(3) } }
   )
 
   it.scoped("is not sent if its sender is interrupted while it waits", () =>
