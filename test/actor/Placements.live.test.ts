@@ -319,6 +319,18 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
     for (const ref of refs) yield* ask(ref, new S.Subscribe({ topic: topic.id }))
     for (const n of range(1_100)) yield* Topic.publish(topic, new S.Add({ n }))
     for (const ref of refs) yield* eventually(Effect.orElseSucceed(list(ref), () => []), range(1_100))
+  },
+  *"law 69: the messages of one sender keep their order, whether they are told, published or routed"({ spawn }) {
+    const pool = yield* spawn({ pool: 1, capacity: 2 })
+    const ref: Ref = yield* ask(pool, new S.Who())
+    const topic = Topic.make(ref.address.path, [S.Add])
+    yield* ask(ref, new S.Subscribe({ topic: topic.id }))
+    for (const n of range(400)) {
+      const message = new S.Add({ n })
+      yield* n % 30 === 0 ? tell(ref, message) : n % 7 === 0 ? tell(pool, message) : Topic.publish(topic, message)
+    }
+    yield* eventually(Effect.map(Effect.orElseSucceed(list(ref), () => []), ({ length }) => length), 400)
+    expect(yield* list(ref)).toEqual(range(400))
   }
 }
 

@@ -1,7 +1,7 @@
 /**
  * Judges what actors see of each other.
  *
- * - The notes of one sender reach one receiver in order, each at most once. So does each request.
+ * - The notes of one sender reach one receiver in order, told or published, each at most once. So does each request.
  * - A watch fires at most once. It reports the end of an actor only after that end, unless it reports a lost node.
  */
 import type { Address } from "../../../actor/DeathWatch.js"

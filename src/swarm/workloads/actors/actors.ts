@@ -122,6 +122,10 @@ class Office {
         ),
         ...optional("forwarded asks", () => this.ask(target, draws, draws.pick(found).address.node)),
         ...optional("topics", () => this.tell((note) => Topic.publish(bulletin, note), draws)),
+        ...optional(
+          "topics",
+          () => this.tell((note) => draws.chance(0.7) ? Topic.publish(bulletin, note) : tell(note), draws)
+        ),
         ...optional("streams of actors", () => this.read(target, draws)),
         ...optional(
           "floods",
