@@ -118,7 +118,7 @@ describe("listings", () => {
     // a listing reads only the address of a running actor
     const ref = (path: string) => ({ address: { path } }) as Ref
     FastCheck.assert(FastCheck.property(FastCheck.array(command, { maxLength: 40 }), (commands) => {
-      const listings = new Listings()
+      const listings = new Listings({ inLoop: Effect.void })
       const mine = [0, 1, 2, 3].map((n) => ref(`here ${n}`))
       const theirs = { m: [0, 1, 2, 3].map((n) => ref(`m ${n}`)), n: [0, 1, 2, 3].map((n) => ref(`n ${n}`)) }
       const announced = new Map<string, number>()
