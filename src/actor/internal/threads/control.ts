@@ -40,8 +40,12 @@ export const assignmentKey = "synod/ActorThread"
 /** Returns the assignment of this thread, if a proxy started it. */
 export const ownAssignment = (): Assignment | undefined => workerData?.[assignmentKey]
 
+/** `tag` is that of the message whose handler crashed. It may be a timer's, which the proxy has not passed. */
+const Crash = Schema.Struct({ fault: Fault, tag: Schema.UndefinedOr(Schema.String) })
+export type Crash = typeof Crash.Type
+
 /** The answer is whether the actor wants to stop after the messages that wait at its proxy. */
-export const Confirm = makeClass("synod/Confirm", {}, { success: Schema.Boolean, failure: Fault }) as new() => Tagged
+export const Confirm = makeClass("synod/Confirm", {}, { success: Schema.Boolean, failure: Crash }) as new() => Tagged
 
 export type Report =
   | { readonly _tag: "Ready"; readonly address: Address; readonly exportsErrors: boolean }

@@ -9,14 +9,14 @@ import type { Address, Reason } from "../../DeathWatch.js"
 import { askFromFiber, onLeave } from "../actorFiber.js"
 import type { Cell } from "../Cell.js"
 import { isRequest } from "../DeclaredFailures.js"
-import { type Ask, isAsked, later, Note, streamMark } from "../Envelope.js"
+import { Ask, Delivery, isAsked, later, Note, streamMark } from "../Envelope.js"
 import { forward } from "../forward.js"
 import { answer, deadLetter, endAsk } from "../MailboxSlowPath.js"
 import { textOf } from "../remote/addressCodec.js"
 import { read } from "../streams.js"
 import type { Behavior, Self, Tagged } from "../types.js"
-import { Confirm } from "./control.js"
-import { errorOf, type Fault, faultOf } from "./faults.js"
+import { Confirm, type Crash } from "./control.js"
+import { errorOf, faultOf } from "./faults.js"
 import { Thread } from "./Thread.js"
 
 const changed: Tagged = { _tag: "synod/Changed" }
@@ -115,7 +115,7 @@ class Proxy {
         }),
       onFailure: (error) => {
         thread.isBusy = false
-        if (!(error instanceof ActorTerminated)) return Effect.die(errorOf(error as Fault, thread.classes)) // the declared failure
+        if (!(error instanceof ActorTerminated)) return this.crash(error as Crash) // the declared failure
         if (error.reason._tag === "NodeLost") return Effect.flatMap(thread.ended.await, () => this.die(thread.error))
         if (error.reason._tag === "Failed") return this.die(Cause.squash(error.reason.cause))
         this.hasStopped = true
@@ -126,6 +126,18 @@ class Proxy {
 
   setReason(reason: Reason): void {
     this.thread.why = reason._tag === "Failed" ? faultOf(reason.cause, this.thread.classes) : "stop"
+  }
+
+  private crash({ fault, tag }: Crash): Effect.Effect<never> {
+    const { cell } = this
+    const { current } = cell
+    if (tag !== undefined && tag !== (current instanceof Ask ? current.message : current)?._tag) {
+      // the message of the proxy was handled, and is no dead letter
+      cell.current = undefined
+      if (current instanceof Delivery) current.handled()
+      deadLetter(cell, { _tag: tag }, "poison")
+    }
+    return Effect.die(errorOf(fault, this.thread.classes))
   }
 
   /** Crashes after the state was lost. So the actor cannot resume, and terminates instead. */

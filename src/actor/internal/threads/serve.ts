@@ -59,16 +59,13 @@ const serve = ({ drains, node, port, proxy, shutdownMillis }: Assignment, behavi
     const remote = yield* Effect.provide(connect(system, { ...link, nodes: [proxy.node] }), network)
     system.remote = { peer: (to) => to === proxy.node ? remote.peer(to) : undefined }
     yield* Effect.addFinalizer(() => system.close(undefined, undefined)) // before the connection closes
-    const publicTags = new Set(behavior.definition.messages.map((Class) => Reflect.get(Class, "_tag")))
+    const actor = new Actor(behavior.definition, drains)
     system.deadLetters.listen(({ message, reason, to }) => {
       const { _tag: tag } = message as Tagged // only messages become dead letters
-      // the proxy reports the crashes on the messages that it has passed
-      if (reason !== "poison" || to.node !== proxy.node || !publicTags.has(tag)) {
-        report({ _tag: "DeadLetter", to, tag, reason })
-      }
+      if (reason === "poison" && to.node === proxy.node && actor.blame(tag)) return
+      report({ _tag: "DeadLetter", to, tag, reason })
     })
 
-    const actor = new Actor(behavior.definition, drains)
     const options = { mailbox: Mailbox.unbounded, supervision: actor.supervision, shutdown: shutdownMillis }
     const commands = new Commands()
     let address = proxy
@@ -120,6 +117,7 @@ class Actor {
   readonly definition: Definition
   close: Close | undefined = undefined
   private crash: Fault | undefined = undefined
+  private culprit: string | undefined = undefined
   private wantsStop = false
 
   readonly supervision: Supervision.Supervision = {
@@ -137,10 +135,16 @@ class Actor {
     report({ _tag: "Changed" })
   }
 
+  /** Called before `decide`. Returns whether the proxy will hear of this message, and report it. */
+  blame(tag: string): boolean {
+    if (this.crash === undefined) this.culprit = tag
+    return this.crash === undefined
+  }
+
   private readonly confirm = (state: unknown) => {
-    const { crash } = this
-    this.crash = undefined
-    return crash === undefined ? new Answered(this.wantsStop, state) : Effect.fail(crash)
+    const { crash, culprit } = this
+    this.crash = this.culprit = undefined
+    return crash === undefined ? new Answered(this.wantsStop, state) : Effect.fail({ fault: crash, tag: culprit })
   }
 
   constructor(definition: Definition, drains: boolean) {
