@@ -276,3 +276,28 @@ export const conformance = ({ calls = 150, open, run = Effect.runPromise, seeds 
     test(`answers as the model does, seed ${seed}`, (_, __, all) => compare(all, seed, calls))
   }
 }
+
+/** Declares the test of a store that is full at 20 to 100 kB. */
+export const fullness = (open: Effect.Effect<Store, unknown, Scope.Scope>, run: Subject["run"] = Effect.runPromise) =>
+  it("a full store refuses only batches that make it grow", async () => {
+    await run(Effect.scoped(Effect.gen(function*() {
+      const store = yield* open
+      yield* store.coordinate([], [claim(0, 0), claim(1, 0), claim(2, 0)])
+      const [long, longer] = ["x".repeat(2_000), "x".repeat(10_000)]
+      const adding = (sequence: number) => batch(0, 1, sequence, put("actors", `id ${sequence}`, long))
+      let next = 1
+      while (next < 60 && (yield* store.commit([adding(next)]))[0] === "Committed") next++
+      expect(next > 10 && next < 60).toBe(true)
+      expect(yield* read(store, "actors", 0, `id ${next}`)).toBeUndefined()
+      const exempt = batch(1, 1, 1, put("answers", "1", longer), put("counters", "1", long))
+      const fenced = batch(2, 0, 1, put("actors", "late", long))
+      expect(yield* store.commit([adding(next), exempt, fenced])).toEqual(["Full", "Committed", "Fenced"])
+      expect(yield* store.commit([adding(next - 1)])).toEqual(["Committed"])
+      expect((yield* store.coordinate([put("members", "b", long)], [claim(2, 1, "b")])).members.length).toBe(1)
+      const move = batch(0, 1, next++, put("actors", "id 1"), put("outbox", "id 1", long))
+      expect(yield* store.commit([move])).toEqual(["Committed"])
+      const deletions = Array.from({ length: next }, (_, i) => put("actors", `id ${i}`))
+      expect(yield* store.commit([batch(0, 1, next, ...deletions)])).toEqual(["Committed"])
+      expect(yield* store.commit([adding(next + 1)])).toEqual(["Committed"])
+    })))
+  })
