@@ -41,7 +41,7 @@ describe("the store in LMDB, at its replica and over TCP", () => {
           Layer.provide(tcp(b, ports, { maxFrameBytes: 65_536 }))
         )
         const stores = yield* Effect.forEach([replica, remote], (layer) => Layer.build(layer))
-        return stores.map((context) => repeating(Context.get(context, ActorStore.ActorStore))).reverse()
+        return stores.map((context) => repeating(Context.get(context, ActorStore.ActorStore))).toReversed()
       }),
     seeds: 1,
     calls: 60

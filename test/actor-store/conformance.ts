@@ -19,7 +19,7 @@ export interface Subject {
 
 const partitions = 4
 
-export const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
+const bytes = (text: string): Uint8Array => new TextEncoder().encode(text)
 
 /** Stores may return any kind of `Uint8Array`. */
 const hex = (value: Uint8Array | undefined) => value && Buffer.from(value).toString("hex")
