@@ -17,8 +17,8 @@ export type Command =
 /** The verdicts on the batches of a commit. Other commands have none. */
 export type Result = ReadonlyArray<Verdict>
 
-/** The letter of each table, in commands and in the names of rows. Capital letters belong to the store itself. */
-export const letters: Readonly<Record<Table, string>> = {
+/** The code of each table, in commands and in the names of rows. Codes in upper case belong to the store itself. */
+export const codes: Readonly<Record<Table, string>> = {
   actors: "a",
   answers: "n",
   counters: "c",
@@ -33,7 +33,7 @@ export const letters: Readonly<Record<Table, string>> = {
   schemas: "s"
 }
 
-const tables = new Map(Object.entries(letters).map(([table, letter]) => [letter.charCodeAt(0), table as Table]))
+const tables = new Map(Object.entries(codes).map(([table, code]) => [code.charCodeAt(0), table as Table]))
 
 const list = <A>(element: Codec<A>): Codec<ReadonlyArray<A>> => ({
   encode: (all, writer) => {
@@ -49,7 +49,7 @@ const list = <A>(element: Codec<A>): Codec<ReadonlyArray<A>> => ({
 
 const writes = list<Write<Uint8Array>>({
   encode: ({ key, table, value }, writer) => {
-    writer.u8(letters[table].charCodeAt(0))
+    writer.u8(codes[table].charCodeAt(0))
     writer.string(key)
     writer.varint(value === undefined ? 0 : value.length + 1)
     if (value !== undefined) writer.raw(value)

@@ -3,7 +3,7 @@
  *
  * ```
  * name of a root            the name of its tree
- * name of another node      the name of its tree, its level as one letter, and its lower bound
+ * name of another node      the name of its tree, its level as one character, and its lower bound
  * text of a node            its level, and then its keys in order, each after a line feed
  * ```
  * The keys of a leaf (level 0) are members of the set. Those of another node are the lower bounds of its children, and

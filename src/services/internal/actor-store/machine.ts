@@ -3,7 +3,7 @@
  *
  * ```
  * section                              key              value
- * letter of a table, partition, "/"    that of a row    that of the row
+ * code of a table, partition, "/"      that of a row    that of the row
  * "P/"                                 a partition      its epoch, its sequence number and its owner
  * "S/"                                 "partitions"     their number
  * ```
@@ -11,7 +11,7 @@
 import { Reader, Writer } from "../../../network/Codec.js"
 import type { Batch, Ownership, Table, Verdict, View, Write } from "../../../protocols/durable-actors/Rows.js"
 import { judge } from "../../../protocols/durable-actors/Rows.js"
-import { type Command, letters, type Result } from "./commands.js"
+import { codes, type Command, type Result } from "./commands.js"
 import type { Page, Range, RowKey } from "./types.js"
 
 /** The name of the machine, and of its channel. */
@@ -116,7 +116,7 @@ const writeAll = (rows: Rows, partition: number, writes: ReadonlyArray<Write<Uin
   for (const { key, table, value } of writes) rows.set(sectionOf(table, partition), key, value)
 }
 
-const sectionOf = (table: Table, partition: number): string => `${letters[table]}${partition}/`
+const sectionOf = (table: Table, partition: number): string => `${codes[table]}${partition}/`
 
 const partitionOf = (rows: ReadonlyRows, partition: number): Partition => {
   const bytes = rows.get("P/", String(partition))
