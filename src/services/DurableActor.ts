@@ -75,10 +75,10 @@ export interface Declaration<in M, S, Event, All extends Tagged, Job extends Tag
    * Adds the handlers of the messages, and those of the jobs. A job may return a message, which its actor then handles
    * exactly once.
    */
-  readonly on: <const H extends Handlers<S, All>, const J extends JobHandlers<Job, All> = never>(
+  readonly on: <const H extends Handlers<S, All>, const J extends JobHandlers<Job, All>>(
     handlers: H | ((self: Self<All, Event, Job>) => H),
     ...jobs: [Job] extends [never] ? [] : [jobs: J]
-  ) => Behavior<M, S, Event, Exclude<Needs<H> | ([J] extends [never] ? never : Needs<J>), Scope.Scope | DurableActors>>
+  ) => Behavior<M, S, Event, Exclude<Needs<H> | Needs<J>, Scope.Scope | DurableActors>>
 }
 
 /**

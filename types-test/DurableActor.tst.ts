@@ -1,0 +1,38 @@
+/** The inferred types of durable actors. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
+import * as Actor from "synod/actor/Actor"
+import type { ActorStore } from "synod/services/ActorStore"
+import * as DurableActor from "synod/services/DurableActor"
+import * as DurableActors from "synod/services/DurableActors"
+import { expect, test } from "tstyche"
+
+class Add extends Actor.Request("Add", { payload: { by: Schema.Int }, success: Schema.Int, failure: Schema.String }) {}
+class Hidden extends Actor.Message("Hidden") {}
+class Mail extends Actor.Message("Mail", { text: Schema.String }) {}
+class Mailer extends Context.Tag("Mailer")<Mailer, (text: string) => void>() {}
+class Rates extends Context.Tag("Rates")<Rates, number>() {}
+
+const options = { messages: [Add], private: [Hidden], state: Schema.Int, initial: () => 0 } as const
+const Plain = DurableActor.make("Plain", options).on({ Add: (n) => Actor.reply(n, n), Hidden: (n) => n })
+const Needy = DurableActor.make("Needy", { ...options, jobs: [Mail] }).on({
+  Add: (n, { by }) => Effect.map(Rates, (rate) => Actor.reply(n, n + by * rate)),
+  Hidden: (n) => Effect.as(DurableActor.ref(Plain, "x"), n)
+}, { Mail: ({ text }) => Effect.map(Mailer, (mail) => mail(text)) })
+
+declare const ref: Effect.Effect.Success<ReturnType<typeof DurableActor.ref<Add, number, never>>>
+
+test("a layer requires what the handlers and the jobs require", () => {
+  const [plain, both] = [DurableActors.layer([Plain]), DurableActors.layer([Plain, Needy])]
+  expect<Layer.Layer.Context<typeof plain>>().type.toBe<ActorStore>()
+  expect<Layer.Layer.Context<typeof both>>().type.toBe<ActorStore | Mailer | Rates>()
+})
+
+test("a ref accepts the public messages, and an ask has the types of its request", () => {
+  expect(DurableActor.ask(ref, new Add({ by: 1 }))).type.toBe<
+    Effect.Effect<number, string | DurableActor.Refused | DurableActor.StepFailed | DurableActor.OutcomeUnknown>
+  >()
+  expect(DurableActor.tell).type.not.toBeCallableWith(ref, new Hidden())
+})
