@@ -57,6 +57,7 @@ export class Driver {
   private isFlushDue = false
   private isFlushScheduled = false
   private isTickDue = false
+  private isBeatDue = false
   /** What the store is working on. The protocol repeats its requests, and these are not sent twice. */
   private runningCommits = 0
   private runningRounds = 0
@@ -122,9 +123,10 @@ export class Driver {
     this.drain()
   }
 
-  /** A slow store makes the rounds longer. Otherwise each view would come too late for its round. */
+  /** A heartbeat waits for the round that runs. Otherwise each view of a slow store would come too late. */
   fire(timer: Timer): void {
-    if (timer === "beat" ? this.runningRounds > 0 : timer === "tick" && !Host.needsTick(this.state)) return
+    if (timer === "beat") this.isBeatDue = this.runningRounds > 0
+    if (timer === "beat" ? this.isBeatDue : timer === "tick" && !Host.needsTick(this.state)) return
     this.state = this.host.onTimer(this.state, timer, this.out)
     this.drain()
   }
@@ -174,6 +176,7 @@ export class Driver {
           this.runningRounds--
           if (exit._tag === "Failure") this.reads.report(exit.cause)
           else this.receive(storeId, { _tag: "View", round: request.round, view: exit.value })
+          if (this.isBeatDue) this.fire("beat")
         })
     }
   }
