@@ -4,6 +4,7 @@ import { sharedLog } from "./foundations/sharedLog.js"
 import type { Foundation, Workload } from "./Workload.js"
 import { actors } from "./workloads/actors/actors.js"
 import { commit } from "./workloads/commit.js"
+import { durable } from "./workloads/durable/durable.js"
 import { http } from "./workloads/http/http.js"
 import { elections } from "./workloads/locks/elections.js"
 import { locks } from "./workloads/locks/locks.js"
@@ -31,5 +32,6 @@ export const workloads: ReadonlyArray<Workload> = [
   elections,
   http,
   commit,
-  actors
+  actors,
+  durable
 ]

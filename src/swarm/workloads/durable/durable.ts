@@ -1,0 +1,156 @@
+/**
+ * Durable actors on the replicated store, in memory or on disk. `Appends` judges them: each call, send, reminder and job
+ * takes effect once, a step is atomic and final, no read is stale, and events have no gap. After the healing everything
+ * arrives, and no send, job or reminder is left.
+ */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Stream from "effect/Stream"
+import * as ActorStore from "../../../services/ActorStore.js"
+import * as DiskActorStore from "../../../services/DiskActorStore.js"
+import * as DurableActor from "../../../services/DurableActor.js"
+import * as DurableActors from "../../../services/DurableActors.js"
+import type { Draws } from "../../Draws.js"
+import type { At, Run, Workload } from "../../Workload.js"
+import { callers } from "../callers.js"
+import { atEachMember, visiting } from "../clients.js"
+import { Appends, type Attempt } from "./Appends.js"
+import { Append, effects, journalOf, Read } from "./journal.js"
+
+type Node = DurableActors.DurableActors
+
+const ids = ["p", "q", "r", "s"]
+const reasons = ["Unreachable", "Overloaded", "OutboxFull", "Unsupported", "Deadline", "SessionExpired", "Stopped"]
+
+const refTo = (id: string) =>
+  Effect.flatMap(DurableActors.DurableActors, ({ site }) =>
+    // the node's own release of the type
+    DurableActor.ref<Append | Read, unknown, string>({
+      name: "Journal",
+      declared: site.types.get("Journal")!.type.declared
+    }, id))
+
+const drawOptions = ({ allows, configuration: { tempo }, draws }: Run): DurableActors.Options => ({
+  timeout: tempo * draws.size(3, 30),
+  lostAfter: tempo * draws.size(2, 12),
+  handoverTimeout: draws.size(1, 2 * tempo),
+  sleepAfter: allows("sleeping actors") ? draws.size(1, 4 * tempo) : undefined,
+  maxAwakeActors: allows("sleeping actors") ? draws.between(1, 3) : undefined,
+  mailboxCapacity: allows("small mailboxes") ? draws.between(1, 4) : undefined,
+  outboxCapacity: allows("small outboxes") ? draws.between(1, 3) : undefined,
+  sessionLifetime: allows("short sessions") ? tempo * draws.size(2, 10) : undefined,
+  maxRunningJobs: draws.between(1, 3)
+})
+
+export const durable: Workload = {
+  name: "durable actors",
+  rareEvents: ["migration", "a job runs again", "a key is repeated", ...reasons].map((event) => `durable: ${event}`),
+  // the Schemas of a type are one row
+  excludes: ["small commands", "small messages", "quota"],
+  hasReleases: true,
+  fits: () => true,
+  draw: (run, use) =>
+    Effect.sync(() => {
+      const appends = new Appends(run)
+      const jobKeys = new Map<string, string>()
+      const options = drawOptions(run)
+      const store = (run.configuration.state === "disk" ? DiskActorStore.layerWith : ActorStore.layerConsensusWith)({
+        partitions: run.draws.between(1, 4)
+      })
+      const subscriber = { last: 0 }
+      return use<Node>({
+        layer: ({ release }) => Layer.provide(DurableActors.layer([journalOf(run, release, jobKeys)], options), store),
+        clients: (at) =>
+          Effect.zipRight(
+            Effect.forkScoped(visiting(run, at, subscribe(run, appends, subscriber))),
+            callers(run, run.draws.between(2, 5), (draws) => {
+              const id = draws.pick(ids)
+              return draws.chance(0.25)
+                ? at(draws.pick(run.members()), Effect.ignore(read(appends, id)))
+                : append(run, at, appends, draws, id)
+            })
+          ),
+        settle: (at) => settle(run, at, appends, subscriber),
+        judge: () => {}
+      })
+    })
+}
+
+const read = (appends: Appends, id: string) =>
+  Effect.gen(function*() {
+    const least = appends.lengthOf(id)
+    const names = yield* DurableActor.ask(yield* refTo(id), new Read())
+    appends.read(id, names, least)
+    return names
+  })
+
+const append = (run: Run, at: At<Node>, appends: Appends, draws: Draws, id: string) =>
+  Effect.gen(function*() {
+    const name = `n${appends.attempts.length}`
+    const wanted = draws.pick(effects.filter((effect) => effect === "none" || run.allows(`durable ${effect}`)))
+    // an actor asks only the last one, so that no two wait for each other
+    const effect = wanted === "ask" && id === ids.at(-1) ? "none" : wanted
+    const to = effect === "ask" ? ids.at(-1)! : draws.pick(ids)
+    const request = new Append({ name, effect, to, millis: draws.size(1, 3 * run.configuration.tempo) })
+    const attempt: Attempt = { id, request, position: undefined, calls: 0 }
+    const key = run.allows("durable keys") && draws.chance(0.5) ? name : undefined
+    appends.attempts.push(attempt)
+    if (effect !== "none") run.used(`durable ${effect}`)
+    const call = Effect.flatMap(refTo(id), (ref) => {
+      attempt.calls++
+      return Effect.match(DurableActor.ask(ref, request, { key }), {
+        onSuccess: (position) => appends.answered(attempt, position),
+        onFailure: (error) => {
+          if (typeof error === "string" || error._tag !== "OutcomeUnknown") attempt.calls--
+          if (typeof error !== "string" && error._tag !== "StepFailed") run.count(`durable: ${error.reason}`)
+        }
+      })
+    })
+    yield* at(draws.pick(run.members()), call)
+    if (key === undefined || run.isHealed()) return
+    run.count("durable: a key is repeated")
+    yield* at(draws.pick(run.members()), call)
+  })
+
+/** Follows the events of the first actor. */
+const subscribe = (run: Run, appends: Appends, subscriber: { last: number }) =>
+  Effect.flatMap(
+    refTo(ids[0]!),
+    (ref) =>
+      Stream.runForEach(DurableActor.events(ref, { after: subscriber.last }), ({ event, number }) =>
+        Effect.sync(() => {
+          if (number !== ++subscriber.last) {
+            run.violation("events have no gap", `${number} after ${subscriber.last - 1}`)
+          }
+          appends.observe(ids[0]!, number, event)
+        }))
+  ).pipe(
+    Effect.catchAll((error) =>
+      Effect.sync(() => error._tag === "EventsLost" ? run.violation("events have no gap", error.message) : undefined)
+    )
+  )
+
+const settle = (run: Run, at: At<Node>, appends: Appends, subscriber: { last: number }) => {
+  const obstacle = Effect.gen(function*() {
+    const { jobs, sends } = (yield* DurableActors.DurableActors).figures()
+    if (jobs + sends > 0) return `${jobs} jobs and ${sends} sends are left`
+    const reminders = yield* Stream.runCount(DurableActors.reminders)
+    if (reminders > 0) return `${reminders} reminders are left`
+    // each effect is read before its step, and the lists are read twice
+    const letters = yield* Stream.runCollect(DurableActors.deadLetters)
+    const dead = [...letters].map(({ message }) => message instanceof Append ? message.name : "")
+    const readAll = Effect.forEach(ids, (id) => Effect.map(read(appends, id), (names) => [id, names] as const))
+    const [before, lists] = [new Map(yield* readAll), new Map(yield* readAll)]
+    if (ids.some((id) => before.get(id)!.length !== lists.get(id)!.length)) return "the actors still work"
+    appends.judgeEffects(lists, dead)
+    const missing = appends.judge(lists, dead)
+    if (missing !== undefined) return `${missing} has not arrived`
+    return subscriber.last < lists.get(ids[0]!)!.length ? `the subscriber is at event ${subscriber.last}` : undefined
+  })
+  return atEachMember(
+    run,
+    at,
+    "durable effects arrive",
+    Effect.catchAll(obstacle, (error) => Effect.succeed(error.message))
+  )
+}
