@@ -79,7 +79,8 @@ const server = (servers: ReadonlyArray<NodeId>, mutant: Mutant | undefined): Pro
         return { ...state, ballot: message.ballot }
       case "Prepared": {
         if (order !== 0) return state
-        const prepares = new Map(state.prepares).set(from, message.lastAccepted)
+        // sorted members have one order, so the checker has no others to try
+        const prepares = new Map([...new Map(state.prepares).set(from, message.lastAccepted)].toSorted(bySender))
         if (prepares.size !== majority) return { ...state, prepares }
         const reported = mutant === "propose-own" ? undefined : highest(prepares.values())
         const proposal = reported?.proposal ?? state.proposal!
@@ -98,7 +99,7 @@ const server = (servers: ReadonlyArray<NodeId>, mutant: Mutant | undefined): Pro
         return { ...state, ballot: message.ballot, accepted: { ballot: message.ballot, proposal: message.proposal } }
       case "Accepted": {
         if (order !== 0) return state
-        const accepts = new Set(state.accepts).add(from)
+        const accepts = new Set([...state.accepts, from].toSorted())
         if (accepts.size !== majority) return { ...state, accepts }
         const proposal = state.proposal!
         broadcast(state.self, { _tag: "Decided", ballot: message.ballot, proposal }, out)
@@ -167,3 +168,5 @@ export const singleDecreePaxosEntry = systemEntry(
   ({ clients, network, servers }, mutant) =>
     singleDecreePaxos({ servers, clients, network: networkOf(network), mutant })
 )
+
+const bySender = ([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number => a < b ? -1 : 1

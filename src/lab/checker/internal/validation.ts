@@ -36,7 +36,7 @@ const list = (rule: Rule): Rule => (value, place) => {
   }
 }
 
-/** Whether two names differ only in case, in a plural, in one letter, or in the order of two letters. */
+/** Whether two names differ only in case, in a plural, in one character, or in the order of two. */
 const isSimilar = (one: string, other: string): boolean => {
   const [a, b] = [one.toLowerCase().replace(/(ies|y)$/, "i"), other.toLowerCase().replace(/(ies|y)$/, "i")]
   let start = 0
