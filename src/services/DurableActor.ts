@@ -39,6 +39,7 @@ import type { EventsLost, Refused, StepFailed } from "./internal/durable/errors.
 import * as inspection from "./internal/durable/inspection.js"
 import { DurableActors } from "./internal/durable/node.js"
 import { actorKey, partitionOf } from "./internal/durable/rowKeys.js"
+import { assertListed } from "./internal/durable/Site.js"
 import type { Behavior, Code, Declared, JobContext, Self, Type } from "./internal/durable/types.js"
 import type { OutcomeUnknown } from "./ReplicatedStateMachine.js"
 
@@ -182,11 +183,9 @@ export const ref = <M, S, Event>(
 ): Effect.Effect<Ref<M, Event>, never, DurableActors> =>
   Effect.map(DurableActors, (node) => {
     const { name } = type
-    const known = node.site.types.get(name)?.type
+    const known = typeOf(type.declared)
     if (typeof id !== "string") throw new TypeError(`the id of ${name} must be a string, got ${typeof id}`)
-    if (known === undefined || known.format !== typeOf(type.declared).format) {
-      throw new TypeError(`cannot call ${name}: add it to the list of DurableActors.layer`)
-    }
+    assertListed(node.site, known)
     const key = actorKey(name, id)
     return new RefImpl(name, id, {
       node,

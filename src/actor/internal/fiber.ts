@@ -140,6 +140,10 @@ const withoutSpan = (refs: References, fiberId: FiberId.Runtime): References =>
 /** Returns the span of the running fiber. A plain handler on the dispatcher's stack has none. */
 export const spanHere = (): Tracer.AnySpan | undefined => Option.getOrUndefined(Fiber.getCurrentFiber())?.currentSpan
 
+/** Returns the services of the running fiber, if there is one. */
+export const contextHere = (): Context.Context<never> | undefined =>
+  Option.getOrUndefined(Fiber.getCurrentFiber())?.currentContext
+
 /** Starts a fiber with the FiberRefs of another fiber. */
 export const fork = <A, E>(
   refs: References,

@@ -11,7 +11,7 @@ import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import { Buffer } from "node:buffer"
 import { Answered, isLater } from "../../../actor/internal/Envelope.js"
-import { type AnyFiber, closeEmpty, interrupt, makeScope } from "../../../actor/internal/fiber.js"
+import { type AnyFiber, closeEmpty, contextHere, interrupt, makeScope } from "../../../actor/internal/fiber.js"
 import { Restarts } from "../../../actor/internal/Restarts.js"
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Tagged } from "../../../actor/internal/types.js"
@@ -49,6 +49,9 @@ export interface Item {
 const outboxPatienceMillis = 60_000
 
 class OutboxFull extends RangeError {}
+
+/** Whether the message is in the store. Otherwise a caller waits, who can be refused. */
+const isStored = ({ delivery }: Item): boolean => delivery === undefined || isDurable(delivery.call.session)
 
 const isAsk = ({ body }: Item): boolean => body?._tag === "Message" && body.isAsk
 
@@ -108,7 +111,8 @@ export class Activation implements Subject {
       if (wake !== undefined) this.mailbox.unshift({ message: type.write("message", wake._tag, wake) })
     } catch (error) {
       this.problem = `${type.name} ${JSON.stringify(id)} cannot start at ${epoch.site.store.node}: ${textOf(error)}`
-      tasks.warn(`state ${type.name}`, this.problem)
+      const isInitial = value === undefined
+      tasks.warn(`state ${type.name}`, this.problem, isInitial ? Cause.die(error) : Cause.empty)
     }
     this.resume()
   }
@@ -199,8 +203,7 @@ export class Activation implements Subject {
       const detail = `${message.tag} for ${type.name} cannot be read at ${epoch.site.store.node}: ${textOf(error)}`
       tasks.warn(`message ${type.name} ${message.tag}`, detail)
       // what a later release has stored waits for the upgrade of this node
-      const isStored = delivery === undefined || isDurable(delivery.call.session)
-      return isStored && format?.isEarlier !== false
+      return isStored(item) && format?.isEarlier !== false
         ? this.bury(item, detail)
         : this.decline(item, "Unsupported", detail)
     }
@@ -217,7 +220,11 @@ export class Activation implements Subject {
     const { handlers } = this.code
     if (typeof handlers !== "function") return handlers
     const current = (): Draft => {
-      if (this.draft !== undefined) return this.draft
+      const { draft } = this
+      // a fiber that an earlier step has forked does not belong to the step that waits now
+      const context = draft?.origin === undefined ? undefined : contextHere()
+      const origin = context && Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
+      if (draft !== undefined && (origin === undefined || origin === draft.origin)) return draft
       throw new Error(`self of ${this.type.name} was used outside of a step. Tell the actor a message instead`)
     }
     const self: Self<Tagged, unknown, Tagged> = {
@@ -227,7 +234,7 @@ export class Activation implements Subject {
       cancel: (name) => current().cancel(`:${name}`),
       publish: (event) => current().publish(event),
       run: (job) => current().run(job),
-      delete: () => void (current().isDeleted = true)
+      delete: () => current().delete()
     }
     return handlers(self)
   }
@@ -262,18 +269,23 @@ export class Activation implements Subject {
     })
   }
 
-  private contextOf({ claim, delivery, reminder }: Item, draft: Draft): Context.Context<CurrentOrigin | Scope.Scope> {
+  /** Returns a name of a message that is the same each time that it is handled. */
+  private nameOf({ body, claim, delivery, reminder }: Item): string {
     const { epoch } = this
+    const resent = body?._tag === "Message" ? body.origin : undefined
+    const call = delivery && `${delivery.call.session}/${epoch.partition}/${delivery.call.sequence}`
+    return resent ?? claim?.name ?? reminder?.key ?? call ?? epoch.site.unique()
+  }
+
+  private contextOf(item: Item, draft: Draft): Context.Context<CurrentOrigin | Scope.Scope> {
     let keys: ReturnType<typeof callKeys> | undefined
     const keyFor = (actorKey: string, tag: string): string | undefined => {
       if (this.draft !== draft) return undefined
       if (actorKey === this.key) throw new Error(`${this.type.name} would wait for itself. Use self.send instead`)
-      const call = delivery && `${delivery.call.session}/${epoch.partition}/${delivery.call.sequence}`
-      return (keys ??= callKeys(claim?.name ?? reminder?.key ?? call ?? epoch.site.unique()))(actorKey, tag)
+      return (keys ??= callKeys(this.nameOf(item)))(actorKey, tag)
     }
-    return Context.make(CurrentOrigin, { keyFor, gate: epoch.gate }).pipe(
-      Context.add(Scope.Scope, this.scope ??= makeScope())
-    )
+    draft.origin = { keyFor, gate: this.epoch.gate }
+    return Context.add(Context.make(CurrentOrigin, draft.origin), Scope.Scope, this.scope ??= makeScope())
   }
 
   /** Checks what a handler has returned, and submits the step. */
@@ -312,14 +324,18 @@ export class Activation implements Subject {
     const { claim, reminder } = item
     const { events, jobs, rows, sends } = draft
     draft.complete(state)
-    for (const row of claim?.rowsFor(outcome) ?? []) rows.push(row)
+    // a handler that runs again must see the present, unless its earlier call had an effect
+    const isKept = claim !== undefined && (!claim.isDerived || rows.length + sends.length > 0)
+    for (const row of isKept ? claim.rowsFor(outcome) : []) rows.push(row)
     const bytes = sizeOf(rows, sends, outcome)
     if (bytes > maxStepBytes) {
       throw new RangeError(`the step has ${bytes} bytes, and the maximum is ${maxStepBytes} (maxStepBytes)`)
     }
     const added = sends.length + jobs.length
-    if (added > 0 && added + epoch.backlog(key) + this.node.jobs.countOf(key) > outboxCapacity) {
-      const Refusal = added > outboxCapacity ? RangeError : OutboxFull
+    // the result of a job and a send to itself are in the outbox until their step ends
+    const capacity = isStored(item) ? 2 * outboxCapacity : outboxCapacity
+    if (added > 0 && added + epoch.backlog(key) + this.node.jobs.countOf(key) > capacity) {
+      const Refusal = added > capacity ? RangeError : OutboxFull
       throw new Refusal(`the actor would have more than ${outboxCapacity} unfinished sends and jobs (outboxCapacity)`)
     }
     const starts = jobs.map(([name, row]) => this.node.jobs.add(epoch, name, row))
@@ -357,7 +373,7 @@ export class Activation implements Subject {
   private postpone(item: Item, error: OutboxFull): void {
     const now = this.epoch.site.tasks.now()
     this.undo()
-    if (isAsk(item)) return this.decline(item, "OutboxFull", error.message)
+    if (!isStored(item)) return this.decline(item, "OutboxFull", error.message)
     if (now - (item.fullSince ??= now) >= outboxPatienceMillis) return this.crash(item, Cause.die(error))
     this.wait(Durations.sleep(100), () => this.mailbox.unshift(item))
   }
@@ -371,7 +387,7 @@ export class Activation implements Subject {
     const detail = `${tag} for ${type.name} ${JSON.stringify(id)} crashed: ${textOf(Cause.squash(cause))}`
     this.undo()
     counters.crashes++
-    tasks.warn(`crash ${type.name} ${tag}`, `${detail}\n${Cause.pretty(cause)}`)
+    tasks.crashed(this.key, `${tag} has crashed`, cause)
     if (isAsk(item)) {
       item.claim?.release()
       return epoch.answer(item.delivery!, { _tag: "Crashed", detail })
@@ -393,7 +409,9 @@ export class Activation implements Subject {
     const { epoch, id, type } = this
     const draft = this.open(item)
     const cause = text.slice(0, epoch.site.settings.maxStepBytes / 16)
-    draft.rows.push(epoch.deadLetter({ type: type.name, id, message: item.message!, jobKey: undefined, cause }))
+    draft.rows.push(
+      epoch.deadLetter({ type: type.name, id, message: item.message!, isJob: false, origin: this.nameOf(item), cause })
+    )
     try {
       this.submit(item, draft, this.row.state, done())
     } catch (error) {

@@ -51,6 +51,7 @@ export class ActorType {
   }
   /** The classes that take their fields as a plain object. The others are their own Schemas. */
   private readonly classes = new Map<string, new(fields: unknown) => Tagged>()
+  private readonly layouts = new Map<string, string>()
   private readonly decoders = new WeakMap<Format, Map<string, Codec.Codec<unknown>>>()
 
   /** Throws a `RangeError` for a declaration that cannot work. */
@@ -99,6 +100,12 @@ export class ActorType {
       const answer: unknown = Reflect.get(Class, kind)
       if (Schema.isSchema(answer)) this.codecs[kind].set(tag, codecOf(answer))
     }
+  }
+
+  /** Returns a name of the Schema of a message. Equal messages have equal bytes under the same one. */
+  layoutOf(tag: string): string {
+    if (!this.layouts.has(tag)) this.layouts.set(tag, SchemaChange.describe(this.codec("message", tag)).fingerprint)
+    return this.layouts.get(tag)!
   }
 
   has(kind: Kind, tag: string): boolean {

@@ -7,6 +7,7 @@ import * as records from "./records.js"
 import { eventKey, ordered, timeOf } from "./rowKeys.js"
 import { nextTime, scheduleOf } from "./schedules.js"
 import { maxNameLength, maxReminders } from "./settings.js"
+import { assertListed, type Origin } from "./Site.js"
 import type { Type, When } from "./types.js"
 
 /** The actor of a step. */
@@ -35,6 +36,8 @@ export class Draft {
   readonly events: Array<records.Value> = []
   readonly jobs: Array<readonly [key: string, row: records.JobRow]> = []
   isDeleted = false
+  /** Set when the handler has returned an Effect. */
+  origin: Origin | undefined = undefined
   trace: records.Trace | undefined = undefined
   /** The row of the actor after this step, except for its state. */
   row: records.ActorRow
@@ -56,9 +59,7 @@ export class Draft {
     const { epoch, key } = this.subject
     assertName("the id", id)
     const type = typeOf(to.declared)
-    if (epoch.site.types.get(to.name)?.type.format !== type.format) {
-      throw new TypeError(`cannot send to ${to.name}: add it to the list of DurableActors.layer`)
-    }
+    assertListed(epoch.site, type)
     this.sends.push(epoch.sendOf(key, to.name, id, this.messageOf(type, message), this.trace))
   }
 
@@ -86,6 +87,11 @@ export class Draft {
     if (found === undefined) return
     this.rows.push({ table: "reminders", key: found[1], value: undefined })
     this.row = { ...this.row, reminders: reminders.filter((other) => other !== found) }
+  }
+
+  delete(): void {
+    this.isDeleted = true
+    for (const [name] of this.row.reminders) this.cancel(name)
   }
 
   /** Removes a reminder that fires, or moves it to its next time. */
@@ -132,12 +138,9 @@ export class Draft {
   /** Adds the row of the actor if it has changed. `state` is undefined if it has none. */
   complete(state: records.Value | undefined): void {
     const { epoch, id, key, type } = this.subject
-    if (this.isDeleted) {
-      for (const [name] of this.row.reminders) this.cancel(name)
-      if (this.row.firstEvent <= this.row.lastEvent) {
-        const reminder = { type: type.name, id, name: purge, repeat: undefined, message: undefined }
-        this.schedule(epoch.site.tasks.timeOfDay() + purgeAfterMillis, reminder)
-      }
+    if (this.isDeleted && this.row.firstEvent <= this.row.lastEvent) {
+      const reminder = { type: type.name, id, name: purge, repeat: undefined, message: undefined }
+      this.schedule(epoch.site.tasks.timeOfDay() + purgeAfterMillis, reminder)
     }
     if (state !== this.row.state) this.row = { ...this.row, state }
     if (this.row === this.before) return

@@ -113,9 +113,18 @@ export class Epoch {
     this.site.reads.get(this, { table, partition: this.partition, key }, onValue)
   }
 
-  sendOf(from: string, type: string, id: string, message: records.Value, trace?: records.Trace): Send {
+  sendOf(from: string, type: string, id: string, message: records.Value, trace?: records.Trace, origin?: string): Send {
     const to = actorKey(type, id)
-    const body = records.body.encode({ _tag: "Message", type, id, message, isAsk: false, key: undefined, trace })
+    const body = records.body.encode({
+      _tag: "Message",
+      type,
+      id,
+      message,
+      isAsk: false,
+      key: undefined,
+      trace,
+      origin
+    })
     return { partition: partitionOf(to, this.site.store.partitions), from, to, body }
   }
 

@@ -126,12 +126,12 @@ export class Hosting {
         release()
         return epoch.answer(delivery, { _tag: "Absent" })
       }
-      const { id, jobKey, message, type } = records.deadLetterRow.decode(value)
+      const { id, isJob, message, origin, type } = records.deadLetterRow.decode(value)
       const rows: Array<Row> = [{ table: "dead_letters", key, value: undefined }]
-      const sends = isResent && jobKey === undefined ? [epoch.sendOf(actorKey(type, id), type, id, message)] : []
+      const sends = isResent && !isJob ? [epoch.sendOf(actorKey(type, id), type, id, message, undefined, origin)] : []
       let start: (() => void) | undefined
-      if (isResent && jobKey !== undefined) {
-        const [name, job] = [`${epoch.epoch}/${jobKey}`, { type, id, key: jobKey, job: message }]
+      if (isResent && isJob) {
+        const [name, job] = [`${epoch.epoch}/${origin}`, { type, id, key: origin, job: message }]
         rows.push({ table: "jobs", key: name, value: records.jobRow.encode(job) })
         start = this.jobs.add(epoch, name, job)
       }

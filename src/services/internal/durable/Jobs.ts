@@ -115,6 +115,7 @@ export class Jobs {
         return this.startAll()
       }
       const cause = textOf(Cause.squash(exit.cause))
+      if (Cause.isDie(exit.cause)) tasks.crashed(job.actor, `the job ${row.job.tag} has crashed`, exit.cause)
       if (++job.attempts < settings.maxJobAttempts) {
         tasks.warn(`job ${row.type} ${row.job.tag}`, `the job ${row.job.tag} of ${row.type} is tried again: ${cause}`)
         job.fiber = tasks.run(Durations.sleep(delayAfter(job.attempts)), () => this.offer(job))
@@ -122,7 +123,7 @@ export class Jobs {
         this.remove(job)
         epoch.step([
           removal,
-          epoch.deadLetter({ type: row.type, id: row.id, message: row.job, jobKey: row.key, cause })
+          epoch.deadLetter({ type: row.type, id: row.id, message: row.job, isJob: true, origin: row.key, cause })
         ], [])
       }
       this.startAll()

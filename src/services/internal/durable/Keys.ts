@@ -9,6 +9,7 @@ import { ordered, part } from "./rowKeys.js"
 export interface Claim {
   /** The name of the message, which is the same for each repetition. */
   readonly name: string
+  readonly isDerived: boolean
   readonly rowsFor: (outcome: Uint8Array) => ReadonlyArray<Row>
   /** Call it when the rows are durable, or when the message is not executed. */
   readonly release: () => void
@@ -47,28 +48,33 @@ export class Keys {
     onNew: (claim: Claim) => void
   ): void {
     const { epoch } = this
-    const { format, tag } = message
+    const [{ layout }, { tag }] = [key, message]
     const name = `${actorKey}/${key.isDerived ? "d" : "k"}${part(key.text)}`
-    const digest = key.isDerived ? "" : createHash("sha256").update(message.bytes).digest("base64url").slice(0, 16)
+    const digest = createHash("sha256").update(message.bytes).digest("base64url").slice(0, 16)
     this.hold("keys", name, (value, release) => {
       if (value === undefined) {
         const { settings, tasks, unique } = epoch.site
         const rowsFor = (outcome: Uint8Array): ReadonlyArray<Row> => [
-          { table: "keys", key: name, value: records.keyRow.encode({ format, tag, digest, outcome }) },
+          { table: "keys", key: name, value: records.keyRow.encode({ layout, tag, digest, outcome }) },
           {
             table: "expiry",
             key: `${ordered(tasks.timeOfDay() + settings.keyLifetime)}/${unique()}`,
             value: records.expiryRow.encode(name)
           }
         ]
-        return onNew({ name, rowsFor, release })
+        return onNew({ name: `${name}/${digest}`, isDerived: key.isDerived, rowsFor, release })
       }
       release()
       const first = records.keyRow.decode(value)
-      // the bytes of another format cannot be compared
-      if (first.tag === tag && (first.format !== format || first.digest === digest)) {
+      // the bytes of another Schema cannot be compared
+      if (first.tag === tag && (first.layout !== layout || first.digest === digest)) {
         epoch.step([], [], delivery, first.outcome)
-      } else epoch.decline(delivery, "KeyReused", `the key ${JSON.stringify(key.text)} belongs to another ${first.tag}`)
+      } else {
+        const detail = key.isDerived
+          ? `an earlier run of the caller has made another ${tag} in this place; give each call a key of its own`
+          : `the key ${JSON.stringify(key.text)} belongs to another ${first.tag}`
+        epoch.decline(delivery, "KeyReused", detail)
+      }
     })
   }
 }

@@ -33,6 +33,15 @@ export interface Site {
   readonly unique: () => string
 }
 
+/** Throws unless the node has this type. Only then are its Schemas in the store. */
+export const assertListed = ({ types }: Site, { format, name }: ActorType): void => {
+  const listed = types.get(name)?.type
+  if (listed === undefined) throw new TypeError(`${name} is not in the list of DurableActors.layer`)
+  if (listed.format !== format) {
+    throw new TypeError(`DurableActors.layer has another declaration of ${name}; use that one`)
+  }
+}
+
 /** The step or the job in which a fiber runs. */
 export interface Origin {
   /** Returns the key of a call, which is the same when the step or the job runs again. Undefined after its end. */

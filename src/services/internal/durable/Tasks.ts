@@ -1,4 +1,5 @@
 /** The fibers and clocks of a node, for code that runs without a fiber. */
+import * as Cause from "effect/Cause"
 import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -48,17 +49,22 @@ export class Tasks {
     try {
       f()
     } catch (error) {
-      this.warn("defect", `an input was dropped: ${error instanceof Error ? error.stack : String(error)}`)
+      this.warn("defect", "an input was dropped", Cause.die(error))
     }
   }
 
   /** Logs a warning, unless one about the same topic is recent. */
-  warn(topic: string, text: string): void {
+  warn(topic: string, text: string, cause: Cause.Cause<unknown> = Cause.empty): void {
     const now = this.now()
     if (now - (this.warned.get(topic) ?? -Infinity) < quietMillis) return
     if (this.warned.size >= 1_000) this.warned.clear()
     this.warned.set(topic, now)
-    this.run(Effect.logWarning(`durable actors: ${text}`))
+    this.run(Effect.logWarning(`durable actors: ${text}`, cause))
+  }
+
+  /** Logs a failure of the user's code. A simulation learns of defects in this way, so none is left out. */
+  crashed(actor: string, text: string, cause: Cause.Cause<unknown>): void {
+    this.run(Effect.annotateLogs(Effect.logWarning(`durable actors: ${text}`, cause), { actor }))
   }
 
   readonly stop: Effect.Effect<void> = Effect.suspend(() => {

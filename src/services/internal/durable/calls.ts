@@ -68,6 +68,8 @@ export const call = (
     const { id, node: { caller, site: { settings } }, type } = target
     const tag = request._tag
     const given = options?.key
+    const unknown = options && Object.keys(options).find((name) => name !== "key" && name !== "timeout")
+    if (unknown !== undefined) throw new TypeError(`a call has the options key and timeout, and no ${unknown}`)
     if (isAsk && !type.has("success", tag) && type.has("message", tag)) {
       throw new TypeError(`${tag} has no answer: use tell`)
     }
@@ -84,10 +86,19 @@ export const call = (
     const origin = Option.getOrUndefined(Context.getOption(internals(fiber).currentContext, CurrentOrigin))
     const derived = origin?.keyFor(target.key, tag)
     const text = given ?? derived
-    const key = text === undefined ? undefined : { text, isDerived: given === undefined }
+    const key = text === undefined ? undefined : { text, isDerived: given === undefined, layout: type.layoutOf(tag) }
     const span = settings.tracing ? fiber.currentSpan : undefined
     const trace = span?.sampled === true ? { traceId: span.traceId, spanId: span.spanId } : undefined
-    const body = records.body.encode({ _tag: "Message", type: type.name, id, message, isAsk, key, trace })
+    const body = records.body.encode({
+      _tag: "Message",
+      type: type.name,
+      id,
+      message,
+      isAsk,
+      key,
+      trace,
+      origin: undefined
+    })
     const millis = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
     const answered = Effect.flatMap(
       caller.call(target.partition, body, millis),

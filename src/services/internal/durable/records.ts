@@ -52,15 +52,23 @@ export type Value = typeof Value.Type
 
 const actor = { type: Text, id: Text }
 
-/** A key that a handler's ask got by itself is `isDerived`. Its message may differ when the handler runs again. */
-const Key = Struct({ text: Text, isDerived: Flag })
+/** A key that a handler's call got by itself is `isDerived`. `layout` names the Schema of the message. */
+const Key = Struct({ text: Text, isDerived: Flag, layout: Text })
 export type Key = typeof Key.Type
 
 const Trace = Struct({ traceId: Text, spanId: Text })
 export type Trace = typeof Trace.Type
 
 const Body = Union(
-  TaggedStruct("Message", { ...actor, message: Value, isAsk: Flag, key: UndefinedOr(Key), trace: UndefinedOr(Trace) }),
+  /** A dead letter that is sent again has the `origin` from which the keys of its calls were derived. */
+  TaggedStruct("Message", {
+    ...actor,
+    origin: UndefinedOr(Text),
+    message: Value,
+    isAsk: Flag,
+    key: UndefinedOr(Key),
+    trace: UndefinedOr(Trace)
+  }),
   /** Asks for the events after a number, and waits for one. Without a number it asks for the number of the last. */
   TaggedStruct("Poll", { ...actor, after: UndefinedOr(Num) }),
   /** Removes a dead letter, and sends it again if `isResent`. */
@@ -121,13 +129,13 @@ const JobRow = Struct({ ...actor, key: Text, job: Value })
 export type JobRow = typeof JobRow.Type
 export const jobRow = layoutOf(JobRow)
 
-/** A row of `dead_letters`, whose key begins with its time. A job keeps its key. */
-const DeadLetterRow = Struct({ ...actor, message: Value, jobKey: UndefinedOr(Text), cause: Text })
+/** A row of `dead_letters`, whose key begins with its time. The `origin` of a job is its key. */
+const DeadLetterRow = Struct({ ...actor, message: Value, isJob: Flag, origin: Text, cause: Text })
 export type DeadLetterRow = typeof DeadLetterRow.Type
 export const deadLetterRow = layoutOf(DeadLetterRow)
 
 /** A row of `keys`. A row of `expiry`, whose key begins with its time, has the key of such a row. */
-export const keyRow = layoutOf(Struct({ format: Text, tag: Text, digest: Text, outcome: Bytes }))
+export const keyRow = layoutOf(Struct({ layout: Text, tag: Text, digest: Text, outcome: Bytes }))
 export const expiryRow = layoutOf(Text)
 
 export const eventRow = layoutOf(Value)

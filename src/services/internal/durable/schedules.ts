@@ -14,8 +14,11 @@ export const nextTime = (repeat: Repeat, due: number, now: number): number => {
 }
 
 /** Returns the first time of a reminder, and how it repeats. Throws if `when` names no time. */
-export const scheduleOf = (when: When, now: number): readonly [due: number, repeat: Repeat | undefined] => {
-  const fields = Object.keys(when).filter((key) => Reflect.get(when, key) !== undefined).sort().join(", ")
+export const scheduleOf = (given: When, now: number): readonly [due: number, repeat: Repeat | undefined] => {
+  const entries = Object.entries(given).filter(([, value]) => value !== undefined)
+  const when = Object.fromEntries(entries) as When // checked below
+  const fields = Object.keys(when).sort().join(", ")
+  if (entries.some(([, value]) => Number.isNaN(value))) throw new RangeError("the time of a reminder is NaN")
   if (!["after", "at", "every", "after, every", "cron"].includes(fields)) {
     throw new TypeError(`a reminder needs one of after, at, every and cron, got {${fields}}`)
   }

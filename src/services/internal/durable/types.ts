@@ -67,7 +67,7 @@ export interface Self<in M, in Event, in Job> {
   readonly publish: (event: Event) => number
   /** Starts a job after the commit. It runs at least once. */
   readonly run: (job: Job) => void
-  /** Deletes the state and the reminders of this actor. The next message finds the initial state. */
+  /** Deletes the reminders so far, and the state, whatever the handler returns. The next message finds the initial one. */
   readonly delete: () => void
 }
 
