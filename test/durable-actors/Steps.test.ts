@@ -1,6 +1,6 @@
 import { Chunk, Cron, Effect, Fiber, Option, Schema, Stream } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
-import { it } from "synod/testing"
+import { Deterministic, it, Nodes } from "synod/testing"
 import { describe, expect } from "vitest"
 import { Account, alone, ask, Balance, Deposit, NotEnough, tell, Transfer } from "./bank.js"
 
@@ -237,3 +237,87 @@ describe("dead letters", () => {
     { maxJobAttempts: 3 }
   )
 })
+
+describe("a call from a job or a handler", () => {
+  const Waiting = notebook(
+    { go: (self) => self.run(new Mail({ text: "m" })) },
+    {},
+    () =>
+      Effect.flatMap(
+        ask(Account, "ann", new Balance()),
+        (n) => n > 0 ? Effect.succeed(note("paid")) : Effect.fail("not yet")
+      )
+  )
+  story("reads the present in each attempt", [Account, Waiting], function*() {
+    yield* run(Waiting, "go")
+    yield* Effect.delay(tell(Account, "ann", new Deposit({ amount: 1 })), 100)
+    yield* Effect.sleep(1_000)
+    expect(yield* read(Waiting)).toEqual(["paid"])
+  })
+
+  const Crashing = notebook({
+    go: () => Effect.zipRight(tell(Account, "ann", new Deposit({ amount: 1 })), Effect.die("always"))
+  })
+  story("has its effect once, also after its dead letter was sent again", [Account, Crashing], function*() {
+    yield* tell(Crashing, "x", new Do({ what: "go" }))
+    yield* Stream.runForEach(DurableActors.deadLetters, ({ key }) => DurableActors.resend(key))
+    yield* Effect.sleep(2_000)
+    expect(yield* ask(Account, "ann", new Balance())).toBe(1)
+  })
+})
+
+describe("self", () => {
+  let amount = 0
+  const Changing = notebook({
+    again: (self) => (self.delete(), self.remind("r", { after: 100 }, note("anew"))),
+    vary: () =>
+      Effect.zipRight(Effect.orDie(tell(Account, "ann", new Deposit({ amount: ++amount }))), Effect.die("later"))
+  })
+  story("keeps a reminder that is set after the deletion", [Changing], function*() {
+    yield* Effect.zipRight(tell(Changing, "x", note("old")), run(Changing, "again"))
+    yield* Effect.sleep(1_000)
+    expect(yield* read(Changing)).toEqual(["anew"])
+  })
+
+  story("is told if its second run makes another call", [Account, Changing], function*() {
+    yield* tell(Changing, "x", new Do({ what: "vary" }))
+    expect((yield* all(DurableActors.deadLetters))[0].cause).toMatch(/an earlier run/)
+  })
+
+  const Book = notebook({
+    fork: (self, _, Book) =>
+      Effect.asVoid(
+        Effect.forkScoped(Effect.delay(Effect.ignore(Effect.try(() => self.send(Book, "y", note("late")))), 50))
+      ),
+    wait: () => Effect.sleep(200)
+  })
+  story("does not let the fiber of an earlier step join the one that runs", [Book], function*() {
+    yield* run(Book, "fork")
+    yield* run(Book, "wait")
+    yield* Effect.sleep(500)
+    expect(yield* read(Book, "y")).toEqual([])
+  })
+
+  const Full = notebook({
+    go: (self, _, Book) => {
+      for (let i = 0; i < 4; i++) self.send(Book, "x", new Do({ what: "pass" }))
+    },
+    pass: (self, _, Book) => self.send(Book, "y", note("n"))
+  })
+  story("can send while it drains its own full outbox", [Full], function*() {
+    yield* run(Full, "go")
+    yield* Effect.sleep(1_000)
+    expect(yield* read(Full, "y")).toHaveLength(4)
+  }, { outboxCapacity: 4 })
+})
+
+const Throwing = notebook({ go: () => JSON.parse("{") })
+it.effect("a crash of a durable actor fails a run of simulated nodes", () =>
+  Effect.gen(function*() {
+    const program = Effect.gen(function*() {
+      const node = yield* (yield* Nodes.make()).start("a", alone([Throwing]))
+      yield* node.run(tell(Throwing, "x", new Do({ what: "go" })))
+    })
+    const { exit } = yield* Deterministic.run(program, { seed: 1 })
+    expect(String(exit)).toMatch(/NodeDefect/)
+  }))
