@@ -163,6 +163,7 @@ export class Client<S, C, R> {
     const { long, short } = this
     if (this.isStopped || short.length + long.length === 0) return
     if (this.session === undefined) return this.openSession()
+    if (this.port.isRestarting?.() === true) return // a later tick continues
     while (this.flights.length < this.options.maxInflight) {
       const isLong = long.length > 0 && this.hasRoomForLong && !(this.wasLong && short.length > 0)
       if (!isLong && short.length === 0) return

@@ -98,6 +98,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
       now,
       soon: queueMicrotask,
       busy: () => alarm.ring(),
+      isRestarting: () => host.state() === undefined,
       isChecked: () => {
         const members = isCheckNeeded ? recentMembers() : []
         return members.length > 0 && members.every(({ node }) => checks(node))
