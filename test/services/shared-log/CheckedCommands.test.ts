@@ -34,3 +34,19 @@ it("a command is checked although another node has just stopped", async () => {
   }))
   expect(outcome).toBeInstanceOf(ReplicatedStateMachine.ApplyFailed)
 })
+
+it("a command is checked although it is proposed while the replica restarts", async () => {
+  const outcome = await simulate(Effect.gen(function*() {
+    const engine = MemoryLog.make()
+    const a = yield* (yield* Nodes.make({ allowsDefect: () => true })).start("a", layerOf(engine, "a"))
+    yield* a.run(propose(false))
+    yield* engine.setFaults({ delay: 200 })
+    return yield* a.run(Effect.gen(function*() {
+      const note = yield* Note
+      yield* Effect.delay(note.crash("a crash"), 500)
+      while ((yield* note.status).role !== "restarting") yield* Effect.sleep(1)
+      return yield* Effect.matchCause(propose(true), { onSuccess: () => "executed", onFailure: Cause.squash })
+    }))
+  }))
+  expect(outcome).toBeInstanceOf(ReplicatedStateMachine.ApplyFailed)
+})
