@@ -5,6 +5,7 @@ import { checker } from "./checker/index.js"
 import { cluster } from "./cluster/index.js"
 import { commit } from "./commit/index.js"
 import { detector } from "./detector/index.js"
+import { durable } from "./durable/index.js"
 import { graph } from "./graph/index.js"
 import { lock } from "./lock/index.js"
 import { log } from "./log/index.js"
@@ -19,6 +20,7 @@ import { tcp } from "./tcp/index.js"
 /** In the order in which `synod bench` runs them. */
 export const suites: ReadonlyArray<Suite> = [
   actor,
+  durable,
   tcp,
   log,
   replicated,

@@ -1,0 +1,116 @@
+/** Restate and workerd, from the folder in SYNOD_PEERS. Both listen on loopback only, and keep their data on disk. */
+import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { temporaryFolder } from "../../harness/Machine.js"
+import { freePorts } from "../../harness/Ports.js"
+import type { Started } from "../../harness/Suite.js"
+import { spawnLeashed } from "../replicated/processes.js"
+import { measured, pause, type Shape } from "./workload.js"
+
+export const hint =
+  "npm install workerd @restatedev/restate-server @restatedev/restate-sdk in a folder, and name it in " +
+  "SYNOD_PEERS; the SDK needs Node.js 22, which SYNOD_PEERS_NODE can name"
+
+const modules = join(process.env["SYNOD_PEERS"] ?? ".", "node_modules")
+
+/** Empty if the package is not installed. */
+export const peerVersion = (name: string): string => {
+  const file = join(modules, name, "package.json")
+  return existsSync(file) ? JSON.parse(readFileSync(file, "utf8")).version : ""
+}
+
+const stopping = (folder: string, processes: ReadonlyArray<{ readonly stop: () => Promise<unknown> }>) => async () => {
+  await Promise.all(processes.map(({ stop }) => stop()))
+  rmSync(folder, { recursive: true, force: true })
+}
+
+const worker = `
+export class Counter {
+  constructor(state) { this.storage = state.storage }
+  async fetch() {
+    const count = (await this.storage.get("count") ?? 0) + 1
+    this.storage.put("count", count) // the output gate holds the response until it is on disk
+    return new Response(String(count))
+  }
+}
+export default { fetch: (request, env) => env.COUNTER.get(env.COUNTER.idFromName(request.url.split("/")[4])).fetch(request) }
+`
+
+export const workerd = async (shape: Shape): Promise<Started> => {
+  const folder = temporaryFolder("workerd")
+  const [port] = await freePorts(1)
+  mkdirSync(join(folder, "data"))
+  writeFileSync(join(folder, "worker.js"), worker)
+  writeFileSync(
+    join(folder, "config.capnp"),
+    `using Workerd = import "/workerd/workerd.capnp";
+const config :Workerd.Config = (
+  services = [
+    (name = "data", disk = (path = ${JSON.stringify(join(folder, "data"))}, writable = true)),
+    (name = "main", worker = (
+      modules = [(name = "worker", esModule = embed "worker.js")],
+      compatibilityDate = "2025-01-01",
+      durableObjectNamespaces = [(className = "Counter", uniqueKey = "counter", enableSql = true)],
+      durableObjectStorage = (localDisk = "data"),
+      bindings = [(name = "COUNTER", durableObjectNamespace = "Counter")]
+    ))
+  ],
+  sockets = [(name = "http", address = "127.0.0.1:${port}", http = (), service = "main")]
+);`
+  )
+  const arch = process.arch === "x64" ? "64" : process.arch
+  const program = join(modules, "@cloudflare", `workerd-${process.platform}-${arch}`, "bin", "workerd")
+  return measured(port!, shape, stopping(folder, [spawnLeashed(program, ["serve", join(folder, "config.capnp")])]))
+}
+
+const service = (port: number) => `
+import * as restate from "@restatedev/restate-sdk"
+import http2 from "node:http2"
+const add = async (context) => {
+  const count = (await context.get("count") ?? 0) + 1
+  context.set("count", count)
+  return count
+}
+const services = [restate.object({ name: "counter", handlers: { add } })]
+http2.createServer(restate.createEndpointHandler({ services, logger: () => {} })).listen(${port}, "127.0.0.1")
+`
+
+export const restate = async (shape: Shape): Promise<Started> => {
+  const folder = temporaryFolder("restate")
+  const [ingress, admin, fabric, endpoint] = await freePorts(4)
+  symlinkSync(modules, join(folder, "node_modules"))
+  writeFileSync(join(folder, "service.mjs"), service(endpoint!))
+  writeFileSync(
+    join(folder, "restate.toml"),
+    `base-dir = ${JSON.stringify(join(folder, "data"))}
+disable-telemetry = true
+log-filter = "error"
+listen-mode = "tcp"
+bind-address = "127.0.0.1:${fabric}"
+advertised-address = "http://127.0.0.1:${fabric}/"
+[ingress]
+bind-address = "127.0.0.1:${ingress}"
+[admin]
+bind-address = "127.0.0.1:${admin}"
+`
+  )
+  const program = join(
+    modules,
+    "@restatedev",
+    `restate-server-${process.platform}-${process.arch}`,
+    "bin",
+    "restate-server"
+  )
+  const stop = stopping(folder, [
+    spawnLeashed("env", ["DO_NOT_TRACK=1", program, "--config-file", join(folder, "restate.toml")]),
+    spawnLeashed(process.env["SYNOD_PEERS_NODE"] ?? process.execPath, [join(folder, "service.mjs")])
+  ])
+  const register = () =>
+    fetch(`http://127.0.0.1:${admin}/deployments`, {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify({ uri: `http://127.0.0.1:${endpoint}` })
+    }).then(({ ok }) => ok, () => false)
+  while (!await register()) await pause()
+  return measured(ingress!, shape, stop)
+}

@@ -1,0 +1,74 @@
+/** A node with counters behind HTTP. The arguments are the kind, its folder, its number, and the ports. */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Runtime from "effect/Runtime"
+import * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
+import http from "node:http"
+import {
+  Actor,
+  ActorRef,
+  ActorStore,
+  ActorSystem,
+  DurableActor,
+  DurableActors,
+  KeyValue,
+  Network,
+  Raft,
+  Storage
+} from "synod"
+
+const [kind, directory, index, ...ports] = process.argv.slice(2)
+const node = `n${index}`
+const peers = Object.fromEntries(ports.slice(1).map((port, i) => [`n${i}`, { host: "127.0.0.1", port: Number(port) }]))
+
+class Add extends Actor.Request("Add", { success: Schema.Int }) {}
+
+const serve = <R>(add: (id: string) => Effect.Effect<number, unknown, R>) =>
+  Effect.flatMap(Effect.runtime<R>(), (runtime) => {
+    const fork = Runtime.runFork(runtime)
+    const server = http.createServer((request, response) =>
+      fork(add(request.url!.split("/")[2]!)).addObserver((exit) => {
+        response.statusCode = exit._tag === "Success" ? 200 : 500
+        response.end(String(exit._tag === "Success" ? exit.value : exit.cause))
+      })
+    )
+    if (index === "0") server.listen(Number(ports[0]), "127.0.0.1")
+    return Effect.never
+  })
+
+const Counter = DurableActor.make("Counter", { messages: [Add], state: Schema.Int, initial: () => 0 }).on({
+  Add: (count) => Actor.reply(count + 1, count + 1)
+})
+
+const durable = serve((id) => Effect.flatMap(DurableActor.ref(Counter, id), (ref) => DurableActor.ask(ref, new Add())))
+  .pipe(Effect.provide(Layer.provide(DurableActors.layer([Counter]), ActorStore.layerConsensus)))
+
+/** It has no fence, no retries and no removal of duplicates. */
+const byHand = Effect.suspend(() => {
+  const refs = new Map<string, ActorRef.ActorRef<Add>>()
+  const spawn = (id: string) =>
+    ActorSystem.spawn(
+      Actor.make("Counter", { messages: [Add], initial: () => 0 }).on({
+        Add: (count) => Effect.as(Effect.orDie(KeyValue.put(id, String(count + 1))), Actor.reply(count + 1, count + 1))
+      })
+    )
+  const names = ["probe", ...Array.from({ length: 1_000 }, (_, i) => String(i))]
+  return Effect.zipRight(
+    Effect.forEach(names, (id) => Effect.map(spawn(id), (ref) => refs.set(id, ref))),
+    serve((id) => ActorRef.ask(refs.get(id)!, new Add()))
+  )
+}).pipe(Effect.provide([KeyValue.layer, ActorSystem.layerLocal()]))
+
+const program: Effect.Effect<never, unknown, Effect.Effect.Context<typeof durable> | Scope.Scope> = kind === "durable"
+  ? durable
+  : byHand
+
+await Effect.scoped(program).pipe(
+  Effect.provide(Raft.layer({ node, nodes: Object.keys(peers), electionTimeout: "1 second" })),
+  Effect.provide([
+    Network.layerTcp({ cluster: "bench", secret: "bench", node, listen: peers[node]!, peers }),
+    Storage.layerFile({ directory: directory! })
+  ]),
+  Effect.runPromise
+)
