@@ -30,8 +30,8 @@ import type * as Option from "effect/Option"
 import type * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
-import type { Handlers } from "../actor/Actor.js"
-import type { AnyClass, AnyRequest, Failure, Success, Supervision, Tagged } from "../actor/internal/types.js"
+import type { AnyRequest, Failure, Handlers, Success, Tagged } from "../actor/Actor.js"
+import type { Supervision } from "../actor/Supervision.js"
 import type { ActorStoreError } from "./internal/actor-store/types.js"
 import { typeOf } from "./internal/durable/ActorType.js"
 import * as calls from "./internal/durable/calls.js"
@@ -52,6 +52,7 @@ export type { Behavior, JobContext, Self, Type, When } from "./internal/durable/
 /** @since 0.3.0 */
 export { OutcomeUnknown } from "./ReplicatedStateMachine.js"
 
+type AnyClass = Declared["messages"][number]
 type Of<Classes extends ReadonlyArray<AnyClass>> = InstanceType<Classes[number]>
 type ContextOf<I> = I extends Effect.Effect<infer _S, infer _E, infer R> ? R : never
 type Needs<H> = { readonly [K in keyof H]: H[K] extends (...args: never) => infer O ? ContextOf<O> : never }[keyof H]

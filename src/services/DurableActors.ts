@@ -124,7 +124,7 @@ export const deadLetters: Stream.Stream<inspection.DeadLetter, ActorStoreError, 
 )
 
 /**
- * Removes the dead letter with this `key` and sends it to its actor again, in one commit. Returns false if there is none.
+ * Removes the dead letter with this `key` and sends it to its actor again, in one commit. Returns false for an unknown key.
  *
  * @since 0.3.0
  * @category inspection
@@ -133,7 +133,7 @@ export const resend = (key: string): Effect.Effect<boolean, Refused | OutcomeUnk
   Effect.flatMap(DurableActors, (node) => inspection.removeDeadLetter(node, key, true))
 
 /**
- * Removes the dead letter with this `key`. Returns false if there is none.
+ * Removes the dead letter with this `key`. Returns false for an unknown key.
  *
  * @since 0.3.0
  * @category inspection

@@ -177,7 +177,7 @@ describe("reminders", () => {
 
 describe("events", () => {
   const Book = notebook({ go: (self) => void self.publish("e"), delete: (self) => self.delete() }, { keptEvents: 3 })
-  story("are numbered for ever, and a subscriber behind the retention fails", [Book], function*() {
+  story("are numbered forever, and a subscriber behind the retention fails", [Book], function*() {
     const ref = yield* DurableActor.ref(Book, "x")
     const numbers = (n, options?) =>
       Effect.map(all(Stream.take(DurableActor.events(ref, options), n)), (events) => events.map(({ number }) => number))

@@ -3,7 +3,7 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import * as FiberId from "effect/FiberId"
+
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as LogLevel from "effect/LogLevel"
@@ -88,7 +88,7 @@ const serve = ({ drains, node, port, proxy, shutdownMillis }: Assignment, behavi
 
 /** Receives the commands of the proxy. */
 class Commands {
-  readonly close = Deferred.unsafeMake<Close>(FiberId.none)
+  readonly close = Effect.runSync(Deferred.make<Close>())
   private readonly waiting = new Map<number, () => void>()
   private numbers = 0
 

@@ -11,11 +11,24 @@
 import { encode } from "../../../../core/Canonical.js"
 import { Refusal } from "../Refusal.js"
 import { Encoder } from "./Encoder.js"
-import type { Interner } from "./Interner.js"
 import { Thrown } from "./ModelError.js"
 
+/** An `Interner`, as the audit, the checkpoints and the workers see it. */
+interface Store {
+  readonly values: ReadonlyArray<unknown>
+  readonly low: ReadonlyArray<number>
+  readonly high: ReadonlyArray<number>
+  readonly forms: ReadonlyArray<number>
+  readonly variants: ReadonlyMap<number, ReadonlyArray<{ readonly value: unknown }>>
+  readonly intern: (value: unknown) => number
+  readonly formsOf: (component: number) => number
+  readonly show: (component: number, index: number) => void
+  readonly restore: () => void
+  readonly isChanged: () => boolean
+}
+
 /** A component of a state. */
-export type Part = readonly [store: Interner<unknown>, component: number]
+export type Part = readonly [store: Store, component: number]
 
 /** A function whose result depends on the form of a value. */
 export class Dependence extends Refusal {
@@ -89,7 +102,7 @@ export type SavedCalls = ReadonlyArray<readonly [stride: number, calls: Readonly
 export class Audit {
   readonly encoder: Encoder
   readonly sites: Array<Site<unknown>> = []
-  readonly stores: Array<Interner<unknown>> = []
+  readonly stores: Array<Store> = []
   isRunning = false
   /** Whether some variants were not kept or not tried. */
   isSampled = false

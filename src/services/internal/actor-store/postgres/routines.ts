@@ -77,7 +77,7 @@ const coordinate = (schema: string): string =>
 
 /**
  * A batch without writes has the sequence number 0, and takes no lock. `owners` and `confirmed` say what the client has
- * seen of the epoch. The answer has a letter for each batch: Write, Skip, Fenced, or Lost if the database lacks what
+ * seen of the epoch. The answer has a character for each batch: Write, Skip, Fenced, or Lost if the database lacks what
  * the client has seen. An earlier attempt may be visible before the standbys have it, so a skip waits for them too.
  */
 const commit = (schema: string, tables: ReadonlyArray<string>): string => {
