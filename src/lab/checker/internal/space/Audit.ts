@@ -20,7 +20,7 @@ interface Store {
   readonly high: ReadonlyArray<number>
   readonly forms: ReadonlyArray<number>
   readonly variants: ReadonlyMap<number, ReadonlyArray<{ readonly value: unknown }>>
-  readonly intern: (value: unknown) => number
+  intern(value: unknown): number
   readonly formsOf: (component: number) => number
   readonly show: (component: number, index: number) => void
   readonly restore: () => void
