@@ -17,7 +17,10 @@ export const readAdjacencyList = (text: string, graph: GraphBuilder): void => {
   )
   const vertices = starts.map((start) => start === null ? undefined : graph.vertex(start[1]!.replace(/^"(.*)"$/, "$1")))
   for (const { cells, line, text } of rows) {
-    if (/[{}]|->/.test(text)) throw new MalformedLine(line, "a vertex and its neighbours, without attributes", text)
+    if (/[{}]|->/.test(text)) {
+      const expected = "a vertex and its neighbours, without attributes (in networkx, use write_weighted_edgelist)"
+      throw new MalformedLine(line, expected, text)
+    }
     const ends = cells.filter((cell) => cell !== "").map((cell) => graph.vertex(cell))
     const source = vertices[line - 1] ?? ends.shift()!
     for (const target of ends) graph.add(source, target, undefined, line, false)
@@ -60,7 +63,8 @@ export const readAdjacencyMatrix = (text: string, graph: GraphBuilder): void => 
   const names = labels ?? rows.map((_, at) => String(at))
   if (rows.length !== names.length) {
     throw new RangeError(
-      `an adjacency matrix is square, and this one has ${rows.length} rows and ${names.length} columns`
+      `an adjacency matrix is square, and this one has ${rows.length} rows and ${names.length} columns; ` +
+        "save a list of edges without the numbers of its rows, or add --format edges"
     )
   }
   for (const name of names) graph.declare(name, undefined, all[0]!.line)

@@ -29,6 +29,9 @@ export class ColumnSurvey {
   private readonly signs = new Set<string>()
   private readonly unclear = new Map<string, string>()
 
+  /** A number whose last digits a float64 would lose. */
+  private huge: string | undefined = undefined
+
   constructor(private readonly delimiter: string) {}
 
   add(cell: string, line: number): void {
@@ -39,6 +42,8 @@ export class ColumnSurvey {
     for (const type of this.integers) {
       if (!/^[-+]?\d+$/.test(cell) || !writeKey(cell, type, scratch, 0)) this.integers.delete(type)
     }
+    const whole = /^[-+]?(\d{16,})(?:[.,]\d*)?$/.exec(cell)?.[1]
+    if (whole !== undefined && !Number.isSafeInteger(Number(whole))) this.huge ??= `line ${line}: ${shown(cell)}`
     const sign = /^[-+]?\d*([.,])\d/.exec(cell)?.[1]
     if (sign === undefined) return
     if (!/^[-+]?[1-9]\d{0,2}[.,]\d{3}$/.test(cell)) this.signs.add(sign)
@@ -57,7 +62,12 @@ export class ColumnSurvey {
         write: (cell, _, target, at) => target.write(cell === "" ? "\x01" : `\0${cell}`, at, "latin1")
       }
     }
-    const { delimiter, signs, unclear } = this
+    const { delimiter, huge, signs, unclear } = this
+    if (asked === undefined && type === "float64" && huge !== undefined) {
+      throw new Error(
+        `${huge} is too long for a float64, and the column fits no type of integers; --type float64 rounds it`
+      )
+    }
     const decimal = signs.has(".") ? "." : signs.has(",") || delimiter === ";" ? "," : "."
     const doubt = unclear.get(decimal === "." ? "," : ".") ?? (signs.size === 0 ? unclear.get(",") : undefined)
     if (doubt !== undefined) throw new Error(`${doubt} may have a separator of thousands; save the numbers without one`)
