@@ -156,7 +156,16 @@ export const events = (
         const { first, last } = outcome as records.Outcome & { _tag: "Lost" } // a poll has these two outcomes
         return yield* new EventsLost({ after: after ?? 0, first, last })
       }
-      const values = yield* Effect.forEach(outcome.values, (value) => answerOf(target, "event", value))
+      const values = yield* Effect.catchAllDefect(
+        Effect.forEach(outcome.values, (value) => Effect.suspend(() => answerOf(target, "event", value))),
+        (error) => {
+          const cause = error instanceof ResultUnreadable ? error.detail : textOf(error)
+          return new Refused({
+            reason: "Unsupported",
+            detail: `this node cannot read an event of ${target.type.name}: ${cause}`
+          })
+        }
+      )
       const numbered = values.map((event, i) => ({ number: outcome.after + i + 1, event }))
       return Option.some([Chunk.unsafeFromArray(numbered), outcome.after + values.length] as const)
     }))
