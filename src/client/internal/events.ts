@@ -47,11 +47,13 @@ const isStrange = (failure: Failure): boolean =>
 
 /**
  * The failures of a stream since its last event. A stream outlasts every outage. It fails if TLS fails at every member,
- * or if it has not begun within the timeout of the client and no address acts like a member.
+ * or if it has not begun, and no address has acted like a member for the timeout of the client.
  */
 class Outage {
   private hasBegun = false
   private since: number | undefined
+  /** Since when the last failures at all addresses are strange. A member that is killed also hangs up, but only once. */
+  private strangeSince: number | undefined
   private isReported = false
   private readonly failures = new Map<Member, Failure>()
 
@@ -74,7 +76,8 @@ class Outage {
     if (isEverywhere && latest.every(isTlsFailure)) {
       return causedBy(new Unauthorized({ executed: false, message: failure.message }), failure.cause)
     }
-    if (isEverywhere && isLong && !this.hasBegun && latest.every(isStrange)) {
+    this.strangeSince = isEverywhere && latest.every(isStrange) ? this.strangeSince ?? this.now() : undefined
+    if (!this.hasBegun && this.now() - (this.strangeSince ?? Infinity) >= this.members.timeoutMillis) {
       const message = `${why}; check the endpoints, their scheme and the certificate of this client`
       return causedBy(new BadRequest({ executed: false, message }), failure.cause)
     }
