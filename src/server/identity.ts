@@ -17,11 +17,12 @@ import * as NodeId from "../core/NodeId.js"
 import * as Codec from "../network/Codec.js"
 import type { Endpoint, NetworkService } from "../network/Network.js"
 import { RecoveryFailed } from "../node/NodeError.js"
-import { readIdentity, StoredIdentity, writeIdentity } from "../services/internal/key-value/identityFile.js"
+import { StoredIdentity } from "../services/internal/key-value/identityFile.js"
 import { Probe, ProbeAnswer } from "../services/internal/replica/liveMajority.js"
 import type { Status } from "../services/ReplicatedStateMachine.js"
 import type { StorageCorrupt, StorageFailed } from "../storage/StorageError.js"
 import type { NodeConfig } from "./config.js"
+import type { DataFolder } from "./dataFolder.js"
 
 const Declared = Schema.Struct({ ...StoredIdentity.fields, algorithm: Schema.optional(Schema.String) })
 
@@ -67,7 +68,11 @@ const isAdmission = ({ _tag }: Message): boolean => _tag === "Hello" || _tag ===
 /** Whether only a member that takes part in a cluster sends the message. */
 const isWork = (message: Message): boolean => message._tag !== undefined && !isAdmission(message)
 
-type Config = Pick<NodeConfig, "algorithm" | "data" | "id" | "peers" | "store">
+export interface Config extends Pick<NodeConfig, "algorithm" | "id" | "store"> {
+  /** The names of the configured members. */
+  readonly nodes: ReadonlyArray<string>
+  readonly folder: DataFolder
+}
 
 const lookMillis = 1_000
 
@@ -170,7 +175,7 @@ export class Identity {
 
   /** Declares the identity. Until the Scope closes, each change is stored and declared. */
   declare(network: NetworkService): Effect.Effect<void, never, Scope.Scope> {
-    const { data, id } = this.config
+    const { folder, id } = this.config
     return Effect.gen(this, function*() {
       const joined = yield* ScopedRef.make<unknown>(() => undefined)
       const join = Effect.suspend(() => {
@@ -182,7 +187,7 @@ export class Identity {
       })
       const declare = Effect.zipRight(ScopedRef.set(joined, Effect.void), ScopedRef.set(joined, join))
       const save = (change: Partial<StoredIdentity>) =>
-        Effect.suspend(() => writeIdentity(data, { ...this.stored, ...change })).pipe(
+        Effect.suspend(() => folder.writeIdentity({ ...this.stored, ...change })).pipe(
           Effect.map(() => this.stored = { ...this.stored, ...change }),
           Effect.catchAll((error) => Effect.logError(`${id}: ${error.message}`))
         )
@@ -200,7 +205,7 @@ export class Identity {
   private voters({ members }: Status): ReadonlyArray<NodeId.NodeId> {
     return members.length > 0
       ? members.filter(({ role }) => role !== "learner").map(({ node }) => node)
-      : Object.keys(this.config.peers).filter((node) => node !== this.config.id).map(NodeId.make)
+      : this.config.nodes.filter((node) => node !== this.config.id).map(NodeId.make)
   }
 
   /** The connected voters that differ, with a sentence for each group that differs alike. */
@@ -262,13 +267,13 @@ export const make = (
   network: NetworkService
 ): Effect.Effect<Identity, RecoveryFailed | StorageCorrupt | StorageFailed, Scope.Scope> =>
   Effect.gen(function*() {
-    const found = yield* readIdentity(config.data)
+    const found = yield* config.folder.readIdentity
     if (found?.store !== undefined && found.store !== config.store) {
       const detail = `its cluster has another kind of store; start it with --store ${found.store}`
       return yield* new RecoveryFailed({ node: NodeId.make(config.id), detail, isHalted: true })
     }
     const stored = found ?? { isBlank: true }
-    if (found === undefined) yield* writeIdentity(config.data, stored)
+    if (found === undefined) yield* config.folder.writeIdentity(stored)
     const identity = new Identity(config, stored, yield* Queue.unbounded<Partial<StoredIdentity>>())
     yield* identity.declare(network)
     return identity

@@ -5,14 +5,12 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
-import { existsSync } from "node:fs"
 import { join } from "node:path"
 import type { FaultControl } from "../network/FaultInjection.js"
 import * as FaultInjection from "../network/FaultInjection.js"
 import type { NetworkListenError, NetworkService } from "../network/Network.js"
 import * as Network from "../network/Network.js"
 import * as DiskKeyValue from "../services/DiskKeyValue.js"
-import { journal } from "../services/internal/key-value/identityFile.js"
 import { Restore } from "../services/internal/replica/revisionSkip.js"
 import { RemovalNotice } from "../services/internal/replica/status/removalNotice.js"
 import type { KeyValueService } from "../services/KeyValue.js"
@@ -20,9 +18,10 @@ import { KeyValue } from "../services/KeyValue.js"
 import * as MultiPaxos from "../services/MultiPaxos.js"
 import * as Pbft from "../services/Pbft.js"
 import * as Raft from "../services/Raft.js"
-import type { StartError } from "../services/ReplicatedStateMachine.js"
+import type { Consensus, StartError } from "../services/ReplicatedStateMachine.js"
 import * as Storage from "../storage/Storage.js"
 import type { NodeConfig } from "./config.js"
+import { dataFolder } from "./dataFolder.js"
 import * as Identity from "./identity.js"
 import * as Releases from "./releases.js"
 import * as Removal from "./removal.js"
@@ -64,13 +63,32 @@ export const makeFaulty = (
   })
 
 const start = (config: MemberConfig, whole: NetworkService): Effect.Effect<Member, StartError, Scope.Scope> =>
+  assemble(
+    { ...config, nodes: Object.keys(config.peers), folder: dataFolder(config.data) },
+    whole,
+    consensus(config),
+    Storage.layerFile({ directory: config.data, segmentBytes: config.segmentBytes })
+  )
+
+/** Starts a member on any network, algorithm and storage. */
+export const assemble = <E>(
+  config: Identity.Config,
+  whole: NetworkService,
+  algorithm: Layer.Layer<Consensus, E, Network.Network | Storage.Storage>,
+  storage: Layer.Layer<Storage.Storage>
+): Effect.Effect<Member, E | StartError, Scope.Scope> =>
   Effect.gen(function*() {
     const failure = new Failure()
-    const hadData = existsSync(join(config.data, journal))
+    const hadData = yield* config.folder.hasJournal
     const identity = yield* Identity.make(config, whole)
     const network = identity.filter(whole)
     let removal: Removal.Removal | undefined
-    const context = yield* Layer.build(store(config, failure)).pipe(
+    const store = (config.store === "disk" ? DiskKeyValue.layer : KeyValue.layer).pipe(
+      Layer.provide(algorithm),
+      Layer.provide(WatchedStorage.layer(failure)),
+      Layer.provide(storage)
+    )
+    const context = yield* Layer.build(store).pipe(
       Effect.provideService(Network.Network, network),
       Effect.provideService(RemovalNotice, () => removal?.()),
       Effect.provideService(Restore, {
@@ -96,13 +114,6 @@ const start = (config: MemberConfig, whole: NetworkService): Effect.Effect<Membe
       outvoted: Deferred.await(outvoted)
     }
   })
-
-const store = (config: MemberConfig, failure: Failure) =>
-  (config.store === "disk" ? DiskKeyValue.layer : KeyValue.layer).pipe(
-    Layer.provide(consensus(config)),
-    Layer.provide(WatchedStorage.layer(failure)),
-    Layer.provide(Storage.layerFile({ directory: config.data, segmentBytes: config.segmentBytes }))
-  )
 
 const consensus = (config: MemberConfig) => {
   const { electionTimeoutMillis: electionTimeout, heartbeatMillis: heartbeatInterval } = config

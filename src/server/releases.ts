@@ -10,9 +10,10 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import { isEarlier } from "../services/internal/key-value/leases.js"
-import { readReleases, releasesName, writeReleases } from "../services/internal/key-value/releasesFile.js"
+import { releasesName } from "../services/internal/key-value/releasesFile.js"
 import type { Status } from "../services/ReplicatedStateMachine.js"
 import * as Durations from "../time/Durations.js"
+import type { DataFolder } from "./dataFolder.js"
 
 const decode = Schema.decodeUnknownOption(Schema.parseJson(Schema.Struct({ earlier: Schema.Array(Schema.String) })))
 
@@ -27,19 +28,19 @@ export interface Releases {
 }
 
 interface Options {
-  readonly data: string
+  readonly folder: DataFolder
   /** Whether no earlier release has had these data. */
   readonly isNew: boolean
 }
 
 /** Follows the declarations while the Scope is open. Returns how to get the members that may run an earlier release. */
 export const follow = (
-  { data, isNew }: Options,
+  { folder, isNew }: Options,
   status: Effect.Effect<Status>
 ): Effect.Effect<Effect.Effect<ReadonlyArray<string>>, never, Scope.Scope> =>
   Effect.gen(function*() {
     const now = yield* Durations.makeStopwatch
-    const read = Effect.tryPromise(() => readReleases(data))
+    const read = Effect.tryPromise(() => folder.readReleases())
     // without a readable file, the declarations are collected again
     let written = yield* Effect.orElseSucceed(read, () => undefined)
     let earlier = isNew ? [] : Option.getOrUndefined(decode(written))?.earlier
@@ -55,13 +56,13 @@ export const follow = (
     const save = Effect.flatMap(look, () => {
       const text = `${JSON.stringify({ earlier })}\n`
       if (earlier === undefined || text === written) return Effect.void
-      return Effect.tryPromise(() => writeReleases(data, text)).pipe(
+      return Effect.tryPromise(() => folder.writeReleases(text)).pipe(
         Effect.matchEffect({
           onSuccess: () => Effect.sync(() => void (written = text)),
           onFailure: ({ error }) => {
             if (isReported) return Effect.void
             isReported = true
-            return Effect.logWarning(`${data}/${releasesName} cannot be written: ${String(error)}`)
+            return Effect.logWarning(`${folder.path}/${releasesName} cannot be written: ${String(error)}`)
           }
         }),
         Effect.uninterruptible
