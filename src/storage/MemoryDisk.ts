@@ -69,6 +69,12 @@ export interface MemoryDisk {
    * @since 0.3.0
    */
   readonly damage: (node: NodeId, choice: Choice) => "page" | "journal" | undefined
+  /**
+   * Copies what is durable. Returns a function that puts the copy back, once, while all journals are closed.
+   *
+   * @internal
+   */
+  readonly copy: () => () => void
 }
 
 interface Pending {
@@ -164,9 +170,24 @@ export const make = (options: Options = {}): MemoryDisk => {
     sync: (node) => openOf(node).forEach((journal) => journal.sync()),
     crash: (node, keep = 0, keepsPage = () => false) =>
       openOf(node).forEach((journal) => journal.stop(keep, keepsPage)),
-    damage: (node, choice) => damage([...disks.get(node)?.values() ?? []], choice)
+    damage: (node, choice) => damage([...disks.get(node)?.values() ?? []], choice),
+    copy: () => {
+      const copies = [...disks].map(([node, journals]) => [node, copyOf(journals)] as const)
+      return () => {
+        disks.clear()
+        for (const [node, journals] of copies) disks.set(node, journals)
+      }
+    }
   }
 }
+
+const copyOf = (journals: Map<string | undefined, Disk>): typeof journals =>
+  new Map(
+    Array.from(
+      journals,
+      ([name, disk]) => [name, { ...disk, frames: [...disk.frames], pages: new Map(disk.pages), open: undefined }]
+    )
+  )
 
 const damage = (disks: ReadonlyArray<Disk>, choice: Choice): ReturnType<MemoryDisk["damage"]> => {
   const all = disks.flatMap(({ pages }) => [...pages].map(([name, page]) => ({ name, page, pages })))

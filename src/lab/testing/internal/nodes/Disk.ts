@@ -86,6 +86,11 @@ export class Disk {
     this.ids.clear()
   }
 
+  /** Copies the disk at one moment. Each function puts a part of the copy back, while the node is down. */
+  copy(): { readonly journals: () => void; readonly states: () => void } {
+    return { journals: this.memory.copy(), states: this.states.copy() }
+  }
+
   /** Returns what was damaged, or undefined if the disk is empty. */
   damage(): Damage | undefined {
     if (this.states.damage()) return "row"

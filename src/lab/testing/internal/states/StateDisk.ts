@@ -75,6 +75,18 @@ export class StateDisk {
     this.paths.clear()
   }
 
+  /** Copies the durable commits. Returns a function that puts the copy back, once, while the node is down. */
+  copy(): () => void {
+    const copies = Array.from(
+      this.paths,
+      ([path, file]) => [path, file && Object.assign(new MemoryFile(), { commits: file.commits.slice(0, 1) })] as const
+    )
+    return () => {
+      this.erase()
+      for (const [path, file] of copies) this.paths.set(path, file)
+    }
+  }
+
   /** Flips a bit of a row or of its checksum, or removes one of them. Returns false if there is no row. */
   damage(): boolean {
     const pick = <A>(all: ReadonlyArray<A>) => all[this.choice.below(all.length, "damaged row")]!
