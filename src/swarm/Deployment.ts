@@ -12,8 +12,10 @@ import { Network } from "../network/Network.js"
 import { Restore } from "../services/internal/replica/revisionSkip.js"
 import type { Machine, Replica } from "../services/ReplicatedStateMachine.js"
 import { Consensus } from "../services/ReplicatedStateMachine.js"
+import type { Pages } from "../storage/Pages.js"
 import { Storage } from "../storage/Storage.js"
 import { names } from "./configuration.js"
+import { PageUse } from "./judges/PageUse.js"
 import { type Moment, probedNetwork, probedStorage } from "./probes.js"
 import type { At, Ground, Plan, Run, Start } from "./Workload.js"
 
@@ -30,6 +32,10 @@ export class Host {
   /** An idle node runs no layer. It is being restored, or has left for good. */
   isIdle = false
   isJoining = false
+  /** Whether a slip of the operator has given it data or options that do not fit the cluster. It may then end. */
+  isMisfit = false
+  /** The pages of the present process, by journal. */
+  pageUses = new Map<string | undefined, { readonly leak: () => string | undefined }>()
   /** The revision of the backup with which its cluster began. */
   restoredAt: number | undefined
 
@@ -40,6 +46,7 @@ export interface Listener {
   readonly onMoment: (host: Host, moment: Moment, peer: string | undefined) => void
   /** A replica has crashed or logged an error, or a fiber has died. */
   readonly onAlarm: (host: Host, text: string) => void
+  readonly strike: Run["strike"]
 }
 
 export class Deployment {
@@ -79,7 +86,10 @@ export class Deployment {
     return names[this.named++] ?? `n${this.named}`
   }
 
-  add(start: Omit<Start, "release">, fields: Partial<Pick<Host, "isIdle" | "restoredAt">> = {}): Effect.Effect<Host> {
+  add(
+    start: Omit<Start, "release">,
+    fields: Partial<Pick<Host, "isIdle" | "isMisfit" | "restoredAt">> = {}
+  ): Effect.Effect<Host> {
     return Effect.suspend(() => {
       const host = Object.assign(new Host({ ...start, release: this.release }), { isJoining: start.joins }, fields)
       this.hosts.set(start.node, host)
@@ -88,6 +98,11 @@ export class Deployment {
         return host
       })
     })
+  }
+
+  restart(name: string): Effect.Effect<void> {
+    const { node } = this.hostOf(name)
+    return Effect.asVoid(Effect.zipRight(node.stop, node.restart()))
   }
 
   readonly at: At<never> = (name, effect) =>
@@ -109,10 +124,11 @@ export class Deployment {
     const { ground, plans } = this.parts
     const { start } = host
     host.replicas = []
+    host.pageUses = new Map()
     if (host.isIdle) return Layer.empty
-    return Layer.mergeAll(Layer.empty, ...plans.map((plan) => plan.layer(start))).pipe(
-      Layer.provide(registering(host.replicas)),
-      Layer.provide(ground.layer(start)),
+    const consensus = Layer.provide(registering(host.replicas), ground.layer(start))
+    return Layer.mergeAll(Layer.empty, ...plans.map((plan) => plan.layer(start, consensus))).pipe(
+      Layer.provide(consensus),
       Layer.provide(this.surroundingsOf(host)),
       Layer.provide(Logger.add(this.loggerOf(host)))
     )
@@ -122,8 +138,13 @@ export class Deployment {
     const { restoredAt, start: { node } } = host
     const notice = (moment: Moment, peer?: string) => this.listener?.onMoment(host, moment, peer)
     const onOversized = (bytes: number) => this.run.tell(`${node} drops a message of ${bytes} bytes`)
+    const follow = (journal: string | undefined, pages: Pages) => {
+      const use = new PageUse(pages)
+      host.pageUses.set(journal, use)
+      return use.pages
+    }
     return Layer.effectContext(Effect.map(Effect.all([Network, Storage]), ([network, storage]) => {
-      const services = Context.make(Storage, probedStorage(storage, notice)).pipe(
+      const services = Context.make(Storage, probedStorage(storage, notice, follow)).pipe(
         Context.add(Network, probedNetwork(network, this.parts.maxMessageBytes, notice, onOversized))
       )
       return restoredAt === undefined

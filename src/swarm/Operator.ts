@@ -5,9 +5,10 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as NodeId from "../core/NodeId.js"
+import { machineOf } from "../lab/testing/internal/nodes/cluster.js"
 import type { Change } from "../protocols/replication/Types.js"
 import { firstOf, health, healthOfAll, ofReplicas } from "./convergence.js"
-import type { Deployment, Host } from "./Deployment.js"
+import type { Deployment, Host, Replicated } from "./Deployment.js"
 import { injected, revive } from "./Watchdog.js"
 import type { Ground, Plan, Run } from "./Workload.js"
 
@@ -21,8 +22,17 @@ export const rareEvents = [
   "Schema change",
   "migration",
   "stop of all nodes",
-  "blank member admitted"
+  "blank member admitted",
+  "late node",
+  "older copy of a folder",
+  "older journal",
+  "lost state on disk",
+  "foreign node refused",
+  "foreign node stopped",
+  "change without a live majority refused"
 ]
+
+const slips = ["older copy of a folder", "older journal", "lost state on disk"] as const
 
 const maxMembers = 5
 
@@ -44,8 +54,23 @@ export class Operator {
     private readonly plans: ReadonlyArray<Plan<never>>
   ) {}
 
+  /** Starts the first members. One of them may come late. */
+  readonly begin: Effect.Effect<void> = Effect.gen(this, function*() {
+    const { allows, configuration: { nodes }, draws } = this.run
+    const late = allows("late node") && nodes.length > 1 && draws.chance(0.3) ? draws.pick(nodes) : undefined
+    for (const node of nodes) {
+      yield* this.deployment.add({ node, nodes, joins: false, cluster: "swarm" }, { isIdle: node === late })
+    }
+  })
+
   readonly work: Effect.Effect<void> = Effect.gen(this, function*() {
-    const { allows, configuration: { tempo }, draws, isHealed, tell } = this.run
+    const { allows, configuration: { tempo }, count, draws, isHealed, tell, used } = this.run
+    for (const host of [...this.deployment.hosts.values()].filter(({ isIdle }) => isIdle)) {
+      yield* Effect.sleep(draws.size(tempo, 10 * tempo))
+      used("late node")
+      count("late node")
+      yield* wake(host)
+    }
     const tasks = Object.entries({
       "members": () => this.changeMembers(),
       "leadership transfer": () => this.transfer(),
@@ -54,7 +79,10 @@ export class Operator {
       "stop all": () => this.stopAll(),
       "crash": () => this.crash(),
       "blank disk": () => this.loseDisk("blank"),
-      "damaged disk": () => this.loseDisk("damaged")
+      "damaged disk": () => this.loseDisk("damaged"),
+      "older copy": () => this.goBack(),
+      "wrong store": () => this.misconfigure(),
+      "rash changes": () => this.changeRashly()
     }).flatMap((task) => allows(task[0]) ? Array.from({ length: weights[task[0]] ?? 1 }, () => task) : [])
     while (tasks.length > 0) {
       yield* Effect.sleep(draws.size(tempo / 2, 4 * tempo))
@@ -125,9 +153,147 @@ export class Operator {
   private startJoining(): Effect.Effect<Host> {
     const { deployment } = this
     const { restoredAt, start: { cluster } } = deployment.hostOf(this.anyMember())
-    return deployment.add({ node: deployment.newName(), nodes: deployment.members, joins: true, cluster }, {
-      restoredAt
+    const start = { node: deployment.newName(), nodes: deployment.members, joins: true, cluster }
+    return Effect.gen(this, function*() {
+      const isTried = this.run.allows("foreign history") && !this.hasRestored && this.run.draws.chance(0.5)
+      if (!isTried) return yield* deployment.add(start, { restoredAt })
+      const host = yield* deployment.add({ ...start, nodes: [start.node], joins: false }, { isMisfit: true })
+      yield* this.addForeign(host)
+      Object.assign(host, { start: { ...start, release: deployment.release }, isJoining: true, isMisfit: false })
+      yield* host.node.restart({ disk: "blank" })
+      return host
     })
+  }
+
+  /** Adds a node that has begun a cluster of its own. It must never follow the other one. */
+  private addForeign({ node: { name: id } }: Host): Effect.Effect<void> {
+    const { deployment, run } = this
+    const look = ofReplicas(deployment, id, ({ replica }) =>
+      Effect.map(replica.status, ({ leader, role }) => {
+        if (leader !== undefined && leader !== id) run.violation("histories stay apart", `${id} follows ${leader}`)
+        if (role === "stopped") run.count("foreign node stopped")
+        return undefined
+      }))
+    return Effect.gen(this, function*() {
+      run.used("foreign history")
+      yield* this.until("a node that runs alone", health(deployment, id))
+      // the members cannot ask a node that they do not reach
+      if (run.draws.chance(0.5)) run.strike(id, "isolation", run.draws.size(1, 3) * run.configuration.tempo)
+      yield* Effect.sleep(run.configuration.tempo / 2)
+      const addition = (replica: Replicated["replica"]) =>
+        Effect.flip(replica.changeMembership([{ _tag: "AddLearner", id, promote: false }]))
+      for (let isDecided = false; !isDecided; yield* Effect.sleep(run.configuration.tempo)) {
+        const failures = yield* deployment.withReplicas(
+          this.anyMember(),
+          Effect.forEach(({ replica }) => Effect.option(addition(replica)))
+        )
+        const reasons = Option.map(failures, (all) => all.map((one) => Option.getOrUndefined(one)?.reason))
+        isDecided = Option.exists(reasons, (all) => all.every((one) => one === undefined || one === "ForeignData"))
+        if (Option.exists(reasons, (all) => all.includes("ForeignData"))) run.count("foreign node refused")
+      }
+      yield* Effect.repeatN(Effect.delay(look, run.configuration.tempo), 3)
+    })
+  }
+
+  /** Asks for the removal of a running member while another one is stopped. The rest must still be a live majority. */
+  private changeRashly(): Effect.Effect<void> {
+    const { deployment, run } = this
+    return Effect.gen(this, function*() {
+      const [stopped, leaving, asked, ...others] = run.draws.shuffled(deployment.members)
+      if (!run.allows("members") || asked === undefined || others.length > 0) return
+      if ((yield* healthOfAll(deployment)) !== undefined) return
+      run.used("rash changes")
+      const host = deployment.hostOf(stopped!)
+      yield* retire(host)
+      yield* Effect.sleep(3 * run.configuration.tempo)
+      yield* ofReplicas(
+        deployment,
+        asked,
+        ({ replica }) =>
+          Effect.match(replica.changeMembership([{ _tag: "Remove", id: NodeId.make(leaving!) }]), {
+            onSuccess: () =>
+              void run.violation("a live majority remains", `${leaving} was removed while ${stopped} was down`),
+            onFailure: ({ _tag, message }) => {
+              if (_tag === "AdministrationRefused") run.count("change without a live majority refused")
+              if (_tag === "OutcomeUnknown") {
+                run.violation("a live majority remains", `the removal has begun: ${message}`)
+              }
+              return undefined
+            }
+          })
+      )
+      yield* wake(host)
+    })
+  }
+
+  /**
+   * Starts a member from an older copy of its folder, or of a part of it. The others first get all that it has
+   * acknowledged, because it may vote before it notices the slip.
+   */
+  private goBack(): Effect.Effect<void> {
+    const { deployment, run } = this
+    const { configuration: { state, tempo }, draws } = run
+    return Effect.gen(this, function*() {
+      const { members } = deployment
+      if (!this.mayLoseDisk() || (yield* healthOfAll(deployment)) !== undefined) return
+      const host = deployment.hostOf(this.anyMember())
+      const machine = machineOf(host.node)
+      const copy = machine.disk.copy()
+      const slip = draws.pick(state === "disk" ? slips : [slips[0]])
+      run.used("older copy")
+      yield* Effect.sleep(draws.size(tempo, 6 * tempo))
+      host.isIdle = true
+      yield* host.node.kill
+      const others = members.filter((node) => node !== host.start.node)
+      yield* this.until("the other members", firstOf(others, (node) => health(deployment, node)))
+      yield* host.node.kill
+      run.tell(`${host.start.node} gets a slip: ${slip}`)
+      if (slip !== "lost state on disk") copy.journals()
+      if (slip === "older copy of a folder") copy.states()
+      else machine.damage = slip === "older journal" ? "journal" : "row" // it may refuse to start, or repair itself
+      if (slip === "lost state on disk") machine.disk.states.erase()
+      this.leaveLoneStart(host)
+      yield* wake(host)
+      yield* this.until(`a member after its slip (${slip})`, health(deployment, host.start.node))
+      if (machine.damage !== undefined) this.damaged = host.start.node
+      run.count(slip)
+    })
+  }
+
+  /** Starts a member with the other kind of store, on its disk or a blank one, and corrects that later. */
+  private misconfigure(): Effect.Effect<void> {
+    const { deployment, plans, run } = this
+    return Effect.gen(this, function*() {
+      if (plans[0]?.hasIdentity !== true || !this.mayLoseDisk() || (yield* healthOfAll(deployment)) !== undefined) {
+        return
+      }
+      const [node, disk] = [this.anyMember(), run.draws.pick(["same", "blank"])]
+      const host = deployment.hostOf(node)
+      const restart = (hasWrongStore: boolean) => {
+        Object.assign(host, { start: { ...host.start, hasWrongStore }, isMisfit: hasWrongStore })
+        return host.node.restart({ disk })
+      }
+      run.used("wrong store")
+      this.leaveLoneStart(host)
+      yield* restart(true)
+      yield* Effect.sleep(run.draws.between(run.configuration.tempo, 4_000))
+      if ((yield* health(deployment, node)) === undefined) {
+        run.violation("members are alike", `${node} has another store`)
+      }
+      yield* restart(false)
+      yield* this.until("a member whose options were corrected", health(deployment, node))
+    })
+  }
+
+  private mayLoseDisk(): boolean {
+    return this.damaged === undefined && this.ground.losses(this.deployment.members.length) > 0
+  }
+
+  /** With itself as the only node in its options, a blank node would begin a new cluster. */
+  private leaveLoneStart(host: Host): void {
+    const { node, nodes } = host.start
+    if (nodes.length > 1) return
+    host.start = { ...host.start, nodes: this.deployment.members.filter((other) => other !== node), joins: true }
   }
 
   /** Changes the members of each machine. Any node that stays can be asked. */
@@ -213,10 +379,7 @@ export class Operator {
       const host = deployment.hostOf(node)
       run.used(`${disk} disk`)
       this.damaged = disk === "damaged" ? node : undefined
-      // with itself as the only node in its options, a blank node would begin a new cluster
-      if (host.start.nodes.length === 1) {
-        host.start = { ...host.start, nodes: deployment.members.filter((other) => other !== node), joins: true }
-      }
+      this.leaveLoneStart(host)
       yield* host.node.restart({ disk })
       yield* this.until(`a member with a ${disk} disk`, health(deployment, node))
       if (disk === "blank") run.count("blank member admitted")
@@ -244,14 +407,19 @@ export class Operator {
           const start = { node, nodes, joins: false, cluster: "restored" }
           const host = yield* deployment.add(start, { isIdle: true, restoredAt: backup.revision })
           yield* Effect.orDie(host.node.run(backup.restore(host.start)))
-          host.isIdle = false
-          yield* host.node.restart()
+          yield* wake(host)
           return yield* Effect.as(Effect.sleep(draws.size(1, 2 * tempo)), undefined)
         }))
       run.count("restore")
     })
   }
 }
+
+const wake = (host: Host): Effect.Effect<unknown> =>
+  Effect.suspend(() => {
+    host.isIdle = false
+    return host.node.restart()
+  })
 
 /** Stops a node for good. If a fault has still to restart it, it runs nothing. */
 export const retire = (host: Host): Effect.Effect<void> =>

@@ -18,6 +18,8 @@ export const rareEvents = [
   ),
   "snapshot in pages during a stop",
   "ambush",
+  "long pause",
+  "long isolation",
   "failed start",
   "halt",
   "repair",
@@ -40,6 +42,8 @@ export class Watchdog implements Listener {
   private readonly early = new Set<string>()
   private readonly repaired = new Set<string>()
   private readonly ambushes = Effect.runSync(Queue.dropping<Host>(1))
+  private readonly strikes = Effect.runSync(Queue.dropping<Effect.Effect<void>>(1))
+  private readonly healed = Effect.unsafeMakeLatch()
   private readonly target: Moment | undefined
 
   constructor(private readonly run: Run, private readonly deployment: Deployment) {
@@ -81,7 +85,7 @@ export class Watchdog implements Listener {
   private isExcused(host: Host): boolean {
     const { node, release } = host.start
     return this.diskOf(node).hasFailed || damageOf(host) === "journal" || release < this.deployment.release ||
-      (this.run.configuration.foundation === "shared-log" && this.early.has(node))
+      host.isMisfit || (this.run.configuration.foundation === "shared-log" && this.early.has(node))
   }
 
   onAlarm(host: Host, text: string): void {
@@ -113,7 +117,25 @@ export class Watchdog implements Listener {
     )
     yield* Effect.forkScoped(Effect.forever(Effect.delay(look, this.run.configuration.tempo)))
     yield* Effect.forkScoped(Effect.forever(Effect.flatMap(this.ambushes.take, (host) => this.ambush(host))))
+    yield* Effect.forkScoped(Effect.forever(Effect.flatten(this.strikes.take)))
   })
+
+  /** Ends the present strike. */
+  readonly heal: Effect.Effect<void> = this.healed.open
+
+  strike(name: string, fault: "pause" | "isolation", millis: number): void {
+    const { deployment: { cluster, hosts }, run } = this
+    this.strikes.unsafeOffer(Effect.gen(this, function*() {
+      const node = hosts.get(name)?.node
+      if (node === undefined || run.isHealed() || (yield* node.status) !== "running") return
+      const others = [...hosts.values()].flatMap((host) => host.node === node ? [] : host.node ?? [])
+      run.count(`long ${fault}`)
+      run.used("long faults")
+      yield* fault === "pause" ? node.pause : cluster.cut(node, others)
+      yield* Effect.timeoutOption(this.healed.await, millis)
+      yield* fault === "pause" ? node.resume : cluster.heal
+    }))
+  }
 
   private ambush(host: Host): Effect.Effect<void> {
     const { configuration: { tempo }, draws } = this.run

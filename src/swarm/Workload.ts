@@ -49,6 +49,10 @@ export interface Run {
   readonly members: () => ReadonlyArray<string>
   /** Adds a listener for the events of all nodes, which is called synchronously. */
   readonly onEvent: (listener: (event: Event) => void) => void
+  /** Pauses a node, or cuts it off from the others, for this time or until the healing. Returns at once. */
+  readonly strike: (node: string, fault: "pause" | "isolation", millis: number) => void
+  /** Stops a node in order, and starts it again. */
+  readonly restart: (node: string) => Effect.Effect<void>
   /** Whether the faults have ended. Clients begin no operation afterwards. */
   readonly isHealed: () => boolean
   /** Repeats a check until it returns `undefined`. After the bound of liveness, its last text is a violation. */
@@ -65,6 +69,8 @@ export interface Start {
   readonly cluster: string
   /** The version of the application: 1 at first, and more after each rolling upgrade. */
   readonly release: number
+  /** Whether its options name the other kind of store. */
+  readonly hasWrongStore?: boolean
 }
 
 /**
@@ -75,14 +81,22 @@ export type At<S> = <A>(node: string, effect: Effect.Effect<A, never, S>) => Eff
 
 /** A workload in one run. `S` are its services at each node. */
 export interface Plan<S> {
-  /** The production layers of a node. The operator changes the members of each machine that they replicate. */
-  readonly layer: (start: Start) => Layer.Layer<S, unknown, Consensus | Network | Storage>
+  /**
+   * The production layers of a node. The operator changes the members of each machine that they replicate.
+   * `consensus` is for a workload that builds its consensus itself, on a network of its own.
+   */
+  readonly layer: (
+    start: Start,
+    consensus: ReturnType<Ground["layer"]>
+  ) => Layer.Layer<S, unknown, Consensus | Network | Storage>
   /** Runs the clients until `isHealed`. It must then end within the bound of liveness. */
   readonly clients: (at: At<S>) => Effect.Effect<void, never, Scope.Scope>
   /** Requires liveness, after the clients have ended. All members are running, and there are no faults. */
   readonly settle: (at: At<S>) => Effect.Effect<void, never, Scope.Scope>
   /** Judges what was recorded, after all nodes have stopped. */
   readonly judge: () => void
+  /** Whether its members compare their kinds of store. */
+  readonly hasIdentity?: boolean
   /** Takes a backup at a node. Absent if the workload has no backups. */
   readonly backUp?: Effect.Effect<Option.Option<Backup>, never, S>
 }
@@ -103,6 +117,10 @@ export interface Workload {
   readonly excludes?: ReadonlyArray<string>
   /** Whether its layers depend on `Start.release`. The operator upgrades only such workloads. */
   readonly hasReleases?: boolean
+  /** Whether its nodes do nothing without a client. Only then can the operator try a node alone. */
+  readonly isPassive?: boolean
+  /** Whether it shares no run with another workload. */
+  readonly isAlone?: boolean
   /** Workloads with the same service, such as "store", never share a run. */
   readonly service?: string
   readonly fits: (configuration: Configuration) => boolean

@@ -32,7 +32,7 @@ export const drawOptions = (
   maxPending: allows("few pending calls") ? draws.size(2, 16) : undefined,
   maxCommandBytes: allows("small commands") ? draws.size(1_024, 4_096) : undefined,
   maxStateBytes: state !== "disk" && allows("quota") ? draws.size(1_200, 6_000) : undefined,
-  snapshotEvery: draws.size(2, 32),
+  snapshotEvery: draws.chance(0.1) ? 1_000 : draws.size(2, 32), // some runs replay their whole logs
   checkpointBytes: allows("checkpoints") ? draws.size(256, 16_384) : undefined,
   pagedImageBytes: state === "pages" || (state === "packed" && draws.chance(0.7)) ? draws.size(16, 2_048) : undefined,
   loadedStateBytes: allows("unloading") ? draws.pick([0, 1_024]) : undefined,

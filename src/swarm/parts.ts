@@ -31,6 +31,7 @@ export const workloads: ReadonlyArray<Workload> = [
   locks,
   elections,
   http,
+  http,
   commit,
   actors,
   durable

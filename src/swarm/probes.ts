@@ -78,7 +78,12 @@ const sizeOf = <M>({ codec }: JoinOptions<M>, message: M): number => {
   }
 }
 
-export const probedStorage = (storage: StorageService, notice: Notice): StorageService => {
+/** `follow` decorates the pages of a journal further. */
+export const probedStorage = (
+  storage: StorageService,
+  notice: Notice,
+  follow: (journal: string | undefined, pages: Pages) => Pages
+): StorageService => {
   const before = <A, E>(moment: Moment, effect: Effect.Effect<A, E>) =>
     Effect.suspend(() => {
       notice(moment)
@@ -95,7 +100,7 @@ export const probedStorage = (storage: StorageService, notice: Notice): StorageS
       Effect.map(storage.open(options), (journal): Journal => ({
         ...journal,
         checkpoint: (bytes, upTo) => before("checkpoint", journal.checkpoint(bytes, upTo)),
-        ...journal.pages && { pages: Effect.map(journal.pages, probedPages) }
+        ...journal.pages && { pages: Effect.map(journal.pages, (pages) => probedPages(follow(options.journal, pages))) }
       }))
   }
 }

@@ -14,6 +14,7 @@ import { equality, healthOfAll } from "./convergence.js"
 import { Deployment } from "./Deployment.js"
 import { Draws } from "./Draws.js"
 import { maxDrift } from "./foundations/algorithms.js"
+import { leaks } from "./leaks.js"
 import { Observations, type Violation } from "./Observations.js"
 import { Operator, retire } from "./Operator.js"
 import * as Parts from "./parts.js"
@@ -51,15 +52,15 @@ export const runRange = (
 ): Effect.Effect<ReadonlyArray<Outcome>> =>
   Effect.forEach(Array.from({ length: to - from + 1 }), (_, i) => runSeed(from + i, options))
 
-/** Whether a seed draws all these foundations, workloads, states and features. It runs nothing. */
+/** Whether a seed draws all these foundations, workloads, states and features, and none after "no ". It runs nothing. */
 export const isDrawnBy = (seed: number, names: ReadonlyArray<string>): boolean => {
   const draws = drawsOf(seed)
   const observations = new Observations(draws.fork("features"), () => 0, false)
   draw(draws.fork("configuration"), observations, {})
   const parts = new Set([...Parts.foundations, ...Parts.workloads].map(({ name }) => name))
-  return names.every((name) =>
+  const has = (name: string) =>
     parts.has(name) || name.startsWith("state: ") ? observations.features.has(name) : observations.allows(name)
-  )
+  return names.every((name) => name.startsWith("no ") ? !has(name.slice(3)) : has(name))
 }
 
 const drawsOf = (seed: number): Draws => new Draws(Choice.random(seed).fork("swarm"))
@@ -112,7 +113,8 @@ const drawWorkloads = (draws: Draws, all: ReadonlyArray<Workload>, shape: Config
   const fitting = all.filter((workload) => workload.fits(shape))
   if (fitting.length === 0) return []
   const [first, second] = [draws.pick(fitting), draws.pick(fitting)]
-  return draws.chance(0.3) && (first.service ?? first.name) !== (second.service ?? second.name)
+  return draws.chance(0.3) && !first.isAlone && !second.isAlone &&
+      (first.service ?? first.name) !== (second.service ?? second.name)
     ? [first, second]
     : [first]
 }
@@ -123,6 +125,7 @@ const draw = (draws: Draws, observations: Observations, options: Options) => {
   const workloads = drawWorkloads(draws, options.workloads ?? Parts.workloads, shape)
   observations.exclude([foundation, ...workloads].flatMap(({ excludes = [] }) => excludes))
   if (!workloads.some(({ hasReleases }) => hasReleases)) observations.exclude(["upgrade"])
+  if (!workloads.every(({ isPassive }) => isPassive)) observations.exclude(["foreign history"])
   const configuration = { ...shape, options: drawOptions(draws, shape, observations.allows) }
   const hardware = drawHardware(draws, configuration, observations.allows)
   for (const { name } of [foundation, ...workloads]) observations.used(name)
@@ -166,6 +169,8 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
       draws: draws.fork(part),
       members: () => deployment?.members ?? nodes,
       isHealed: () => isHealed,
+      restart: (node) => Effect.suspend(() => deployment!.restart(node)),
+      strike: (node, fault, millis) => deployment?.listener?.strike(node, fault, millis),
       onEvent: (listener) => void listeners.push(listener),
       eventually: (property, obstacle) => observations.eventually(property, obstacle, liveness)
     })
@@ -189,7 +194,7 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
     })
     const operator = new Operator(runOf("operator"), deployment, ground, plans)
     const watchdog = new Watchdog(runOf("watchdog"), deployment)
-    for (const node of nodes) yield* deployment.add({ node, nodes, joins: false, cluster: "swarm" })
+    yield* operator.begin
     const ends = (
       property: string,
       fiber: { readonly poll: Effect.Effect<Option.Option<Exit.Exit<unknown>>> },
@@ -209,12 +214,17 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
       const operating = yield* Effect.forkScoped(operator.work)
       yield* Effect.scoped(Effect.zipRight(Effect.forkScoped(ground.faults ?? Effect.void), disturb(run, deployment)))
       isHealed = true
+      yield* watchdog.heal
       tell("the faults have ended")
       yield* ends("the operator succeeds", operating, () => `${operator.obstacle}`)
       yield* ends("operations end", clients, () => "a client still waits")
       yield* run.eventually("members catch up", healthOfAll(deployment))
       for (const plan of plans) if (observations.violations.length === 0) yield* plan.settle(at)
       yield* run.eventually("replicas are equal", equality(deployment))
+      yield* run.eventually(
+        "no leak",
+        leaks(deployment, workloads.some(({ service }) => service === "store") && tempo < 1_000)
+      )
     }))
     const stopping = yield* Effect.forkScoped(
       Effect.forEach(deployment.hosts.values(), retire, { concurrency: "unbounded" })

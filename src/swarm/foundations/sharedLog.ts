@@ -10,7 +10,7 @@ export const sharedLog: Foundation = {
   name: "shared-log",
   rareEvents,
   states: ["whole"],
-  excludes: ["members", "leadership transfer", "restore", "migration"],
+  excludes: ["members", "leadership transfer", "restore", "migration", "older copy"],
   draw: (run) =>
     Effect.map(LogEngine.make(run), (engine) => {
       const application = run.draws.pick([undefined, "swarm"])

@@ -48,7 +48,7 @@ export const commit: Workload = {
   name: "commit",
   rareEvents: Object.values(events),
   // the nodes are fixed, and one that has lost its promises must not come back
-  excludes: ["members", "blank disk", "damaged disk"],
+  excludes: ["members", "blank disk", "damaged disk", "older copy"],
   fits: () => true,
   draw: (run, use) =>
     Effect.sync(() => {

@@ -20,6 +20,7 @@ type State = ReadonlyMap<string, Account>
 export const machine: Workload = {
   name: "machine",
   hasReleases: true,
+  isPassive: true,
   rareEvents: [...Clients.rareEvents, "refusal: Unsupported", "command failed", "command of a new Schema"],
   fits: ({ state }) => state !== "packed",
   draw: (run, use) =>
@@ -101,7 +102,7 @@ class Client {
     ["failing commands", (session) => this.fail(session)]
   ]
 
-  private named(key = `k${this.run.draws.between(1, this.keys)}`) {
+  private named(key = this.run.draws.chance(0.05) ? founder.key : `k${this.run.draws.between(1, this.keys)}`) {
     return { id: ++this.lastId, key }
   }
 

@@ -5,8 +5,6 @@ import * as Option from "effect/Option"
 import * as Semantics from "../../protocols/key-value/KeyValue.js"
 import type { Command, Result } from "../../protocols/key-value/KeyValue.js"
 import * as DiskKeyValue from "../../services/DiskKeyValue.js"
-import { bootstrapStore } from "../../services/internal/key-value/bootstrap.js"
-import { snapshotOf } from "../../services/internal/key-value/snapshot.js"
 import { packersFrom } from "../../services/internal/key-value/stateCodec.js"
 import { KeyValue } from "../../services/KeyValue.js"
 import type { Machine } from "../../services/ReplicatedStateMachine.js"
@@ -15,6 +13,7 @@ import { maxDrift } from "../foundations/algorithms.js"
 import { Ledger } from "../judges/Ledger.js"
 import type { At, Backup, Run, Workload } from "../Workload.js"
 import * as Clients from "./clients.js"
+import { takeBackup } from "./storeBackup.js"
 import { StoreClient, type StoreLedger } from "./storeClient.js"
 import { storeModel } from "./storeModel.js"
 import { Watcher } from "./storeWatcher.js"
@@ -22,6 +21,7 @@ import { Watcher } from "./storeWatcher.js"
 export const store: Workload = {
   name: "store",
   service: "store",
+  isPassive: true,
   rareEvents: [
     ...Clients.rareEvents,
     "lease expired",
@@ -37,12 +37,13 @@ export const store: Workload = {
       const client = new StoreClient(run, ledger)
       const watchers = run.allows("watches") ? [new Watcher(run, ledger), new Watcher(run, ledger)] : []
       const layer = run.configuration.state === "disk" ? DiskKeyValue.layer : KeyValue.layer
+      const isEphemeral = ["leases", "ephemeral keys", "quota"].every(run.allows)
       return use({
         layer: ({ node }) => Layer.provide(layer, reporting(run, ledger, node)),
         clients: (at) =>
           Effect.zipRight(
             Effect.forEach(watchers, (watcher) => Effect.forkScoped(Clients.visiting(run, at, watcher.watch))),
-            Clients.runClients(run, at, client.operations)
+            Clients.runClients(run, at, isEphemeral ? client.ephemeral : client.operations)
           ),
         settle: (at) => settle(run, at, client, watchers),
         judge: () => client.judgeHistory(),
@@ -113,40 +114,19 @@ const settle = (run: Run, at: At<KeyValue>, client: StoreClient, watchers: Reado
     for (const watcher of watchers) yield* run.eventually("watches are fresh", Effect.sync(() => watcher.lag()))
   })
 
-/** Reads the content in parts between other work, as the route of backups does. */
 const backUp = (run: Run, ledger: StoreLedger, client: StoreClient) =>
-  Effect.gen(function*() {
-    const { foundation, state } = run.configuration
-    if (foundation !== "raft" && foundation !== "multi-paxos") return Option.none()
+  Effect.suspend(() => {
     const level = Clients.drawLevel(run.draws)
     const check = ledger.read("a backup", level, { seen: 0 })
-    const snapshot = yield* (yield* KeyValue).replica.read(snapshotOf, { level })
-    yield* Effect.sleep(run.draws.size(1, run.configuration.tempo))
-    const { entries, leases } = yield* Effect.ensuring(
-      Effect.try(() => ({ leases: [...snapshot.leases], entries: [...snapshot.entries] })), // it may meet damage
-      Effect.sync(snapshot.close)
+    return Effect.map(
+      takeBackup(run, level),
+      Option.map(({ entries, restore, revision }): Backup => {
+        check(entries.toSorted((a, b) => a.key < b.key ? -1 : 1), (model) => model.list(""), revision)
+        const onRestore = () => {
+          client.endHistory()
+          ledger.restore(ledger.steps[ledger.positionOf(revision) ?? 0]!.state.restored())
+        }
+        return { revision, restore, onRestore }
+      })
     )
-    const { begun, revision } = snapshot
-    check(entries.toSorted((a, b) => a.key < b.key ? -1 : 1), (model) => model.list(""), revision)
-    return Option.some<Backup>({
-      revision,
-      onRestore: () => {
-        client.endHistory()
-        ledger.restore(ledger.steps[ledger.positionOf(revision) ?? 0]!.state.restored())
-      },
-      restore: (start) =>
-        bootstrapStore({ ...start, algorithm: foundation, store: state === "disk" ? "disk" : "memory" }, (sink) =>
-          Effect.sync(() => {
-            sink.begin({ begun, revision })
-            for (const lease of leases) {
-              sink.lease(lease)
-            }
-            for (const entry of entries) {
-              sink.entry(entry)
-            }
-            return { begun, revision }
-          }))
-    })
-  }).pipe(Effect.orElseSucceed(() =>
-    Option.none()
-  ))
+  })

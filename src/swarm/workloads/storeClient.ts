@@ -144,6 +144,13 @@ export class StoreClient {
       : ask({ _tag: "Revoke", lease }, ({ leases }) => leases.revoke(lease))
   }
 
+  /** Each key that they write ends with its lease, so the store empties itself. */
+  readonly ephemeral: StoreClient["operations"] = [
+    [undefined, (session) => this.get(session)],
+    ["ephemeral keys", (session) => this.lease(session)],
+    ["ephemeral keys", (session) => this.lease(session)]
+  ]
+
   /** Lists page by page. Returns why it has not reached the end. */
   private list(session: Session, prefix: string, level: ReadLevel): Effect.Effect<string | undefined, never, KeyValue> {
     const { run } = this

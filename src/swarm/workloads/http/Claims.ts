@@ -11,7 +11,7 @@ import type { Run } from "../../Workload.js"
 import { Holds } from "../locks/Holds.js"
 
 export const prefix = "claims/"
-const [lockName, election] = [`${prefix}lock`, `${prefix}election`]
+export const [lockName, election] = [`${prefix}lock`, `${prefix}election`]
 
 const events: Readonly<Record<string, string>> = {
   LockLost: "http: a lock is lost",
@@ -51,6 +51,9 @@ export class Claims {
         if (name === election) this.leads(token, value)
         const millis = hasEntered ? 1 : draws.size(1, tempo * (draws.chance(0.2) ? 20 : 1))
         hasEntered = true
+        if (run.allows("long faults") && draws.chance(0.1)) {
+          run.strike(draws.pick(run.members()), draws.pick(["pause", "isolation"]), draws.size(4, 20) * tempo)
+        }
         return Effect.ensuring(Effect.sleep(millis), Effect.sync(use))
       })
     run.used(name === election ? "elections over HTTP" : "locks over HTTP")
@@ -62,7 +65,9 @@ export class Claims {
       ({ _tag, message }) =>
         Effect.sync(() => {
           const event = events[_tag]
+          const isPatient = name === election && options.timeout === undefined && _tag !== "TimeoutException"
           if (event === undefined) run.violation("a valid request is accepted", `${_tag}: ${message}`)
+          else if (isPatient) run.violation("a candidate without a timeout waits", `${_tag}: ${message}`)
           else run.count(event)
         })
     )

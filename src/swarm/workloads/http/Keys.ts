@@ -13,9 +13,11 @@ import * as History from "../../../lab/consistency/History.js"
 import * as Linearizability from "../../../lab/consistency/Linearizability.js"
 import type { KeyValueInput, Value } from "../../../lab/consistency/Specification.js"
 import { keyValue } from "../../../lab/consistency/Specification.js"
+import { readHead, readLine } from "../../../server/backupFormat.js"
 import type { Draws } from "../../Draws.js"
 import type { Run } from "../../Workload.js"
 import { Changes, type Listing, textOf } from "./Changes.js"
+import { sendWithSlip } from "./slips.js"
 
 export const prefix = "data/"
 const keys = ["a", "b", "ü c", "d/e"].map((name) => prefix + name)
@@ -35,7 +37,9 @@ export const rareEvents = Object.values(events)
 type Failure = Pick<LeaseNotFound | WriteError, "_tag" | "executed" | "message">
 
 export class Keys {
-  private readonly recorder = History.makeRecorder<KeyValueInput, Value>()
+  /** One for each cluster. A restore begins the next one. */
+  private readonly recorders = [History.makeRecorder<KeyValueInput, Value>()]
+  private readonly open = new Map<number, KeyValueInput>()
   private readonly changes: Changes
   /** The value of each key that somebody has seen last. */
   private readonly seen = new Map<string, string | null>()
@@ -46,6 +50,9 @@ export class Keys {
   constructor(private readonly run: Run) {
     this.changes = new Changes(run)
   }
+
+  /** The number of operations that were answered. */
+  operations = 0
 
   private draw(draws: Draws) {
     const key = draws.pick(keys)
@@ -63,13 +70,16 @@ export class Keys {
 
   private record(input: KeyValueInput, call: Effect.Effect<Value, Failure>, expected: ReadonlyArray<string> = []) {
     return Effect.suspend(() => {
-      const { recorder, run } = this
+      const { run } = this
+      const recorder = this.recorders.at(-1)!
       const process = ++this.calls
       const value = input._tag === "Put" ? input.value : input._tag === "Cas" ? input.to : undefined
       recorder.invoke(process, input)
+      this.open.set(process, input)
       return Effect.match(call, {
         onSuccess: (output) => {
-          recorder.ok(process, output)
+          this.operations++
+          if (this.open.delete(process)) recorder.ok(process, output)
           if (input._tag === "Get") this.seen.set(input.key, output === null ? null : String(output))
         },
         onFailure: ({ _tag, executed, message }) => {
@@ -77,12 +87,24 @@ export class Keys {
           if (_tag === "OutcomeUnknown" || _tag === "Unavailable") {
             run.count(executed === false ? events.refused : events.unknown)
           } else if (!expected.includes(_tag)) run.violation("a valid request is accepted", `${_tag}: ${message}`)
-          if (executed !== false) return recorder.info(process)
-          recorder.fail(process)
+          if (this.open.delete(process)) recorder[executed === false ? "fail" : "info"](process)
+          if (executed !== false) return
           if (value !== undefined) this.changes.onRefusal(String(value))
         }
       })
     })
+  }
+
+  /** The history begins again with these entries. Either cluster may execute an open operation. */
+  onRestore(entries: ReadonlyArray<{ readonly key: string; readonly value: string }>): void {
+    const recorder = History.makeRecorder<KeyValueInput, Value>()
+    for (const { key, value } of entries) {
+      recorder.invoke(0, { _tag: "Put", key, value })
+      recorder.ok(0, null)
+    }
+    for (const [process, input] of this.open) recorder.invoke(process, input)
+    this.open.clear()
+    this.recorders.push(recorder)
   }
 
   /** `expected` names the refusals that the token of the client explains. */
@@ -116,10 +138,36 @@ export class Keys {
     return Effect.match(write, { onSuccess: accepted, onFailure: () => {} })
   }
 
+  withSlip(http: HttpClient.HttpClient, origin: string, draws: Draws): Effect.Effect<void> {
+    const value = `wrong ${++this.calls}`
+    this.run.used("wrong requests")
+    this.changes.onRefusal(value)
+    return sendWithSlip(this.run, http, { origin, key: draws.pick(keys), value }, draws)
+  }
+
+  /** A backup is a listing. A stale one may also have commands that are never committed. */
+  backUp(http: HttpClient.HttpClient, origin: string, draws: Draws): Effect.Effect<void> {
+    const { run } = this
+    const level = draws.pick(["linearizable", "stale"])
+    return Effect.gen(this, function*() {
+      const response = yield* http.get(`${origin}/backup?level=${level}`)
+      const [first = "", ...rest] = (yield* response.text).trimEnd().split("\n")
+      if (response.status !== 200) return
+      run.used("backups")
+      const [head, lines] = [readHead(first), rest.map(readLine)]
+      const entries = lines.flatMap((line) => line?._tag === "Entry" ? [line.entry] : [])
+      if (head._tag === "Left" || head.right.keys !== entries.length || lines.at(-1)?._tag !== "End") {
+        return run.violation("a backup is whole", `${first} has ${entries.length} keys, and ends with ${rest.at(-1)}`)
+      }
+      const content = new Map(entries.flatMap(({ key, value }) => key.startsWith(prefix) ? [[key, value]] : []))
+      if (level !== "stale") this.changes.onListing({ revision: head.right.revision, content })
+    }).pipe(Effect.timeout(20 * run.configuration.tempo), Effect.ignore)
+  }
+
   /** Asks one member, as curl does. */
-  byRequest(http: HttpClient.HttpClient, node: string, draws: Draws): Effect.Effect<void> {
+  byRequest(http: HttpClient.HttpClient, origin: string, draws: Draws): Effect.Effect<void> {
     const input = this.draw(draws)
-    const url = `http://${node}/kv/${encodeURIComponent(input.key)}`
+    const url = `${origin}/kv/${encodeURIComponent(input.key)}`
     const request = input._tag === "Put"
       ? HttpClientRequest.bodyText(HttpClientRequest.put(url), input.value)
       : input._tag === "Cas"
@@ -225,8 +273,10 @@ export class Keys {
 
   judge(): void {
     this.changes.judge()
-    const result = Linearizability.check(keyValue(), this.recorder.history())
-    if (result.verdict === "consistent" || this.recorder.size === 0) return
-    this.run.violation("linearizability", `the history of the keys is ${JSON.stringify(result).slice(0, 400)}`)
+    for (const recorder of this.recorders) {
+      const result = Linearizability.check(keyValue(), recorder.history())
+      if (result.verdict === "consistent" || recorder.size === 0) continue
+      this.run.violation("linearizability", `the history of the keys is ${JSON.stringify(result).slice(0, 400)}`)
+    }
   }
 }

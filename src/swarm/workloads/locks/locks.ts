@@ -175,10 +175,16 @@ class Attempt implements Record<typeof forms[number], () => Outcome> {
 
   /** Some holders stay for longer than a lease. */
   private work(use: () => void): Effect.Effect<void> {
-    return Effect.map(
-      Effect.sleep(this.draws.size(1, this.run.configuration.tempo * (this.draws.chance(0.1) ? 10 : 0.5))),
-      use
-    )
+    const { draws, node, run } = this
+    const { tempo } = run.configuration
+    return Effect.suspend(() => {
+      const isStruck = run.allows("long faults") && draws.chance(0.1)
+      if (isStruck) run.strike(node, draws.pick(["pause", "isolation"]), draws.size(4, 20) * tempo)
+      return Effect.map(
+        Effect.sleep(draws.size(isStruck ? tempo : 1, tempo * (isStruck || draws.chance(0.1) ? 10 : 0.5))),
+        use
+      )
+    })
   }
 }
 
