@@ -1,5 +1,5 @@
 // Faults that Synod has had. `at` is a text of the file, in which «» mark the expression that has fixed the fault, and
-// `bug` replaces that expression. `needs` names what a seed must draw to meet the fault.
+// `bug` replaces that expression. `needs` names what a seed must draw to meet the fault, or after "no" must not draw.
 const replica = "src/services/internal/replica"
 
 export const bugs = [
@@ -82,10 +82,10 @@ export const bugs = [
   },
   {
     name: "blank-voter-is-not-admitted-first",
-    file: `${replica}/interface.ts`,
-    at: "«isAdministrable && options?.force !== true»",
-    bug: "false",
-    needs: ["store", "raft", "members"]
+    file: `${replica}/liveMajority.ts`,
+    at: "«{ _tag: \"Blank\", nodes: blank }»",
+    bug: "{ _tag: \"Live\" }",
+    needs: ["raft", "members", "no joining by itself"]
   },
   {
     name: "read-on-disk-names-an-earlier-revision",
@@ -106,7 +106,7 @@ export const bugs = [
     file: "src/services/internal/key-value/machine.ts",
     at: "return «leaseGrowth(store, command.request)»",
     bug: "command.request._tag === \"Grant\" ? detailBytes : 0",
-    needs: ["store", "quota", "leases"]
+    needs: ["store", "quota", "leases", "ephemeral keys"]
   },
   {
     name: "listing-fails-at-damage",
@@ -121,6 +121,244 @@ export const bugs = [
     at: "«reply && onReply(reply._tag === \"SnapshotKept\")»",
     bug: "onReply(reply?._tag === \"SnapshotKept\")",
     needs: ["store", "state: disk", "crash", "members"]
+  },
+  {
+    name: "removal-leaves-no-live-majority",
+    file: `${replica}/interface.ts`,
+    at: "«isAdministrable && options?.force !== true»",
+    bug: "false",
+    needs: ["members", "rash changes"]
+  },
+  {
+    name: "dead-learner-is-promoted",
+    file: "src/protocols/raft/Changes.ts",
+    at: "«heard.has(id)» && (progressOf",
+    bug: "true",
+    needs: ["raft", "members", "kill"]
+  },
+  {
+    name: "blank-raft-member-greets-only-its-list",
+    file: "src/protocols/raft/Admission.ts",
+    at: "\"Heartbeat\" && «!role.others.includes(from)»",
+    bug: "false",
+    needs: ["raft", "members", "blank disk"]
+  },
+  {
+    name: "older-copy-is-not-admitted",
+    file: `${replica}/algorithms/olderData.ts`,
+    at: "if («!isBeyond» ||",
+    bug: "true",
+    needs: ["raft", "older copy"]
+  },
+  {
+    name: "histories-mix",
+    file: `${replica}/history/Separation.ts`,
+    at: "if («configurations === undefined») return undefined",
+    bug: "true",
+    needs: ["members", "foreign history"]
+  },
+  {
+    name: "state-is-newer-than-its-journal",
+    file: `${replica}/disk/host.ts`,
+    at: "«checkStamp(file, ledger.written, this.stamp?.())»",
+    bug: "undefined",
+    needs: ["state: disk", "older copy"]
+  },
+  {
+    name: "rows-are-not-verified",
+    file: `${replica}/disk/lmdb/tree.ts`,
+    at: "if («value === undefined && checksum === undefined») return",
+    bug: "true",
+    needs: ["state: disk", "damaged disk"]
+  },
+  {
+    name: "damage-is-not-reported",
+    file: `${replica}/disk/host.ts`,
+    at: "«void this.condemn(folder, error)»",
+    bug: "undefined",
+    needs: ["state: disk", "damaged disk"]
+  },
+  {
+    name: "failed-transfer-stays-in-the-status",
+    file: `${replica}/snapshot/receiver.ts`,
+    at: "«failure.end()»",
+    bug: "undefined",
+    needs: ["store", "damaged disk"]
+  },
+  {
+    name: "result-without-encoding-fails",
+    file: `${replica}/values/check.ts`,
+    at: "«withoutEncoding(error.message, one) as R»",
+    bug: "(() => { throw error })()",
+    needs: ["machine", "failing commands"]
+  },
+  {
+    name: "blank-member-misses-a-migration",
+    file: `${replica}/upgrade/schemaReader.ts`,
+    at: "!initial.isFixed || «machine.migration !== undefined»",
+    bug: "false",
+    needs: ["machine", "state: disk", "upgrade", "migration", "blank disk"]
+  },
+  {
+    name: "pages-stay-after-a-migration",
+    file: `${replica}/upgrade/stagedCodecs.ts`,
+    at: "return «unload === undefined» ? 0",
+    bug: "false",
+    needs: ["machine", "state: pages", "upgrade", "migration"]
+  },
+  {
+    name: "restart-overtakes-a-close",
+    file: "src/node/ProtocolNode.ts",
+    at: "«inTurn(open(shared, self, seed))»",
+    bug: "open(shared, self, seed)",
+    needs: ["state: disk", "crash"]
+  },
+  {
+    name: "campaign-ends-at-a-refusal",
+    file: "src/services/internal/shared-log/leadership.ts",
+    at: "«Effect.zipRight(report, Durations.sleep(pauseMillis))»",
+    bug: "Effect.never",
+    needs: ["shared-log", "elections", "log refusal"]
+  },
+  {
+    name: "grants-are-not-followed-again",
+    file: "src/services/internal/lock/client.ts",
+    at: "«reason === \"Stopped\"» ? Effect.void",
+    bug: "true",
+    needs: ["locks", "short feeds", "crash"]
+  },
+  {
+    name: "appends-while-reads-fail",
+    file: "src/services/internal/shared-log/link.ts",
+    at: "«reading.obstacleTo(message)»",
+    bug: "undefined",
+    needs: ["shared-log", "store", "log refusal"]
+  },
+  {
+    name: "ordinary-key-counts-as-a-claim",
+    file: "src/server/routes/lockQueue.ts",
+    at: "return «isClaim(entry, lease)» ? [claimOf",
+    bug: "entry !== undefined",
+    needs: ["http", "claims over HTTP", "neighbours", "no restore"]
+  },
+  {
+    name: "claim-replaces-an-ordinary-key",
+    file: "src/server/routes/lockQueue.ts",
+    at: "compare: «[{ key, target: \"version\", value: 0 }]»",
+    bug: "[{ key, target: \"lease\", is: \"!=\", value: lease }]",
+    needs: ["http", "claims over HTTP", "neighbours", "no restore"]
+  },
+  {
+    name: "write-replaces-a-claim",
+    file: "src/server/http/server.ts",
+    at: "«guardClaims(guardResults(options.store))»",
+    bug: "guardResults(options.store)",
+    needs: ["http", "claims over HTTP", "neighbours", "no restore"]
+  },
+  {
+    name: "holder-misses-the-end-of-its-claim",
+    file: "src/client/internal/locks.ts",
+    at: "«Effect.raceFirst(lost, gone)»",
+    bug: "lost",
+    needs: ["http", "claims over HTTP", "neighbours", "no restore"]
+  },
+  {
+    name: "candidate-gives-up",
+    file: "src/client/internal/elections.ts",
+    at: "if («!mayPass» ||",
+    bug: "true",
+    needs: ["http", "claims over HTTP", "kill all", "no restore"]
+  },
+  {
+    name: "lease-serves-any-token",
+    file: "src/server/security/leaseAccess.ts",
+    at: "if («owner === name») return undefined",
+    bug: "true",
+    needs: ["http", "claims over HTTP", "neighbours", "tokens", "no restore"]
+  },
+  {
+    name: "reader-writes-an-empty-transaction",
+    file: "src/server/routes/keys.ts",
+    at: "if («needs.length === 0» &&",
+    bug: "false",
+    needs: ["http", "claims over HTTP", "neighbours", "tokens", "no restore"]
+  },
+  {
+    name: "revoked-token-keeps-its-watch",
+    file: "src/server/http/server.ts",
+    at: "whilePermitted(«options.tokens»)",
+    bug: "undefined",
+    needs: ["http", "tokens"]
+  },
+  {
+    name: "name-of-a-lock-is-encoded-twice",
+    file: "src/client/internal/locks.ts",
+    at: "? Effect.succeed(«key»)",
+    bug: "encodeURIComponent(key)",
+    needs: ["http", "claims over HTTP", "neighbours", "no restore"]
+  },
+  {
+    name: "unknown-parameter-is-ignored",
+    file: "src/server/http/requestTerms.ts",
+    at: "isWrite(method) ? «pair !== \"level=linearizable\"»",
+    bug: "false",
+    needs: ["http", "wrong requests"]
+  },
+  {
+    name: "condition-is-ignored",
+    file: "src/server/http/requestTerms.ts",
+    at: "if («condition !== undefined»)",
+    bug: "false",
+    needs: ["http", "wrong requests"]
+  },
+  {
+    name: "unknown-field-is-ignored",
+    file: "src/server/http/refusals.ts",
+    at: "onExcessProperty: «\"error\"»",
+    bug: "what === \"comparison\" ? \"ignore\" : \"error\"",
+    needs: ["http", "wrong requests"]
+  },
+  {
+    name: "base64-is-guessed",
+    file: "src/server/http/refusals.ts",
+    at: "«!isBase64(one.value)»",
+    bug: "false",
+    needs: ["http", "wrong requests"]
+  },
+  {
+    name: "half-a-key-is-written",
+    file: "src/server/http/refusals.ts",
+    at: "«!one.key.isWellFormed()»",
+    bug: "false",
+    needs: ["http", "wrong requests"]
+  },
+  {
+    name: "json-is-not-measured",
+    file: "src/server/http/refusals.ts",
+    at: "«parseJson(body)»",
+    bug: "Either.try({ try: () => JSON.parse(body), catch: String })",
+    needs: ["http", "wrong requests"]
+  },
+  {
+    name: "stream-outlives-its-member",
+    file: "src/server/freshness.ts",
+    at: "«removal() ?? read»",
+    bug: "Effect.orElseSucceed(replica.read((_, revision) => revision, { level: \"stale\" }), () => 0)",
+    needs: ["http", "watches", "members", "removed member runs on"]
+  },
+  {
+    name: "removed-member-stays-silent",
+    file: "src/server/removal.ts",
+    at: "() => «removedAt === undefined» ? undefined : sentence",
+    bug: "true",
+    needs: ["http", "members", "removed member runs on"]
+  },
+  {
+    name: "members-with-other-stores-meet",
+    file: "src/server/identity.ts",
+    at: "if («other[option] !== undefined» &&",
+    bug: "false",
+    needs: ["http", "wrong store"]
   }
 ]
 
@@ -129,5 +367,6 @@ export const planted = (source, { at, bug, file, name }) => {
   const [before, fix, after] = at.split(/[«»]/)
   const parts = source.split(before + fix + after)
   if (parts.length !== 2) throw new Error(`${name}: ${file} has its place ${parts.length - 1} times`)
-  return parts.join(`${before}(globalThis.plantedBug === "${name}" ? (${bug}) : (${fix}))${after}`)
+  // a call, because a parenthesis at the start of a line would continue the line before it
+  return parts.join(`${before}globalThis.identity(globalThis.plantedBug === "${name}" ? (${bug}) : (${fix}))${after}`)
 }
