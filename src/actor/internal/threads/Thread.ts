@@ -5,7 +5,6 @@ import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Scope from "effect/Scope"
-import { MessageChannel, Worker } from "node:worker_threads"
 import * as NodeId from "../../../core/NodeId.js"
 import { layerWorkers } from "../../../network/Network.js"
 import { sleep } from "../../../time/Durations.js"
@@ -14,16 +13,9 @@ import { fork } from "../fiber.js"
 import { subscribe } from "../Relays.js"
 import { connect, type Remote } from "../remote/Remote.js"
 import { type SystemImpl, systemOf } from "../SystemImpl.js"
-import {
-  type Assignment,
-  assignmentKey,
-  type Close,
-  type Command,
-  link,
-  ownAssignment,
-  type Report
-} from "./control.js"
+import { type Assignment, type Close, type Command, link, ownAssignment, type Report } from "./control.js"
 import { builtIn, errorClassesOf, errorOf } from "./faults.js"
+import { type ThreadHandle, ThreadPlatform } from "./platform.js"
 
 /** How long a start waits for the exports of a module. It is loaded already, unless its top level waits for this start. */
 const importMillis = 1_000
@@ -57,7 +49,7 @@ export class Thread {
 
   /** `ready` ends with the ref of the actor on the thread. */
   private constructor(
-    private readonly worker: Worker,
+    private readonly worker: ThreadHandle,
     private readonly proxy: Cell,
     private readonly scope: Scope.Scope,
     readonly ready: Deferred.Deferred<Cell>
@@ -76,7 +68,8 @@ export class Thread {
       }
       const system = systemOf(proxy)
       const node = NodeId.make(`${prefixOf(system)}${system.nextNumber()}`)
-      const { port1, port2: port } = new MessageChannel()
+      const platform = yield* ThreadPlatform
+      const { port1, port2: port } = platform.channel()
       const ready = yield* Deferred.make<Cell>()
       const connection = yield* Scope.make()
       const remote = yield* Layer.build(layerWorkers({ node: system.node, peers: { [node]: port1 } })).pipe(
@@ -96,9 +89,8 @@ export class Thread {
         shutdownMillis,
         drains: drain === "process"
       }
-      const options = { workerData: { [assignmentKey]: assignment }, transferList: [port] }
       const worker = yield* Effect.onError(
-        Effect.sync(() => new Worker(new URL(what.module), options)),
+        Effect.sync(() => platform.start(assignment)),
         () => disconnect
       )
       const thread = new Thread(worker, proxy, yield* Effect.scope, ready)

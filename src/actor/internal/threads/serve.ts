@@ -9,7 +9,7 @@ import * as Logger from "effect/Logger"
 import * as LogLevel from "effect/LogLevel"
 import type * as Scope from "effect/Scope"
 import process from "node:process"
-import { parentPort } from "node:worker_threads"
+import { type MessagePort, parentPort } from "node:worker_threads"
 import { layerWorkers } from "../../../network/Network.js"
 import { SpawnError } from "../../ActorError.js"
 import type { Reason } from "../../DeathWatch.js"
@@ -26,13 +26,13 @@ import { type Assignment, type Close, Confirm, link, ownAssignment } from "./con
 import type { Command, Report } from "./control.js"
 import { builtIn, errorClassesOf, errorOf, type Fault, faultOf } from "./faults.js"
 
-type Served = Behavior<never, unknown, ActorSystem>
+export type Served = Behavior<never, unknown, ActorSystem>
 
 let isServing = false
 let classes = builtIn
 
 // oxlint-disable-next-line unicorn/require-post-message-target-origin -- a thread's port has no origin
-const report = (report: Report): void => parentPort!.postMessage(report)
+const reportTo = (parent: MessagePort) => (report: Report): void => parent.postMessage(report)
 
 /** Runs the behaviour if this thread was started for it. */
 export const serveIfChosen = (module: string, behavior: Served): void => {
@@ -42,16 +42,26 @@ export const serveIfChosen = (module: string, behavior: Served): void => {
   isServing = true
   // the import returns when the rest of the module has run
   const loaded = Effect.promise(async () => classes = errorClassesOf(await import(module)))
-  Effect.runCallback(Effect.zipRight(loaded, Effect.scoped(serve(assignment, behavior))), {
-    onExit: (exit) => {
-      if (exit._tag === "Failure") report({ _tag: "Failed", fault: faultOf(exit.cause, classes) })
-      process.exit() // it ends only this thread
-    }
+  Effect.runCallback(serveOn(parentPort!, assignment, behavior, loaded), {
+    onExit: () => process.exit() // it ends only this thread
   })
 }
 
-const serve = ({ drains, node, port, proxy, shutdownMillis }: Assignment, behavior: Served) =>
+/** Serves from the end of `loaded` until the proxy closes the thread. It reports its own failure. */
+export const serveOn = (
+  parent: MessagePort,
+  assignment: Assignment,
+  behavior: Served,
+  loaded: Effect.Effect<unknown> = Effect.void
+): Effect.Effect<void> =>
+  Effect.catchAllCause(
+    Effect.zipRight(loaded, Effect.scoped(serve(parent, assignment, behavior))),
+    (cause) => Effect.sync(() => reportTo(parent)({ _tag: "Failed", fault: faultOf(cause, classes) }))
+  )
+
+const serve = (parent: MessagePort, { drains, node, port, proxy, shutdownMillis }: Assignment, behavior: Served) =>
   Effect.gen(function*() {
+    const report = reportTo(parent)
     const network = yield* Layer.build(layerWorkers({ node, peers: { [proxy.node]: port } }))
     // the proxy logs the crashes
     const service = yield* Logger.withMinimumLogLevel(makeLocal({ node }), LogLevel.None)
@@ -59,7 +69,7 @@ const serve = ({ drains, node, port, proxy, shutdownMillis }: Assignment, behavi
     const remote = yield* Effect.provide(connect(system, { ...link, nodes: [proxy.node] }), network)
     system.remote = { peer: (to) => to === proxy.node ? remote.peer(to) : undefined }
     yield* Effect.addFinalizer(() => system.close(undefined, undefined)) // before the connection closes
-    const actor = new Actor(behavior.definition, drains)
+    const actor = new Actor(behavior.definition, drains, report)
     system.deadLetters.listen(({ message, reason, to }) => {
       const { _tag: tag } = message as Tagged // only messages become dead letters
       if (reason === "poison" && to.node === proxy.node && actor.blame(tag)) return
@@ -67,7 +77,7 @@ const serve = ({ drains, node, port, proxy, shutdownMillis }: Assignment, behavi
     })
 
     const options = { mailbox: Mailbox.unbounded, supervision: actor.supervision, shutdown: shutdownMillis }
-    const commands = new Commands()
+    const commands = new Commands(parent)
     let address = proxy
     const ref = yield* system.spawn(undefined, { ...behavior, definition: actor.definition }, options, (cell) => {
       // `self.ref` stands for the proxy, which all nodes and threads can reach
@@ -92,8 +102,8 @@ class Commands {
   private readonly waiting = new Map<number, () => void>()
   private numbers = 0
 
-  constructor() {
-    parentPort!.on("message", (command: Command) => {
+  constructor(private readonly parent: MessagePort) {
+    parent.on("message", (command: Command) => {
       if (command._tag === "Close") return Deferred.unsafeDone(this.close, Effect.succeed(command))
       this.waiting.get(command.number)?.()
       this.waiting.delete(command.number)
@@ -106,9 +116,9 @@ class Commands {
       const number = ++this.numbers
       const enlisted = Effect.async<void>((resume) => {
         this.waiting.set(number, () => resume(Effect.void))
-        report({ _tag: "Enlist", number, list })
+        reportTo(this.parent)({ _tag: "Enlist", number, list })
       })
-      return Effect.acquireRelease(enlisted, () => Effect.sync(() => report({ _tag: "Delist", number })))
+      return Effect.acquireRelease(enlisted, () => Effect.sync(() => reportTo(this.parent)({ _tag: "Delist", number })))
     })
 }
 
@@ -124,7 +134,7 @@ class Actor {
     ...Supervision.resume,
     decide: (cause) => {
       this.crash ??= faultOf(cause, classes)
-      report({ _tag: "Changed" })
+      this.report({ _tag: "Changed" })
       return "resume"
     }
   }
@@ -132,7 +142,7 @@ class Actor {
   /** The mailbox is at the proxy, so the actor goes on until the proxy has emptied it. */
   private readonly stopLater = (): void => {
     this.wantsStop = true
-    report({ _tag: "Changed" })
+    this.report({ _tag: "Changed" })
   }
 
   /** Called before `decide`. Returns whether the proxy will hear of this message, and report it. */
@@ -147,7 +157,7 @@ class Actor {
     return crash === undefined ? new Answered(this.wantsStop, state) : Effect.fail({ fault: crash, tag: culprit })
   }
 
-  constructor(definition: Definition, drains: boolean) {
+  constructor(definition: Definition, drains: boolean, private readonly report: (report: Report) => void) {
     const { handlers, messages, stopping } = definition
     this.definition = {
       ...definition,

@@ -1,0 +1,22 @@
+/** What starts threads and connects them. A simulation replaces it. */
+import * as Context from "effect/Context"
+import { MessageChannel, type MessagePort, Worker } from "node:worker_threads"
+import { type Assignment, assignmentKey } from "./control.js"
+
+export type ThreadHandle = Pick<Worker, "on" | "once" | "postMessage" | "terminate">
+
+export interface Platform {
+  readonly channel: () => { readonly port1: MessagePort; readonly port2: MessagePort }
+  readonly start: (assignment: Assignment) => ThreadHandle
+}
+
+export class ThreadPlatform extends Context.Reference<ThreadPlatform>()("synod/internal/ThreadPlatform", {
+  defaultValue: (): Platform => ({
+    channel: () => new MessageChannel(),
+    start: (assignment) =>
+      new Worker(new URL(assignment.module), {
+        workerData: { [assignmentKey]: assignment },
+        transferList: [assignment.port]
+      })
+  })
+}) {}
