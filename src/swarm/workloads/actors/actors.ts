@@ -8,15 +8,18 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
-import type * as Scope from "effect/Scope"
+import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as ActorRef from "../../../actor/ActorRef.js"
 import * as ActorSystem from "../../../actor/ActorSystem.js"
+import * as ActorThread from "../../../actor/ActorThread.js"
 import * as Mailbox from "../../../actor/Mailbox.js"
 import * as Receptionist from "../../../actor/Receptionist.js"
 import * as Router from "../../../actor/Router.js"
 import * as Topic from "../../../actor/Topic.js"
+import { Threads } from "../../../lab/testing/internal/nodes/threads.js"
 import type { Draws } from "../../Draws.js"
+import { injected } from "../../Watchdog.js"
 import type { At, Run, Workload } from "../../Workload.js"
 import { callers, together } from "../callers.js"
 import { atEachMember } from "../clients.js"
@@ -37,6 +40,7 @@ import {
   worker
 } from "./cast.js"
 import { nameOf, rareEvents, Witness } from "./Witness.js"
+import { workshop } from "./workshop.js"
 
 /** The Scope of a process, for the fibers that outlive their caller. */
 class Process extends Context.Tag("synod/swarm/Process")<Process, Scope.Scope>() {}
@@ -50,10 +54,11 @@ const events = {
 }
 
 const brokenStream = "actors: a stream fails"
+const deadThread = "actors: a thread dies"
 
 export const actors: Workload = {
   name: "actors",
-  rareEvents: [...rareEvents, ...Object.values(events), brokenStream],
+  rareEvents: [...rareEvents, ...Object.values(events), brokenStream, deadThread],
   fits: () => true,
   draw: (run, use) =>
     Effect.sync(() => {
@@ -62,7 +67,17 @@ export const actors: Workload = {
       const office = new Office(run, witness)
       const options = { heartbeat: draws.size(tempo / 4, tempo), lostAfter: draws.size(tempo / 2, 6 * tempo) }
       const mailbox = Mailbox.bounded(draws.size(2, 64))
-      run.onEvent(({ kind, node }) => kind === "kill" && witness.onProcessEnd(node))
+      run.onEvent(({ kind, node }) => {
+        if (kind === "kill") witness.onProcessEnd(node)
+        if (kind === "kill" || kind === "stop") office.threadsOf(node).running.forEach((kill) => kill())
+      })
+      const strategy = draws.pick(["round-robin", "random", { hash: ({ _tag }: { readonly _tag: string }) => _tag }])
+      const pool = (node: string) => {
+        const options = { name: "pool", size: 2, strategy, intensity: 1_000 }
+        if (!run.allows("threads")) return Router.pool(worker(witness), options)
+        run.used("threads")
+        return office.threadsOf(node).provide(Router.pool(ActorThread.make("file:///worker", worker(witness)), options))
+      }
       const open = (node: string) =>
         Effect.gen(function*() {
           const ref = yield* ActorSystem.spawn(desk(witness), { name: "desk", mailbox })
@@ -71,7 +86,7 @@ export const actors: Workload = {
           yield* Topic.subscribe(bulletin, ref)
           yield* Receptionist.register(
             pools,
-            yield* Router.pool(worker(witness), { name: "pool", size: 2, strategy: "round-robin" })
+            yield* pool(node)
           )
           yield* Effect.addFinalizer(() => Effect.sync(() => witness.onProcessEnd(node)))
           return yield* Effect.scope
@@ -95,9 +110,16 @@ export const actors: Workload = {
 class Office {
   /** All workers, by their addresses. */
   private readonly workers: Array<Worker["address"]> = []
+  private readonly threads = new Map<string, Threads>()
   private numbers = 0
 
   constructor(private readonly run: Run, private readonly witness: Witness) {}
+
+  threadsOf(node: string): Threads {
+    const threads = this.threads.get(node) ?? new Threads(worker(this.witness))
+    this.threads.set(node, threads)
+    return threads
+  }
 
   /** Some operations with one desk. */
   visit(draws: Draws): Effect.Effect<void, never, System> {
@@ -131,7 +153,12 @@ class Office {
           "floods",
           () => Effect.ignore(Effect.timeout(this.flood(target, draws.size(30, 400)), this.patience(draws)))
         ),
-        ...optional("registrations", () => this.register(draws))
+        ...optional("registrations", () => this.register(draws)),
+        ...optional("supervised groups", () => workshop(this.run, ++this.numbers, draws)),
+        ...optional(
+          "threads",
+          () => Effect.flatMap(Receptionist.find(pools), (all) => this.disturb(draws.pick(all), draws))
+        )
       ])()
     })
   }
@@ -161,7 +188,7 @@ class Office {
   }
 
   /** Reads a stream, or its beginning. Returns why it has failed. */
-  private read(target: Desk, draws: Draws): Effect.Effect<string | undefined> {
+  private read(target: ActorRef.ActorRef<Count>, draws: Draws): Effect.Effect<string | undefined> {
     const { run } = this
     const length = draws.size(1, 100)
     const wanted = draws.chance(0.3) ? draws.between(1, length) : length + 1
@@ -178,6 +205,27 @@ class Office {
           void (next < Math.min(length, wanted) && run.violation("a stream ends completely", `${next} of ${length}`)),
         onFailure: ({ message }) => (run.count(brokenStream), message)
       }))
+  }
+
+  /** Gives a pool work, while one of its routees crashes or its thread dies. */
+  private disturb(pool: Worker | undefined, draws: Draws): Effect.Effect<void, never, System> {
+    if (pool === undefined) return Effect.void
+    const death = Effect.sync(() => {
+      const [kill] = draws.shuffled([...this.threadsOf(pool.address.node).running])
+      if (kill === undefined || this.run.isHealed()) return
+      this.run.count(deadThread)
+      kill(new Error(injected))
+    })
+    const fault = draws.pick([death, ActorRef.tell(pool, new Quit({ crashes: true }))])
+    return together([this.ask(pool, draws), this.read(pool, draws), Effect.delay(fault, draws.size(1, 30))])
+  }
+
+  /** A node tells its last notes while it stops. Returns their sender. */
+  private farewell(target: Desk, count: number): Effect.Effect<number, never, System> {
+    const sender = ++this.numbers
+    const notes = Array.from({ length: count }, (_, number) => new Note({ sender, number, millis: 0 }))
+    const tell = Effect.sync(() => notes.forEach((note) => ActorRef.unsafeTell(target, note)))
+    return Effect.as(Effect.flatMap(Process, (scope) => Scope.addFinalizer(scope, tell)), sender)
   }
 
   /** Registers many actors for a short time. */
@@ -198,14 +246,17 @@ class Office {
     property: string,
     count: number,
     send: Effect.Effect<number, never, System>,
-    at: At<System>
+    at: At<System>,
+    after: (node: string) => Effect.Effect<void> = () => Effect.void
   ): Effect.Effect<void> {
     const { run, witness } = this
     // a session that the faults have doomed may still end, and take messages with it
     return run.eventually(
       property,
       Effect.gen(function*() {
-        const sender = yield* at(run.draws.pick(run.members()), send)
+        const node = run.draws.pick(run.members())
+        const sender = yield* at(node, send)
+        yield* after(node)
         if (sender._tag === "None") return "the sender is down"
         const missing = () => count - witness.arrivalsOf(sender.value)
         for (let i = 0; i < 20 && missing() > 0; i++) yield* Effect.sleep(run.configuration.tempo / 2)
@@ -318,7 +369,13 @@ class Office {
         Effect.forEach(new Set(this.workers.map(({ node }) => node)), (node) => at(node, dismissal))
       ),
       run.eventually("each watch fires", Effect.sync(() => witness.silentWatch)),
-      atEachMember(run, at, "nothing is left of streams and registrations", leftovers)
+      atEachMember(run, at, "nothing is left of streams and registrations", leftovers),
+      ifAllowed("goodbye", () => {
+        if (run.members().length === 1) return Effect.void
+        run.used("goodbye")
+        const send = Effect.flatMap(farDesk, (one) => this.farewell(one, 20))
+        return this.arrive("the last notes of a node arrive", 20, send, at, run.restart)
+      })
     ], { discard: true })
   }
 }
