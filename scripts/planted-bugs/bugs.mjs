@@ -200,11 +200,11 @@ export const bugs = [
     needs: ["machine", "state: disk", "upgrade", "migration", "blank disk"]
   },
   {
-    name: "pages-stay-after-a-migration",
-    file: `${replica}/upgrade/stagedCodecs.ts`,
-    at: "return «unload === undefined» ? 0",
-    bug: "false",
-    needs: ["machine", "state: pages", "upgrade", "migration"]
+    name: "hold-of-pages-is-kept",
+    file: `${replica}/snapshot/pagedImages.ts`,
+    at: "Effect.ensuring(«Effect.sync(release)»)",
+    bug: "Effect.void",
+    needs: ["store", "state: pages"]
   },
   {
     name: "restart-overtakes-a-close",
