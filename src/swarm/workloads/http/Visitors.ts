@@ -185,7 +185,7 @@ const probe = (
   Effect.flatMap(plain.execute(HttpClientRequest.make(method)(`${origin}${path}`)), (response) => {
     const { status } = response
     if (status !== 200 && (method === "GET" ? status !== 503 : status === 500)) {
-      run.violation("the routes of operators answer", `${path} of ${node}: ${status}`)
+      run.violation("the routes of operators answer", `${path} of ${origin}: ${status}`)
     }
     return response.text
   }).pipe(Effect.timeout(5 * run.configuration.tempo), Effect.ignore)
