@@ -66,7 +66,8 @@ export const described = (before: Description, comment: string): Description => 
   if (konect !== undefined) return { isKonect: true, isUndirected: konect !== "asym", isBipartite: konect === "bip" }
   if (before.isUndirected !== undefined) return before
   const found = /(\bnot\s+(?:an?\s+)?)?\b(un)?directed\b(?:\s*[:=]\s*(\w+))?/i.exec(comment)
-  if (found === null) return before
+  // a comment with both words tells a story, and does not describe the file
+  if (found === null || (/\bdirected\b/i.test(comment) && /\bundirected\b/i.test(comment))) return before
   const [, denial, un, value = ""] = found
   const negations = [denial !== undefined, un !== undefined, /^(?:false|no)$/i.test(value)].filter(Boolean)
   return { ...before, isUndirected: negations.length % 2 === 1 }

@@ -18,6 +18,15 @@ const scratch = new Uint8Array(keyBytes)
 
 const shown = (cell: string): string => quoted(Buffer.from(cell.slice(0, 40), "latin1").toString())
 
+/** How R, spreadsheets and databases write a missing number. */
+const isMissing = (cell: string): boolean => /^(?:#?N\/?A|NULL|\\N)?$/i.test(cell)
+
+/** Whether a number without an exponent has digits that a float64 loses. */
+const isTooLong = (cell: string): boolean => {
+  const [, whole = "", fraction = ""] = cell.length > 15 && /^[-+]?(\d*)(?:[.,](\d*?)0*)?$/.exec(cell) || []
+  return !Number.isSafeInteger(Number(whole)) || (whole + fraction).replace(/^0+/, "").length > 17
+}
+
 /** Sees all cells, and then decides their type and their decimal sign. */
 export class ColumnSurvey {
   private longest = 0
@@ -35,15 +44,14 @@ export class ColumnSurvey {
   constructor(private readonly delimiter: string) {}
 
   add(cell: string, line: number): void {
-    if (cell === "") return
-    this.cells++
     this.longest = Math.max(this.longest, cell.length)
+    if (isMissing(cell)) return
+    this.cells++
     if (/^[-+($.\x80-\xff]{0,4}\d/.test(cell) && !/^\d{4}-\d\d-\d\d/.test(cell)) this.numeric++
     for (const type of this.integers) {
       if (!/^[-+]?\d+$/.test(cell) || !writeKey(cell, type, scratch, 0)) this.integers.delete(type)
     }
-    const whole = /^[-+]?(\d{16,})(?:[.,]\d*)?$/.exec(cell)?.[1]
-    if (whole !== undefined && !Number.isSafeInteger(Number(whole))) this.huge ??= `line ${line}: ${shown(cell)}`
+    if (isTooLong(cell)) this.huge ??= `line ${line}: ${shown(cell)}`
     const sign = /^[-+]?\d*([.,])\d/.exec(cell)?.[1]
     if (sign === undefined) return
     if (!/^[-+]?[1-9]\d{0,2}[.,]\d{3}$/.test(cell)) this.signs.add(sign)
@@ -75,7 +83,7 @@ export class ColumnSurvey {
       type,
       width: keyBytes + 4,
       write: (cell, line, target, at) => {
-        if (cell === "") target[at] = 1
+        if (isMissing(cell)) target[at] = 1
         else if (!writeKey(cell.replace(decimal, "."), type, target, at + 1)) {
           throw new Error(
             `line ${line}: ${shown(cell)} is not a number of type ${type}; --type text sorts by characters`

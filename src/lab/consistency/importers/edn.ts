@@ -87,12 +87,14 @@ const KINDS = ["invoke", "ok", "fail", "info"] as const
 
 /**
  * Reads the fields of an entry. Returns `null` if its process is a keyword, such as `:nemesis`, which is not a client.
+ * Another keyword that completes an operation with `:ok` is refused.
  * An entry without a process belongs to a single unnamed client. Throws `ImportError` for an invalid field.
  */
 export const readEntry = (map: EdnMap) => {
   const process = map.get("process") ?? null
-  if (isKeyword(process)) return null
   const type = map.get("type")
+  const isClient = isKeyword(type) && type.keyword === "ok"
+  if (isKeyword(process) && (process.keyword.includes("nemesis") || !isClient)) return null
   const f = map.get("f") ?? { keyword: "" }
   const wrong = (expected: string) => new ImportError(map.line, expected, excerpt(map.source))
   if (process !== null && typeof process !== "number" && typeof process !== "bigint") throw wrong(":process INT")
