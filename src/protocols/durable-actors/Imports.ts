@@ -7,3 +7,6 @@ const prefix = "\timport "
 export const importerOf = (attempt: number): string => `${prefix}${attempt}`
 
 export const isImporter = (owner: string): boolean => owner.startsWith(prefix)
+
+/** Whether an owner may answer calls. */
+export const isHost = (owner: string): boolean => owner !== "" && !isImporter(owner)

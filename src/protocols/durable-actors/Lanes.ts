@@ -5,6 +5,7 @@
  * its call again, perhaps with another result. The caller must then get that result.
  */
 import { PersistentMap } from "../../core/PersistentMap.js"
+import { isHost } from "./Imports.js"
 import { type Answer, type Config, type Lane, nodeOf, type Out, type Pending, type State } from "./Types.js"
 
 const keyOf = (session: string, partition: number): string => `${partition}<${session}`
@@ -58,7 +59,7 @@ const transmit = <V>(
   out: Out<V>
 ): void => {
   const { epoch, owner } = state.routes[partition]!
-  if (owner === "") return
+  if (!isHost(owner)) return
   out.send(nodeOf(owner), { _tag: "Call", partition, epoch, session, sequence, floor, after, sentAt, isRetry, body })
 }
 
@@ -115,7 +116,7 @@ export const tick = <V>(config: Config<V>, state: State<V>, out: Out<V>): State<
     const { floor, overdue, partition, session, wait } = lane
     if (lane.told < floor) {
       const { owner } = state.routes[partition]!
-      if (owner !== "") out.send(nodeOf(owner), { _tag: "Release", partition, session, floor })
+      if (isHost(owner)) out.send(nodeOf(owner), { _tag: "Release", partition, session, floor })
     } else if (lane.calls.size === 0) continue
     if (lane.calls.size === 0 || wait > 0) {
       next = withLane(next, { ...lane, told: floor, wait: Math.max(0, wait - 1) })

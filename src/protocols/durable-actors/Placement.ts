@@ -9,6 +9,7 @@
  */
 import { PersistentMap } from "../../core/PersistentMap.js"
 import * as Commits from "./Commits.js"
+import { isImporter } from "./Imports.js"
 import * as Lanes from "./Lanes.js"
 import type { Claim, View, Write } from "./Rows.js"
 import { type Config, type Member, nodeOf, type Out, type State, withOwned } from "./Types.js"
@@ -48,6 +49,7 @@ const claimsOf = <V>(state: State<V>): ReadonlyArray<Claim> => {
   const members = new Set(Array.from(state.members, ([, member]) => member.id))
   return state.routes.flatMap(({ epoch, owner }, partition): ReadonlyArray<Claim> => {
     if (owner === state.id ? state.owned[partition]?.phase !== "closed" : members.has(owner)) return []
+    if (isImporter(owner)) return []
     const home = homeOf(candidates, partition)
     return owner === state.id || home === state.id ? [{ partition, epoch, owner: home }] : []
   })

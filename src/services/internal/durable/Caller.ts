@@ -1,9 +1,10 @@
 /** The calls of a node that wait for their answers, and their deadlines. */
 import * as Effect from "effect/Effect"
+import { isImporter } from "../../../protocols/durable-actors/Imports.js"
 import { nextSequence } from "../../../protocols/durable-actors/Lanes.js"
 import type { Answer, Call } from "../../../protocols/durable-actors/Types.js"
 import { OutcomeUnknown } from "../../ReplicatedStateMachine.js"
-import { Refused } from "./errors.js"
+import { Refused, unfinishedImport } from "./errors.js"
 import * as records from "./records.js"
 import type { Site } from "./Site.js"
 
@@ -98,6 +99,8 @@ export class Caller {
       const { owner } = driver.state.routes[waiting.partition]!
       const detail = owner === ""
         ? "no owner of the actor is known. Does a host run, and can this node reach the store?"
+        : isImporter(owner)
+        ? unfinishedImport
         : `${owner.slice(owner.indexOf(":") + 1)} owns the actor, and cannot be reached`
       waiting.resume(Effect.fail(
         waiting.isSent

@@ -80,6 +80,9 @@ export class IncompatibleActor extends Data.TaggedError("IncompatibleActor")<{
   }
 }
 
+export const unfinishedImport =
+  "an import into the store is not complete. If it has failed, stop the hosts and run it again"
+
 /** Returns the text of anything that was thrown, at most 2,000 characters of it. */
 export const textOf = (error: unknown): string => {
   try {

@@ -7,12 +7,13 @@ import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import type { NetworkJoinError } from "../../../network/NetworkError.js"
+import { isImporter } from "../../../protocols/durable-actors/Imports.js"
 import type { Event } from "../../../protocols/durable-actors/Types.js"
 import * as Durations from "../../../time/Durations.js"
 import { ActorStore } from "../actor-store/types.js"
 import { Caller } from "./Caller.js"
 import { Driver, lostAfterRounds } from "./Driver.js"
-import { type IncompatibleActor, Refused } from "./errors.js"
+import { type IncompatibleActor, Refused, unfinishedImport } from "./errors.js"
 import { Formats } from "./Formats.js"
 import { Hosting } from "./Hosting.js"
 import { type Figures, reporter } from "./metrics.js"
@@ -110,7 +111,9 @@ class Parts implements Node {
   }
 
   private noteReadiness(): void {
-    if (this.site.driver.state.routes.every(({ owner }) => owner !== "")) Deferred.unsafeDone(this.readiness, Exit.void)
+    const { driver: { state: { routes } }, tasks } = this.site
+    if (routes.some(({ owner }) => isImporter(owner))) tasks.warn("import", unfinishedImport)
+    else if (routes.every(({ owner }) => owner !== "")) Deferred.unsafeDone(this.readiness, Exit.void)
   }
 
   tick(millis: number): void {
