@@ -15,9 +15,8 @@
  * | the entity is idle, or its shard moves | nothing. The actor empties its mailbox, and stops with its `stopping`; persisted requests without a reply are handled by the next one |
  * | a handler outlasts `entityTerminationTimeout` | keeps waiting if its request is persisted. The handler is interrupted, and the next actor handles the request |
  *
- * The state of an actor lasts as long as the actor: load it in `initial` and save it in the handlers if it must outlive
- * that. `initial` and the handlers can ask for `Entity.CurrentAddress`. If `initial` fails, it is tried again, and
- * requests wait.
+ * The state of an actor lasts as long as the actor. Use `layerDurable` if it must outlive that. `initial` and the
+ * handlers can ask for `Entity.CurrentAddress`. If `initial` fails, it is tried again, and requests wait.
  *
  * @example
  * ```ts
@@ -52,6 +51,9 @@ import { ActorTerminated, AskTimeout, MailboxFull } from "../actor/ActorError.js
 import { ActorSystem } from "../actor/ActorSystem.js"
 import * as Mailbox from "../actor/Mailbox.js"
 import * as Supervision from "../actor/Supervision.js"
+import * as DurableActor from "./DurableActor.js"
+import type { DurableActors } from "./DurableActors.js"
+import { execute } from "./internal/cluster/durableEntity.js"
 import * as EntityActor from "./internal/cluster/entityActor.js"
 import { Occupy } from "./internal/cluster/occupancy.js"
 import type { AnyRpc } from "./internal/cluster/rpc.js"
@@ -201,4 +203,59 @@ export const layer = <Type extends string, Rpcs extends AnyRpc, M extends Tagged
         disableFatalDefects: true
       }))
   )
+}
+
+/**
+ * Registers an entity whose requests a durable actor with the same id handles. The state and the answer of a request are
+ * one fenced commit. A request takes effect once, also if the cluster delivers it again or a former runner was paused.
+ * That holds for the `keyLifetime` of `DurableActors.layer`, whose list must have the type.
+ *
+ * The cluster places the entity, which passes its requests to the actor one at a time. The actor runs at the host that
+ * owns its partition. While the store or that host cannot be reached, the request waits. If the handler crashes, the
+ * sender of a request receives the defect `StepFailed`, and an `Actor.Message` becomes a dead letter.
+ *
+ * @example
+ * ```ts
+ * import { Entity } from "@effect/cluster"
+ * import { Rpc } from "@effect/rpc"
+ * import { Layer, Schema } from "effect"
+ * import { Actor, DurableActor, DurableActors } from "synod"
+ * import * as ActorEntity from "synod/services/ActorEntity"
+ *
+ * const add = { payload: { by: Schema.Int }, success: Schema.Int }
+ * const Counter = Entity.make("Counter", [Rpc.make("Add", add)])
+ * class Add extends Actor.Request("Add", add) {}
+ * const counter = DurableActor.make("Counter", { messages: [Add], state: Schema.Int, initial: () => 0 }).on({
+ *   Add: (total, { by }) => Actor.reply(total + by, total + by)
+ * })
+ *
+ * // needs Sharding and ActorStore
+ * Layer.provide(ActorEntity.layerDurable(Counter, counter), DurableActors.layer([counter]))
+ * ```
+ *
+ * @since 0.3.0
+ * @category layers
+ */
+export const layerDurable = <Type extends string, Rpcs extends AnyRpc, M extends Tagged>(
+  entity: Entity.Entity<Type, Rpcs>,
+  type: DurableActor.Type<M> & Serves<Rpcs, M>,
+  { mailboxCapacity = 1_024, maxIdleTime }: Pick<Options, "mailboxCapacity" | "maxIdleTime"> = {}
+): Layer.Layer<never, never, Sharding | DurableActors | Needs<Rpcs>> => {
+  const messages = messagesOf(entity.protocol.requests.keys(), type.declared.messages)
+  const refOf = (id: string) => DurableActor.ref(type as unknown as DurableActor.Type<Tagged>, id)
+  const build = Effect.gen(function*() {
+    const ref = yield* refOf((yield* Entity.CurrentAddress).entityId)
+    const handlers = Object.fromEntries(Array.from(messages, ([tag, Message]) => [
+      tag,
+      ({ payload, requestId }: { readonly payload: unknown; readonly requestId: bigint }) =>
+        execute(ref, new Message(payload), requestId)
+    ]))
+    return handlers as unknown as Entity.HandlersFrom<Rpcs> // `Serves` has compared the types
+  })
+  return Layer.scopedDiscard(Effect.gen(function*() {
+    yield* refOf("") // a type that the node lacks is refused now, and not at the first request
+    // calls that wait at the same time have no order
+    const options = { mailboxCapacity, maxIdleTime, concurrency: 1, disableFatalDefects: true }
+    yield* (yield* Sharding).registerEntity(entity, build, options)
+  }))
 }
