@@ -108,12 +108,12 @@ export const callsOf = (runner: Runner, { partitions, schema, timeoutMillis }: S
     Effect.flatMap(
       Effect.suspend(() => run(statements.commit, waitMillis, ...argumentsOf(batches, batches.map(seenOf)))),
       ([row]) => {
-        const letters = String(row?.["answer"])
+        const codes = String(row?.["answer"])
         const lost: Array<Change> = []
         const verdicts = batches.map((batch, i): Verdict => {
           const { epoch, partition, sequence, writes } = batch
-          if (letters[i] === "L") lost.push({ partition, epoch, owner: "", next: epoch + 1 })
-          if (letters[i] !== "W" && letters[i] !== "S") return "Fenced"
+          if (codes[i] === "L") lost.push({ partition, epoch, owner: "", next: epoch + 1 })
+          if (codes[i] !== "W" && codes[i] !== "S") return "Fenced"
           const known = seenOf(batch)
           if (known !== undefined && writes.length > 0) known.sequence = Math.max(known.sequence, sequence)
           return "Committed"
