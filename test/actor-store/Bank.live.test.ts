@@ -1,9 +1,9 @@
 /** A bank of durable actors on three processes, which are killed, paused and restarted while they move money. */
+import * as Effect from "effect/Effect"
 import { buildSync } from "esbuild"
 import { fork } from "node:child_process"
 import { mkdtempSync, rmSync } from "node:fs"
 import { join } from "node:path"
-import { setTimeout as sleep } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest"
 import { freePort } from "../../benchmarks/harness/Ports.js"
@@ -28,7 +28,7 @@ const story = async (postgres?: number) => {
   const confirmed: Array<string> = []
   const failures: Array<string> = []
   const until = async (isDone: () => boolean) => {
-    while (failures.length === 0 && !isDone()) await sleep(20)
+    while (failures.length === 0 && !isDone()) await Effect.runPromise(Effect.sleep(20))
     expect(failures).toEqual([])
   }
 
