@@ -120,6 +120,7 @@ export const blank = <V>(partition: number, epoch: number, phase: "loading" | "c
     phase,
     sessions: none,
     forgotten: 0,
+    tombstones: none,
     next: none,
     last: none,
     backlog: none,

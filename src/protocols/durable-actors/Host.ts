@@ -170,7 +170,10 @@ const fire = <V>(config: Config<V>, state: State<V>, timer: Timer, out: Out<V>):
         owned: state.owned.map((owned) => {
           if (owned?.phase !== "active") return owned
           const writes: Array<Write<V>> = []
-          return Commits.tidy(Sessions.sweep(config, owned, writes), writes)
+          const swept = Commits.tidy(Sessions.sweep(config, owned, writes), writes)
+          if (swept.tombstones.size <= Sessions.maxTombstones) return swept
+          out.emit({ _tag: "Drain", partition: owned.partition, epoch: owned.epoch })
+          return { ...swept, phase: "draining" }
         })
       }
   }

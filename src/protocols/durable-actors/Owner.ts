@@ -65,7 +65,7 @@ export const load = <V>(config: Config<V>, blank: Owned<V>, rows: ReadonlyArray<
 
 /** Delivers a call, unless it is a duplicate. */
 export const accept = <V>(config: Config<V>, owned: Owned<V>, delivery: Delivery<V>, out: Out<V>): Owned<V> => {
-  const { floor, isRetry, sentAt, sequence, session: name } = delivery.call
+  const { floor, sentAt, sequence, session: name } = delivery.call
   const writes: Array<Write<V>> = []
   const session = Sessions.raise(config, name, owned.sessions.get(name) ?? Sessions.empty(1), floor, writes)
   const entry = session.entries.get(String(sequence))
@@ -75,7 +75,7 @@ export const accept = <V>(config: Config<V>, owned: Owned<V>, delivery: Delivery
     if (isDurable(name)) Commits.reply(delivery, "Done", undefined, out)
   } else if (entry !== undefined) {
     if (entry.outcome !== undefined) Commits.reply(delivery, "Done", entry.outcome, out)
-  } else if (isRetry && !isDurable(name) && sentAt <= owned.forgotten) {
+  } else if (Sessions.isForgotten(owned, delivery.call)) {
     Commits.reply(delivery, "Forgotten", undefined, out)
   } else {
     entries = entries.set(String(sequence), running)

@@ -4,9 +4,10 @@
  *
  * The floor of a partition's session is durable, because a former owner of that partition may send any old call again.
  * A node never repeats a call below its floor, and its old messages name an old epoch. Its session is forgotten when it
- * is idle. The owner then refuses the retries that may belong to it, so no clock is needed for safety.
+ * is idle. The owner then refuses the retries that may belong to it, so no clock is needed for safety. The first attempt
+ * of a call may also arrive that late. It names this epoch, so a tombstone in memory is enough to refuse it.
  *
- * Source of the last rule: B. Liskov, L. Shrira and J. Wroclawski, "Efficient At-Most-Once Messages Based on
+ * Source of the rule for retries: B. Liskov, L. Shrira and J. Wroclawski, "Efficient At-Most-Once Messages Based on
  * Synchronized Clocks", 1991.
  */
 import { PersistentMap } from "../../core/PersistentMap.js"
@@ -73,17 +74,27 @@ export const isNext = <V>(owned: Owned<V>, call: Call<V>): boolean => {
   return call.after < session.floor || session.entries.get(String(call.after))?.isHandled === true
 }
 
+/** A partition with more tombstones begins a new epoch, which needs none of them. */
+export const maxTombstones = 1_000
+
+/** Whether a call without an entry may have had one in a session that was forgotten. */
+export const isForgotten = <V>(owned: Owned<V>, { isRetry, sentAt, sequence, session }: Call<V>): boolean =>
+  !isDurable(session) && (isRetry ? sentAt <= owned.forgotten : sequence <= (owned.tombstones.get(session) ?? 0))
+
 /** Forgets the sessions of nodes that have been idle since the last sweep, and marks the others. */
 export const sweep = <V>(config: Config<V>, owned: Owned<V>, writes: Array<Write<V>>): Owned<V> => {
-  let { forgotten, sessions } = owned
+  let { forgotten, sessions, tombstones } = owned
   for (const [name, session] of owned.sessions) {
     if (isDurable(name) || [...session.entries].some(([, { outcome }]) => outcome === undefined)) continue
     if (session.isIdle) {
       raise(config, name, session, Infinity, writes)
       forgotten = Math.max(forgotten, session.latestSentAt)
+      let last = Math.max(session.floor - 1, tombstones.get(name) ?? 0)
+      for (const [key] of session.entries) last = Math.max(last, Number(key))
+      tombstones = tombstones.set(name, last)
       sessions = sessions.delete(name)
     } else sessions = sessions.set(name, { ...session, isIdle: true })
   }
   if (forgotten > owned.forgotten) writes.push(counter(config, "forgotten", forgotten))
-  return { ...owned, forgotten, sessions }
+  return { ...owned, forgotten, sessions, tombstones }
 }

@@ -243,6 +243,8 @@ export interface Owned<V> {
   readonly sessions: PersistentMap<Session<V>>
   /** The latest `sentAt` of all calls in the sessions that were forgotten. */
   readonly forgotten: number
+  /** The number of the last known call of each session that was forgotten in this epoch. */
+  readonly tombstones: PersistentMap<number>
   /** The number of the next send to each partition. */
   readonly next: PersistentMap<number>
   /** The number of the last unanswered send of each pair of actors. */
