@@ -9,6 +9,7 @@ import { electionEntries } from "./Elections.js"
 import { exclusionEntries } from "./ExclusionEntries.js"
 import { failureDetectorEntry } from "./FailureDetector.js"
 import { actorSessionEntry } from "./internal/ActorSession.js"
+import { durableActorsEntry } from "./internal/DurableActors.js"
 import { lockEntry } from "./Lock.js"
 import { lockHandOverEntry } from "./LockHandOver.js"
 import { lockLeaseEntry } from "./LockLease.js"
@@ -41,6 +42,7 @@ export const models: ReadonlyArray<Entry> = [
   ...exclusionEntries,
   reliableLinkEntry,
   actorSessionEntry,
+  durableActorsEntry,
   lockEntry,
   lockLeaseEntry,
   lockHandOverEntry,

@@ -30,6 +30,7 @@ export const retraced: ReadonlySet<string> = new Set([
   "P17-unconfirmed-read",
   "B5-claims-believed",
   "L1-unconfirmed-read",
+  "earlier-epoch",
   "enters-while-giving-up",
   "tells-the-uncommitted",
   "token-of-the-release",
