@@ -1,0 +1,27 @@
+import { describe, expect, it } from "@effect/vitest"
+import * as Catalog from "synod/catalogue/Catalog"
+import { check } from "synod/lab/checker/Checker"
+
+/** Checks the protocol to exhaustion. Returns the number of states, and the claims that do not hold. */
+const checkActors = (parameters: { readonly [name: string]: number | string }) =>
+  Catalog.build(Catalog.find("durable-actors")!, { parameters: { expulsions: 0, ...parameters } }, {
+    system: () => undefined,
+    actions: (model) => {
+      const { distinctStates, end, properties } = check(model, { maxStates: 20_000 })
+      return { distinctStates, end, wrong: properties.filter(({ verdict }) => verdict !== "holds") }
+    }
+  })!
+
+describe("durable actors, checked to exhaustion", () => {
+  it.each([
+    ["a crash and a lost message", { crashes: 1, drops: 1 }, 669],
+    ["a restart and a duplicate", { restarts: 1, duplicates: 1 }, 3_145],
+    ["a read at a former owner", { workload: "read", expulsions: 1 }, 3_898],
+    ["sends through a crash", { workload: "sends", crashes: 1 }, 8_454],
+    ["an orderly handover", { leaves: 1, delays: 1 }, 3_458],
+    ["a refusal", { refusals: 1, delays: 1 }, 908],
+    ["a late call of a forgotten session", { timeouts: 1, delays: 1, sweeps: 1 }, 1_114]
+  ])("%s: each call ends, and takes effect at most once", (_, parameters, distinctStates) => {
+    expect(checkActors(parameters)).toEqual({ distinctStates, end: "exhausted", wrong: [] })
+  })
+})
