@@ -13,7 +13,7 @@ import { type EtcdServer, etcdServer } from "../../services/shared-log/etcdServe
 export const nodes = ["a", "b", "c"]
 
 /** What a fault can hit. */
-export type Victim = Pick<EtcdServer, "kill" | "pause" | "resume" | "start">
+type Victim = Pick<EtcdServer, "kill" | "pause" | "resume" | "start">
 
 export interface System {
   readonly origins: ReadonlyMap<string, string>
@@ -30,7 +30,7 @@ export interface Place {
   readonly logMember: string
 }
 
-export class Member implements Victim {
+class Member implements Victim {
   private child: ChildProcess | undefined
 
   constructor(private readonly args: ReadonlyArray<string>, private readonly log: number) {}
