@@ -8,7 +8,7 @@ import type { NodeId } from "../../../core/NodeId.js"
 import { requestId } from "../../../core/Protocol.js"
 import type { Endpoint } from "../../../network/Network.js"
 import * as Host from "../../../protocols/durable-actors/Host.js"
-import type { Batch } from "../../../protocols/durable-actors/Rows.js"
+import type { Batch, View } from "../../../protocols/durable-actors/Rows.js"
 import {
   type Call,
   type Event,
@@ -175,10 +175,17 @@ export class Driver {
         this.tasks.run(this.store.coordinate(request.writes, request.claims), (exit) => {
           this.runningRounds--
           if (exit._tag === "Failure") this.reads.report(exit.cause)
-          else this.receive(storeId, { _tag: "View", round: request.round, view: exit.value })
+          else this.observe(request.round, exit.value)
           if (this.isBeatDue) this.fire("beat")
         })
     }
+  }
+
+  private observe(round: number, view: View<V>): void {
+    const { routes } = this.state
+    if (round === this.state.round && routes.some(({ epoch }, i) => view.partitions[i]!.epoch < epoch)) {
+      this.tasks.warn("older", "the store has lost data that this node has seen; restore them, or restart all nodes")
+    } else this.receive(storeId, { _tag: "View", round, view })
   }
 
   private commit(batches: ReadonlyArray<Batch<V>>): void {
