@@ -44,7 +44,7 @@ describe.sequential("synod sort", () => {
     ["3,2\n1,1\n", "--column 2", "--header no"],
     ["a,b\n1,2\n3\n", "--column a", "line 3 has 1 columns"],
     ["a,b\n1,2\n3,\"x\n", "--column a", "a quote"],
-    ["a,b\n2,1\nn/a,1\n1,1\n", "--column a", "line 3: \"n/a\" is not a number"],
+    ["a,b\n2,1\nsome,1\n1,1\n", "--column a", "line 3: \"some\" is not a number"],
     ["a,b\n\"1,000\",1\n2,1\n", "--column a", "separator of thousands"],
     ["30\n20\n10\n40\n50\n\x1a", "--type int64", "--format"],
     ["30\n20\n10\n\0\0\0\0\0\0\0", "--type int64", "--format"],

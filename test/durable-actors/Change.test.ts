@@ -116,3 +116,18 @@ it.sim(
     expect(yield* a.run(ask(Account, "ann", new Balance()))).toBe(2)
   })
 )
+
+it.sim(
+  "a host serves nothing from a store that has lost its data, until it is restarted",
+  { seeds: 1 },
+  Effect.gen(function*() {
+    const cluster = yield* Nodes.make()
+    const store = yield* cluster.start("store", database())
+    const a = yield* cluster.start("a", host("a", [Account], { timeout: 3_000 }))
+    yield* a.run(tell(Account, "ann", new Deposit({ amount: 1 })))
+    yield* store.restart()
+    expect(yield* Effect.flip(a.run(ask(Account, "ann", new Balance())))).toMatchObject({ _tag: "OutcomeUnknown" })
+    yield* a.restart()
+    expect(yield* a.run(ask(Account, "ann", new Balance()))).toBe(0)
+  })
+)
