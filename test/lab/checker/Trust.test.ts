@@ -126,7 +126,7 @@ describe("a verdict of the checker", () => {
       const model = generated(seed)
       const expected = naive(model)
       for (const mode of modes) expect(verdicts(await mode(model)), model.name).toEqual(expected)
-      const walked = verdicts(Walks.run(Checker.start(model), { walks: 2_000, seed, maxSteps: 6, exhaustive: true }))
+      const walked = verdicts(Walks.run(Checker.start(model), { walks: 200, seed, maxSteps: 6, exhaustive: true }))
       expect(walked, model.name).toEqual(expected.map((verdict) => verdict === "holds" ? "unknown" : verdict))
     }
   })

@@ -72,8 +72,9 @@ export class Walker<S> {
       strategy.begin(choice)
       let at = this.take(initial, choice.below(initial.length, "start"), picks)
       for (let step = 0;; step++) {
+        // repeated calls would crowd the others out of the audit's sample
+        if (!visited.has(at.low, at.high)) claims.state(at.vector, at.length, 0)
         visited.add(at.low, at.high)
-        claims.state(at.vector, at.length, 0)
         tell()
         if (step >= maxSteps || this.explored.space.isInside?.(at.vector, at.length) === false) {
           return { length: step, isFailed: false }
