@@ -31,6 +31,14 @@ export const dataKeys = (value: object): Array<string | symbol> =>
       : key !== "stack" || !(value instanceof Error)
   )
 
+const isIndex = (key: string): boolean => String(Number(key) >>> 0) === key
+
+/** Returns the keys of a list that are not positions, as after `list[-1] = x`. They follow the positions. */
+export const namedKeys = (list: ReadonlyArray<unknown>): ReadonlyArray<string> | undefined => {
+  const keys = Object.keys(list)
+  return keys.length === 0 || isIndex(keys[keys.length - 1]!) ? undefined : keys.filter((key) => !isIndex(key))
+}
+
 /** Whether a class or one of its parents has `#private` fields. */
 const hasPrivate = (prototype: object | null): boolean =>
   prototype !== null &&
@@ -45,6 +53,7 @@ export class Encoder {
   private readonly names = new Map<object | null, { readonly name: string; readonly isPrivate: boolean }>()
   private readonly identities = new WeakMap<object, number>()
   private objects = 0
+  private firstOrder: object | undefined = undefined
   private readonly root: Layout = { longer: new Map(), form: 0, fields: undefined }
   private layouts = 0
   private digest = new Digest()
@@ -98,12 +107,16 @@ export class Encoder {
     if (prototype === Array.prototype) return this.list(value as ReadonlyArray<unknown>)
     if (prototype === Object.prototype && !("toJSON" in value)) {
       const symbols = Object.getOwnPropertySymbols(value)
-      const keys = Object.keys(value)
+      const keys = Object.getOwnPropertyNames(value)
       return this.record(value as Fields, symbols.length === 0 ? keys : [...keys, ...symbols], false)
     }
     if (prototype === Set.prototype) return `S${this.members(Array.from(value as Set<unknown>, this.write))}`
     if (prototype === Map.prototype) return `M${this.members(Array.from(value as Map<unknown, unknown>, this.pair))}`
-    if (ArrayBuffer.isView(value)) return encode(value)
+    if (ArrayBuffer.isView(value)) {
+      if (typeOf(value) !== "Buffer") return encode(value)
+      this.digest.int(1) // it has the content of a Uint8Array, and other methods
+      return (this.keepsOrder ? "Buffer" : "") + encode(value)
+    }
     if (value instanceof Date) return `Date(${value.getTime()})`
     if (isLog(value) || isPersistentMap(value)) return `J${this.write(value.toJSON())}`
     return this.instance(value)
@@ -116,6 +129,7 @@ export class Encoder {
     const { isPrivate, name } = this.classOf(value)
     const items = () => Array.from(value as Iterable<unknown>, this.write)
     if (isEffect(value, "HashMap", "HashSet", "MutableHashMap", "MutableHashSet")) return name + this.members(items())
+    if (isEffect(value, "SortedSet", "SortedMap")) this.noteOrder(value)
     if (isEffect(value, "Chunk", "List", "SortedSet", "SortedMap", "Trie") || Array.isArray(value)) {
       return `${name}[${items().join()}]`
     }
@@ -147,7 +161,17 @@ export class Encoder {
   private list(items: ReadonlyArray<unknown>): string {
     let text = "["
     for (let i = 0; i < items.length; i++) text += (i === 0 ? "" : ",") + (i in items ? this.write(items[i]) : "")
-    return `${text}]`
+    const named = namedKeys(items)
+    return named === undefined ? `${text}]` : `${text}]${this.record(items as unknown as Fields, named, false)}`
+  }
+
+  /** The `Order` of a sorted collection is a function, so only its identity can be compared. */
+  private noteOrder(value: object): void {
+    const tree = (Reflect.get(value, "keyTree") ?? Reflect.get(value, "tree")) as Fields | undefined
+    const order = (tree?.["_ord"] ?? value) as object
+    if (!this.identities.has(order)) this.identities.set(order, this.objects++)
+    if (order !== (this.firstOrder ??= order)) this.hidden ??= "sorted collection's Order"
+    this.digest.int(this.identities.get(order)!)
   }
 
   private members(texts: ReadonlyArray<string>): string {

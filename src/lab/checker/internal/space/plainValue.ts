@@ -4,7 +4,7 @@ import { PersistentMap } from "../../../../core/PersistentMap.js"
 import { isLog, isPersistentMap } from "../../../model/Symmetry.js"
 import { Refusal } from "../Refusal.js"
 import type { Encoder } from "./Encoder.js"
-import { dataKeys } from "./Encoder.js"
+import { dataKeys, namedKeys } from "./Encoder.js"
 
 type Entry = { readonly term: number }
 
@@ -23,13 +23,16 @@ export const toPlain = (given: unknown, encoder: Encoder, onClass: (name: string
     if (typeof value === "function" || typeof value === "symbol") return refuseSaving(`a ${typeof value}`)
     if (typeof value !== "object" || value === null || value instanceof Date) return value
     const prototype: unknown = Object.getPrototypeOf(value)
-    if (prototype === Array.prototype) return (value as Array<unknown>).map(plain)
+    if (prototype === Array.prototype) {
+      const list = value as Array<unknown>
+      return namedKeys(list) === undefined ? list.map(plain) : refuseSaving("a list with named fields")
+    }
     if (prototype === Set.prototype) return new Set(Array.from(value as Set<unknown>, plain))
     if (prototype === Map.prototype) return new Map(pairs(value as Map<unknown, unknown>))
     if (ArrayBuffer.isView(value)) {
       return {
         [mark]: "Numbers",
-        name: Reflect.get(value, Symbol.toStringTag),
+        name: value.constructor.name === "Buffer" ? "Buffer" : Reflect.get(value, Symbol.toStringTag),
         entries: Array.from(value as Uint8Array)
       }
     }
