@@ -267,6 +267,9 @@ export const make = <P extends Vocabulary, H>(
     & Partial<Pick<SystemModel<P, H>, Exclude<Optional, "faults">>>
     & { readonly faults?: Partial<Used> | undefined }
 ): SystemModel<P, H> => {
+  if (options.faults !== undefined && typeof options.faults !== "object") {
+    throw new RangeError(`${options.name}: \`faults\` must be a record, such as { crashes: 1 }`)
+  }
   const model: SystemModel<P, H> = {
     time: asynchronous,
     durability: "atomic",

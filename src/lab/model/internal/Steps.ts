@@ -184,6 +184,7 @@ const outcomes = <P extends Vocabulary>(
   for (;;) {
     const widths: Array<number> = []
     const run = new NodeRun(of, before, (n) => {
+      if (!Number.isFinite(n)) throw new RangeError(`choose takes the number of alternatives, but got ${String(n)}`)
       const at = widths.push(n) - 1
       return tape[at] ?? 0
     })
