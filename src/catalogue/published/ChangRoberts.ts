@@ -47,7 +47,7 @@ export const changRoberts = (nodes: number, mutant?: Mutant): ActionModel<Variab
     const inbox = new Set(v[`inbox.${n}`])
     inbox.delete(id)
     const consumed: Inboxes = { [`inbox.${n}` as const]: inbox }
-    const after: Inboxes = { ...v, ...consumed }
+    const after: Inboxes = successor(n) === n ? consumed : v
     if (node.state === "lost") return { ...consumed, ...send(after, n, id) }
     if (id < n) return { ...consumed, ...send(after, n, id), [`node.${n}` as const]: { ...node, state: "lost" } }
     if (id === n || mutant === "win-on-any") return { ...consumed, [`node.${n}` as const]: { ...node, state: "won" } }
