@@ -23,6 +23,8 @@ export interface Stepping<P extends Vocabulary> {
   readonly isSet: boolean
   /** The length of a tick in milliseconds, if timers have deadlines. */
   readonly tick: number | undefined
+  /** Called for a write of a protocol without `durable`. */
+  readonly onLostWrite?: () => void
 }
 
 /** What a node sends to the network, its clients or the world. */
@@ -271,6 +273,7 @@ class NodeRun<P extends Vocabulary> {
 
   private write(gate: Gate<Effect<P>>, records: ReadonlyArray<P["record"]>): void {
     const { local, of } = this
+    if (of.protocol.durable === undefined) of.onLostWrite?.()
     if (of.isDelayed) {
       gate.write()
       this.local = { ...local, unfinished: [...local.unfinished ?? [], { _tag: "Frame", records }] }

@@ -8,7 +8,7 @@
  */
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import type { Asking, Move, Moves } from "../space/Moves.js"
-import { ignored, none } from "../space/Moves.js"
+import { none } from "../space/Moves.js"
 import { maxParts } from "../space/Space.js"
 import type { Fault, Successor } from "../space/Successor.js"
 import type { Setup } from "./Kernel.js"
@@ -100,13 +100,14 @@ class SystemPrograms<P extends Vocabulary, H> {
       for (const move of made) {
         program.push(begin)
         if (kind !== "set" || moves.isOwn[envelope]!) this.take(program, envelope)
-        if (remembersLast) program.push(ask, this.lasts[envelope] ??= this.change(next.lastAt, () => envelope))
+        if (remembersLast && !move.isIgnored) {
+          program.push(
+            ask,
+            this.lasts[envelope] ??= this.change(next.lastAt, () => envelope)
+          )
+        }
         this.finish(program, cut, slot, local, move)
       }
-      if (made !== ignored || !this.isOrdered || !node.locals.values[local]!.up) return
-      program.push(begin)
-      this.take(program, envelope)
-      program.push(end)
     })
   }
 

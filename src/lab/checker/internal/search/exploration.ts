@@ -29,6 +29,12 @@ export interface Counts {
   readonly isCut: boolean | undefined
 }
 
+/** Assumptions reach other threads and checkpoints as occurrences, with these names. */
+const assuming = "assuming "
+const keptIgnored = "keeping an ignored message"
+const repeated = "repeating a message"
+const seesNetwork = (property: string): string => `reading the network in ${property}`
+
 export class Explored<S, R> implements Exploration<S> {
   readonly claims: Claims<S, R>
   readonly search: Search
@@ -145,6 +151,16 @@ export class Explored<S, R> implements Exploration<S> {
 
   occurrences(): Occurrences {
     this.include(this.states.occurrences())
+    const { audit, keepsIgnored, repeatsMessages } = this.states
+    for (const text of audit.assumed) this.elsewhere.set(assuming + text, true)
+    if (repeatsMessages === true) this.elsewhere.set(repeated, true)
+    if (keepsIgnored === true) this.elsewhere.set(keptIgnored, true)
+    if (!this.elsewhere.has(keptIgnored)) return this.elsewhere
+    for (const [at, { name }] of this.properties.entries()) {
+      if (!this.elsewhere.has(seesNetwork(name)) && this.claims.mayRead(at, "network")) {
+        this.elsewhere.set(seesNetwork(name), true)
+      }
+    }
     return this.elsewhere
   }
 
@@ -166,6 +182,16 @@ export class Explored<S, R> implements Exploration<S> {
     if (isCut === true) assumptions.push("no run that leaves the boundary violates it")
     if (this.settings.symmetry === true) {
       assumptions.push("the model has the declared symmetry, which was only sampled")
+    }
+    const needsProgress = property.kind === "noDeadlock" || isLiveness(property)
+    if (this.elsewhere.has(needsProgress ? keptIgnored : seesNetwork(property.name))) {
+      assumptions.push("a message that its receiver ignores stays in the network and can arrive again")
+    }
+    if (needsProgress && this.elsewhere.has(repeated)) {
+      assumptions.push("the network repeats each message as often as its receiver needs it")
+    }
+    for (const name of [...this.elsewhere.keys()].toSorted()) {
+      if (name.startsWith(assuming)) assumptions.push(name.slice(assuming.length))
     }
     return [...assumptions, ...this.states.audit.assumptions()]
   }

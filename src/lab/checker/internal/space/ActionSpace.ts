@@ -119,7 +119,10 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
         action: action as unknown as Action<Values>, // it receives exactly the variables that it reads
         label,
         reads,
-        declared: declaredOnly(variables, () => `action ${action.name} of ${name}`, (n) => this.listings += n)
+        declared: declaredOnly(variables, () => `action ${action.name} of ${name}`, audit, (n) => {
+          this.listings += n
+          if (n < 0) this.assumeCopy(member)
+        })
       }
       this.members.push(member)
       const last = compiled.at(-1)
@@ -259,10 +262,17 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
   private addOutcomes(outcomes: Array<Outcome>, member: Member, values: Values): void {
     const { action, label } = member
     const location = () => this.locationOf(member)
-    const read = member.declared(values)
+    // an action may assign to its argument and return it
+    const given = { ...values }
     const instances = this.purity.call(location, values, () => {
       this.listings = 0
-      return action.step(read)
+      try {
+        return action.step(member.declared(given))
+      } catch (error) {
+        if ((error as Error | undefined)?.name !== "DataCloneError") throw error
+        this.assumeCopy(member)
+        return action.step(Object.assign(given, values)) // `structuredClone` throws for a guard
+      }
     })
     if (this.listings > 0) {
       const reason = "it lists the variables, but its reads do not name all of them"
@@ -295,11 +305,23 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
       }
       outcomes.push(outcome)
     }
+    if (instances.length === 0) return
+    for (const name in given) {
+      if (Object.is(given[name], values[name]) || instances.some((assignment) => name in assignment)) continue
+      const reason = `assigns to ${name} of its argument, which has no effect: return the new value`
+      throw new Refusal("impure", location(), `${location()} ${reason}`)
+    }
+  }
+
+  /** The guard cannot see what an action reads of a copy. */
+  private assumeCopy({ action, reads }: Member): void {
+    if (new Set(reads).size === this.names.length) return
+    this.audit.assumed.add(`action ${action.name} needs only its reads from its copy of the state`)
   }
 
   reader(reads: ReadonlyArray<string>, of: string): Reader<V> {
     const slots = Int32Array.from(reads, (name) => this.slotOf(`property ${of}`, name))
-    const declared = declaredOnly(new Set(this.names), () => `property ${of} of ${this.model.name}`)
+    const declared = declaredOnly(new Set(this.names), () => `property ${of} of ${this.model.name}`, this.audit)
     return {
       slots: [...slots],
       key: (vector) => this.tuples.of(vector, slots),
@@ -322,8 +344,9 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
   }
 
   /** Returns a whole state, in which reading an unknown variable throws. */
-  whole(of: string): (state: V) => V {
-    const declared = declaredOnly(new Set(this.names), () => `property ${of} of ${this.model.name}`)
+  whole(place: string, isPart: boolean): (state: V) => V {
+    if (isPart) return (state) => state // its reader guards it
+    const declared = declaredOnly(new Set(this.names), () => place, this.audit)
     return (state) => declared(state) as V
   }
 

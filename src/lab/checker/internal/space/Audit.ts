@@ -112,6 +112,10 @@ export class Audit {
   stepClaim: string | undefined = undefined
   callsRandom = false
   variants = 0
+  /** What the search has relied on for every claim. Each text continues "assuming that". */
+  readonly assumed = new Set<string>()
+  /** The first refusal of an access. The function that got it may have caught it. */
+  refusal: Refusal | undefined = undefined
   private isOpen = false
 
   /** With `orderSeenBy`, the order is part of each state. */
@@ -155,6 +159,7 @@ export class Audit {
     } finally {
       this.isRunning = false
     }
+    if (this.refusal !== undefined) throw this.refusal
     if (this.isReordered && this.stepClaim !== undefined) throw new Dependence(this.stepClaim)
     if (this.encoder.keepsOrder && this.encoder.hidden !== undefined) this.refuseHidden(this.orderSeenBy!)
   }

@@ -27,6 +27,7 @@ import type { Judge, Questions } from "../search/SearchOptions.js"
 import { Marks } from "../tables/Columns.js"
 import { PairTable } from "../tables/PairTable.js"
 import type { Site } from "./Audit.js"
+import { knownOnly } from "./DeclaredReads.js"
 import { Thrown, truthOf } from "./ModelError.js"
 import type { Purity } from "./Purity.js"
 import type { Readable, Reader } from "./Space.js"
@@ -92,6 +93,10 @@ export class Claims<S, R> implements Judge {
     readonly questions: ReadonlyArray<Question<S>>
   }>
   private readonly marks: Array<Marks> = []
+  /** The arguments of the calls that `mayRead` has repeated. */
+  private readonly inspected = new WeakSet<object>()
+  /** By property: the calls of its last predicate. */
+  private readonly sites: Array<Site<Answer>> = []
   /** By property: the predicate of `noDeadlock`. */
   private readonly ends: ReadonlyArray<Site<Answer> | undefined>
 
@@ -184,40 +189,74 @@ export class Claims<S, R> implements Judge {
     return `property ${this.properties[property]!.name} of ${this.model}`
   }
 
-  /** Returns the state that a property sees in an audit. */
-  private viewOf(property: number, reader: Reader<S> | undefined): (vector: ReadonlyArray<number>) => S {
-    const whole = this.space.whole?.(this.properties[property]!.name) ?? ((state: S) => state)
-    return (numbers) => {
+  /**
+   * Asks a question. An audit first asks it of guarded states, which refuse unknown fields. It asks again if the guard
+   * may have changed the answer: a guard has another identity, and cannot be cloned.
+   */
+  private askGuarded(
+    at: number,
+    reader: Reader<S> | undefined,
+    ask: (view: (vector: ReadonlyArray<number>) => S, isGuarded: boolean) => boolean
+  ): Answer {
+    const guard = this.space.whole(this.placeOf(at), reader !== undefined)
+    const plain = (numbers: ReadonlyArray<number>): S => {
       const vector = Int32Array.from(numbers)
-      return reader === undefined ? whole(this.space.decode(vector, vector.length)) : reader.view(vector)
+      return reader === undefined ? this.space.decode(vector, vector.length) : reader.view(vector)
     }
+    if (this.space.audit.isRunning) {
+      const answer = this.ask(at, () => ask((vector) => guard(plain(vector)), true))
+      if (!(answer instanceof Thrown) && this.space.guardsMembers !== true) return answer
+    }
+    return this.ask(at, () => ask(plain, false))
+  }
+
+  /** Whether an open claim about states or steps reads this field, in its source or in one of the calls that were kept. */
+  mayRead(at: number, field: string): boolean {
+    const property = this.properties[at]!
+    if (property.kind !== "always" && property.kind !== "alwaysStep") return false
+    if (this.findings[at] !== undefined) return false
+    if (property.reads !== undefined && this.space.reader(property.reads, property.name) !== undefined) return false
+    let isRead = String(property.holds).includes(field)
+    const view = (vector: ReadonlyArray<number>): S =>
+      new Proxy(this.space.decode(Int32Array.from(vector), vector.length) as S & object, {
+        get: (state, name) => {
+          isRead ||= name === field
+          return Reflect.get(state, name)
+        }
+      })
+    return isRead || this.sites[at]!.calls.some(({ args }) => {
+      if (this.inspected.has(args)) return false
+      this.inspected.add(args)
+      const ask = () =>
+        property.kind === "always" ? property.holds(view(args)) : property.holds(this.stepOf(args, view))
+      return this.ask(at, ask) instanceof Thrown || isRead
+    })
+  }
+
+  private stepOf(args: ReadonlyArray<number>, view: (vector: ReadonlyArray<number>) => S): Step<S> {
+    const [before, after] = split(args)
+    return { before: view(before), event: this.labelName(args[0]!), after: view(after) }
   }
 
   private stateSite(at: number, ask: (state: S) => boolean, reader: Reader<S> | undefined): Site<Answer> {
-    const view = this.viewOf(at, reader)
-    return this.space.audit.site({
+    return this.sites[at] = this.space.audit.site({
       place: () => this.placeOf(at),
       parts: (vector) => this.space.partsOf(vector, reader?.slots),
-      run: (vector) => {
-        const answer = this.ask(at, () => ask(view(vector)))
-        if (reader !== undefined || !(answer instanceof Thrown)) return answer
-        // `structuredClone` throws for a guarded state
-        return this.ask(at, () => ask(this.space.decode(Int32Array.from(vector), vector.length)))
-      }
+      run: (vector) => this.askGuarded(at, reader, (view) => ask(view(vector)))
     })
   }
 
   private stepSite(at: number, ask: (step: Step<S>) => boolean, reader: Reader<S> | undefined): Site<Answer> {
-    const view = this.viewOf(at, reader)
-    const split = ([, length, ...both]: ReadonlyArray<number>) => [both.slice(0, length), both.slice(length)] as const
     this.space.audit.stepClaim ??= this.placeOf(at)
-    return this.space.audit.site({
+    const guard = knownOnly<Step<S>>("a step", ["before", "event", "after"], this.placeOf(at), this.space.audit)
+    return this.sites[at] = this.space.audit.site({
       place: () => this.placeOf(at),
       parts: (args) => split(args).flatMap((vector) => this.space.partsOf(vector, reader?.slots)),
-      run: (args) => {
-        const [before, after] = split(args)
-        return this.ask(at, () => ask({ before: view(before), event: this.labelName(args[0]!), after: view(after) }))
-      }
+      run: (args) =>
+        this.askGuarded(at, reader, (view, isGuarded) => {
+          const step = this.stepOf(args, view)
+          return ask(isGuarded ? guard(step) : step)
+        })
     })
   }
 
@@ -359,5 +398,8 @@ export class Claims<S, R> implements Judge {
     this.open--
   }
 }
+
+/** Returns the two states in the arguments of a step. */
+const split = ([, length, ...both]: ReadonlyArray<number>) => [both.slice(0, length), both.slice(length)] as const
 
 const states = (marks: ReadonlyArray<Marks>): AtomMarks => ({ marks, isStep: marks.map(() => false) })

@@ -58,7 +58,8 @@ export class Clock<P extends Vocabulary, H> {
 
   private isMinded({ vector }: Entry, envelope: number): boolean {
     const slot = this.moves.receivers[envelope]!
-    return slot !== none && this.moves.deliveryOf(this.moves.nodes[slot]!, vector[slot]!, envelope).length > 0
+    return slot !== none &&
+      this.moves.deliveryOf(this.moves.nodes[slot]!, vector[slot]!, envelope).some((move) => !move.isIgnored)
   }
 
   private tickedOf(slot: number, local: number): number {

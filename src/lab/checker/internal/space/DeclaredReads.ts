@@ -4,6 +4,7 @@
  * could be missed. Here such an access throws.
  */
 import { Refusal } from "../Refusal.js"
+import type { Audit } from "./Audit.js"
 
 /** A key that only a copy asks for. `Object.keys`, `Object.values` and `for in` skip symbols. */
 const copied = Symbol("copied")
@@ -19,10 +20,11 @@ const probes: ReadonlySet<string> = new Set(["toJSON", "then", "_tag", "_op"])
 export const declaredOnly = (
   parts: ReadonlySet<string>,
   location: () => string,
+  audit: Audit,
   onCopy?: (change: number) => void
 ): (values: Readonly<Record<string, unknown>>) => Readonly<Record<string, unknown>> => {
   const refuse = (what: string): never => {
-    throw new Refusal(
+    throw audit.refusal ??= new Refusal(
       "impure",
       location(),
       `${location()} depends on more than it reads: it accesses ${what}, which is missing in its reads`
@@ -33,7 +35,11 @@ export const declaredOnly = (
       if (typeof name === "symbol" || name in values || probes.has(name)) return Reflect.get(values, name)
       if (parts.has(name)) return refuse(name)
       const known = [...parts].join(", ")
-      throw new Refusal("invalid", location(), `${location()} accesses ${name}, but a state has only ${known}`)
+      throw audit.refusal ??= new Refusal(
+        "invalid",
+        location(),
+        `${location()} accesses ${name}, but a state has only ${known}`
+      )
     },
     has: (values, name) =>
       typeof name === "string" && parts.has(name) && !Object.hasOwn(values, name)
@@ -46,12 +52,34 @@ export const declaredOnly = (
       onCopy(1)
       return [...names, copied]
     },
-    ...(onCopy !== undefined && {
-      getOwnPropertyDescriptor: (values, name) => {
-        if (name === copied) onCopy(-1)
-        return Reflect.getOwnPropertyDescriptor(values, name)
-      }
-    })
+    getOwnPropertyDescriptor: (values, name) => {
+      if (name === copied) onCopy?.(-1)
+      if (typeof name === "string" && parts.has(name) && !Object.hasOwn(values, name)) refuse(name)
+      return Reflect.getOwnPropertyDescriptor(values, name)
+    }
   }
   return (values) => new Proxy(values, handler)
+}
+
+/** Wraps a record or a list of the checker, so that reading a field that it cannot have throws. */
+export const knownOnly = <A extends object>(
+  what: string,
+  fields: ReadonlyArray<string>,
+  place: string,
+  audit: Audit
+): (value: A) => A => {
+  const handler: ProxyHandler<A> = {
+    get: (value, name) => {
+      if (typeof name === "symbol" || name in value || probes.has(name) || fields.includes(name)) {
+        return Reflect.get(value, name)
+      }
+      if (Array.isArray(value) && !Number.isNaN(Number(name))) return undefined
+      throw audit.refusal ??= new Refusal(
+        "invalid",
+        place,
+        `${place} accesses ${name}, but ${what} has only ${fields.join(", ")}`
+      )
+    }
+  }
+  return (value) => new Proxy(value, handler)
 }

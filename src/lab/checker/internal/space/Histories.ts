@@ -8,6 +8,7 @@ import type { Envelope, SystemModel } from "../../../model/SystemModel.js"
 import { PairTable } from "../tables/PairTable.js"
 import type { Audit, Part, Site } from "./Audit.js"
 import { Interner } from "./Interner.js"
+import { refuseResult } from "./ModelError.js"
 import type { Purity } from "./Purity.js"
 
 /** An event that the history hooks of a model receive. */
@@ -25,6 +26,9 @@ export type Note<P extends Vocabulary> =
   }
   | { readonly _tag: "Lost"; readonly client: number; readonly request: P["request"] }
 
+/** Number of calls of `onDeliver` for ignored messages in one audit. */
+const mostTrials = 5_000
+
 export class Stories<P extends Vocabulary, H> {
   readonly histories: Interner<H>
   /** Whether the note of a send includes the durable state of the sender. */
@@ -34,12 +38,14 @@ export class Stories<P extends Vocabulary, H> {
   private readonly hooks = new Map<string, number>()
   private readonly site: Site<number>
   private readonly moves = new PairTable()
+  /** The messages that a node has ignored, and with how many histories each was tried. */
+  private readonly skipped = new Map<number, number>()
 
   constructor(
     private readonly model: SystemModel<P, H>,
     private readonly envelopes: Interner<Envelope<P["message"]>>,
     private readonly purity: Purity,
-    audit: Audit
+    private readonly audit: Audit
   ) {
     this.histories = new Interner(purity.isOn, audit)
     this.sequences = new Interner(false, audit)
@@ -91,6 +97,33 @@ export class Stories<P extends Vocabulary, H> {
     return next
   }
 
+  /** Notes a message that a node ignores. `onDeliver` is not called for it. */
+  skip(envelope: number): void {
+    if (!this.skipped.has(envelope)) this.skipped.set(envelope, 0)
+  }
+
+  /** Adds an assumption if `onDeliver` would have recorded an ignored message. It tries a sample of the histories. */
+  auditSkipped(): void {
+    const { audit, histories: { values }, model: { history }, skipped } = this
+    const text = "the history need not record the delivery of a message that its receiver ignores"
+    if (audit.assumed.has(text) || isIdentity(history.onDeliver)) return
+    const stride = Math.ceil(values.length * skipped.size / mostTrials)
+    const isRecorded = (before: H, envelope: number): boolean => {
+      try {
+        const after = history.onDeliver(before, this.envelopes.values[envelope]!)
+        return after !== before && audit.encoder.text(after) !== audit.encoder.text(before)
+      } catch {
+        return true // the hook has looked at it
+      }
+    }
+    for (const [envelope, tried] of skipped) {
+      skipped.set(envelope, values.length)
+      for (let at = tried; at < values.length; at += stride) {
+        if (isRecorded(values[at] as H, envelope)) return void audit.assumed.add(text)
+      }
+    }
+  }
+
   private readonly place = (): string => `history of ${this.model.name}`
 
   private told(history: number, hook: number): number {
@@ -105,21 +138,26 @@ export class Stories<P extends Vocabulary, H> {
 
   private tell(history: H, note: Note<P>): H {
     const told = this.model.history
+    const next = (hook: keyof typeof told, after: H | undefined): H =>
+      after === undefined && told[hook] !== undefined && told.initial !== undefined
+        ? refuseResult(`${hook} of the ${this.place()}`, "the next history", after)
+        : after as H
     switch (note._tag) {
       case "Deliver":
-        return told.onDeliver(history, this.envelopes.values[note.envelope]!)
+        return next("onDeliver", told.onDeliver(history, this.envelopes.values[note.envelope]!))
       case "Send": {
         const envelope = this.envelopes.values[note.envelope]!
-        return told.onSendFrom?.(history, envelope, note.durable) ?? told.onSend(history, envelope)
+        return next("onSendFrom", told.onSendFrom?.(history, envelope, note.durable)) ??
+          next("onSend", told.onSend(history, envelope))
       }
       case "Emit":
-        return told.onEmit?.(history, note.node, note.event) ?? history
+        return next("onEmit", told.onEmit?.(history, note.node, note.event)) ?? history
       case "Request":
-        return told.onRequest?.(history, note.client, note.request, note.node) ?? history
+        return next("onRequest", told.onRequest?.(history, note.client, note.request, note.node)) ?? history
       case "Reply":
-        return told.onReply?.(history, note.client, note.reply, note.request, note.state) ?? history
+        return next("onReply", told.onReply?.(history, note.client, note.reply, note.request, note.state)) ?? history
       case "Lost":
-        return told.onLost?.(history, note.client, note.request) ?? history
+        return next("onLost", told.onLost?.(history, note.client, note.request)) ?? history
     }
   }
 }

@@ -11,12 +11,14 @@ import * as Steps from "../../../model/internal/Steps.js"
 import * as TimerBudget from "../../../model/internal/TimerBudget.js"
 import type { Envelope, Local, SystemModel } from "../../../model/SystemModel.js"
 import type { Ask, ClientLocal } from "../../../model/Workload.js"
+import { Refusal } from "../Refusal.js"
 import { PairTable } from "../tables/PairTable.js"
 import type { Audit, Part, Site } from "./Audit.js"
+import { checked } from "./handlers.js"
 import type { Note } from "./Histories.js"
 import { Stories } from "./Histories.js"
 import { assertUnchanged, Interner, SlotKeys } from "./Interner.js"
-import { refuseResult, truthOf } from "./ModelError.js"
+import { refuseResult, shown, truthOf } from "./ModelError.js"
 import type { Purity } from "./Purity.js"
 
 /** One outcome of an event at a node. */
@@ -28,6 +30,8 @@ export interface Move {
   readonly replies: ReadonlyArray<number>
   /** The notes for the history. */
   readonly hook: number
+  /** Whether the node only consumes a message. */
+  readonly isIgnored: boolean
 }
 
 /** The events of one kind in a local state, with their outcomes. */
@@ -108,8 +112,8 @@ const partOf = (store: Interner<unknown> | undefined, component: number | undefi
 /** Stands for no component or no position. */
 export const none = -1
 
-/** The result of delivering a message that the node ignores. */
-export const ignored: ReadonlyArray<Move> = []
+/** The result of a delivery that is not a step. */
+const noMoves: ReadonlyArray<Move> = []
 
 export class Moves<P extends Vocabulary, H> {
   readonly nodes: ReadonlyArray<NodeMemo<P>>
@@ -122,6 +126,8 @@ export class Moves<P extends Vocabulary, H> {
   readonly isOwn: Array<boolean> = []
   /** Whether any node has sent a message to itself. */
   hasOwn = false
+  /** Whether a message has stayed in the network, although its receiver would have consumed it. */
+  keepsIgnored = false
   /** The receivers of messages and requests that are not nodes of the model. */
   readonly strangers = new Set<NodeId>()
   readonly clients: ReadonlyArray<ClientMemo<P>>
@@ -141,10 +147,14 @@ export class Moves<P extends Vocabulary, H> {
     this.nodes = model.nodes.map((id, slot) => {
       this.index.set(id, slot)
       const locals = new Interner<Local<P>>(purity.isOn, audit, true)
+      const stepping = Steps.steppingOf(model, id)
+      const onLostWrite = () =>
+        audit.assumed.add(`${stepping.protocol.name} needs no \`durable\`, although it persists records`)
+      const mayBeEmpty = () => locals.values.some(({ state, up }) => up && state === undefined)
       return {
         id,
         slot,
-        stepping: Steps.steppingOf(model, id),
+        stepping: { ...stepping, protocol: checked(stepping.protocol, audit, mayBeEmpty), onLostWrite },
         locals,
         keys: new SlotKeys(locals, slot),
         deliveries: new PairTable(),
@@ -224,6 +234,10 @@ export class Moves<P extends Vocabulary, H> {
   envelope(envelope: Envelope<P["message"]>): number {
     const number = this.envelopes.intern(envelope)
     if (this.receivers[number] === undefined) {
+      if (typeof envelope.to !== "string") {
+        const reason = `sends to ${shown(envelope.to)}, but a receiver is the id of one node`
+        throw new Refusal("invalid", envelope.from, `node ${envelope.from} of ${this.model.name} ${reason}`)
+      }
       this.receivers[number] = this.index.get(envelope.to) ?? none
       if (this.receivers[number] === none) this.strangers.add(envelope.to)
       this.isOwn[number] = envelope.from === envelope.to
@@ -240,6 +254,11 @@ export class Moves<P extends Vocabulary, H> {
   ): Move {
     const sends: Array<number> = []
     const notes = [...first]
+    for (const { id } of replies) {
+      if (typeof id === "number") continue
+      const reason = `replies to ${shown(id)}, but the first argument of a reply is the id of a request`
+      throw new Refusal("invalid", node.id, `node ${node.id} of ${this.model.name} ${reason}`)
+    }
     for (const leaving of leaves) {
       if (leaving._tag === "Emit") notes.push({ _tag: "Emit", node: node.id, event: leaving.event })
       else {
@@ -253,7 +272,8 @@ export class Moves<P extends Vocabulary, H> {
       outcome,
       sends,
       replies: replies.map(({ id, reply }) => this.answers.intern({ id, reply, state: local.state })),
-      hook: this.stories.hook(notes)
+      hook: this.stories.hook(notes),
+      isIgnored: false
     }
   }
 
@@ -268,9 +288,9 @@ export class Moves<P extends Vocabulary, H> {
       }
       return list
     }
-    if (!node.locals.values[local]!.up) return ignored // the message waits until the node is up
+    if (!node.locals.values[local]!.up) return noMoves // the message waits until the node is up
     const made = this.sites.deliver.call([node.slot, local, envelope])
-    const list = made.length === 0 ? ignored : made
+    const list = made.length === 0 ? noMoves : made
     node.deliveries.set(local, envelope, this.lists.push(list) - 1)
     return list
   }
@@ -284,7 +304,16 @@ export class Moves<P extends Vocabulary, H> {
         [before, message],
         () => Steps.deliveries(node.stepping, before, from, message)
       )
-      .flatMap((outcome, i) => outcome.isIgnored ? [] : [this.move(node, [{ _tag: "Deliver", envelope }], outcome, i)])
+      .flatMap((outcome, i) => {
+        if (!outcome.isIgnored) return [this.move(node, [{ _tag: "Deliver", envelope }], outcome, i)]
+        this.stories.skip(envelope)
+        if (this.model.network.kind === "ordered") {
+          return [{ local, outcome: i, sends: [], replies: [], hook: 0, isIgnored: true }]
+        }
+        // the message stays, which saves states and hides no state of a node
+        this.keepsIgnored ||= this.model.network.kind === "unordered" || this.isOwn[envelope]!
+        return []
+      })
   }
 
   /** Calls a handler of a node on its local state. */
@@ -450,6 +479,9 @@ export class Moves<P extends Vocabulary, H> {
       [before, reply],
       () => this.model.clients[client]!.onReply(before, reply, open)
     )
+    if (after === undefined && this.model.clients[client]!.initial !== undefined) {
+      this.audit.assumed.add(`onReply of client ${client} returns undefined on purpose`)
+    }
     return {
       client: memo.locals.intern({ state: after, asked, open: undefined }),
       hook: this.stories.hook([{ _tag: "Reply", client, reply, request: open.request, state }])

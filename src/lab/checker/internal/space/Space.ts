@@ -114,8 +114,14 @@ export interface Reader<S> {
 /** States whose parts are numbered, so that a property is evaluated once for each combination of parts. */
 export interface Readable<S, R> {
   readonly audit: Audit
-  /** Returns a guard for the states that a property without `reads` sees. */
-  readonly whole?: (of: string) => (state: S) => S
+  /** Returns a guard against unknown fields, for the function at this place. With `isPart`, it sees a reader's view. */
+  readonly whole: (place: string, isPart: boolean) => (state: S) => S
+  /** Whether that guard also wraps the parts of a state. */
+  readonly guardsMembers?: boolean
+  /** Whether a message has stayed in the network, although its receiver would have consumed it. */
+  readonly keepsIgnored?: boolean
+  /** Whether some message stays in the network after each delivery, so that fairness repeats it forever. */
+  readonly repeatsMessages?: boolean
   /** Returns the components of a state that have values of the model: all, or those in these slots. */
   readonly partsOf: (vector: ReadonlyArray<number>, slots?: ReadonlyArray<number>) => ReadonlyArray<Part>
   readonly occurrences: () => Occurrences

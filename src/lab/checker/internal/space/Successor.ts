@@ -263,6 +263,7 @@ export class Successor<P extends Vocabulary, H> {
     const { cut, isStable, used } = this.conditions.values[before]!
     const timers = TimerBudget.spend(this.moves.model.faults.timers, used.timers, budget)
     const after = timers === undefined ? none : this.conditions.intern({ cut, isStable, used: { ...used, timers } })
+    if (after === none) this.moves.audit.assumed.add("no run with more timers than their budget violates it")
     this.fired.set(before, budget, after + 1)
     return after
   }

@@ -18,7 +18,7 @@ import { Clock } from "./Clock.js"
 import type { Interner } from "./Interner.js"
 import { Labels } from "./Labels.js"
 import type { Move } from "./Moves.js"
-import { ignored, Moves, none } from "./Moves.js"
+import { Moves, none } from "./Moves.js"
 import { Purity } from "./Purity.js"
 import { Rounds } from "./Rounds.js"
 import type { Batch, Course, Occurrences, Readable, Reader, Sink, Space, Store } from "./Space.js"
@@ -30,6 +30,7 @@ import { SystemStates } from "./SystemStates.js"
 export class SystemSpace<P extends Vocabulary, H>
   implements Space, Readable<System<P, H>, "history" | "nodes" | "system">
 {
+  readonly guardsMembers = true
   private readonly moves: Moves<P, H>
   private readonly nodes: Moves<P, H>["nodes"]
   private readonly next: Successor<P, H>
@@ -148,19 +149,17 @@ export class SystemSpace<P extends Vocabulary, H>
   private deliver(state: Entry, slot: number, envelope: number, at: number, move: Move): void {
     const { moves, next } = this
     next.from(state, this.isSet && !moves.isOwn[envelope]! ? none : at)
-    if (this.model.network.remembersLast) next.set(next.lastAt, envelope)
     this.endDelivery(slot, envelope, move)
   }
 
   private endDelivery(slot: number, envelope: number, move: Move): void {
-    this.next.move(slot, move)
-    this.next.end(
-      this.next.isWatched && {
-        _tag: "Deliver",
-        envelope: this.moves.envelopes.values[envelope]!,
-        outcome: move.outcome
-      }
-    )
+    const { moves, next } = this
+    if (move.isIgnored) {
+      return next.end(next.isWatched && { _tag: "Ignore", envelope: moves.envelopes.values[envelope]! })
+    }
+    if (this.model.network.remembersLast) next.set(next.lastAt, envelope)
+    next.move(slot, move)
+    next.end(next.isWatched && { _tag: "Deliver", envelope: moves.envelopes.values[envelope]!, outcome: move.outcome })
   }
 
   /** Drops are counted only if they have a budget. Otherwise the count would make equal states differ. */
@@ -176,21 +175,12 @@ export class SystemSpace<P extends Vocabulary, H>
       const { envelope, rest } = next.channels.shift(vector[at]!)
       if (envelope === none) continue
       const slot = moves.receivers[envelope]!
-      const node = this.nodes[slot]!
-      const isUp = node.locals.values[vector[slot]!]!.up
-      const isOpen = isUp && !next.isBlocked(conditions.cut, envelope)
-      const made = isOpen ? moves.deliveryOf(node, vector[slot]!, envelope) : ignored
-      for (const move of made) {
-        next.from(state, none)
-        next.set(at, rest)
-        if (this.model.network.remembersLast) next.set(next.lastAt, envelope)
-        this.endDelivery(slot, envelope, move)
-      }
-      // an ordered channel removes a message that the node ignores
-      if (isOpen && made === ignored) {
-        next.from(state, none)
-        next.set(at, rest)
-        next.end(next.isWatched && { _tag: "Ignore", envelope: moves.envelopes.values[envelope]! })
+      if (!next.isBlocked(conditions.cut, envelope)) {
+        for (const move of moves.deliveryOf(this.nodes[slot]!, vector[slot]!, envelope)) {
+          next.from(state, none)
+          next.set(at, rest)
+          this.endDelivery(slot, envelope, move)
+        }
       }
       if (moves.isOwn[envelope]!) continue
       if (next.mayDrop(conditions)) {
@@ -319,6 +309,18 @@ export class SystemSpace<P extends Vocabulary, H>
     return this.states.reader(reads, of)
   }
 
+  whole(place: string): (state: System<P, H>) => System<P, H> {
+    return this.states.guard(place)
+  }
+
+  get repeatsMessages(): boolean {
+    return this.isSet && this.moves.isOwn.includes(false)
+  }
+
+  get keepsIgnored(): boolean {
+    return this.moves.keepsIgnored
+  }
+
   partsOf(vector: ReadonlyArray<number>, slots: ReadonlyArray<number> = [...vector.keys()]): ReadonlyArray<Part> {
     const { moves, next } = this
     return slots.flatMap((slot): ReadonlyArray<Part> => {
@@ -353,6 +355,7 @@ export class SystemSpace<P extends Vocabulary, H>
   }
 
   occurrences(): Occurrences {
+    this.moves.stories.auditSkipped()
     return occurrencesOf(this.moves, this.next)
   }
 
@@ -426,6 +429,7 @@ const occurrencesOf = <P extends Vocabulary, H>(moves: Moves<P, H>, next: Succes
     if (most === 0 || !Number.isFinite(most)) continue
     found.set(`timer ${name}`, used.some(({ timers }) => typeof timers !== "number" && name in timers))
   }
+  for (const [client, { locals }] of moves.clients.entries()) found.set(`request of client ${client}`, locals.size > 1)
   for (const name of moves.strangers) found.set(`delivery to ${name} (not a node)`, false)
   return found
 }

@@ -2,7 +2,7 @@
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import type { Envelope, System, SystemModel } from "../../../model/SystemModel.js"
 import { Tuples } from "../tables/Tuples.js"
-import { declaredOnly } from "./DeclaredReads.js"
+import { declaredOnly, knownOnly } from "./DeclaredReads.js"
 import type { Moves } from "./Moves.js"
 import type { Reader } from "./Space.js"
 import type { Successor } from "./Successor.js"
@@ -11,6 +11,8 @@ import type { Successor } from "./Successor.js"
 const systemParts: ReadonlySet<keyof System<never, never>> = new Set(
   ["nodes", "network", "clients", "history", "used", "cut", "isStable", "last"] as const
 )
+
+const nodeFields = ["up", "state", "timers", "endOfBatch", "durable", "unfinished", "written", "deadlines"]
 
 export class SystemStates<P extends Vocabulary, H> {
   private readonly tuples = new Tuples()
@@ -48,7 +50,7 @@ export class SystemStates<P extends Vocabulary, H> {
 
   reader(reads: "history" | "nodes" | "system", of: string): Reader<System<P, H>> | undefined {
     const { historyAt } = this.next
-    const declared = declaredOnly(systemParts, () => `property ${of} of ${this.model.name}`)
+    const declared = declaredOnly(systemParts, () => `property ${of} of ${this.model.name}`, this.moves.audit)
     const see = (part: object) => declared({ ...part }) as unknown as System<P, H> // reading a missing field throws
     switch (reads) {
       case "history":
@@ -67,6 +69,30 @@ export class SystemStates<P extends Vocabulary, H> {
       }
       case "system":
         return undefined
+    }
+  }
+
+  /** Returns a guard against fields that a system, its lists and their members cannot have. */
+  guard(place: string): (state: System<P, H>) => System<P, H> {
+    const only = (what: string, fields: ReadonlyArray<string>) =>
+      knownOnly<object>(what, fields, place, this.moves.audit)
+    const members = new Map<string | symbol, (member: object) => object>([
+      ["nodes", only("a node", nodeFields)],
+      ["network", only("a message in flight", ["from", "to", "message", "left"])],
+      ["clients", only("a client", ["state", "asked", "open"])]
+    ])
+    return (state) => {
+      // a list is wrapped once, so that its members keep their identity
+      const lists = new Map<string | symbol, object>()
+      return new Proxy(only("a system", [...systemParts])(state), {
+        get: (system, name) => {
+          const value: unknown = Reflect.get(system, name)
+          const member = members.get(name)
+          if (member === undefined || !Array.isArray(value)) return value
+          if (!lists.has(name)) lists.set(name, only(`the list ${String(name)}`, ["positions"])(value.map(member)))
+          return lists.get(name)
+        }
+      }) as System<P, H>
     }
   }
 

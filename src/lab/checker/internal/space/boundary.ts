@@ -1,5 +1,5 @@
 /** Evaluates the boundary of a model on whole states. */
-import { truthOf } from "./ModelError.js"
+import { Thrown, truthOf } from "./ModelError.js"
 import type { Readable } from "./Space.js"
 
 export const boundaryOf = <S, R>(
@@ -11,7 +11,15 @@ export const boundaryOf = <S, R>(
   const site = space.audit.site({
     place: () => place,
     parts: (vector) => space.partsOf(vector),
-    run: (vector) => ask(Int32Array.from(vector), vector.length)
+    run: (numbers) => {
+      const vector = Int32Array.from(numbers)
+      try {
+        truthOf(() => place, () => isInside(space.whole(place, false)(space.decode(vector, vector.length))))
+      } catch (error) {
+        if (!(error instanceof Thrown)) throw error // `structuredClone` throws for a guard
+      }
+      return ask(vector, vector.length)
+    }
   })
   return (vector, length) => {
     const answer = ask(vector, length)
