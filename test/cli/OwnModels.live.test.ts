@@ -96,7 +96,10 @@ export default ActionModel.make<{ readonly n: number }>({
     const queue = fileURLToPath(new URL("../../examples/models/queue.ts", import.meta.url))
     const table = await call(["verify", queue])
     assert.strictEqual(table.status, 0)
-    assert.match(table.stdout, /\n\[2\] 1 crash, 1 restart: 23 states\n[^]*printed {2}holds {2}holds\nevery cell/)
+    assert.match(
+      table.stdout,
+      /\n\[2\] 1 crash, 1 restart: 23 states\n[^]*printed {2}holds \* {2}holds \*\n(.*network repeats.*\n){2}every cell/
+    )
     const simulated = await call(["simulate", queue, "--seeds", "1..20", "--json"])
     assert.deepInclude(JSON.parse(simulated.stdout), { seeds: 20, failedSeeds: 0, operations: 20 })
 
