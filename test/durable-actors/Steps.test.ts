@@ -321,3 +321,10 @@ it.effect("a crash of a durable actor fails a run of simulated nodes", () =>
     const { exit } = yield* Deterministic.run(program, { seed: 1 })
     expect(String(exit)).toMatch(/NodeDefect/)
   }))
+
+const Astray = notebook({ go: (self) => self.run(new Mail({ text: "m" })) }, {}, () => Effect.succeed(new Balance()))
+story("a job that returns a message of another actor becomes a dead letter", [Astray], function*() {
+  yield* run(Astray, "go")
+  yield* Effect.sleep(500)
+  expect((yield* all(DurableActors.deadLetters))[0].cause).toMatch(/Book has no message Balance/)
+}, { maxJobAttempts: 1 })

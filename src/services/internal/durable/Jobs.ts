@@ -140,8 +140,9 @@ export class Jobs {
       const result = yield* Effect.scoped(handler(job, { id: row.id, key: row.key })).pipe(
         Effect.provideService(CurrentOrigin, { keyFor: callKeys(row.key), gate: Effect.void })
       )
-      // a job whose type is `void` may return anything
-      if (typeof result !== "object" || result === null || !type.has("message", result._tag)) return []
+      // a job whose type is `void` may return anything, but a message of another actor is refused below
+      if (typeof result !== "object" || result === null) return []
+      if (!type.has("message", result._tag) && !("_tag" in (result.constructor ?? {}))) return []
       const sends = [epoch.sendOf(actor, row.type, row.id, type.write("message", result._tag, result))]
       const isLarge = sizeOf([], sends, done()) > settings.maxStepBytes / 2
       return isLarge ? yield* Effect.fail(`its result is larger than half of maxStepBytes`) : sends
