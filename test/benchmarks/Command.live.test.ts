@@ -16,7 +16,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
 describe.sequential("synod bench", () => {
   it.each([
-    [["nosuch"], "no suite nosuch; there are actor, tcp, log, replicated"],
+    [["nosuch"], "no suite nosuch; there are actor, durable, tcp, log, replicated"],
     [["log", "--against", "nobody"], "--against nobody"],
     [["log", "--case", "nothing"], "--case nothing"],
     [["--rounds", "0"], "--rounds must be an integer from 1 to 1000000000, got \"0\""],
