@@ -23,7 +23,7 @@ import { systemBehind } from "./internal/SystemImpl.js"
  */
 export interface Topic<in out M> {
   readonly id: string
-  /** The message classes. Messages from other nodes are decoded with them. */
+  /** The message classes. A subscriber decodes messages from other nodes with its own classes. */
   readonly messages: ReadonlyArray<abstract new(...args: never) => Tagged>
   /** A phantom: it exists in the type only. */
   readonly _M?: (message: M) => M

@@ -203,6 +203,8 @@ export class Extras {
   backlogs: Set<{ readonly flush: () => void }> | undefined = undefined
   /** In a router, chooses the routees of a message. */
   route: ((message: Tagged) => ReadonlyArray<Cell>) | undefined = undefined
+  /** Whether `route` reads the fields of a message. Otherwise it also accepts an encoded one. */
+  isRoutedByHash = false
   /** In an actor on a thread, registers or subscribes its proxy in its place. */
   enlist: ((list: List) => Effect.Effect<void, never, Scope.Scope>) | undefined = undefined
   restarts: Restarts | undefined = undefined

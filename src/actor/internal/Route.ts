@@ -32,7 +32,10 @@ type Routees = () => ReadonlyArray<Cell>
 /** Returns the routee for a message among those that satisfy `isFit`, or undefined if no routee does. */
 type Choose = (message: Tagged, isFit: (routee: Cell) => boolean) => Cell | undefined
 
-/** Replaces the methods by which a cell receives messages. `messages` decode those from other nodes. */
+/**
+ * Replaces the methods by which a cell receives messages. `messages` decode those from other nodes for `hash`, and for
+ * routees without a class of their own.
+ */
 export const openRoute = (
   ref: ActorRef<never>,
   messages: Definition["messages"],
@@ -47,6 +50,7 @@ export const openRoute = (
     ? toAll(router, routees)
     : toOne(router, choiceOf(strategy, routees, seed, typeof refs !== "function"))
   router.more.route = route
+  router.more.isRoutedByHash = typeof strategy === "object"
   Object.assign(router, entrance, { definition: { ...router.definition, messages } })
 }
 

@@ -1,14 +1,13 @@
 /**
  * The messages of another node for the actors of this one: their decoding, and their way into the mailboxes. A message
  * for a router or a topic passes it at once, and waits at the actors behind it. So one actor has one queue for a node,
- * and no message overtakes an earlier one that took another path.
+ * and no message overtakes an earlier one that took another path. Each actor decodes with its own class.
  */
 import * as Cause from "effect/Cause"
 import * as Tracer from "effect/Tracer"
 import { Reader } from "../../../network/Codec.js"
 import type { Reason } from "../../DeathWatch.js"
 import type { Cell } from "../Cell.js"
-import { Ask } from "../Envelope.js"
 import { READY } from "../Status.js"
 import { arrived } from "../Tracing.js"
 import type { Tagged } from "../types.js"
@@ -17,6 +16,7 @@ import { Backlog, deliver, isFull } from "./Backlog.js"
 import type { Frame, Of, Trace } from "./frames.js"
 import { type Link, windows } from "./Link.js"
 import { type AnyClass, classOf, read, type SenderSchema, type Written } from "./messageCodec.js"
+import { RemoteRef } from "./RemoteRef.js"
 
 /** What a frame says about its messages. Nodes of Synod 0.1.0 send no `senderSchema`. */
 export interface Origin {
@@ -27,6 +27,12 @@ export interface Origin {
 /** A message that has become a dead letter. */
 export class Refusal {
   constructor(readonly reason: Reason) {}
+}
+
+/** A decoded message, and the actor that receives it. */
+interface Arrival {
+  readonly cell: Cell
+  readonly message: Tagged
 }
 
 type Location = Pick<Of<"Tell">, "path" | "incarnation">
@@ -41,27 +47,20 @@ export class Arrivals {
 
   constructor(private readonly link: Link) {}
 
-  /** Returns the receiving actor and the decoded message. */
-  open(frame: Of<"Tell" | "Ask">, origin: Origin): { readonly cell: Cell; readonly message: Tagged } | Refusal {
+  /** Returns the receiving actors with their decoded messages. There is at least one entry. */
+  open(frame: Of<"Tell" | "Ask">, origin: Origin): ReadonlyArray<Arrival | Refusal> {
     const { system } = this.link.host
     const cell = this.find(frame)
     if (cell === undefined) {
       this.refuse(frame)
-      return new Refusal({ _tag: "NotFound" })
+      return [new Refusal({ _tag: "NotFound" })]
     }
     const written = frame.message
-    const Class = classOf(cell.definition.messages, written._tag)
-    const message = reading(system, () => this.decode(cell, Class, written, origin, 0, written.bytes.length))
-    return message instanceof Refusal ? message : { cell, message }
+    return reading(system, () => this.route(cell, written, origin, 0, written.bytes.length))
   }
 
   /** Delivers an ask, or a message that was sent without credit. */
   deliver(cell: Cell, message: Tagged): void {
-    const routees = cell.extras?.route?.(message instanceof Ask ? message.message : message)
-    if (routees !== undefined && routees.length > 0) {
-      if (message instanceof Ask) return this.deliver(message.target = routees[0]!, message)
-      return routees.forEach((routee) => this.deliver(routee, message))
-    }
     const mayWait = (this.backlogs.size > 0 && this.backlogs.has(cell)) || (isFull(cell) && cell.status === READY)
     if (mayWait) this.backlogOf(cell).push({ message, settle: undefined })
     else deliver(cell, message)
@@ -82,26 +81,35 @@ export class Arrivals {
       return settle(frame.count)
     }
     let settled = frame.count
-    for (const message of reading(system, () => this.decodeBatch(cell, frame))) {
-      if (!this.offer(cell, message, settle)) settled--
+    const origin = { senderSchema: link.schemas.senderSchema(frame.as), trace: frame.trace }
+    if (cell.extras?.route === undefined) {
+      for (const message of reading(system, () => this.decodeBatch(cell, frame, origin))) {
+        if (!this.offer(cell, message, settle)) settled--
+      }
+    } else {
+      forEachRange(frame, (start, end) => {
+        const arrivals = reading(system, () => this.route(cell, frame.messages, origin, start, end))
+        if (!this.offerToAll(arrivals, settle)) settled--
+      })
     }
     if (settled > 0) settle(settled)
   }
 
+  /** Returns whether the message has entered all mailboxes. Otherwise `settle` is called when it has. */
+  private offerToAll(arrivals: ReadonlyArray<Arrival | Refusal>, settle: (count: number) => void): boolean {
+    let missing = 1
+    const entered = (count: number): void => {
+      if ((missing -= count) === 0) settle(1)
+    }
+    for (const arrival of arrivals) {
+      missing++
+      if (arrival instanceof Refusal || this.offer(arrival.cell, arrival.message, entered)) missing--
+    }
+    return --missing === 0
+  }
+
   /** Returns whether the message has entered. Otherwise `settle` is called when it has. */
   private offer(cell: Cell, message: Tagged, settle: (count: number) => void): boolean {
-    const routees = cell.extras?.route?.(message)
-    if (routees !== undefined && routees.length > 0) {
-      let missing = 1
-      const entered = (count: number): void => {
-        if ((missing -= count) === 0) settle(1)
-      }
-      for (const routee of routees) {
-        missing++
-        if (this.offer(routee, message, entered)) missing--
-      }
-      return --missing === 0
-    }
     const isFirst = this.backlogs.size === 0 || !this.backlogs.has(cell)
     const waiting = isFirst ? cell.offer(message) : undefined
     if (isFirst && waiting === undefined) return true
@@ -156,9 +164,34 @@ export class Arrivals {
     return backlog
   }
 
-  private decodeBatch(cell: Cell, frame: Of<"Tells">): ReadonlyArray<Tagged> {
+  /** Follows a message through routers, and decodes it once for each class of the actors behind them. */
+  private route(first: Cell, written: Written, origin: Origin, start: number, end: number): Array<Arrival | Refusal> {
+    const arrivals: Array<Arrival | Refusal> = []
+    let decoded: Map<AnyClass | undefined, Tagged> | undefined
+    const visit = (cell: Cell, ofRouter: AnyClass | undefined): void => {
+      // the classes of an actor on another node are unknown
+      const Class = cell instanceof RemoteRef ? ofRouter : classOf(cell.definition.messages, written._tag) ?? ofRouter
+      const decode = () => decoded?.get(Class) ?? this.decode(cell, Class, written, origin, start, end)
+      const { extras } = cell
+      if (extras?.route !== undefined) {
+        decoded ??= new Map()
+        const routed = extras.isRoutedByHash ? decode() : written
+        if (routed instanceof Refusal) return void arrivals.push(routed)
+        if (routed !== written) decoded.set(Class, routed)
+        const routees = extras.route(routed)
+        if (routees.length > 0) return routees.forEach((routee) => visit(routee, Class))
+      }
+      const message = decode()
+      if (message instanceof Refusal) return void arrivals.push(message)
+      decoded?.set(Class, message)
+      arrivals.push({ cell, message })
+    }
+    visit(first, undefined)
+    return arrivals
+  }
+
+  private decodeBatch(cell: Cell, frame: Of<"Tells">, origin: Origin): ReadonlyArray<Tagged> {
     const Class = classOf(cell.definition.messages, frame.messages._tag)
-    const origin = { senderSchema: this.link.schemas.senderSchema(frame.as), trace: frame.trace }
     const messages: Array<Tagged> = []
     forEachRange(frame, (start, end) => {
       const message = this.decode(cell, Class, frame.messages, origin, start, end)

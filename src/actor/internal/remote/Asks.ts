@@ -71,7 +71,7 @@ export class Asks {
   onAsk(frame: Of<"Ask">, origin: Origin): void {
     const { id, incarnation, millis } = frame
     const { arrivals, link } = this
-    const opened = arrivals.open(frame, origin)
+    const opened = arrivals.open(frame, origin)[0]! // of a broadcast, the first routee answers
     if (opened instanceof Refusal) {
       return link.send({ _tag: "Answer", id, outcome: { _tag: "Terminated", reason: writeReason(opened.reason) } })
     }

@@ -366,8 +366,10 @@ export class Peer implements Link, RemoteNode {
   private handlePayload(frame: Payload, origin: Origin): void {
     switch (frame._tag) {
       case "Tell": {
-        const opened = this.arrivals.open(frame, origin)
-        return opened instanceof Refusal ? undefined : this.arrivals.deliver(opened.cell, opened.message)
+        for (const opened of this.arrivals.open(frame, origin)) {
+          if (!(opened instanceof Refusal)) this.arrivals.deliver(opened.cell, opened.message)
+        }
+        return
       }
       case "Ask":
         return this.asks.onAsk(frame, origin)
