@@ -52,6 +52,10 @@ export interface PoolOptions<S> {
   readonly period?: Duration.DurationInput | undefined
   /** The delays before restarts. By default there is no delay. */
   readonly backoff?: Supervision.Backoff | undefined
+  /** With `process`, a stop lets each routee handle its mailbox first. Defaults to `dead-letter`. */
+  readonly drain?: ActorSystem.SpawnOptions["drain"]
+  /** How long a stop waits for the handlers of the routees. Defaults to 5 seconds. */
+  readonly shutdown?: Duration.DurationInput | undefined
 }
 
 /**
@@ -81,12 +85,15 @@ export const pool = <M, E, R, const S extends Strategy<M>>(
   behavior: Behavior<M, E, R>,
   options: PoolOptions<S>
 ): Effect.Effect<ActorRef<Routed<M, S>>, E | SpawnError, R | ActorSystem.ActorSystem> => {
-  const { backoff, intensity, mailbox, name, period, size, strategy } = options
+  const { backoff, drain, intensity, mailbox, name, period, shutdown, size, strategy } = options
   if (!Number.isSafeInteger(size) || size < 1) {
     throw new RangeError(`the size of a pool must be a positive integer, got ${size}`)
   }
-  const children = Array.from({ length: size }, (_, index) => ({ id: `${index + 1}`, behavior, mailbox }))
-  const group = Supervision.group({ strategy: "one-for-one", children, intensity, period, backoff })
+  const children = Array.from(
+    { length: size },
+    (_, index) => ({ id: `${index + 1}`, behavior, mailbox, drain, shutdown })
+  )
+  const group = Supervision.group({ strategy: "one-for-one", children, intensity, period, backoff, shutdown })
   return Effect.flatMap(
     ActorSystem.spawnGroup(group, { name }),
     ({ children, ref }) => {

@@ -136,19 +136,21 @@ export const group = <const Children extends ReadonlyArray<ChildSpec<string, nev
     readonly children: Children
     /** Defaults to `any`. A group without a significant child runs until it is stopped. */
     readonly autoShutdown?: AutoShutdown | undefined
+    /** How long a stop waits for the handlers of all children together. Defaults to 5 seconds. */
+    readonly shutdown?: Duration.DurationInput | undefined
     readonly intensity?: number | undefined
     readonly period?: Duration.DurationInput | undefined
     readonly backoff?: Backoff | undefined
   }
 ): Group<Children> => {
-  const { autoShutdown = "any", children, strategy } = options
+  const { autoShutdown = "any", children, shutdown, strategy } = options
   const endless = children.find(({ restart = "permanent", significant }) =>
     significant === true && restart === "permanent"
   )
   if (endless !== undefined) {
     throw new RangeError(`the child ${endless.id} cannot be significant, because it is permanent`)
   }
-  return { strategy, children, autoShutdown, ...limits(options) }
+  return { strategy, children, autoShutdown, shutdown, ...limits(options) }
 }
 
 function limits(options: Pick<RestartOptions, "backoff" | "intensity" | "period">) {

@@ -196,7 +196,7 @@ export const spawnGroup = <const Specs extends ReadonlyArray<AnySpec>>(
   name: string | undefined
 ): Effect.Effect<GroupRef<Specs>, SpawnError | ChildrenError<Specs>, ChildrenContext<Specs>> => {
   const program = Effect.gen(function*() {
-    const ref = yield* system.spawn(undefined, groupBehavior, { name })
+    const ref = yield* system.spawn(undefined, groupBehavior, { name, shutdown: group.shutdown })
     const cell = ref as unknown as Cell // the cell is the ref (see ActorRef.ts)
     cell.children = new Children<Cell>()
     if (group.strategy !== "one-for-one") cell.children.independent = "none"
@@ -208,6 +208,7 @@ export const spawnGroup = <const Specs extends ReadonlyArray<AnySpec>>(
           name: spec.id,
           mailbox: spec.mailbox ?? Mailbox.standard,
           supervision: Supervision.stop,
+          drain: spec.drain,
           shutdown: millisOf(spec.shutdown, 5_000)
         }, (child) => lifecycle.adopt(child, spec)),
         (child) => {

@@ -317,6 +317,8 @@ export interface ChildSpec<Id extends string, M, E, R> {
   readonly shutdown?: Duration.DurationInput | undefined
   /** Defaults to 1,024 messages. Then the sender waits. */
   readonly mailbox?: Mailbox | undefined
+  /** Whether a stop lets the child handle its mailbox first, as in `SpawnOptions`. Defaults to `dead-letter`. */
+  readonly drain?: SpawnOptions["drain"]
 }
 
 /**
@@ -339,6 +341,8 @@ export interface Group<Children extends ReadonlyArray<ChildSpec<string, never, u
   readonly strategy: Strategy
   readonly children: Children
   readonly autoShutdown: AutoShutdown
+  /** How long a stop waits for the handlers of all children together. Defaults to 5 seconds. */
+  readonly shutdown?: Duration.DurationInput | undefined
   readonly intensity: number
   readonly periodMillis: number
   readonly backoff: Backoff | undefined
