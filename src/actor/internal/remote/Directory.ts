@@ -49,6 +49,8 @@ interface Announcer {
   confirm(number: number): void
   /** Sends again what may have been lost. */
   repeat(): void
+  /** The number of the last frame that was sent. */
+  readonly sent: number
 }
 
 export class Directory {
@@ -58,16 +60,34 @@ export class Directory {
   /** Frames that arrived while the other node was unreachable. */
   private held: Array<Announcement> = []
 
-  constructor(private readonly host: { readonly system: SystemImpl }, private readonly peer: Connection) {}
+  private readonly waiters = new Set<{ readonly number: number; readonly resume: () => void }>()
+
+  constructor(
+    private readonly host: { readonly system: SystemImpl; readonly isThreadLink: boolean },
+    private readonly peer: Connection
+  ) {}
+
+  /** The number of the last frame that was sent. */
+  get announced(): number {
+    return this.announcer?.sent ?? 0
+  }
+
+  /** Calls `resume` when the other node's `Changes` with this number have been applied. */
+  whenKnown(number: number, resume: () => void): void {
+    if (number <= (this.known ?? 0)) resume()
+    else this.waiters.add({ number, resume })
+  }
 
   /** Called at the start of a session and at each heartbeat. */
   repeat(): void {
-    const { host: { system }, peer } = this
+    const { host: { isThreadLink, system }, peer } = this
     if (!peer.isReachable) return
     // before its first frame, the other node may be replaced by one of another release
     if (this.announcer === undefined || this.announcer instanceof ChangeAnnouncer !== peer.isCurrent) {
       if (this.announcer !== undefined) system.receptionist.observers.delete(this.announcer.observer)
-      this.announcer = peer.isCurrent ? new ChangeAnnouncer(system, peer) : new ListAnnouncer(system, peer)
+      this.announcer = peer.isCurrent
+        ? new ChangeAnnouncer(system, peer, isThreadLink)
+        : new ListAnnouncer(system, peer)
       system.receptionist.observers.add(this.announcer.observer)
     }
     this.announcer.repeat()
@@ -114,6 +134,9 @@ export class Directory {
       }
     }
     this.peer.send({ _tag: "Listed", version: this.known ?? 0 })
+    for (const waiter of this.waiters) {
+      if (waiter.number <= (this.known ?? 0) && this.waiters.delete(waiter)) waiter.resume()
+    }
   }
 
   private takeListing({ entries, isWhole, version }: Of<"Listing">): void {
@@ -135,11 +158,12 @@ class ChangeAnnouncer implements Announcer {
     { readonly key: string; readonly ref: ActorRef<never>; readonly isListed: boolean }
   >()
   private readonly unconfirmed = new Ring<Of<"Changes">>()
-  private sent = 0
+  sent = 0
   /** The last frame that had been sent at the previous heartbeat. */
   private overdue = 0
 
-  constructor({ receptionist }: SystemImpl, private readonly peer: Connection) {
+  /** If `isEager`, no change waits, and the first frame has all actors. So no later message overtakes a change. */
+  constructor({ receptionist }: SystemImpl, private readonly peer: Connection, private readonly isEager: boolean) {
     for (const key of receptionist.ownKeys()) for (const ref of receptionist.own(key)) this.add(key, ref, true)
   }
 
@@ -158,7 +182,7 @@ class ChangeAnnouncer implements Announcer {
     // the first frame is sent even without changes, because it tells the other node about this one
     if (this.sent === 0) this.sendBatch()
     else if (oldest !== undefined && oldest.number <= this.overdue) {
-      for (const frame of this.unconfirmed.toArray()) this.peer.send(frame)
+      for (const frame of this.unconfirmed.toArray().slice(0, window)) this.peer.send(frame)
     }
     this.flush()
     this.overdue = this.sent
@@ -171,7 +195,8 @@ class ChangeAnnouncer implements Announcer {
   }
 
   private flush(): void {
-    while (this.waiting.size > 0 && this.unconfirmed.length < window && this.peer.isReachable) this.sendBatch()
+    const most = this.isEager ? Number.POSITIVE_INFINITY : window
+    while (this.waiting.size > 0 && this.unconfirmed.length < most && this.peer.isReachable) this.sendBatch()
   }
 
   private sendBatch(): void {
@@ -183,7 +208,7 @@ class ChangeAnnouncer implements Announcer {
       if (isListed) exported(ref)
       entries.push({ key, path, incarnation, isListed })
       length += key.length + path.length
-      if (length >= batchLength) break
+      if (length >= batchLength && !this.isEager) break
     }
     const frame: Of<"Changes"> = { _tag: "Changes", number: ++this.sent, entries }
     this.unconfirmed.push(frame)
@@ -193,13 +218,13 @@ class ChangeAnnouncer implements Announcer {
 
 /** For nodes of 0.2.0 and earlier. If the other node missed a change, it receives all lists until it confirms them. */
 class ListAnnouncer implements Announcer {
-  private version = 0
+  sent = 0
   private confirmed: number | undefined = undefined
 
   constructor(private readonly system: SystemImpl, private readonly peer: Connection) {}
 
   readonly observer: Observer = (key) => {
-    this.version++
+    this.sent++
     if (this.peer.isReachable) this.send([key], false)
   }
 
@@ -208,7 +233,7 @@ class ListAnnouncer implements Announcer {
   }
 
   repeat(): void {
-    if (this.confirmed !== this.version) this.send(this.system.receptionist.ownKeys(), true)
+    if (this.confirmed !== this.sent) this.send(this.system.receptionist.ownKeys(), true)
   }
 
   private send(keys: ReadonlyArray<string>, isWhole: boolean): void {
@@ -216,6 +241,6 @@ class ListAnnouncer implements Announcer {
       key,
       places: this.system.receptionist.own(key).map(({ address }) => address)
     }))
-    this.peer.send({ _tag: "Listing", version: this.version, isWhole, entries })
+    this.peer.send({ _tag: "Listing", version: this.sent, isWhole, entries })
   }
 }

@@ -51,6 +51,8 @@ export interface Outgoing extends Envelope {
 }
 
 export interface PeerHost extends Host {
+  /** Whether this connects an actor on a thread with its proxy. */
+  readonly isThreadLink: boolean
   readonly endpoint: Endpoint<Outgoing>
   readonly detector: Detector
   /** Called after a session has ended, or the attempt to open one. */
@@ -78,7 +80,7 @@ export class Peer implements Link, RemoteNode {
   private readonly asks = new Asks(this, this.arrivals)
   private readonly watchers = new Watchers(this)
   private readonly receipts = new Receipts(this, () => this.send({ _tag: "Receipt", heard: this.heard }))
-  private readonly directory: Directory
+  readonly directory: Directory
 
   constructor(readonly host: PeerHost, readonly node: NodeId) {
     const { system } = host

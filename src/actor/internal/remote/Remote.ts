@@ -38,6 +38,7 @@ export interface RemoteOptions {
   readonly nodes: ReadonlyArray<NodeId>
   readonly interval: number
   readonly lostAfter: number
+  readonly isThreadLink?: boolean
 }
 
 /** A node that is not configured and has no session. */
@@ -50,6 +51,7 @@ interface Absence {
 
 export class Remote implements PeerHost, RemoteNodes {
   readonly detector: Detector
+  readonly isThreadLink: boolean
   private readonly peers = new Map<NodeId, Peer>()
   private readonly configured: ReadonlySet<NodeId>
   /** The longest absence comes first. */
@@ -71,6 +73,7 @@ export class Remote implements PeerHost, RemoteNodes {
     readonly soon: (run: () => void) => void,
     private readonly options: RemoteOptions
   ) {
+    this.isThreadLink = options.isThreadLink === true
     this.configured = new Set(options.nodes.filter((node) => node !== endpoint.node))
     this.detector = new Detector(endpoint.node, {
       interval: options.interval,

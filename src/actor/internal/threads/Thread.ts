@@ -52,6 +52,7 @@ export class Thread {
     private readonly worker: ThreadHandle,
     private readonly proxy: Cell,
     private readonly scope: Scope.Scope,
+    private readonly announced: () => number,
     readonly ready: Deferred.Deferred<Cell>
   ) {}
 
@@ -93,7 +94,8 @@ export class Thread {
         Effect.sync(() => platform.start(assignment)),
         () => disconnect
       )
-      const thread = new Thread(worker, proxy, yield* Effect.scope, ready)
+      const announced = () => remote.peer(node)?.directory.announced ?? 0
+      const thread = new Thread(worker, proxy, yield* Effect.scope, announced, ready)
       worker.on("message", (report: Report) => thread.onReport(report, what.module, onChange))
       worker.on("error", (error) => thread.error ??= error)
       const exit = new Promise<number>((resolve) => worker.once("exit", resolve))
@@ -145,7 +147,10 @@ export class Thread {
     const add = kind === "key" ? system.receptionist.register(list, proxy) : subscribe(system, list, proxy)
     return Effect.flatMap(Scope.fork(this.scope, ExecutionStrategy.sequential), (scope) => {
       this.enlistments.set(number, scope)
-      return Effect.map(Scope.extend(add, scope), () => this.send({ _tag: "Enlisted", number }))
+      return Effect.map(
+        Scope.extend(add, scope),
+        () => this.send({ _tag: "Enlisted", number, changes: this.announced() })
+      )
     })
   }
 

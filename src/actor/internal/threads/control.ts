@@ -61,7 +61,8 @@ export interface Close {
   readonly why: "restart" | "stop" | Fault
 }
 
-export type Command = Close | { readonly _tag: "Enlisted"; readonly number: number }
+/** `changes` is the number of the frame after which the listings of the thread have the proxy. */
+export type Command = Close | { readonly _tag: "Enlisted"; readonly number: number; readonly changes: number }
 
 /** The options of the connection. The proxy knows when its thread ends, so silence means nothing. */
-export const link = { interval: 1_000, lostAfter: Number.POSITIVE_INFINITY }
+export const link = { interval: 1_000, lostAfter: Number.POSITIVE_INFINITY, isThreadLink: true }

@@ -19,6 +19,7 @@ import type { List } from "../Cell.js"
 import { Answered } from "../Envelope.js"
 import { makeLocal } from "../localSystem.js"
 import { textOf } from "../remote/addressCodec.js"
+import type { Directory } from "../remote/Directory.js"
 import { connect } from "../remote/Remote.js"
 import { systemBehind } from "../SystemImpl.js"
 import { ActorSystem, type Behavior, type Definition, type Tagged } from "../types.js"
@@ -77,7 +78,10 @@ const serve = (parent: MessagePort, { drains, node, port, proxy, shutdownMillis 
     })
 
     const options = { mailbox: Mailbox.unbounded, supervision: actor.supervision, shutdown: shutdownMillis }
-    const commands = new Commands(parent)
+    const { directory } = remote.peer(proxy.node)!
+    // without the listings, the actor would find nobody and publish to nobody
+    yield* Effect.async<void>((resume) => directory.whenKnown(1, () => resume(Effect.void)))
+    const commands = new Commands(parent, directory)
     let address = proxy
     const ref = yield* system.spawn(undefined, { ...behavior, definition: actor.definition }, options, (cell) => {
       // `self.ref` stands for the proxy, which all nodes and threads can reach
@@ -102,10 +106,10 @@ class Commands {
   private readonly waiting = new Map<number, () => void>()
   private numbers = 0
 
-  constructor(private readonly parent: MessagePort) {
+  constructor(private readonly parent: MessagePort, directory: Directory) {
     parent.on("message", (command: Command) => {
       if (command._tag === "Close") return Deferred.unsafeDone(this.close, Effect.succeed(command))
-      this.waiting.get(command.number)?.()
+      directory.whenKnown(command.changes, this.waiting.get(command.number)!)
       this.waiting.delete(command.number)
     })
   }
