@@ -207,6 +207,8 @@ export class Extras {
   isRoutedByHash = false
   /** In an actor on a thread, registers or subscribes its proxy in its place. */
   enlist: ((list: List) => Effect.Effect<void, never, Scope.Scope>) | undefined = undefined
+  /** In an actor on a thread, hears of each request that it forwards. */
+  onForward: ((ask: Ask) => void) | undefined = undefined
   restarts: Restarts | undefined = undefined
   /** Interrupts a handler that takes too long after a stop. */
   deadline: AnyFiber | undefined = undefined

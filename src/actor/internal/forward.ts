@@ -21,6 +21,7 @@ export const forward = (
   if (ask === undefined) return void to.tell(message)
   ask.isForwarded = true
   if (!ask.isWanted()) return
+  cell.extras?.onForward?.(ask)
   // the original ask keeps its deadline, and withdraws the new one when it ends
   const asker = new RemoteAsker()
   const next = new Ask(to, message, (exit) => end(ask, exit), asker, ask.deadlines, Number.POSITIVE_INFINITY)

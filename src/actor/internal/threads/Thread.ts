@@ -44,6 +44,9 @@ export class Thread {
   isBusy = true
   classes = builtIn
   private isClosing = false
+  private hasEnded = false
+  /** Opens when the actor has ended. The thread may still pass on the answers to forwarded requests. */
+  private readonly released = Effect.unsafeMakeLatch()
   /** The Scopes of the registrations and subscriptions that the actor has made, by their numbers. */
   private readonly enlistments = new Map<number, Scope.CloseableScope>()
 
@@ -105,7 +108,7 @@ export class Thread {
         onChange()
       })
       // one finalizer, because the deadline of a stop would skip a second one
-      yield* Effect.addFinalizer(() => Effect.ensuring(thread.close(), disconnect))
+      yield* Effect.addFinalizer(() => thread.close(disconnect))
       return thread
     }))
   }
@@ -126,6 +129,8 @@ export class Thread {
         return void (this.error ??= errorOf(report.fault, this.classes))
       case "Changed":
         return onChange()
+      case "Forwarding":
+        return this.released.unsafeOpen()
       case "Enlist":
         return void fork(this.proxy.inherited, this.enlist(report.number, report.list))
       case "Delist":
@@ -170,18 +175,24 @@ export class Thread {
     const message = `the thread of ${behavior} exited with code ${code}`
     Deferred.unsafeDone(this.ready, Exit.die(this.error ?? new Error(code === 0 ? message + hint : message)))
     if (!this.isClosing) this.error ??= new Error(message)
+    this.hasEnded = true
     this.ended.unsafeOpen()
+    this.released.unsafeOpen()
   }
 
   /** Lets the actor stop and run its finalizers. A thread in a handler or past the deadline is terminated instead. */
-  private close(): Effect.Effect<void> {
+  private close(disconnect: Effect.Effect<void>): Effect.Effect<void> {
     this.isClosing = true
     this.send({ _tag: "Close", why: this.why })
-    const terminate = Effect.zipRight(Effect.sync(() => void this.worker.terminate()), this.ended.await)
-    if (this.isBusy) return Effect.interruptible(terminate)
-    return Effect.onInterrupt(
-      Effect.interruptible(this.ended.await),
-      () => Effect.sync(() => void this.worker.terminate())
-    )
+    const system = systemOf(this.proxy)
+    const terminate = Effect.sync(() => void this.worker.terminate())
+    const abort = Effect.zipRight(terminate, disconnect)
+    const wait = (until: Effect.Effect<void>) => Effect.onInterrupt(Effect.interruptible(until), () => abort)
+    const end = Effect.zipRight(wait(this.ended.await), disconnect)
+    if (this.isBusy) return Effect.zipRight(terminate, end)
+    return Effect.flatMap(wait(this.released.await), () => {
+      if (this.hasEnded) return disconnect
+      return system.closing ? Effect.zipRight(terminate, end) : Effect.sync(() => void system.background(end))
+    })
   }
 }

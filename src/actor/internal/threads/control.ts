@@ -12,6 +12,7 @@
  *       <- Enlist | Delist                  the actor registers or subscribes `self.ref`, which is the proxy
  *       -> Enlisted
  *       -> Close
+ *       <- Forwarding                       the actor has ended; the thread stays for the requests that it forwarded
  * ```
  */
 import * as Schema from "effect/Schema"
@@ -51,6 +52,7 @@ export type Report =
   | { readonly _tag: "Ready"; readonly address: Address; readonly exportsErrors: boolean }
   | { readonly _tag: "Failed"; readonly fault: Fault }
   | { readonly _tag: "Changed" }
+  | { readonly _tag: "Forwarding" }
   | { readonly _tag: "Enlist"; readonly number: number; readonly list: List }
   | { readonly _tag: "Delist"; readonly number: number }
   | { readonly _tag: "DeadLetter"; readonly to: Address; readonly tag: string; readonly reason: DeadLetterReason }

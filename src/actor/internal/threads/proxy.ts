@@ -6,7 +6,7 @@ import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import { ActorTerminated } from "../../ActorError.js"
 import type { Address, Reason } from "../../DeathWatch.js"
-import { askFromFiber, onLeave } from "../actorFiber.js"
+import { askFromFiber } from "../actorFiber.js"
 import type { Cell } from "../Cell.js"
 import { isRequest } from "../DeclaredFailures.js"
 import { Ask, Delivery, isAsked, later, Note, streamMark } from "../Envelope.js"
@@ -60,8 +60,8 @@ const crashOf = (exit: Exit.Exit<unknown, unknown>): Reason | undefined =>
 
 class Proxy {
   private hasStopped = false
-  /** The asks that the thread has not answered. */
-  private readonly open = new Set<Ask>()
+  /** The crash that has ended this instance. */
+  private failure: Reason | undefined = undefined
   /** The ask whose handler runs. If the thread ends it, the asker waits until `Confirm` has shown the cause. */
   private current: { readonly ask: Ask; reason: Reason | undefined } | undefined = undefined
 
@@ -78,11 +78,7 @@ class Proxy {
     if (!isRequest(message) && !isAsked(entry)) {
       return Effect.as(Effect.zipRight(this.actor.offer(message) ?? Effect.void, this.confirm()), this)
     }
-    if (isAsked(entry) && entry.isWanted()) {
-      this.current = { ask: entry, reason: undefined }
-      this.open.add(entry)
-      onLeave(entry, () => this.open.delete(entry))
-    }
+    if (isAsked(entry) && entry.isWanted()) this.current = { ask: entry, reason: undefined }
     forward(this.cell, this.actor, message, this.onOutcome)
     return Effect.as(Effect.onExit(this.confirm(), (exit) => Effect.sync(() => this.conclude(exit))), later(this))
   }
@@ -96,10 +92,9 @@ class Proxy {
     endAsk(current.ask, crash ?? current.reason)
   }
 
-  /** Called before the thread is closed. After a crash its answers fail with the cause, like those of `Actor.later`. */
+  /** Called before the thread is closed. After a crash, the answers that the actor still owes fail with the cause. */
   onEnd(exit: Exit.Exit<unknown, unknown>): void {
-    const crash = crashOf(exit)
-    if (crash !== undefined) this.open.forEach((ask) => endAsk(ask, crash))
+    this.failure = crashOf(exit)
   }
 
   /** Waits until the actor on the thread has handled its messages. Crashes or stops if that actor did. */
@@ -154,13 +149,12 @@ class Proxy {
 
   /** Ends an ask as if the proxy had handled it. A stream passes through the proxy, which other nodes can reach. */
   private readonly onOutcome = (ask: Ask, exit: Exit.Exit<unknown, unknown>): void => {
-    this.open.delete(ask)
     if (exit._tag === "Success" && streamMark in ask.message) {
       return answer(this.cell, ask, Exit.succeed(read(this.cell, ask.message, exit.value as Cell)))
     }
     const error = exit._tag === "Failure" && exit.cause._tag === "Fail" ? exit.cause.error : undefined
     if (!(error instanceof ActorTerminated) || !this.isOwn(error.address)) return void ask.end(exit)
-    const reason = error.reason._tag === "NodeLost" ? this.death : error.reason
+    const reason = this.failure ?? (error.reason._tag === "NodeLost" ? this.death : error.reason)
     if (this.current?.ask === ask) this.current.reason = reason
     else endAsk(ask, reason)
   }

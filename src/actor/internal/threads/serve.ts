@@ -15,8 +15,9 @@ import { SpawnError } from "../../ActorError.js"
 import type { Reason } from "../../DeathWatch.js"
 import * as Mailbox from "../../Mailbox.js"
 import * as Supervision from "../../Supervision.js"
+import { onLeave } from "../actorFiber.js"
 import type { List } from "../Cell.js"
-import { Answered } from "../Envelope.js"
+import { Answered, type Ask } from "../Envelope.js"
 import { makeLocal } from "../localSystem.js"
 import { textOf } from "../remote/addressCodec.js"
 import type { Directory } from "../remote/Directory.js"
@@ -69,6 +70,8 @@ const serve = (parent: MessagePort, { drains, node, port, proxy, shutdownMillis 
     const system = systemBehind(service)
     const remote = yield* Effect.provide(connect(system, { ...link, nodes: [proxy.node] }), network)
     system.remote = { peer: (to) => to === proxy.node ? remote.peer(to) : undefined }
+    const forwards = new Forwards()
+    yield* Effect.addFinalizer(() => forwards.finish)
     yield* Effect.addFinalizer(() => system.close(undefined, undefined)) // before the connection closes
     const actor = new Actor(behavior.definition, drains, report)
     system.deadLetters.listen(({ message, reason, to }) => {
@@ -88,6 +91,7 @@ const serve = (parent: MessagePort, { drains, node, port, proxy, shutdownMillis 
       address = cell.address
       Object.defineProperty(cell, "address", { value: proxy })
       cell.more.enlist = commands.enlist
+      cell.more.onForward = forwards.add
       system.refs.add(textOf(proxy), cell)
     }).pipe(
       Effect.catchAll((error) =>
@@ -99,6 +103,27 @@ const serve = (parent: MessagePort, { drains, node, port, proxy, shutdownMillis 
     report({ _tag: "Ready", address, exportsErrors: classes.size > builtIn.size })
     actor.close = yield* Deferred.await(commands.close)
   })
+
+/** The requests that the actor has forwarded. Their answers pass through the thread, so it outlives the actor. */
+class Forwards {
+  private readonly open = new Set<Ask>()
+  private readonly isEmpty = Effect.unsafeMakeLatch(true)
+
+  readonly add = (ask: Ask): void => {
+    this.open.add(ask)
+    this.isEmpty.unsafeClose()
+    onLeave(ask, () => {
+      if (this.open.delete(ask) && this.open.size === 0) this.isEmpty.unsafeOpen()
+    })
+  }
+
+  /** Waits until each has ended, and its answer has left. */
+  readonly finish = Effect.suspend(() => {
+    if (this.open.size === 0) return Effect.void
+    report({ _tag: "Forwarding" })
+    return Effect.zipRight(this.isEmpty.await, Effect.yieldNow())
+  })
+}
 
 /** Receives the commands of the proxy. */
 class Commands {
