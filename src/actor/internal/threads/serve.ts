@@ -70,7 +70,7 @@ const serve = (parent: MessagePort, { drains, node, port, proxy, shutdownMillis 
     const system = systemBehind(service)
     const remote = yield* Effect.provide(connect(system, { ...link, nodes: [proxy.node] }), network)
     system.remote = { peer: (to) => to === proxy.node ? remote.peer(to) : undefined }
-    const forwards = new Forwards()
+    const forwards = new Forwards(report)
     yield* Effect.addFinalizer(() => forwards.finish)
     yield* Effect.addFinalizer(() => system.close(undefined, undefined)) // before the connection closes
     const actor = new Actor(behavior.definition, drains, report)
@@ -109,6 +109,8 @@ class Forwards {
   private readonly open = new Set<Ask>()
   private readonly isEmpty = Effect.unsafeMakeLatch(true)
 
+  constructor(private readonly report: (report: Report) => void) {}
+
   readonly add = (ask: Ask): void => {
     this.open.add(ask)
     this.isEmpty.unsafeClose()
@@ -120,7 +122,7 @@ class Forwards {
   /** Waits until each has ended, and its answer has left. */
   readonly finish = Effect.suspend(() => {
     if (this.open.size === 0) return Effect.void
-    report({ _tag: "Forwarding" })
+    this.report({ _tag: "Forwarding" })
     return Effect.zipRight(this.isEmpty.await, Effect.yieldNow())
   })
 }
