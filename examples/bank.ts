@@ -1,5 +1,5 @@
 // A bank of durable actors, on Raft. With Storage.layerFile, the balances outlast the process.
-import { Console, Effect, Layer, Schema } from "effect"
+import { Console, Effect, Layer, Logger, LogLevel, Schema } from "effect"
 import { Actor, ActorStore, DurableActor, DurableActors, Network, Raft, Storage } from "synod"
 
 class Deposit extends Actor.Request("Deposit", { payload: { amount: Schema.Int }, success: Schema.Int }) {}
@@ -24,7 +24,8 @@ const program = Effect.gen(function*() {
 
 const raft = Layer.provide(Raft.layer({ node: "a", nodes: ["a"] }), Storage.layerMemory)
 const store = ActorStore.layerConsensus.pipe(Layer.provide(raft), Layer.provide(Network.layerMemory()))
-await Effect.runPromise(Effect.provide(program, Layer.provide(DurableActors.layer([Account]), store)))
+const bank = Layer.provide(DurableActors.layer([Account]), store)
+await Effect.runPromise(Logger.withMinimumLogLevel(Effect.provide(program, bank), LogLevel.Warning))
 /* prints
 ann has 95
 */

@@ -1,6 +1,7 @@
 /** Law: leases have owners unless a member of an earlier release belongs to the cluster. */
 import { expect, it } from "@effect/vitest"
 import { Effect, Either, Fiber, TestClock } from "effect"
+import { dataFolder } from "synod/server/dataFolder"
 import { follow } from "synod/server/releases"
 import { Tokens } from "synod/server/security/tokens"
 import type { Status } from "synod/services/ReplicatedStateMachine"
@@ -12,7 +13,10 @@ import { serveStore } from "./realStore.js"
 const lifetime = (data: string, isNew: boolean, protocols: Record<string, number | undefined>) =>
   Effect.scoped(Effect.gen(function*() {
     const members = [{ node: "a" }, ...Object.entries(protocols).map(([node, protocol]) => ({ node, protocol }))]
-    const earlier = yield* follow({ data, isNew }, Effect.succeed({ node: "a", role: "follower", members } as Status))
+    const earlier = yield* follow(
+      { folder: dataFolder(data), isNew },
+      Effect.succeed({ node: "a", role: "follower", members } as Status)
+    )
     const asked = yield* Effect.fork(earlier)
     yield* TestClock.adjust("3 seconds")
     return yield* Fiber.join(asked)
