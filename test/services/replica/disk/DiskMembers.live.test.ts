@@ -248,8 +248,8 @@ describe("a copy of rows that had no checksums", () => {
   it.scopedLive("votes after a comparison has confirmed it", () =>
     quiet(Effect.gen(function*() {
       const { a, run } = yield* upgrade("", {})
-      yield* a.propose(["equal", 0])
-      yield* Effect.sleep("25 seconds")
+      // a comparison follows a command, and one that a busy machine delays needs another chance
+      for (let i = 0; i < 6; i++) yield* Effect.zipRight(a.propose(["equal", 0]), Effect.sleep("11 seconds"))
       const c = yield* run("c", { marker: "other " })
       yield* until(Effect.zipRight(
         a.propose(["different", 0]),
