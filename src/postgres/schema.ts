@@ -63,7 +63,7 @@ export const prepare = (sql: SqlClient.SqlClient, layout: Layout): Effect.Effect
     }
   })
 
-/** The version of the tables; 0 if there are none. */
+/** The version of the tables, or 0 if they do not exist. */
 const versionOf = (sql: SqlClient.SqlClient, { version }: Layout): Effect.Effect<number, SqlError> =>
   sql.unsafe<{ readonly version: number }>(`SELECT max(version) AS version FROM ${version}`).pipe(
     Effect.map(([row]) => Number(row?.version ?? 0)),

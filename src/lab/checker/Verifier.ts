@@ -61,7 +61,7 @@ export interface RowReport {
   readonly bound: string | undefined
   readonly results: ReadonlyArray<Result>
   /**
-   * The actions and faults of the row that happened in no run. Absent if there are none.
+   * The actions and faults of the row that happened in no run. Absent if all of them happened.
    *
    * @since 0.3.0
    */

@@ -59,12 +59,12 @@ export interface Local<P extends Vocabulary> {
   readonly timers: ReadonlyArray<P["timer"]>
   /**
    * Timers with a delay of 0 ms. They fire at the end of a batch of any length, and do not count against the budget.
-   * Absent if there are none.
+   * Absent if no such timer is set.
    */
   readonly endOfBatch?: ReadonlyArray<P["timer"]> | undefined
   /** The durable state that was reported to the node. */
   readonly durable: P["durable"]
-  /** With delayed durability: the writes that were not reported yet. Absent if there are none. */
+  /** With delayed durability: the writes that were not reported yet. Absent if no write waits. */
   readonly unfinished?: ReadonlyArray<Unfinished<P>> | undefined
   /** For a node that may return with an older disk: every frame on its disk. */
   readonly written?: ReadonlyArray<ReadonlyArray<P["record"]>> | undefined

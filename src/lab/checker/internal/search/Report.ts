@@ -109,7 +109,7 @@ export interface Report<S> {
   readonly failure: Failure<S> | undefined
   /**
    * After a complete search: the actions and faults of the model that happened in no run, and the conditions of claims
-   * that were never true. Absent if there are none.
+   * that were never true. Absent if the list would be empty.
    *
    * @since 0.3.0
    */
