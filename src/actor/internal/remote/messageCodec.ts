@@ -96,7 +96,7 @@ const noCodec: Codec.Codec<unknown> = { encode: refuse, decode: refuse }
 let spare: Codec.Writer | undefined
 const largestSpare = 65_536
 
-const encode = (codec: Codec.Codec<unknown>, value: unknown): Uint8Array => {
+export const encode = <A>(codec: Codec.Codec<A>, value: A): Uint8Array => {
   const writer = spare ?? new Codec.Writer()
   spare = undefined // the code of a Schema may send messages too
   codec.encode(value, writer)

@@ -3,13 +3,14 @@ import * as Either from "effect/Either"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import { createHash } from "node:crypto"
+import { encode } from "../../../actor/internal/remote/messageCodec.js"
 import type { AnyClass, Supervision, Tagged } from "../../../actor/internal/types.js"
 import { restart } from "../../../actor/Supervision.js"
 import { conform, survey } from "../../../codec/conformance/conformance.js"
 import { breach, Misfit, nothing, Walk } from "../../../codec/conformance/Walk.js"
 import * as Codec from "../../../network/Codec.js"
 import * as SchemaChange from "../../../network/SchemaChange.js"
-import { encoded, type Manifest, manifest, type Value } from "./records.js"
+import { type Manifest, manifest, type Value } from "./records.js"
 import type { Declared } from "./types.js"
 
 /** What a value is. With the tag of a message it names a Schema. */
@@ -122,7 +123,7 @@ export class ActorType {
   /** Returns the bytes of a state without a check, or undefined if it has none. */
   uncheckedBytes(state: unknown): Uint8Array | undefined {
     try {
-      return encoded(this.codec("state", ""), state)
+      return encode(this.codec("state", ""), state)
     } catch {
       return undefined
     }
@@ -133,7 +134,7 @@ export class ActorType {
     const codec = this.codec(kind, tag)
     const root = kind === "message" ? tag : partOf(kind, tag)
     const fields = kind === "message" && this.classes.has(tag) ? { ...value as Tagged } : value
-    const bytes = encoded(codec, conform(codec, fields, nothing, new Walk(root)))
+    const bytes = encode(codec, conform(codec, fields, nothing, new Walk(root)))
     try {
       return [{ format: this.format, tag, bytes }, Codec.decodeSync(codec, bytes)]
     } catch (error) {

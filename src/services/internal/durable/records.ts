@@ -3,6 +3,7 @@
  * refuses one that it does not know.
  */
 import * as Schema from "effect/Schema"
+import { encode } from "../../../actor/internal/remote/messageCodec.js"
 import * as Codec from "../../../network/Codec.js"
 import type { PeerMessage, Stored } from "../../../protocols/durable-actors/Types.js"
 import { refusals } from "./errors.js"
@@ -11,18 +12,6 @@ const { Array: List, Boolean: Flag, Number: Num, String: Text, Struct, TaggedStr
 const Bytes = Schema.Uint8ArrayFromSelf
 
 const layout = 1
-let spare: Codec.Writer | undefined
-
-/** `Codec.encodeSync` with a writer that is reused. */
-export const encoded = <A>(codec: Codec.Codec<A>, value: A): Uint8Array => {
-  const writer = spare ?? new Codec.Writer()
-  spare = undefined
-  codec.encode(value, writer)
-  const bytes = writer.finish()
-  writer.reset()
-  if (writer.bytes.length <= 65_536) spare = writer
-  return bytes
-}
 
 export interface Layout<A> {
   readonly codec: Codec.Codec<A>
@@ -43,7 +32,7 @@ const layoutOf = <A, I>(schema: Schema.Schema<A, I>): Layout<A> => {
         ? (inner ??= Codec.fromSchema(schema)).decode(reader)
         : reader.fail("a later version of Synod has written this")
   }
-  return { codec, encode: (value) => encoded(codec, value), decode: (bytes) => Codec.decodeSync(codec, bytes) }
+  return { codec, encode: (value) => encode(codec, value), decode: (bytes) => Codec.decodeSync(codec, bytes) }
 }
 
 /** A value of the user. `format` names the Schemas that wrote it, and `tag` the class of a message. */
