@@ -8,7 +8,7 @@ const ground = ["core"]
 const judged = [...ground, "lab/consistency"]
 const modelled = [...judged, "protocols", "lab/model"]
 const searched = [...modelled, "lab/simulation", "lab/checker"]
-const grounded = [...ground, "time"]
+const grounded = [...ground, "edition", "time"]
 const wired = ["codec", "postgres", "network"]
 const shell = [...grounded, "actor", ...wired, "storage", "protocols"]
 const served = [...shell, "node", "services"]
@@ -27,9 +27,10 @@ const rooms = {
   // the runtime: what a running application loads
   core: [],
   protocols: ground,
-  time: [],
+  edition: [],
+  time: ["edition"],
   actor: [...grounded, ...wired, "protocols"],
-  codec: ground,
+  codec: [...ground, "edition"],
   postgres: grounded,
   network: [...grounded, ...wired],
   storage: grounded,
@@ -44,7 +45,7 @@ const rooms = {
   "lab/explorer": [...served, ...searched, "catalogue"],
   catalogue: searched,
   // access over HTTP: the contract between a server and its clients, and clients that run no replica
-  contract: ground,
+  contract: [...ground, "edition"],
   client: [...grounded, "contract"],
   // the programs: the HTTP server of a node, the simulation of the whole system, the command line, and their input
   input: [...grounded, ...wired],
@@ -127,7 +128,8 @@ const fiberInternals = [
 ]
 
 /** The files that may use fiber internals: two of the actors, one of the client, and the runtime of `lab/testing`. */
-const fiberOwners = "^src/(actor/internal/(fiber|actorFiber)\\.ts|client/internal/callers\\.ts|lab/testing/internal/)"
+const fiberOwners =
+  "^src/(edition/|actor/internal/(fiber|actorFiber)\\.ts|client/internal/callers\\.ts|lab/testing/internal/)"
 
 const direction = Object.entries(rooms).map(([room, allowed]) => ({
   name: `direction-${room.replace("/", "-")}`,
@@ -268,6 +270,8 @@ module.exports = {
     }
   ],
   options: {
+    // only the edition for Effect 4 can resolve the imports of these files
+    exclude: { path: "\\.e4\\.ts$" },
     doNotFollow: { path: "node_modules" },
     tsPreCompilationDeps: true,
     combinedDependencies: false,

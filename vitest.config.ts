@@ -8,6 +8,9 @@ import { scaled } from "./test/scale.js"
 /** The name of a file decides its project, and the scripts of package.json choose projects. */
 const named = (kind: string) => [`test/**/*.${kind}.test.ts`]
 
+/** These tests are written for Effect 4, and `npm run test:effect4` runs them. */
+const plainEffect4 = ["test/**/*.e4.*"]
+
 /** vitest would leave one processor free, which on two doubles the time. */
 const processors = availableParallelism()
 
@@ -54,7 +57,7 @@ export default defineConfig({
       {
         name: "quick",
         include: ["test/**/*.test.ts"],
-        exclude: ["smoke", "slow", "live", "alone"].flatMap(named),
+        exclude: [...["smoke", "slow", "live", "alone"].flatMap(named), ...plainEffect4],
         ...virtual
       },
       { name: "smoke", include: named("smoke"), ...real },
@@ -62,6 +65,6 @@ export default defineConfig({
       { name: "live", include: named("live"), ...real },
       // these files replace clocks and timers of the whole process
       { name: "alone", include: named("alone"), pool: "forks", isolate: true, sequence: { groupOrder: 2 } }
-    ].map((test) => ({ extends: true as const, test }))
+    ].map((test) => ({ extends: true as const, test: { exclude: plainEffect4, ...test } }))
   }
 })

@@ -62,7 +62,7 @@ const main = () => {
   const supported = supportedModules()
   const found = problems({
     exports: JSON.parse(read("package.json")).exports,
-    modules: below("src", ".ts").filter((file) => !file.endsWith(".d.ts")).map((file) => file.slice(0, -3)),
+    modules: below("src", ".ts").filter((file) => !/\.(d|e4)\.ts$/.test(file)).map((file) => file.slice(0, -3)),
     pages: below("docs", ".md").map((page) => read(`docs/${page}`)).join("\n"),
     released: read("scripts/released-modules.txt").trim().split("\n"),
     sources: (path) => read(`src/${path}.ts`),

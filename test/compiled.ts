@@ -12,7 +12,7 @@ import type { TestProject } from "vitest/node"
 const src = fileURLToPath(new URL("../src/", import.meta.url))
 const folder = fileURLToPath(new URL("../build/src/", import.meta.url))
 
-export const compiledFiles = /\/build\/src\//
+export const compiledFiles = /\/build\/src\/.*\.js$/
 
 const tsconfig = fileURLToPath(new URL("../tsconfig.base.json", import.meta.url))
 

@@ -22,8 +22,8 @@ const closed = Object.entries(manifest.exports)
   .filter(([path, to]) => path.endsWith("*") && to?.default === undefined)
   .map(([path]) => path.slice(2, -1))
 
-/** Whether users may import a module. */
+/** Whether users may import a module. `name.e4` is the source of `name` in the edition for Effect 4. */
 export const isPublic = (name) =>
-  !name.split("/").includes("internal") && !closed.some((folder) => name.startsWith(folder))
+  !name.endsWith(".e4") && !name.split("/").includes("internal") && !closed.some((folder) => name.startsWith(folder))
 
 export const publicModules = () => namesIn(join(root, "src"), ".ts").filter(isPublic)

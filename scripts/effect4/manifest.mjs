@@ -1,0 +1,31 @@
+// What the package for Effect 4 has: its modules and its package.json, both derived from those for Effect 3.
+import { join } from "node:path"
+import { manifest, publicModules } from "../package/manifest.mjs"
+import { home, readJson } from "./stage.mjs"
+
+/** The bridge to Effect Cluster, whose successor in Effect 4 is unstable. */
+const absent = ["services/ActorEntity", "services/ClusterStorage"]
+
+export const modules = () => publicModules().filter((name) => !absent.includes(name))
+
+const tested = readJson(join(home, "package.json")).devDependencies
+
+const isEffect = (name) => name === "effect" || name.startsWith("@effect/")
+
+/** Packages of Effect are limited to the minor version that the tests use. The others moved into `effect`. */
+const peers = Object.fromEntries([
+  ...Object.keys(tested).filter(isEffect).map((name) => [name, `~${tested[name]}`]),
+  ...Object.entries(manifest.peerDependencies).filter(([name]) => !isEffect(name)),
+  ["vitest", ">=5.0.0"]
+])
+
+const { devDependencies: _tools, packageManager: _manager, scripts: _scripts, ...common } = manifest
+
+export const edition = {
+  ...common,
+  engines: { node: ">=22.19.0" },
+  peerDependencies: peers,
+  peerDependenciesMeta: Object.fromEntries(
+    Object.keys(peers).filter((name) => name !== "effect").map((name) => [name, { optional: true }])
+  )
+}

@@ -1,0 +1,21 @@
+/** The configuration of vitest 5 for the edition for Effect 4. It runs in effect4/build: see scripts/effect4.mjs. */
+import { availableParallelism } from "node:os"
+import { defineConfig } from "vitest/config"
+import { compiledFiles, compiledSource } from "./test/compiled.js"
+import { scaled } from "./test/scale.js"
+
+export default defineConfig({
+  plugins: [compiledSource],
+  test: {
+    include: ["test/**/*.test.ts"],
+    globalSetup: ["test/compiled.ts"],
+    server: { deps: { external: [compiledFiles] } },
+    setupFiles: ["test/setup.ts"],
+    silent: "passed-only",
+    testTimeout: scaled(180_000),
+    hookTimeout: 180_000,
+    pool: "forks",
+    maxWorkers: availableParallelism(),
+    isolate: false
+  }
+})
