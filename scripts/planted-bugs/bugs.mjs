@@ -359,6 +359,13 @@ export const bugs = [
     at: "if («other[option] !== undefined» &&",
     bug: "false",
     needs: ["http", "wrong store"]
+  },
+  {
+    name: "former-owner-commits",
+    file: "src/protocols/durable-actors/Rows.ts",
+    at: "«batch.epoch !== partition.epoch»",
+    bug: "false",
+    needs: ["durable actors", "long faults"]
   }
 ]
 

@@ -75,10 +75,14 @@ export class Deployment {
     return this.hosts.get(node)! // names come from `members` and from `add`
   }
 
-  /** The members, and the nodes that are about to join them. */
+  get guests(): ReadonlyArray<string> {
+    return this.parts.plans.flatMap(({ guests }) => guests?.names ?? [])
+  }
+
+  /** The members, the nodes that are about to join them, and the guests. */
   get active(): ReadonlyArray<Host> {
     return [...this.hosts.values()].filter(({ isIdle, isJoining, start }) =>
-      !isIdle && (isJoining || this.members.includes(start.node))
+      !isIdle && (isJoining || this.members.includes(start.node) || this.guests.includes(start.node))
     )
   }
 
@@ -121,17 +125,21 @@ export class Deployment {
   }
 
   private layerOf(host: Host): Layer.Layer<never, unknown, Network | Storage> {
-    const { ground, plans } = this.parts
     const { start } = host
     host.replicas = []
     host.pageUses = new Map()
     if (host.isIdle) return Layer.empty
-    const consensus = Layer.provide(registering(host.replicas), ground.layer(start))
-    return Layer.mergeAll(Layer.empty, ...plans.map((plan) => plan.layer(start, consensus))).pipe(
-      Layer.provide(consensus),
+    const guest = this.parts.plans.find(({ guests }) => guests?.names.includes(start.node))?.guests?.layer(start)
+    return (guest ?? this.memberOf(host)).pipe(
       Layer.provide(this.surroundingsOf(host)),
       Layer.provide(Logger.add(this.loggerOf(host)))
     )
+  }
+
+  private memberOf({ replicas, start }: Host): Layer.Layer<never, unknown, Network | Storage> {
+    const { ground, plans } = this.parts
+    const consensus = Layer.provide(registering(replicas), ground.layer(start))
+    return Layer.provide(Layer.mergeAll(Layer.empty, ...plans.map((plan) => plan.layer(start, consensus))), consensus)
   }
 
   private surroundingsOf(host: Host): Layer.Layer<Network | Storage, never, Network | Storage> {

@@ -54,11 +54,11 @@ export class Operator {
     private readonly plans: ReadonlyArray<Plan<never>>
   ) {}
 
-  /** Starts the first members. One of them may come late. */
+  /** Starts the first members and the guests. One member may come late. */
   readonly begin: Effect.Effect<void> = Effect.gen(this, function*() {
     const { allows, configuration: { nodes }, draws } = this.run
     const late = allows("late node") && nodes.length > 1 && draws.chance(0.3) ? draws.pick(nodes) : undefined
-    for (const node of nodes) {
+    for (const node of [...nodes, ...this.deployment.guests]) {
       yield* this.deployment.add({ node, nodes, joins: false, cluster: "swarm" }, { isIdle: node === late })
     }
   })
@@ -303,10 +303,13 @@ export class Operator {
     this.run.tell(`the operator requests ${JSON.stringify(changes)}`)
     // a node that one machine has removed can still be the only one through which another machine is reached
     const changed = new Set<string>()
+    const { guests } = this.deployment
     const attempt = Effect.suspend(() =>
       ofReplicas(
         this.deployment,
-        this.run.draws.pick(this.deployment.active).start.node,
+        this.run.draws.pick(
+          this.deployment.active.map(({ start }) => start.node).filter((node) => !guests.includes(node))
+        ),
         ({ machine, replica }) =>
           changed.has(machine.name) ?
             Effect.succeed(undefined) :

@@ -89,6 +89,11 @@ export interface Plan<S> {
     start: Start,
     consensus: ReturnType<Ground["layer"]>
   ) => Layer.Layer<S, unknown, Consensus | Network | Storage>
+  /** Further nodes, which run no replica. They suffer faults and get upgrades like the members. */
+  readonly guests?: {
+    readonly names: ReadonlyArray<string>
+    readonly layer: (start: Start) => Layer.Layer<S, unknown, Network>
+  }
   /** Runs the clients until `isHealed`. It must then end within the bound of liveness. */
   readonly clients: (at: At<S>) => Effect.Effect<void, never, Scope.Scope>
   /** Requires liveness, after the clients have ended. All members are running, and there are no faults. */
@@ -115,6 +120,8 @@ export interface Workload {
   readonly rareEvents: ReadonlyArray<string>
   /** Features and faults that must be off when it runs, such as "members" or "blank disk". */
   readonly excludes?: ReadonlyArray<string>
+  /** What its lasting data add to the quota of each machine. */
+  readonly quotaBytes?: number
   /** Whether its layers depend on `Start.release`. The operator upgrades only such workloads. */
   readonly hasReleases?: boolean
   /** Whether its nodes do nothing without a client. Only then can the operator try a node alone. */

@@ -126,7 +126,10 @@ const draw = (draws: Draws, observations: Observations, options: Options) => {
   observations.exclude([foundation, ...workloads].flatMap(({ excludes = [] }) => excludes))
   if (!workloads.some(({ hasReleases }) => hasReleases)) observations.exclude(["upgrade"])
   if (!workloads.every(({ isPassive }) => isPassive)) observations.exclude(["foreign history"])
-  const configuration = { ...shape, options: drawOptions(draws, shape, observations.allows) }
+  const drawn = drawOptions(draws, shape, observations.allows)
+  const lastingBytes = workloads.reduce((sum, { quotaBytes = 0 }) => sum + quotaBytes, 0)
+  const maxStateBytes = drawn.maxStateBytes && drawn.maxStateBytes + lastingBytes
+  const configuration = { ...shape, options: { ...drawn, maxStateBytes } }
   const hardware = drawHardware(draws, configuration, observations.allows)
   for (const { name } of [foundation, ...workloads]) observations.used(name)
   observations.used(`state: ${shape.state}`)

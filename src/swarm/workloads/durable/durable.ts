@@ -1,26 +1,32 @@
 /**
- * Durable actors on the replicated store, in memory or on disk. `Appends` judges them: each call, send, reminder and job
- * takes effect once, a step is atomic and final, no read is stale, and events have no gap. After the healing everything
- * arrives, and no send, job or reminder is left.
+ * Durable actors on each of the `stores`, at members and at nodes without a replica. `Appends` judges them: each call,
+ * send, reminder and job takes effect once, a step is atomic and final, no read is stale, and events have no gap. `Rooms`
+ * judges deletions, repeated reminders and a full store. After the healing everything arrives, and no send, job or
+ * reminder is left.
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
 import * as ActorStore from "../../../services/ActorStore.js"
-import * as DiskActorStore from "../../../services/DiskActorStore.js"
 import * as DurableActor from "../../../services/DurableActor.js"
 import * as DurableActors from "../../../services/DurableActors.js"
+import { names } from "../../configuration.js"
 import type { Draws } from "../../Draws.js"
-import type { At, Run, Workload } from "../../Workload.js"
-import { callers } from "../callers.js"
+import type { At, Run, Start, Workload } from "../../Workload.js"
+import { callers, together } from "../callers.js"
 import { atEachMember, visiting } from "../clients.js"
 import { Appends, type Attempt } from "./Appends.js"
 import { Append, effects, journalOf, Read } from "./journal.js"
+import { rareEvents, Rooms } from "./Rooms.js"
+import { drawStore } from "./stores.js"
 
 type Node = DurableActors.DurableActors
 
 const ids = ["p", "q", "r", "s"]
-const reasons = ["Unreachable", "Overloaded", "OutboxFull", "Unsupported", "Deadline", "SessionExpired", "Stopped"]
+const reasons = ["Unreachable", "Overloaded", "OutboxFull", "Unsupported", "Deadline", "SessionExpired", "Full"]
+
+/** Nothing deletes what an append stores, so all of them must fit into the quota. */
+const maxAppendsInQuota = 50
 
 const refTo = (id: string) =>
   Effect.flatMap(DurableActors.DurableActors, ({ site }) =>
@@ -30,7 +36,7 @@ const refTo = (id: string) =>
       declared: site.types.get("Journal")!.type.declared
     }, id))
 
-const drawOptions = ({ allows, configuration: { tempo }, draws }: Run): DurableActors.Options => ({
+const drawOptions = ({ allows, configuration: { tempo }, draws }: Run) => ({
   timeout: tempo * draws.size(3, 30),
   lostAfter: tempo * draws.size(2, 12),
   handoverTimeout: draws.size(1, 2 * tempo),
@@ -40,48 +46,90 @@ const drawOptions = ({ allows, configuration: { tempo }, draws }: Run): DurableA
   outboxCapacity: allows("small outboxes") ? draws.between(1, 3) : undefined,
   sessionLifetime: allows("short sessions") ? tempo * draws.size(2, 10) : undefined,
   maxRunningJobs: draws.between(1, 3)
-})
+} satisfies DurableActors.Options)
 
 export const durable: Workload = {
   name: "durable actors",
-  rareEvents: ["migration", "a job runs again", "a key is repeated", ...reasons].map((event) => `durable: ${event}`),
+  rareEvents: ["migration", "a job runs again", "a key is repeated", ...reasons, ...rareEvents].map((event) =>
+    `durable: ${event}`
+  ),
   // the Schemas of a type are one row
-  excludes: ["small commands", "small messages", "quota"],
+  excludes: ["small commands", "small messages"],
+  quotaBytes: 40_000,
   hasReleases: true,
   fits: () => true,
-  draw: (run, use) =>
+  draw: (frame, use) =>
     Effect.sync(() => {
-      const appends = new Appends(run)
-      const jobKeys = new Map<string, string>()
-      const options = drawOptions(run)
-      const store = (run.configuration.state === "disk" ? DiskActorStore.layerWith : ActorStore.layerConsensusWith)({
-        partitions: run.draws.between(1, 4)
-      })
+      const { allows, draws } = frame
+      const guests = allows("nodes without a replica") ? ["g1", "g2"].slice(0, draws.between(1, 2)) : []
+      const run: Run = { ...frame, members: () => [...frame.members(), ...guests] }
+      const [appends, rooms] = [new Appends(run), new Rooms(run)]
+      const actorsOf = drawActors(run, rooms, guests)
+      const storeOf = drawStore(frame)
       const subscriber = { last: 0 }
+      if (guests.length > 0) run.used("nodes without a replica")
       return use<Node>({
-        layer: ({ release }) => Layer.provide(DurableActors.layer([journalOf(run, release, jobKeys)], options), store),
+        layer: (start) => Layer.provide(actorsOf(start), storeOf(start.node)),
+        guests: {
+          names: guests,
+          layer: (start) =>
+            Layer.provide(actorsOf(start), ActorStore.layerRemote({ node: start.node, replicas: names }))
+        },
         clients: (at) =>
           Effect.zipRight(
             Effect.forkScoped(visiting(run, at, subscribe(run, appends, subscriber))),
-            callers(run, run.draws.between(2, 5), (draws) => {
-              const id = draws.pick(ids)
-              return draws.chance(0.25)
-                ? at(draws.pick(run.members()), Effect.ignore(read(appends, id)))
-                : append(run, at, appends, draws, id)
-            })
+            clients(run, at, appends, rooms)
           ),
-        settle: (at) => settle(run, at, appends, subscriber),
+        settle: (at) => settle(run, at, appends, rooms, subscriber),
         judge: () => {}
       })
     })
 }
 
+/** Returns the actors of each node. If there are guests, either they or the members may only call. */
+const drawActors = (run: Run, rooms: Rooms, guests: ReadonlyArray<string>) => {
+  const { allows, configuration: { tempo }, draws } = run
+  const options = drawOptions(run)
+  const jobKeys = new Map<string, string>()
+  const onlyCall = guests.length === 0 ? "none" : draws.pick(["none", "members", "guests"])
+  /** An owner loses its partitions between a step and its commit. */
+  const onStep = (node: string) => () => {
+    if (!allows("long faults") || !draws.chance(0.1)) return
+    run.strike(node, draws.pick(["pause", "isolation"]), options.lostAfter + draws.size(2, 12) * tempo)
+  }
+  return ({ node, release }: Start) => {
+    const types = [journalOf(run, release, jobKeys, onStep(node)), rooms.type]
+    return onlyCall === (guests.includes(node) ? "guests" : "members")
+      ? DurableActors.layerCaller(types, options)
+      : DurableActors.layer(types, options)
+  }
+}
+
+const clients = (run: Run, at: At<Node>, appends: Appends, rooms: Rooms): Effect.Effect<void> => {
+  const hasQuota = run.configuration.options.maxStateBytes !== undefined
+  const apart = (name: string): Run => ({ ...run, draws: run.draws.fork(name) })
+  return together([
+    callers(run, run.draws.between(2, 5), (draws) => {
+      const id = draws.pick(ids)
+      return draws.chance(0.25) || (hasQuota && appends.attempts.length >= maxAppendsInQuota)
+        ? at(draws.pick(run.members()), Effect.ignore(read(appends, id)))
+        : append(run, at, appends, draws, id)
+    }),
+    callers(
+      apart("rooms"),
+      run.allows("durable deletion") ? 2 : 0,
+      (draws, caller) => at(draws.pick(run.members()), rooms.visit(`room ${caller}`, draws))
+    ),
+    callers(apart("luggage"), hasQuota ? 1 : 0, (draws) => rooms.flood(at, draws))
+  ])
+}
+
 const read = (appends: Appends, id: string) =>
   Effect.gen(function*() {
     const least = appends.lengthOf(id)
-    const names = yield* DurableActor.ask(yield* refTo(id), new Read())
-    appends.read(id, names, least)
-    return names
+    const list = yield* DurableActor.ask(yield* refTo(id), new Read())
+    appends.read(id, list, least)
+    return list
   })
 
 const append = (run: Run, at: At<Node>, appends: Appends, draws: Draws, id: string) =>
@@ -130,8 +178,10 @@ const subscribe = (run: Run, appends: Appends, subscriber: { last: number }) =>
     )
   )
 
-const settle = (run: Run, at: At<Node>, appends: Appends, subscriber: { last: number }) => {
+const settle = (run: Run, at: At<Node>, appends: Appends, rooms: Rooms, subscriber: { last: number }) => {
   const obstacle = Effect.gen(function*() {
+    const room = yield* rooms.obstacle
+    if (room !== undefined) return room
     const { jobs, sends } = (yield* DurableActors.DurableActors).figures()
     if (jobs + sends > 0) return `${jobs} jobs and ${sends} sends are left`
     const reminders = yield* Stream.runCount(DurableActors.reminders)

@@ -1,0 +1,59 @@
+/** The stores of a run: a replica at each member, or one store in memory that all members reach like a database. */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as NodeId from "../../../core/NodeId.js"
+import { Network } from "../../../network/Network.js"
+import * as ActorStore from "../../../services/ActorStore.js"
+import * as DiskActorStore from "../../../services/DiskActorStore.js"
+import { makeMemory } from "../../../services/internal/actor-store/memory.js"
+import { serve } from "../../../services/internal/actor-store/server.js"
+import type { ActorStoreService } from "../../../services/internal/actor-store/types.js"
+import type { Consensus } from "../../../services/ReplicatedStateMachine.js"
+import type { Storage } from "../../../storage/Storage.js"
+import type { Run } from "../../Workload.js"
+
+type Store = Layer.Layer<ActorStore.ActorStore, unknown, Consensus | Network | Storage>
+
+/** Returns the store of each member. */
+export const drawStore = (run: Run): (node: string) => Store => {
+  const partitions = run.draws.between(1, 4)
+  if (run.allows("memory store") && run.draws.chance(0.4)) return inMemory(run, partitions)
+  const layerWith = run.configuration.state === "disk" ? DiskActorStore.layerWith : ActorStore.layerConsensusWith
+  return () => layerWith({ partitions })
+}
+
+const inMemory = (run: Run, partitions: number): (node: string) => Store => {
+  const { configuration: { options, tempo }, draws } = run
+  const [slowest, loss] = [draws.size(1, tempo / 4), draws.pick([0, 0.02, 0.1])]
+  const former = new Set<string>()
+  let shared: ActorStoreService | undefined
+  run.used("memory store")
+  /** A request or its reply. A member that has been removed has no access. */
+  const travel = (node: string) =>
+    Effect.flatMap(Effect.suspend(() => Effect.sleep(draws.size(1, slowest))), () => {
+      if (run.members().includes(node)) former.add(node)
+      else if (former.has(node)) return new ActorStore.ActorStoreError({ detail: "this node has no access" })
+      const isLost = !run.isHealed() && draws.chance(loss)
+      return isLost ? new ActorStore.ActorStoreError({ detail: "the connection has ended" }) : Effect.void
+    })
+  return (name) =>
+    Layer.scoped(
+      ActorStore.ActorStore,
+      Effect.gen(function*() {
+        const [node, network] = [NodeId.make(name), yield* Network]
+        const made = yield* makeMemory({ node, network, partitions, maxBytes: options.maxStateBytes })
+        const memory = shared ??= made
+        const far = <A, E>(call: Effect.Effect<A, E>) =>
+          Effect.zipLeft(Effect.zipRight(travel(name), call), travel(name))
+        const store: ActorStoreService = {
+          ...made,
+          coordinate: (writes, claims) => far(memory.coordinate(writes, claims)),
+          commit: (batches) => far(memory.commit(batches)),
+          get: (keys) => far(memory.get(keys)),
+          scan: (ranges) => far(memory.scan(ranges))
+        }
+        yield* serve(store)
+        return store
+      })
+    )
+}
