@@ -1,0 +1,25 @@
+import type * as Clock from "effect/Clock"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+
+export const timeOfDay = (clock: Clock.Clock): number => clock.currentTimeMillisUnsafe()
+
+/** `currentTimeNanos` follows the time of day in Effect 4. */
+export const monotonic = (clock: Clock.Clock): bigint => clock.monotonicTimeNanosUnsafe()
+
+export const make = (
+  millis: () => number,
+  nanos: () => bigint,
+  sleep: (duration: Duration.Duration) => Effect.Effect<void>
+): Clock.Clock => {
+  const nanosOfDay = () => BigInt(Math.round(millis())) * 1_000_000n
+  return {
+    currentTimeMillisUnsafe: millis,
+    currentTimeNanosUnsafe: nanosOfDay,
+    monotonicTimeNanosUnsafe: nanos,
+    currentTimeMillis: Effect.sync(millis),
+    currentTimeNanos: Effect.sync(nanosOfDay),
+    monotonicTimeNanos: Effect.sync(nanos),
+    sleep
+  }
+}

@@ -1,0 +1,23 @@
+/** The members of a Clock, which have other names in Effect 4. */
+import * as Clock from "effect/Clock"
+import type * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+
+/** Returns the time of day in milliseconds. */
+export const timeOfDay = (clock: Clock.Clock): number => clock.unsafeCurrentTimeMillis()
+
+/** Returns the nanoseconds of a clock that is never set. Only differences have a meaning. */
+export const monotonic = (clock: Clock.Clock): bigint => clock.unsafeCurrentTimeNanos()
+
+export const make = (
+  millis: () => number,
+  nanos: () => bigint,
+  sleep: (duration: Duration.Duration) => Effect.Effect<void>
+): Clock.Clock => ({
+  [Clock.ClockTypeId]: Clock.ClockTypeId,
+  unsafeCurrentTimeMillis: millis,
+  unsafeCurrentTimeNanos: nanos,
+  currentTimeMillis: Effect.sync(millis),
+  currentTimeNanos: Effect.sync(nanos),
+  sleep
+})

@@ -1,0 +1,24 @@
+import type * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import type * as Tracer from "effect/Tracer"
+import { waitFor } from "./resumption.js"
+
+export { getCurrent as current } from "effect/Fiber"
+export { interrupt } from "./resumption.js"
+
+type AnyFiber = Fiber.Fiber<unknown, unknown>
+
+export const idOf = (fiber: AnyFiber): number => fiber.id
+
+export const spanOf = (fiber: AnyFiber): Tracer.AnySpan | undefined => fiber.cache.span
+
+export const refOf = <A>(fiber: AnyFiber, ref: Context.Reference<A>): A => fiber.getRef(ref)
+
+export const poll = <A, E>(fiber: Fiber.Fiber<A, E>): Exit.Exit<A, E> | null => fiber.pollUnsafe() ?? null
+
+export const exitOf = <A, E>(fiber: Fiber.Fiber<A, E>): Effect.Effect<Exit.Exit<A, E>> =>
+  waitFor(() => fiber.pollUnsafe() !== undefined, Fiber.await(fiber))
+
+export const inheritAll = (_fiber: AnyFiber): Effect.Effect<void> => Effect.void

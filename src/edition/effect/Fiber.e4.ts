@@ -1,0 +1,2 @@
+export * from "effect/Fiber"
+export { type Fiber as RuntimeFiber } from "effect/Fiber"

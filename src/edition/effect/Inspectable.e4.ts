@@ -1,0 +1,2 @@
+export { formatJson as stringifyCircular } from "effect/Formatter"
+export * from "effect/Inspectable"

@@ -1,0 +1,2 @@
+export * from "effect/Predicate"
+export { isNotNullish as isNotNullable, isObject as isRecord, isObjectKeyword as isObject } from "effect/Predicate"

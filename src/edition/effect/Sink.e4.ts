@@ -1,0 +1,2 @@
+export * from "effect/Sink"
+export { unwrap as unwrapScoped } from "effect/Sink"
