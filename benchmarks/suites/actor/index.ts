@@ -5,6 +5,7 @@ import process from "node:process"
 import { versionOf } from "../../harness/Checkout.js"
 import type { Group, Implementation, Role, Started, Suite } from "../../harness/Suite.js"
 import { erlang } from "./erlang.js"
+import { compute } from "./job.js"
 import { kept, renewed, type Style } from "./state.js"
 import type { Toolkit } from "./Toolkit.js"
 import {
@@ -61,10 +62,11 @@ const plain = (workload: Workload, erlangName: string, part: number): ReadonlyAr
   erlang(erlangName)
 ]
 
-const effectful = (workload: Workload): ReadonlyArray<Implementation> => [
+const effectful = (workload: Workload, erlangName: string): ReadonlyArray<Implementation> => [
   row("effectful handlers", "ours", undefined, effect, started(workload, toolkit.synodEffectful, renewed)),
   row("Effect Queue loop", "peer", "queue", effect, started(workload, toolkit.queueEffectful, renewed)),
-  row("Effect Mailbox loop", "peer", "mailbox", effect, started(workload, toolkit.mailboxEffectful, renewed))
+  row("Effect Mailbox loop", "peer", "mailbox", effect, started(workload, toolkit.mailboxEffectful, renewed)),
+  erlang(erlangName)
 ]
 
 const dispatcher = { batch: 512, slice: 4_096, mailbox: "unbounded" }
@@ -151,7 +153,7 @@ const messaging = shapes.map(({ erlang, name, operations, part = 1, settings, un
 }))
 
 const messagingEffectful = shapes.filter(({ name }) => name !== "counting, flood").map((
-  { name, operations, part = 1, settings, unit, workload }
+  { erlang, name, operations, part = 1, settings, unit, workload }
 ): Group => ({
   name: `effectful ${name}`,
   unit,
@@ -160,7 +162,7 @@ const messagingEffectful = shapes.filter(({ name }) => name !== "counting, flood
   quickOperations: operations * part / 100,
   expected: workload.expected,
   settings: { ...settings, ...dispatcher },
-  implementations: effectful(workload)
+  implementations: effectful(workload, erlang)
 }))
 
 type Asks = typeof import("./ask.js")
@@ -217,6 +219,21 @@ const remoteGroups: ReadonlyArray<Group> = [
   }
 ]
 
+const threads: Group = {
+  name: "a job that only computes",
+  unit: "jobs per second",
+  basis: "wall",
+  operations: 60,
+  quickOperations: 6,
+  expected: (n) => String(Array.from({ length: n }, (_, i) => compute(i)).reduce((a, b) => a ^ b, 0)),
+  settings: {},
+  implementations: [
+    row("a pool of two threads", "ours", undefined, effect, async () => (await import("./pool.js")).actors(2)),
+    row("a pool of one thread", "floor", undefined, effect, async () => (await import("./pool.js")).actors(1)),
+    row("two plain workers", "floor", undefined, process.version, async () => (await import("./pool.js")).workers(2))
+  ]
+}
+
 const experimental = versionOf("@effect/experimental")
 
 export const actor: Suite = {
@@ -263,6 +280,7 @@ export const actor: Suite = {
       ]
     },
     ...remoteGroups,
+    threads,
     {
       name: "creation",
       unit: "actors per CPU second",

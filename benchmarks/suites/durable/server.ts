@@ -2,27 +2,16 @@
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Runtime from "effect/Runtime"
-import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import http from "node:http"
-import {
-  Actor,
-  ActorRef,
-  ActorStore,
-  ActorSystem,
-  DurableActor,
-  DurableActors,
-  KeyValue,
-  Network,
-  Raft,
-  Storage
-} from "synod"
+import { Actor, ActorRef, ActorStore, ActorSystem, DurableActors, KeyValue, Network, Raft, Storage } from "synod"
+import { Add, add, Counter } from "./counter.js"
 
 const [kind, directory, index, ...ports] = process.argv.slice(2)
 const node = `n${index}`
-const peers = Object.fromEntries(ports.slice(1).map((port, i) => [`n${i}`, { host: "127.0.0.1", port: Number(port) }]))
-
-class Add extends Actor.Request("Add", { success: Schema.Int }) {}
+const peers = Object.fromEntries(
+  ports.slice(ports.length / 2).map((port, i) => [`n${i}`, { host: "127.0.0.1", port: Number(port) }])
+)
 
 const serve = <R>(add: (id: string) => Effect.Effect<number, unknown, R>) =>
   Effect.flatMap(Effect.runtime<R>(), (runtime) => {
@@ -33,16 +22,11 @@ const serve = <R>(add: (id: string) => Effect.Effect<number, unknown, R>) =>
         response.end(String(exit._tag === "Success" ? exit.value : exit.cause))
       })
     )
-    if (index === "0") server.listen(Number(ports[0]), "127.0.0.1")
+    server.listen(Number(ports[Number(index)]), "127.0.0.1")
     return Effect.never
   })
 
-const Counter = DurableActor.make("Counter", { messages: [Add], state: Schema.Int, initial: () => 0 }).on({
-  Add: (count) => Actor.reply(count + 1, count + 1)
-})
-
-const durable = serve((id) => Effect.flatMap(DurableActor.ref(Counter, id), (ref) => DurableActor.ask(ref, new Add())))
-  .pipe(Effect.provide(Layer.provide(DurableActors.layer([Counter]), ActorStore.layerConsensus)))
+const durable = Effect.provide(serve(add), Layer.provide(DurableActors.layer([Counter]), ActorStore.layerConsensus))
 
 /** It has no fence, no retries and no removal of duplicates. */
 const byHand = Effect.suspend(() => {
@@ -65,7 +49,7 @@ const program: Effect.Effect<never, unknown, Effect.Effect.Context<typeof durabl
   : byHand
 
 await Effect.scoped(program).pipe(
-  Effect.provide(Raft.layer({ node, nodes: Object.keys(peers), electionTimeout: "1 second" })),
+  Effect.provide(Raft.layer({ node, nodes: Object.keys(peers) })),
   Effect.provide([
     Network.layerTcp({ cluster: "bench", secret: "bench", node, listen: peers[node]!, peers }),
     Storage.layerFile({ directory: directory! })
