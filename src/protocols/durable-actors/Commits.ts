@@ -18,7 +18,9 @@ import {
   type Staged,
   type State,
   type Status,
-  withOwned
+  withCalls,
+  withOwned,
+  withSteps
 } from "./Types.js"
 
 export const reply = <V>({ call, from }: Delivery<V>, status: Status, outcome: V | undefined, out: Out<V>): void => {
@@ -28,7 +30,7 @@ export const reply = <V>({ call, from }: Delivery<V>, status: Status, outcome: V
 
 export const stage = <V>(owned: Owned<V>, step: Staged<V>, out: Out<V>): Owned<V> => {
   out.setTimer("flush", 0)
-  return { ...owned, queue: { last: step, earlier: owned.queue } }
+  return withSteps(owned, { last: step, earlier: owned.queue }, owned.inFlight)
 }
 
 /**
@@ -40,7 +42,7 @@ export const tidy = <V>(owned: Owned<V>, writes: ReadonlyArray<Write<V>>): Owned
   for (const write of writes.toReversed()) {
     queue = { last: { ticket: 0, writes: [write], sends: [], answer: undefined }, earlier: queue }
   }
-  return queue === owned.queue ? owned : { ...owned, queue }
+  return queue === owned.queue ? owned : withSteps(owned, queue, owned.inFlight)
 }
 
 const stepsOf = <V>(queue: Queue<V> | undefined): Array<Staged<V>> => {
@@ -74,7 +76,7 @@ const seal = <V>(config: Config<V>, owned: Owned<V>): Owned<V> => {
   const sequence = owned.sequence + 1
   const queue = steps.slice(taken).reduce<Queue<V> | undefined>((earlier, last) => ({ last, earlier }), undefined)
   const batch = { partition, epoch, sequence, writes: [...rows.values()] }
-  return { ...owned, queue, sequence, inFlight: { batch, steps: steps.slice(0, taken) } }
+  return withSteps(owned, queue, { batch, steps: steps.slice(0, taken) })
 }
 
 /** Sends batches in as few commits as their size allows. */
@@ -104,7 +106,7 @@ export const flush = <V>(config: Config<V>, state: State<V>, out: Out<V>): State
     return sealed
   })
   send(config, batches, out)
-  return batches.length === 0 ? state : { ...state, owned }
+  return batches.length === 0 ? state : withCalls(state, owned, state.lanes)
 }
 
 /** Repeats the batches in flight. */
@@ -157,7 +159,7 @@ export const settle = <V>(config: Config<V>, state: State<V>, result: Result, ou
     }
     return close(state, before, out)
   }
-  let owned: Owned<V> = { ...before, inFlight: undefined }
+  let owned = withSteps(before, before.queue, undefined)
   if (owned.phase === "checking") {
     owned = { ...owned, phase: "active" }
     out.emit({ _tag: "Acquired", partition, epoch })

@@ -6,7 +6,7 @@
  */
 import { PersistentMap } from "../../core/PersistentMap.js"
 import { isHost } from "./Imports.js"
-import { type Answer, type Config, type Lane, nodeOf, type Out, type Pending, type State } from "./Types.js"
+import { type Answer, type Config, type Lane, nodeOf, type Out, type Pending, type State, withCalls } from "./Types.js"
 
 const keyOf = (session: string, partition: number): string => `${partition}<${session}`
 
@@ -17,10 +17,8 @@ export const laneOf = <V>(state: State<V>, session: string, partition: number): 
 export const nextSequence = <V>(state: State<V>, partition: number): number =>
   laneOf(state, state.session, partition)?.next ?? 1
 
-const withLane = <V>(state: State<V>, lane: Lane<V>): State<V> => ({
-  ...state,
-  lanes: state.lanes.set(keyOf(lane.session, lane.partition), lane)
-})
+const withLane = <V>(state: State<V>, lane: Lane<V>): State<V> =>
+  withCalls(state, state.owned, state.lanes.set(keyOf(lane.session, lane.partition), lane))
 
 /** Adds a call behind all others of its lane, and sends it. `source` is the sending partition, or -1. */
 export const add = <V>(
@@ -76,7 +74,8 @@ export const remove = <V>(state: State<V>, lane: Lane<V>, sequence: number): Sta
   const calls = lane.calls.delete(String(sequence))
   let floor = calls.size === 0 ? lane.next : lane.floor
   while (floor < lane.next && !calls.has(String(floor))) floor++
-  return withLane(state, { ...lane, calls, floor })
+  const { delay, next, overdue, partition, session, source, told, wait } = lane
+  return withLane(state, { session, source, partition, calls, floor, next, told, overdue, wait, delay })
 }
 
 /** Returns the lane and the call that wait for this answer. */

@@ -11,7 +11,8 @@ import {
   type Owned,
   type Pending,
   type Release,
-  type Step
+  type Step,
+  withSession
 } from "./Types.js"
 
 const pairOf = <V>({ from, to }: Pick<Pending<V>, "from" | "to">): string => `${from.length}:${from}${to}`
@@ -82,8 +83,7 @@ export const accept = <V>(config: Config<V>, owned: Owned<V>, delivery: Delivery
     out.emit({ _tag: "Deliver", delivery })
   }
   const latestSentAt = Math.max(session.latestSentAt, sentAt)
-  const sessions = owned.sessions.set(name, { floor: session.floor, entries, latestSentAt, isIdle: false })
-  return Commits.tidy({ ...owned, sessions }, writes)
+  return Commits.tidy(withSession(owned, name, { floor: session.floor, entries, latestSentAt, isIdle: false }), writes)
 }
 
 const running = { isHandled: false, isStored: false, outcome: undefined }
@@ -92,8 +92,7 @@ export const release = <V>(config: Config<V>, owned: Owned<V>, { floor, session:
   const before = owned.sessions.get(name)
   if (before === undefined || floor <= before.floor) return owned
   const writes: Array<Write<V>> = []
-  const sessions = owned.sessions.set(name, Sessions.raise(config, name, before, floor, writes))
-  return Commits.tidy({ ...owned, sessions }, writes)
+  return Commits.tidy(withSession(owned, name, Sessions.raise(config, name, before, floor, writes)), writes)
 }
 
 export const decline = <V>(owned: Owned<V>, delivery: Delivery<V>, outcome: V, out: Out<V>): Owned<V> => {
@@ -117,7 +116,7 @@ export const step = <V>(config: Config<V>, before: Owned<V>, step: Step<V>, out:
     writes.push({ table: "outbox", key: outboxKey(partition, sequence), value })
     owned = track({ ...owned, next: owned.next.set(String(partition), sequence + 1) }, send)
   }
-  for (const partition of new Set(sends.map(({ partition }) => partition))) {
+  for (const partition of sends.length === 0 ? [] : new Set(sends.map(({ partition }) => partition))) {
     writes.push(Sessions.counter(config, `next/${partition}`, owned.next.get(String(partition))!))
   }
   if (answer !== undefined && Sessions.entryOf(owned, answer.delivery.call) !== undefined) {

@@ -12,7 +12,7 @@
  */
 import { PersistentMap } from "../../core/PersistentMap.js"
 import type { Write } from "./Rows.js"
-import { type Call, type Config, type Entry, isDurable, type Owned, type Session } from "./Types.js"
+import { type Call, type Config, type Entry, isDurable, type Owned, type Session, withSession } from "./Types.js"
 
 export const receiptKey = (session: string, sequence: number | string): string => `${session}/${sequence}`
 
@@ -38,7 +38,8 @@ export const withEntry = <V>(owned: Owned<V>, call: Call<V>, entry: Entry<V> | u
   const key = String(call.sequence)
   if (session === undefined || !session.entries.has(key)) return owned
   const entries = entry === undefined ? session.entries.delete(key) : session.entries.set(key, entry)
-  return { ...owned, sessions: owned.sessions.set(call.session, { ...session, entries }) }
+  const { floor, isIdle, latestSentAt } = session
+  return withSession(owned, call.session, { floor, entries, latestSentAt, isIdle })
 }
 
 /** Raises the floor of a session, and adds the deletions of its receipts to `writes`. */
@@ -51,9 +52,9 @@ export const raise = <V>(
 ): Session<V> => {
   if (floor <= session.floor) return session
   let { entries } = session
-  const keys = floor - session.floor <= entries.size
-    ? Array.from({ length: floor - session.floor }, (_, i) => String(session.floor + i))
-    : Array.from(entries, ([key]) => key).filter((key) => Number(key) < floor)
+  const keys: Array<string> = []
+  if (floor - session.floor <= entries.size) { for (let i = session.floor; i < floor; i++) keys.push(String(i)) }
+  else for (const [key] of entries) if (Number(key) < floor) keys.push(key)
   for (const key of keys) {
     if (entries.get(key)?.isStored === true) {
       writes.push({ table: "answers", key: receiptKey(name, key), value: undefined })
@@ -61,7 +62,7 @@ export const raise = <V>(
     entries = entries.delete(key)
   }
   if (isDurable(name)) writes.push(counter(config, `floor/${name}`, floor))
-  return { ...session, floor, entries }
+  return { floor, entries, latestSentAt: session.latestSentAt, isIdle: session.isIdle }
 }
 
 /**

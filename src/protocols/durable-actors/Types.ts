@@ -306,7 +306,30 @@ export const sessionOf = (partition: number): string => `p${partition}`
 
 export const isDurable = (session: string): boolean => session.startsWith("p")
 
-export const withOwned = <V>(state: State<V>, owned: Owned<V>): State<V> => ({
-  ...state,
-  owned: state.owned.with(owned.partition, owned)
-})
+// Each call changes the state several times. V8 copies a spread object slowly once that object is itself such a copy,
+// so these functions name each field.
+
+export const withCalls = <V>(state: State<V>, owned: State<V>["owned"], lanes: State<V>["lanes"]): State<V> => {
+  const { beat, id, isBeat, isStale, isWaiting, members, node, phase, round, routes, session } = state
+  return { node, id, session, phase, beat, round, isWaiting, isBeat, isStale, members, routes, owned, lanes }
+}
+
+export const withOwned = <V>(state: State<V>, owned: Owned<V>): State<V> => {
+  const all = state.owned.slice()
+  all[owned.partition] = owned
+  return withCalls(state, all, state.lanes)
+}
+
+export const withSteps = <V>(
+  owned: Owned<V>,
+  queue: Owned<V>["queue"],
+  inFlight: Owned<V>["inFlight"],
+  sessions = owned.sessions
+): Owned<V> => {
+  const { backlog, epoch, forgotten, last, next, partition, phase, tombstones } = owned
+  const sequence = inFlight?.batch.sequence ?? owned.sequence
+  return { partition, epoch, phase, sessions, forgotten, tombstones, next, last, backlog, queue, sequence, inFlight }
+}
+
+export const withSession = <V>(owned: Owned<V>, name: string, session: Session<V>): Owned<V> =>
+  withSteps(owned, owned.queue, owned.inFlight, owned.sessions.set(name, session))
