@@ -13,8 +13,8 @@ import type { ActorRef, Key, ReceptionistService } from "./types.js"
 type Ref = ActorRef<never>
 type Refs = ReadonlyArray<Ref>
 
-/** Hears that an actor of this node enters or leaves the listing of a key. */
-export type Observer = (key: string, ref: Ref, isListed: boolean) => void
+/** Hears that an actor enters or leaves the listing of a key. `source` is the other node that has announced it. */
+export type Observer = (key: string, ref: Ref, isListed: boolean, source?: NodeId) => void
 
 const nobody: Refs = []
 
@@ -128,6 +128,14 @@ export class Listings implements ReceptionistService {
     return [...this.keysAt.get(node) ?? []]
   }
 
+  /** Tells an observer of all present registrations. */
+  replay(observer: Observer): void {
+    for (const [key, { others, own }] of this.byKey) {
+      for (const ref of own.keys()) observer(key, ref, true)
+      for (const [node, refs] of others) for (const ref of refs) observer(key, ref, true, node)
+    }
+  }
+
   /** Adds or removes one registration of another node. */
   set(node: NodeId, key: string, ref: Ref, isListed: boolean): void {
     const refs = this.byKey.get(key)?.others.get(node) ?? new Set<Ref>()
@@ -142,6 +150,7 @@ export class Listings implements ReceptionistService {
       if (keys.delete(key) && keys.size === 0) this.keysAt.delete(node)
     }
     listing.changed(ref, isListed)
+    for (const observer of this.observers) observer(key, ref, isListed, node)
     this.tidy(key)
   }
 

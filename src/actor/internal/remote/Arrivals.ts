@@ -2,21 +2,25 @@
  * The messages of another node for the actors of this one: their decoding, and their way into the mailboxes. A message
  * for a router or a topic passes it at once, and waits at the actors behind it. So one actor has one queue for a node,
  * and no message overtakes an earlier one that took another path. Each actor decodes with its own class.
+ *
+ * A message from a thread or for a thread may be meant for a third node. It stays encoded, and goes on by `Transit`.
  */
 import * as Cause from "effect/Cause"
 import * as Tracer from "effect/Tracer"
 import { Reader } from "../../../network/Codec.js"
 import type { Reason } from "../../DeathWatch.js"
 import type { Cell } from "../Cell.js"
+import { Ask } from "../Envelope.js"
 import { READY } from "../Status.js"
 import { arrived } from "../Tracing.js"
 import type { Tagged } from "../types.js"
-import { reading } from "./addressCodec.js"
+import { addressOf, type Location, reading } from "./addressCodec.js"
 import { Backlog, deliver, isFull } from "./Backlog.js"
 import type { Frame, Of, Trace } from "./frames.js"
 import { type Link, windows } from "./Link.js"
-import { type AnyClass, classOf, read, type SenderSchema, type Written } from "./messageCodec.js"
+import { type AnyClass, classOf, read, Sealed, type SenderSchema, type Written } from "./messageCodec.js"
 import { RemoteRef } from "./RemoteRef.js"
+import { threadToward } from "./threadNames.js"
 
 /** What a frame says about its messages. Nodes of Synod 0.1.0 send no `senderSchema`. */
 export interface Origin {
@@ -35,7 +39,8 @@ interface Arrival {
   readonly message: Tagged
 }
 
-type Location = Pick<Of<"Tell">, "path" | "incarnation">
+/** The class with which a message is decoded. Undefined if its actor has none for it. */
+type Reading = AnyClass | typeof Sealed | undefined
 
 export class Arrivals {
   private readonly backlogs = new Map<Cell, Backlog>()
@@ -56,11 +61,18 @@ export class Arrivals {
       return [new Refusal({ _tag: "NotFound" })]
     }
     const written = frame.message
+    if (cell instanceof RemoteRef) {
+      const message = this.decode(cell, Sealed, written, origin, 0, written.bytes.length)
+      return [message instanceof Refusal ? message : { cell, message }]
+    }
     return reading(system, () => this.route(cell, written, origin, 0, written.bytes.length))
   }
 
   /** Delivers an ask, or a message that was sent without credit. */
   deliver(cell: Cell, message: Tagged): void {
+    if (cell instanceof RemoteRef && (message instanceof Ask ? message.message : message) instanceof Sealed) {
+      return cell.transit === undefined ? deliver(cell, message) : cell.transit.deliver(cell, message)
+    }
     const mayWait = (this.backlogs.size > 0 && this.backlogs.has(cell)) || (isFull(cell) && cell.status === READY)
     if (mayWait) this.backlogOf(cell).push({ message, settle: undefined })
     else deliver(cell, message)
@@ -71,8 +83,9 @@ export class Arrivals {
     const { link, session } = this
     const { system } = link.host
     const cell = this.find(frame)
-    const { leastWindow, largestWindow } = windows
-    const window = Math.max(leastWindow, Math.min(largestWindow, cell?.options.mailbox.capacity ?? 0))
+    const { largestWindow, leastWindow } = windows
+    const capacity = cell instanceof RemoteRef ? 0 : cell?.options.mailbox.capacity ?? 0
+    const window = Math.max(leastWindow, Math.min(largestWindow, capacity))
     const settle = (count: number): void => {
       if (session === this.session) link.request({ _tag: "Admit", lane: frame.incarnation, count, window })
     }
@@ -82,8 +95,13 @@ export class Arrivals {
     }
     let settled = frame.count
     const origin = { senderSchema: link.schemas.senderSchema(frame.as), trace: frame.trace }
-    if (cell.extras?.route === undefined) {
-      for (const message of reading(system, () => this.decodeBatch(cell, frame, origin))) {
+    if (cell instanceof RemoteRef) {
+      const messages = this.decodeBatch(cell, Sealed, frame, origin) as ReadonlyArray<Sealed>
+      if (cell.transit !== undefined) return cell.transit.offer(cell, messages, () => settle(frame.count))
+      for (const message of messages) cell.tell(message)
+    } else if (cell.extras?.route === undefined) {
+      const Class = classOf(cell.definition.messages, frame.messages._tag)
+      for (const message of reading(system, () => this.decodeBatch(cell, Class, frame, origin))) {
         if (!this.offer(cell, message, settle)) settled--
       }
     } else {
@@ -137,21 +155,28 @@ export class Arrivals {
     this.last = undefined
   }
 
-  private find(location: Location): Cell | undefined {
+  /** Returns a running actor of this node, or the ref of an actor to which this node passes messages on. */
+  find(location: Location): Cell | undefined {
     const { last } = this
     if (
       last?.incarnation === location.incarnation && last.terminated === undefined && this.lastPath === location.path
     ) {
       return last
     }
+    const { isThreadLink, system } = this.link.host
+    const address = addressOf(location, system.node)
+    if (address.node !== system.node) {
+      const isPassed = isThreadLink || threadToward(system.node, address.node) !== undefined
+      return isPassed ? system.refAt(address) as Cell : undefined // they have the same methods
+    }
     this.lastPath = location.path
-    return this.last = this.link.host.system.find(location)
+    return this.last = system.find(location)
   }
 
-  private deadLetter({ incarnation, path }: Location, message: Written): void {
+  private deadLetter(location: Location, message: Written): void {
     const { system } = this.link.host
-    const address = { node: system.node, path, incarnation }
-    system.deadLetter({ address }, message, system.find(address) === undefined ? "terminated" : "unreachable")
+    const address = addressOf(location, system.node)
+    system.deadLetter({ address }, message, this.find(location) === undefined ? "terminated" : "unreachable")
   }
 
   private backlogOf(cell: Cell): Backlog {
@@ -190,8 +215,7 @@ export class Arrivals {
     return arrivals
   }
 
-  private decodeBatch(cell: Cell, frame: Of<"Tells">, origin: Origin): ReadonlyArray<Tagged> {
-    const Class = classOf(cell.definition.messages, frame.messages._tag)
+  private decodeBatch(cell: Cell, Class: Reading, frame: Of<"Tells">, origin: Origin): ReadonlyArray<Tagged> {
     const messages: Array<Tagged> = []
     forEachRange(frame, (start, end) => {
       const message = this.decode(cell, Class, frame.messages, origin, start, end)
@@ -202,7 +226,7 @@ export class Arrivals {
 
   private decode(
     cell: Cell,
-    Class: AnyClass | undefined,
+    Class: Reading,
     written: Written,
     { senderSchema, trace }: Origin,
     start: number,
@@ -210,7 +234,9 @@ export class Arrivals {
   ): Tagged | Refusal {
     const { host, node } = this.link
     try {
-      const message = read(Class, written, senderSchema, start, end)
+      const message = Class === Sealed && senderSchema !== undefined
+        ? new Sealed(written._tag, written.bytes.slice(start, end), senderSchema.schema())
+        : read(Class === Sealed ? undefined : Class as AnyClass | undefined, written, senderSchema, start, end)
       if (host.system.isTraced) arrived(message, trace && Tracer.externalSpan({ ...trace, sampled: true }))
       return message
     } catch (error) {

@@ -15,7 +15,7 @@ import { Ask } from "../Envelope.js"
 import { RemoteAsker } from "../fiber.js"
 import { endAsk } from "../MailboxSlowPath.js"
 import { spanOf } from "../Tracing.js"
-import { reading } from "./addressCodec.js"
+import { locationOf, reading } from "./addressCodec.js"
 import { type Arrivals, type Origin, Refusal } from "./Arrivals.js"
 import type { Of, Outcome } from "./frames.js"
 import type { Link } from "./Link.js"
@@ -53,7 +53,7 @@ export class Asks {
       ask.deadlines.remove(ask)
       link.send({ _tag: "Withdraw", id })
     })
-    const { incarnation, path } = to.address
+    const { incarnation, path } = locationOf(to.address, link.node)
     const frame = { _tag: "Ask", id, path, incarnation, millis: ask.deadlines.millis, message } as const
     link.sendPayload(ask.message, frame, system.isTraced ? spanOf(ask.message) : undefined, (obstacle) => {
       this.sent.delete(id)

@@ -10,6 +10,8 @@
  * registration that ends meanwhile is never sent. So bytes and memory are linear in the number of changes, and both
  * nodes agree soon after a partition has healed, whatever was lost.
  *
+ * A node also announces the actors of its threads, and tells its threads of the actors of all other nodes.
+ *
  * Nodes of 0.2.0 and earlier exchange `Listing` frames instead, which replace all actors of one key, or of all keys.
  *
  * The two directions of a connection open at different times. Frames that arrive before this node can answer are held
@@ -20,8 +22,9 @@ import type { Observer } from "../Listings.js"
 import { Ring } from "../Ring.js"
 import type { SystemImpl } from "../SystemImpl.js"
 import type { ActorRef } from "../types.js"
-import { exported } from "./addressCodec.js"
+import { addressOf, exported, locationOf } from "./addressCodec.js"
 import type { Frame, Of } from "./frames.js"
+import { threadToward } from "./threadNames.js"
 
 type Announcement = Of<"Changes"> | Of<"Listing">
 type Change = Of<"Changes">["entries"][number]
@@ -129,8 +132,8 @@ export class Directory {
     const { host: { system: { receptionist, refAt } }, peer: { node } } = this
     if (frame.number === (this.known ?? 0) + 1) {
       this.known = frame.number
-      for (const { incarnation, isListed, key, path } of frame.entries) {
-        receptionist.set(node, key, refAt({ node, path, incarnation }), isListed)
+      for (const entry of frame.entries) {
+        receptionist.set(node, entry.key, refAt(addressOf(entry, node)), entry.isListed)
       }
     }
     this.peer.send({ _tag: "Listed", version: this.known ?? 0 })
@@ -162,14 +165,24 @@ class ChangeAnnouncer implements Announcer {
   /** The last frame that had been sent at the previous heartbeat. */
   private overdue = 0
 
-  /** If `isEager`, no change waits, and the first frame has all actors. So no later message overtakes a change. */
-  constructor({ receptionist }: SystemImpl, private readonly peer: Connection, private readonly isEager: boolean) {
-    for (const key of receptionist.ownKeys()) for (const ref of receptionist.own(key)) this.add(key, ref, true)
+  /** On the link of a thread no change waits, and the first frame has all actors. So no message overtakes a change. */
+  constructor(
+    private readonly system: SystemImpl,
+    private readonly peer: Connection,
+    private readonly isThreadLink: boolean
+  ) {
+    system.receptionist.replay((key, ref, _, source) => this.isAnnounced(source) && this.add(key, ref, true))
   }
 
-  readonly observer: Observer = (key, ref, isListed) => {
+  readonly observer: Observer = (key, ref, isListed, source) => {
+    if (!this.isAnnounced(source)) return
     this.add(key, ref, isListed)
     this.flush()
+  }
+
+  private isAnnounced(source: NodeId | undefined): boolean {
+    if (source === undefined) return true
+    return source !== this.peer.node && (this.isThreadLink || threadToward(this.system.node, source) !== undefined)
   }
 
   confirm(number: number): void {
@@ -189,13 +202,13 @@ class ChangeAnnouncer implements Announcer {
   }
 
   private add(key: string, ref: ActorRef<never>, isListed: boolean): void {
-    const id = `${ref.address.incarnation} ${key}`
+    const id = `${ref.address.incarnation} ${ref.address.node}\n${key}`
     // the changes of one registration alternate, so two of them cancel out
     if (!this.waiting.delete(id)) this.waiting.set(id, { key, ref, isListed })
   }
 
   private flush(): void {
-    const most = this.isEager ? Number.POSITIVE_INFINITY : window
+    const most = this.isThreadLink ? Number.POSITIVE_INFINITY : window
     while (this.waiting.size > 0 && this.unconfirmed.length < most && this.peer.isReachable) this.sendBatch()
   }
 
@@ -204,11 +217,11 @@ class ChangeAnnouncer implements Announcer {
     let length = 0
     for (const [id, { isListed, key, ref }] of this.waiting) {
       this.waiting.delete(id)
-      const { incarnation, path } = ref.address
+      const { incarnation, path } = locationOf(ref.address, this.system.node)
       if (isListed) exported(ref)
       entries.push({ key, path, incarnation, isListed })
       length += key.length + path.length
-      if (length >= batchLength && !this.isEager) break
+      if (length >= batchLength && !this.isThreadLink) break
     }
     const frame: Of<"Changes"> = { _tag: "Changes", number: ++this.sent, entries }
     this.unconfirmed.push(frame)
@@ -223,7 +236,8 @@ class ListAnnouncer implements Announcer {
 
   constructor(private readonly system: SystemImpl, private readonly peer: Connection) {}
 
-  readonly observer: Observer = (key) => {
+  readonly observer: Observer = (key, _ref, _isListed, source) => {
+    if (source !== undefined) return
     this.sent++
     if (this.peer.isReachable) this.send([key], false)
   }

@@ -7,6 +7,7 @@ import type { SystemImpl } from "../SystemImpl.js"
 import type { Tagged } from "../types.js"
 import type { Frame, Payload } from "./frames.js"
 import type { MessageSchemas } from "./messageCodec.js"
+import type { Passage } from "./RemoteRef.js"
 import type { Content, OnDrop } from "./wire.js"
 
 /** The window of a lane is the capacity of the mailbox, within these limits. */
@@ -15,6 +16,8 @@ export const windows: Config & { readonly largestWindow: number } = { leastWindo
 /** What all peers of a node share. `Remote` implements it. */
 export interface Host {
   readonly system: SystemImpl
+  /** Whether this connects a thread with the system that started it. */
+  readonly isThreadLink: boolean
   /** Absent if the network has no limit. */
   readonly maxMessageBytes: number | undefined
   /** Calls a function after the running code. */
@@ -30,6 +33,7 @@ export interface Link {
   readonly host: Host
   readonly node: NodeId
   readonly schemas: MessageSchemas
+  readonly transit: Passage
   /** Whether the network could send a frame at this moment. */
   readonly isLinked: boolean
   /** Whether the other node speaks `currentVersion`. */

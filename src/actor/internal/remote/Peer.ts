@@ -1,6 +1,7 @@
 /**
  * The connection of this actor system to the one on another node. It runs `protocols/actor-session/Session`, and gives
- * its events to the parts that know about actors: `Tells`, `Asks`, `Arrivals`, `Watchers` and `Directory`.
+ * its events to the parts that know about actors: `Tells`, `Asks`, `Arrivals`, `Watchers`, `Directory` and
+ * `Transit`.
  *
  * It numbers the frames that it sends. Within a session it drops a frame whose number is not the highest so far, so
  * that repeated and reordered frames count as lost.
@@ -28,6 +29,7 @@ import { type Addressee, overflow, unreachable } from "./Obstacle.js"
 import { Receipts } from "./Receipts.js"
 import type { RemoteNode } from "./RemoteRef.js"
 import { Tells } from "./Tells.js"
+import { Transit } from "./Transit.js"
 import { Watchers } from "./Watchers.js"
 import { type Content, currentVersion, describingVersion, fromWire, type OnDrop, type Parcel, toWire } from "./wire.js"
 
@@ -51,8 +53,6 @@ export interface Outgoing extends Envelope {
 }
 
 export interface PeerHost extends Host {
-  /** Whether this connects an actor on a thread with its proxy. */
-  readonly isThreadLink: boolean
   readonly endpoint: Endpoint<Outgoing>
   readonly detector: Detector
   /** Called after a session has ended, or the attempt to open one. */
@@ -78,13 +78,15 @@ export class Peer implements Link, RemoteNode {
   private readonly tells: Tells
   private readonly arrivals = new Arrivals(this)
   private readonly asks = new Asks(this, this.arrivals)
-  private readonly watchers = new Watchers(this)
+  private readonly watchers = new Watchers(this, this.arrivals)
   private readonly receipts = new Receipts(this, () => this.send({ _tag: "Receipt", heard: this.heard }))
   readonly directory: Directory
+  readonly transit: Transit
 
   constructor(readonly host: PeerHost, readonly node: NodeId) {
     const { system } = host
     this.tells = new Tells(this)
+    this.transit = new Transit(this, this.tells, this.asks)
     this.directory = new Directory(host, this)
     this.state = session.start({ id: system.node, nodes: [system.node, node] }, system.nextNumber(), this.out)
     this.perform()
@@ -189,8 +191,9 @@ export class Peer implements Link, RemoteNode {
     this.perform()
   }
 
-  /** Sends the messages that wait for their batch. */
+  /** Sends the messages that wait for their batch, and those of other nodes. */
   flush(): void {
+    this.transit.flush()
     this.tells.flush()
   }
 
@@ -221,6 +224,7 @@ export class Peer implements Link, RemoteNode {
   }
 
   private readonly onDrain = (): void => {
+    this.transit.advance()
     this.asks.retry()
     this.tells.admitAll()
   }
@@ -277,6 +281,7 @@ export class Peer implements Link, RemoteNode {
       case "Told":
         return this.handle(event.data.frame)
       case "Credited":
+        this.transit.repay(event.lane)
         return this.tells.admit(event.lane)
       case "Opened":
         return this.onOpened()
@@ -300,6 +305,7 @@ export class Peer implements Link, RemoteNode {
     this.hasQueuedTells = false
     this.attend()
     this.directory.repeat()
+    this.transit.advance()
     this.tells.admitAll()
   }
 
@@ -308,7 +314,8 @@ export class Peer implements Link, RemoteNode {
     this.hasQueuedTells = false
     this.isAttended = false
     this.host.detector.forget(this.node)
-    for (const part of [this.schemas, this.receipts, this.arrivals, this.directory, this.tells, this.asks]) part.lose()
+    const { arrivals, asks, directory, receipts, schemas, tells, transit } = this
+    for (const part of [schemas, receipts, arrivals, directory, transit, tells, asks]) part.lose()
     this.host.onClosed(this, hasLeft)
   }
 

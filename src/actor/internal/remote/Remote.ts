@@ -20,6 +20,7 @@ import { codec } from "./frames.js"
 import { obstacleOf } from "./Obstacle.js"
 import { type Outgoing, Peer, type PeerHost } from "./Peer.js"
 import type { RemoteNodes } from "./RemoteRef.js"
+import { hostOf } from "./threadNames.js"
 
 /** The maximum number of warnings that are logged. */
 const maxWarnings = 256
@@ -97,8 +98,12 @@ export class Remote implements PeerHost, RemoteNodes {
     this.beat()
   }
 
-  /** Returns undefined after the connection has closed. */
+  /** Returns undefined after the connection has closed. The thread of another node is behind that node. */
   peer(node: NodeId): Peer | undefined {
+    return this.peers.get(node) ?? this.neighbour(this.isThreadLink ? node : hostOf(node))
+  }
+
+  private neighbour(node: NodeId): Peer | undefined {
     return this.peers.get(node) ?? (this.isClosed ? undefined : this.add(node))
   }
 
@@ -112,7 +117,7 @@ export class Remote implements PeerHost, RemoteNodes {
   }
 
   receive(from: NodeId, envelope: Outgoing): void {
-    this.peer(from)?.receive(envelope)
+    this.neighbour(from)?.receive(envelope)
     this.onFrame?.()
   }
 

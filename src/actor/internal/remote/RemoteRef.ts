@@ -13,7 +13,18 @@ import { GATED } from "../Status.js"
 import { type Tagged, TypeId, type Verdict } from "../types.js"
 import { textOf } from "./addressCodec.js"
 import type { Stop } from "./frames.js"
+import type { Sealed } from "./messageCodec.js"
 import { type Addressee, type Obstacle, terminated, unreachable } from "./Obstacle.js"
+
+/** Passes on what a third node sends to the actors of another one. `Transit` implements it. */
+export interface Passage {
+  /** Passes on messages that were sent with credit. `settle` returns it. */
+  offer(to: Addressee, messages: ReadonlyArray<Sealed>, settle: () => void): void
+  /** Passes on an ask, or a message that was sent without credit. */
+  deliver(to: Addressee, entry: Tagged): void
+  /** Calls a function when all that was passed on before has left, or was dropped. */
+  inTurn(step: () => void): void
+}
 
 /** The connection to the actor system of another node, as a ref uses it. `Peer` implements it. */
 export interface RemoteNode {
@@ -21,6 +32,7 @@ export interface RemoteNode {
   readonly isResponsive: boolean
   /** Whether the session has lost its connection, which may return. */
   readonly isInterrupted: boolean
+  readonly transit: Passage
   tell(to: Addressee, message: Tagged): Verdict
   offer(to: Addressee, message: Tagged): Effect.Effect<void> | undefined
   ask(to: Addressee, ask: Ask): void
@@ -29,6 +41,7 @@ export interface RemoteNode {
 }
 
 export interface RemoteNodes {
+  /** Returns the connection that leads to a node. For a thread and from a thread, it ends at another node. */
   peer(node: NodeId): RemoteNode | undefined
 }
 
@@ -86,7 +99,7 @@ export class RemoteRef implements LikeCell, Equal.Equal {
     return Effect.async<void>((resume) => this.watch(() => resume(Effect.void), millis ?? "own"))
   }
 
-  private watch(watcher: Watcher, stop: Stop): void {
+  watch(watcher: Watcher, stop: Stop): void {
     const { address, peer } = this
     if (peer !== undefined) peer.watch(address, watcher, stop)
     else watcher({ address, reason: this.obstacle.reason })
@@ -98,6 +111,11 @@ export class RemoteRef implements LikeCell, Equal.Equal {
 
   get isInterrupted(): boolean {
     return this.peer?.isInterrupted === true
+  }
+
+  /** Undefined if no connection leads to the actor. */
+  get transit(): Passage | undefined {
+    return this.peer?.transit
   }
 
   get isOwn(): boolean {

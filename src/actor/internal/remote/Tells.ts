@@ -11,8 +11,9 @@ import type * as Tracer from "effect/Tracer"
 import { type Codec, Writer } from "../../../network/Codec.js"
 import { spanOf } from "../Tracing.js"
 import type { Tagged, Verdict } from "../types.js"
+import { locationOf } from "./addressCodec.js"
 import type { Link } from "./Link.js"
-import { codecFor, write, type Written } from "./messageCodec.js"
+import { codecFor, Sealed, write, type Written } from "./messageCodec.js"
 import { type Addressee, type Obstacle, unencodable, unreachable } from "./Obstacle.js"
 
 const unbatched = 32
@@ -65,7 +66,7 @@ export class Tells {
       return unencodable(error).dropTell(system, to, message)
     }
     let verdict: Verdict = "enqueued"
-    const { incarnation, path } = to.address
+    const { incarnation, path } = locationOf(to.address, link.node)
     link.sendPayload(message, { _tag: "Tell", path, incarnation, message: written }, span, (obstacle) => {
       verdict = obstacle.dropTell(system, to, message)
     })
@@ -86,6 +87,13 @@ export class Tells {
         if (senders.delete(sender) && senders.size === 0) this.lanes.delete(lane)
       })
     })
+  }
+
+  /** Sends the message of a third node in its lane, even if the lane has no credit or the link is busy. */
+  pass(to: Addressee, message: Sealed): void {
+    const { batch } = this
+    if (batch?.as !== message.schema.of || batch.messages[0]?._tag !== message._tag) this.flush()
+    this.send(to, message, this.spanOf(message))
   }
 
   /** Lets the senders of a lane continue, as far as they can. */
@@ -136,7 +144,7 @@ export class Tells {
     else writer.reset()
     const [first] = messages
     if (first === undefined) return
-    const { incarnation, path } = to.address
+    const { incarnation, path } = locationOf(to.address, link.node)
     const count = messages.length
     const trace = span && { traceId: span.traceId, spanId: span.spanId }
     const written = { _tag: first._tag, bytes }
@@ -156,12 +164,13 @@ export class Tells {
     const { batch, link } = this
     if (batch?.to === to && batch.Class === message.constructor && batch.span === span) return this.add(batch, message)
     this.flush()
-    if (link.isBusy) return false
+    const mayWait = !(message instanceof Sealed)
+    if (mayWait && link.isBusy) return false
     if (!link.isLinked || !link.isCurrent) {
       this.tell(to, message, span)
       return true
     }
-    const credit = link.creditOf(to.address.incarnation)
+    const credit = mayWait ? link.creditOf(to.address.incarnation) : batchMessages
     if (credit <= 0) return false
     const room = this.singles-- > 0 ? 1 : Math.min(credit, batchMessages)
     const as = link.schemas.introduce(message)

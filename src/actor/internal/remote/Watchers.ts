@@ -3,9 +3,12 @@ import type { Address, Reason } from "../../DeathWatch.js"
 import type { Cell } from "../Cell.js"
 import type { Watcher } from "../Envelope.js"
 import { stop } from "../Lifecycle.js"
+import { locationOf } from "./addressCodec.js"
+import type { Arrivals } from "./Arrivals.js"
 import type { Stop, WrittenReason } from "./frames.js"
 import type { Link } from "./Link.js"
 import { readReason, writeReason } from "./outcomes.js"
+import { RemoteRef } from "./RemoteRef.js"
 import type { Content } from "./wire.js"
 
 export class Watchers {
@@ -16,13 +19,14 @@ export class Watchers {
   private readonly watched = new Map<number, { readonly cell: Cell; readonly watcher: Watcher }>()
   private lastId = 0
 
-  constructor(private readonly link: Link) {}
+  constructor(private readonly link: Link, private readonly arrivals: Arrivals) {}
 
   watch(address: Address, watcher: Watcher, stop: Stop): void {
     const id = ++this.lastId
     this.watches.set(id, { address, watcher })
     this.ids.set(watcher, id)
-    this.link.request({ _tag: "Watch", id, target: { path: address.path, incarnation: address.incarnation, stop } })
+    const { incarnation, path } = locationOf(address, this.link.node)
+    this.link.request({ _tag: "Watch", id, target: { path, incarnation, stop } })
   }
 
   unwatch(watcher: Watcher): boolean {
@@ -46,12 +50,20 @@ export class Watchers {
   onWatched(id: number, target: Content["target"]): void {
     const end = (reason: Reason): void => {
       this.watched.delete(id)
-      this.link.request({ _tag: "Terminate", id, reason: writeReason(reason) })
+      // the last messages of an actor on a thread may still wait here
+      this.link.transit.inTurn(() => this.link.request({ _tag: "Terminate", id, reason: writeReason(reason) }))
     }
-    const cell = this.link.host.system.find(target)
+    const cell = this.arrivals.find(target)
     if (cell === undefined) return end({ _tag: "NotFound" })
     const watcher: Watcher = ({ reason }) => end(reason)
     this.watched.set(id, { cell, watcher })
+    if (cell instanceof RemoteRef) {
+      const watch = () => {
+        const isWatched = this.watched.get(id)?.watcher === watcher
+        if (isWatched || target.stop !== "no") cell.watch(isWatched ? watcher : () => {}, target.stop)
+      }
+      return cell.transit === undefined ? watch() : cell.transit.inTurn(watch)
+    }
     ;(cell.watchers ??= new Set()).add(watcher)
     if (target.stop !== "no") stop(cell, target.stop === "own" ? cell.options.shutdownMillis : target.stop)
   }

@@ -1,6 +1,6 @@
 /** The text and byte encodings of addresses, and their decoding into refs. */
 import { escape, unescape } from "../../../core/Names.js"
-import { isNodeId } from "../../../core/NodeId.js"
+import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import type * as Codec from "../../../network/Codec.js"
 import type { Address } from "../../DeathWatch.js"
 import type { ActorRef } from "../types.js"
@@ -43,6 +43,19 @@ export const parse = (text: string): Address | undefined => {
   const incarnation = Number(parts[3])
   return isNodeId(node) && Number.isSafeInteger(incarnation) ? { node, path: parts[2]!, incarnation } : undefined
 }
+
+/** An actor in a frame. The path of an actor that is on neither end of the connection begins with the name of its node. */
+export type Location = Pick<Address, "path" | "incarnation">
+
+/** Returns the location of an actor in a frame that is about the actors of `end`. */
+export const locationOf = (address: Address, end: NodeId): Location =>
+  address.node === end
+    ? address
+    : { path: escape(address.node, "/") + address.path, incarnation: address.incarnation }
+
+/** The inverse of `locationOf`. */
+export const addressOf = ({ incarnation, path }: Location, end: NodeId): Address =>
+  (path.startsWith("/") ? undefined : parse(`${path}#${incarnation}`)) ?? { node: end, path, incarnation }
 
 /**
  * The system that is currently decoding. Codecs are synchronous and have no context, so `reading` sets this variable.

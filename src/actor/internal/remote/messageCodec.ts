@@ -60,6 +60,14 @@ const codecsOf = (Class: object): ClassCodecs => {
   return found
 }
 
+/**
+ * A message that this node passes on without decoding it. Its answer or failure is a `Uint8Array`. `schema` describes
+ * the sender's class until the answer has arrived, and then the class that has encoded the answer.
+ */
+export class Sealed implements Written {
+  constructor(readonly _tag: string, readonly bytes: Uint8Array, public schema: ClassSchema) {}
+}
+
 /** The maximum length of a declaration, in characters; see `shortened`. */
 export const longestDeclaration = 65_536
 
@@ -91,6 +99,14 @@ const refuse = (): never => {
   throw new Codec.CodecError({ reason: "a class without a Schema has no encoding", offset: -1 })
 }
 const noCodec: Codec.Codec<unknown> = { encode: refuse, decode: refuse }
+
+const raw: Codec.Codec<unknown> = { encode: (bytes, writer) => writer.raw(bytes as Uint8Array), decode: refuse }
+byClass.set(Sealed, {
+  message: { encode: (message, writer) => raw.encode((message as Sealed).bytes, writer), decode: refuse },
+  success: raw,
+  failure: raw,
+  schema: { of: 0, message: "", success: "", failure: "" }
+})
 
 /** A writer that is reused, because a new one costs more than the encoding of a small message. */
 let spare: Codec.Writer | undefined
@@ -155,7 +171,8 @@ const readAs = (
 }
 
 /** Returns how this node encodes a message and its answers. */
-export const schemaOf = (message: Tagged): ClassSchema => codecsOf(message.constructor).schema
+export const schemaOf = (message: Tagged): ClassSchema =>
+  message instanceof Sealed ? message.schema : codecsOf(message.constructor).schema
 
 /** Encodes an answer. Throws `CodecError` if the class of the request does not allow it. */
 export const writeAnswer = (request: Tagged, part: "success" | "failure", value: unknown): Uint8Array =>
@@ -167,7 +184,11 @@ export const readAnswer = (
   part: "success" | "failure",
   bytes: Uint8Array,
   senderSchema: SenderSchema | undefined
-): unknown => readAs(request.constructor, part, bytes, senderSchema)
+): unknown => {
+  if (!(request instanceof Sealed)) return readAs(request.constructor, part, bytes, senderSchema)
+  if (senderSchema !== undefined) request.schema = senderSchema.schema()
+  return bytes
+}
 
 // Descriptions of message encodings, for nodes with different versions of a message class:
 //

@@ -12,6 +12,7 @@ import type { Cell, List } from "../Cell.js"
 import { fork } from "../fiber.js"
 import { subscribe } from "../Relays.js"
 import { connect, type Remote } from "../remote/Remote.js"
+import { prefixOf, threadToward } from "../remote/threadNames.js"
 import { type SystemImpl, systemOf } from "../SystemImpl.js"
 import { type Assignment, type Close, type Command, link, ownAssignment, type Report } from "./control.js"
 import { builtIn, errorClassesOf, errorOf } from "./faults.js"
@@ -20,16 +21,19 @@ import { type ThreadHandle, ThreadPlatform } from "./platform.js"
 /** How long a start waits for the exports of a module. It is loaded already, unless its top level waits for this start. */
 const importMillis = 1_000
 
-const prefixOf = (system: SystemImpl): string => `${system.node.slice(-200)}~thread-`
-
 const remotesBySystem = new WeakMap<SystemImpl, Map<string, Remote>>()
 
 /** Returns the connections of a system to its threads. Refs to other nodes keep using the system's network. */
 const remotesOf = (system: SystemImpl): Map<string, Remote> => {
   const known = remotesBySystem.get(system)
   if (known !== undefined) return known
-  const [remotes, others, prefix] = [new Map<string, Remote>(), system.remote, prefixOf(system)]
-  system.remote = { peer: (node) => (remotes.get(node) ?? (node.startsWith(prefix) ? undefined : others))?.peer(node) }
+  const [remotes, others] = [new Map<string, Remote>(), system.remote]
+  system.remote = {
+    peer: (node) => {
+      const thread = remotes.has(node) ? node : threadToward(system.node, node)
+      return thread === undefined ? others?.peer(node) : remotes.get(thread)?.peer(thread)
+    }
+  }
   remotesBySystem.set(system, remotes)
   return remotes
 }
@@ -71,7 +75,7 @@ export class Thread {
         return yield* Effect.die(new Error(`a thread of ${what.module} cannot start another one. ${advice}`))
       }
       const system = systemOf(proxy)
-      const node = NodeId.make(`${prefixOf(system)}${system.nextNumber()}`)
+      const node = NodeId.make(`${prefixOf(system.node)}${system.nextNumber()}`)
       const platform = yield* ThreadPlatform
       const { port1, port2: port } = platform.channel()
       const ready = yield* Deferred.make<Cell>()

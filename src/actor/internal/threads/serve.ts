@@ -3,10 +3,10 @@ import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as LogLevel from "effect/LogLevel"
+import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import process from "node:process"
 import { type MessagePort, parentPort } from "node:worker_threads"
@@ -68,8 +68,11 @@ const serve = (parent: MessagePort, { drains, node, port, proxy, shutdownMillis 
     // the proxy logs the crashes
     const service = yield* Logger.withMinimumLogLevel(makeLocal({ node }), LogLevel.None)
     const system = systemBehind(service)
+    // the actors of a node and of its threads share the lanes of a session, which their incarnations name
+    system.incarnations = yield* Random.nextIntBetween(0, 2 ** 52)
     const remote = yield* Effect.provide(connect(system, { ...link, nodes: [proxy.node] }), network)
-    system.remote = { peer: (to) => to === proxy.node ? remote.peer(to) : undefined }
+    // all other nodes are behind that of the proxy; a thread that this one starts adds its own connection
+    system.remote = { peer: () => remote.peer(proxy.node) }
     const forwards = new Forwards(report)
     yield* Effect.addFinalizer(() => forwards.finish)
     yield* Effect.addFinalizer(() => system.close(undefined, undefined)) // before the connection closes
