@@ -1,6 +1,6 @@
 /**
  * The laws of actors that a sender can observe, with the actor in the same system, behind the network in memory, on a
- * worker thread, and behind TCP. Where a test reads `isLocal`, docs/actor-nodes.md has a row for the difference.
+ * worker thread, behind TCP, and where nodes pass on the messages of their threads. Where a test reads `isLocal`, docs/actor-nodes.md has a row for the difference.
  */
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
@@ -28,6 +28,7 @@ import { quick } from "../network/tcpSupport.js"
 import { isDone } from "./instances.js"
 import { reasonOf, told } from "./remoteSupport.js"
 import * as S from "./subject.fixture.mjs"
+import { threadOf } from "./threadSupport.js"
 
 const { await: end, stop } = ActorSystem
 const { tell } = ActorRef
@@ -54,6 +55,11 @@ const placements = {
       (worker) => Effect.promise(() => worker.terminate())
     )
     return yield* node(a, Network.layerWorkers({ node: a, peers: ports.get(a)! }))
+  }),
+  "from the thread of one node to that of another": Effect.gen(function*() {
+    const network = Layer.succeedContext(yield* Layer.build(Network.layerMemory({ serialise: true })))
+    yield* hosting(Effect.flatMap(node(b, network), threadOf))
+    return yield* Effect.flatMap(node(a, network), threadOf)
   }),
   TCP: Effect.gen(function*() {
     const ports = { a: yield* freePort, b: yield* freePort }

@@ -122,7 +122,8 @@ describe("listings", () => {
       const mine = [0, 1, 2, 3].map((n) => ref(`here ${n}`))
       const theirs = { m: [0, 1, 2, 3].map((n) => ref(`m ${n}`)), n: [0, 1, 2, 3].map((n) => ref(`n ${n}`)) }
       const announced = new Map<string, number>()
-      listings.observers.add((key, _, isListed) => {
+      listings.observers.add((key, _, isListed, source) => {
+        if (source !== undefined) return
         const count = (announced.get(key) ?? 0) + (isListed ? 1 : -1)
         if (count === 0) announced.delete(key)
         else announced.set(key, count)

@@ -56,21 +56,14 @@ describe("law 68: an actor on a thread", () => {
       const last = yield* here.spawn(listener(events))
       yield* tell(one.self, new T.Pass({ route: [two.self, one.self, last] }))
       yield* until(() => events.length > 0)
-      // a thread reaches only the node that started it, and this node reports the rest
-      const letters = yield* Effect.provideService(
-        listen((system) => system.deadLetters),
-        ActorSystem.ActorSystem,
-        here
-      )
       yield* tell(one.self, new T.Pass({ route: [yield* there.spawn(listener(events))] }))
-      yield* until(() => letters.length > 0)
-      expect(letters).toMatchObject([{ message: { _tag: "Event" }, reason: "unreachable" }])
+      yield* until(() => events.length > 1)
 
       yield* tell(one.self, new T.Report({ to: last }))
       yield* where(one.self)
       yield* here.stop(pool, { within: "1 minute" })
-      yield* until(() => events.length === 3)
-      expect(events).toEqual(["passed", "stopping Stopped", "released"])
+      yield* until(() => events.length === 4)
+      expect(events).toEqual(["passed", "passed", "stopping Stopped", "released"])
     }))
 
   it.scopedLive("restarts on a new thread with its mailbox, however the old one ended", () =>

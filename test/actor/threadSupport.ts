@@ -1,0 +1,37 @@
+/** The actor system of a thread, within the reach of a test: its program runs on the test's thread, behind real ports. */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Runtime from "effect/Runtime"
+import { EventEmitter } from "node:events"
+import { MessageChannel } from "node:worker_threads"
+import * as Actor from "synod/actor/Actor"
+import * as ActorSystem from "synod/actor/ActorSystem"
+import * as ActorThread from "synod/actor/ActorThread"
+import { type Platform, ThreadPlatform } from "synod/actor/internal/threads/platform"
+import { serveOn } from "synod/actor/internal/threads/serve"
+
+/** Spawns an actor on a thread. Returns its ref, and the system of the thread. */
+export const spawnThread = Effect.gen(function*() {
+  const fork = Runtime.runFork(Runtime.updateContext(yield* Effect.runtime<never>(), () => Context.empty()))
+  let system: ActorSystem.ActorSystemService
+  const initial = () => Effect.map(ActorSystem.ActorSystem, (own) => void (system = own))
+  const behavior = Actor.make("guest", { messages: [], initial }).on({})
+  const start: Platform["start"] = (assignment) => {
+    const [{ port1, port2 }, handle] = [new MessageChannel(), new EventEmitter()]
+    port1.on("message", (report) => handle.emit("message", report))
+    const fiber = fork(serveOn(port2, assignment, behavior))
+    fiber.addObserver(() => (port1.close(), handle.emit("exit", 0)))
+    return Object.assign(handle, {
+      postMessage: port1.postMessage.bind(port1),
+      terminate: () => (assignment.port.close(), fork(Fiber.interrupt(fiber)))
+    }) as never
+  }
+  const spawn = ActorSystem.spawn(ActorThread.make("file:///guest", behavior))
+  const ref = yield* Effect.provideService(spawn, ThreadPlatform, { channel: () => new MessageChannel(), start })
+  return { ref, system: system! }
+})
+
+/** Returns the context of a new thread of a system. */
+export const threadOf = (parent: Context.Context<ActorSystem.ActorSystem>) =>
+  Effect.map(Effect.provide(spawnThread, parent), ({ system }) => Context.make(ActorSystem.ActorSystem, system))
