@@ -7,10 +7,10 @@
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { dual } from "effect/Function"
-import * as ParseResult from "effect/ParseResult"
-import * as Schema from "effect/Schema"
+import type * as Schema from "effect/Schema"
 import type * as Sink from "effect/Sink"
 import * as Stream from "effect/Stream"
+import { fromText } from "../edition/Schemas.js"
 import type { ActorTerminated, AskTimeout, MailboxFull } from "./ActorError.js"
 import { ActorSystem } from "./ActorSystem.js"
 import { askFromFiber } from "./internal/actorFiber.js"
@@ -252,16 +252,10 @@ export const stream: {
 export const sink = <M extends Tagged>(ref: ActorRef<M>): Sink.Sink<void, M, never, ActorTerminated> =>
   sinkOf(cellOf(ref))
 
-const RefFromString = Schema.transformOrFail(Schema.String, RefFromSelf, {
-  strict: true,
-  decode: (text, _, ast) => {
-    const address = parse(text)
-    return address === undefined
-      ? ParseResult.fail(new ParseResult.Type(ast, text, "not the address of an actor"))
-      : Effect.map(ActorSystem, (system) => system.refAt(address))
-  },
-  encode: (ref) => ParseResult.succeed(exported(ref))
-})
+const RefFromString = fromText(RefFromSelf, "the address of an actor", (text) => {
+  const address = parse(text)
+  return address && Effect.map(ActorSystem, (system) => system.refAt(address))
+}, exported)
 
 /**
  * Returns the Schema of refs to actors with this behaviour. Use it to put a ref into a message, or to store one. Pass a

@@ -13,6 +13,7 @@ import { compile } from "../codec/schema/schemaCodec.js"
 import type { Codec } from "../codec/types.js"
 import type { PageName, PageReader } from "../core/Pages.js"
 import type { PersistentMap } from "../core/PersistentMap.js"
+import { astOf } from "../edition/Schemas.js"
 import { CodecError, Reader, Writer } from "./Bytes.js"
 import { pagedBy } from "./Paging.js"
 
@@ -44,10 +45,11 @@ export type { Carried, Codec, Elements, Paged } from "../codec/types.js"
  */
 export const fromSchema = <A, I>(schema: Schema.Schema<A, I>): Codec<A> => {
   // compile() builds a codec of exactly the values of this AST; the AST has lost the type parameter
-  const node = compile(schema.ast)
+  const ast = astOf(schema)
+  const node = compile(ast)
   const compiled = node as unknown as Codec<A>
   const codec: Codec<A> = { encode: compiled.encode, decode: (reader) => guarded(reader, compiled) }
-  derivations.set(codec, { node, ast: schema.ast })
+  derivations.set(codec, { node, ast })
   return original(codec)
 }
 

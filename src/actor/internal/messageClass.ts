@@ -4,6 +4,7 @@
  * @internal
  */
 import * as Schema from "effect/Schema"
+import { isRequired } from "../../edition/Schemas.js"
 import { requestMark } from "./DeclaredFailures.js"
 
 /** The method by which Node prints a value. Without it Node would omit the tag, which is on the prototype. */
@@ -18,7 +19,7 @@ type Constructor = new(values?: object) => object
  */
 const written = (fields: Schema.Struct.Fields): Constructor | undefined => {
   const names = Object.keys(fields)
-  if (names.includes("__proto__") || !names.every((name) => Schema.isSchema(fields[name]))) return undefined
+  if (names.includes("__proto__") || !names.every((name) => isRequired(fields[name]))) return undefined
   try {
     const text = names.map((name) => `this[${JSON.stringify(name)}] = values[${JSON.stringify(name)}]`).join(";")
     // `text` defines such a class

@@ -16,6 +16,7 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
+import { untyped } from "../../edition/Schemas.js"
 import * as Codec from "../../network/Codec.js"
 import { sleep } from "../../time/Durations.js"
 import { ActorTerminated, AskTimeout } from "../ActorError.js"
@@ -76,7 +77,7 @@ export const makeStreamClass = (
   let codec: Codec.Codec<unknown> | undefined
   const sizeOf = (value: unknown): number => {
     try {
-      return Codec.encodeSync(codec ??= Codec.fromSchema(Schema.make<unknown, unknown>(element.ast)), value).length
+      return Codec.encodeSync(codec ??= Codec.fromSchema(untyped(element)), value).length
     } catch {
       return maxBatchBytes // the answer fails in the same way, and reports it
     }

@@ -8,15 +8,15 @@ import * as Chunk from "effect/Chunk"
 import * as Equal from "effect/Equal"
 import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
-import * as List from "effect/List"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
-import * as SortedSet from "effect/SortedSet"
 import type { Node } from "../../core/internal/trie.js"
 import { Branch, childrenOf, Collision, differing, Leaf, leafOf, loaded, UnreadLeaf } from "../../core/internal/trie.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
+import { keysOf } from "../../edition/HashNodes.js"
+import { changesOf } from "./hashTrees.js"
 import type { Conform } from "./Walk.js"
-import { nothing, Walk } from "./Walk.js"
+import { nothing } from "./Walk.js"
 
 export const array = (item: Conform): Conform => (value, before, walk) => {
   if (!Array.isArray(value)) return walk.expect("an array", value)
@@ -133,41 +133,7 @@ export const chunk = (item: Conform): Conform => {
   }
 }
 
-/** `empty` has the order of the Schema. */
-export const sortedSet = (item: Conform, empty: SortedSet.SortedSet<unknown>): Conform => {
-  const items = array(item)
-  const order = orderOf(empty)
-  return (value, before, walk) => {
-    if (!SortedSet.isSortedSet(value)) return walk.expect("a SortedSet", value)
-    const all = Array.from(value)
-    const conformed = items(all, SortedSet.isSortedSet(before) ? Array.from(before) : nothing, walk)
-    if (conformed === all && order !== undefined && orderOf(value) === order) return value
-    // `array` returns an array. An element is inserted before those of the same rank.
-    const sorted = SortedSet.union(empty, (conformed as ReadonlyArray<unknown>).toReversed())
-    return SortedSet.size(sorted) < all.length ? walk.fail(merged) : sorted
-  }
-}
-
-/** Effect has no public way to read the order. A set whose order is unknown is sorted again. */
-const orderOf = (all: SortedSet.SortedSet<unknown>): unknown =>
-  Predicate.hasProperty(all, "keyTree") && Predicate.hasProperty(all.keyTree, "_ord") ? all.keyTree._ord : undefined
-
-const merged = "two keys are equal after they are stored"
-
-export const list = (item: Conform): Conform => {
-  const items = array(item)
-  return (value, before, walk) => {
-    if (!List.isList(value)) return walk.expect("a List", value)
-    const earlier = List.isList(before) ? before : List.nil()
-    const rest = List.isCons(earlier) ? earlier.tail : earlier
-    const front: Array<unknown> = []
-    let shared = value
-    for (; List.isCons(shared) && shared !== earlier && shared !== rest; shared = shared.tail) front.push(shared.head)
-    const conformed = items(front, List.isNil(shared) ? List.toArray(earlier) : nothing, walk)
-    if (conformed === front) return value
-    return List.prependAll(shared, List.fromIterable(conformed as ReadonlyArray<unknown>)) // `array` returns an array
-  }
-}
+export const merged = "two keys are equal after they are stored"
 
 /** Returns the key itself if nothing tells it from the stored one. */
 const hashKey = (key: Conform): Conform => (value, before, walk) => {
@@ -216,69 +182,5 @@ export const hashSet = (item: Conform): Conform => {
       if (!Object.is(stored, one)) all = HashSet.add(HashSet.remove(all, one), stored)
     }
     return HashSet.size(all) < HashSet.size(value) ? walk.fail(merged) : all
-  }
-}
-
-/** Returns a collection of Effect with only the elements that have changed, and any other value as it is. */
-export const changedPart = (value: unknown, before: unknown): unknown => {
-  if (HashMap.isHashMap(value) && HashMap.isHashMap(before)) return HashMap.fromIterable(changesOf(value, before))
-  const found: Array<unknown> = []
-  const note: Conform = (one) => (found.push(one), one)
-  const by = (conform: Conform, make: (all: Array<unknown>) => unknown): unknown => {
-    conform(value, before, new Walk("state"))
-    return found.length === 0 ? value : make(found) // a Schema may refuse an empty one
-  }
-  if (HashSet.isHashSet(value)) return by(hashSet(note), HashSet.fromIterable)
-  if (Chunk.isChunk(value)) return by(chunk(note), Chunk.fromIterable)
-  return List.isList(value) ? by(list(note), List.fromIterable) : value
-}
-
-// Effect has no public way to compare two versions of a `HashMap` by what they share. The functions below read its
-// tree, and use the public iteration if they do not recognise it.
-
-type Entry = readonly [unknown, unknown]
-
-type Tree =
-  | { readonly _tag: "EmptyNode" }
-  | { readonly _tag: "LeafNode"; readonly key: unknown; readonly value: Option.Option<unknown> }
-  | { readonly _tag: "IndexedNode" | "ArrayNode" | "CollisionNode"; readonly children: ReadonlyArray<Tree | undefined> }
-
-const keysOf = (all: HashSet.HashSet<unknown>): HashMap.HashMap<unknown, unknown> | undefined =>
-  Predicate.hasProperty(all, "_keyMap") && HashMap.isHashMap(all._keyMap) ? all._keyMap : undefined
-
-const treeOf = (all: HashMap.HashMap<unknown, unknown>): Tree | undefined =>
-  Predicate.hasProperty(all, "_root") ? all._root as Tree : undefined // `collect` checks the tags
-
-/** Returns at least the entries that the earlier version lacks or has with another value. */
-const changesOf = (
-  all: HashMap.HashMap<unknown, unknown>,
-  earlier: HashMap.HashMap<unknown, unknown>
-): ReadonlyArray<Entry> => {
-  const entries: Array<Entry> = []
-  const tree = treeOf(all)
-  return tree !== undefined && collect(tree, treeOf(earlier), entries) ? entries : Array.from(all)
-}
-
-/** Returns false for an unknown kind of node. */
-const collect = (node: Tree, before: Tree | undefined, into: Array<Entry>): boolean => {
-  switch (node._tag) {
-    case "EmptyNode":
-      return true
-    case "LeafNode":
-      if (Option.isSome(node.value)) into.push([node.key, node.value.value])
-      return true
-    case "IndexedNode":
-    case "ArrayNode":
-    case "CollisionNode": {
-      const earlier = before !== undefined && "children" in before ? before.children : [before]
-      const { children } = node
-      const isAligned = before?._tag === node._tag && earlier.length === children.length
-      return children.every((child, i) =>
-        child === undefined || child === earlier[i] || (!isAligned && earlier.includes(child)) ||
-        collect(child, earlier[i], into)
-      )
-    }
-    default:
-      return false
   }
 }

@@ -9,10 +9,12 @@
  */
 import * as Either from "effect/Either"
 import * as Option from "effect/Option"
+import * as Sides from "../../edition/Sides.js"
 import { bytesOf, Reader } from "../bytes.js"
 import { type Constant, constantOf, type Described, type Rule, type Struct, type Tuple } from "../description/shape.js"
 import { bare, isImplied, say, tagsOf } from "../description/typeNames.js"
 import { hasField } from "../schema/fields.js"
+import { changedPart } from "./changedPart.js"
 import * as Collections from "./collections.js"
 import { type Conform, Misfit, nothing, Walk } from "./Walk.js"
 
@@ -182,7 +184,7 @@ const ofMembers = (narrow: Described, own: Described, go: Go): Body => {
   if (from.kind === "encoded" && to.kind === "encoded") {
     const inner = go(from.of, to.of)
     return through([inner], (value, before, walk) => {
-      const part = to.by.startsWith("effect/") ? Collections.changedPart(value, before) : value
+      const part = to.by.startsWith("effect/") ? changedPart(value, before) : value
       const encoded = to.of.decode?.(new Reader(bytesOf((writer) => own.encode?.(part, writer))).stored())
       inner.run(encoded, nothing, walk)
     })
@@ -214,8 +216,8 @@ const ofContainers = ({ shape }: Described, parts: ReadonlyArray<Test>): Body =>
       return through(parts, (value, before, walk) => {
         if (!Either.isEither(value)) return
         const earlier = Either.isEither(before) && before._tag === value._tag ? Either.merge(before) : nothing
-        if (Either.isRight(value)) walk.part("right", first, value.right, earlier)
-        else walk.part("left", second, value.left, earlier)
+        if (Either.isRight(value)) walk.part("right", first, Sides.right(value), earlier)
+        else walk.part("left", second, Sides.left(value), earlier)
       })
     default: {
       const split = shape.kind === "combine" ? shape.split : undefined

@@ -4,14 +4,11 @@
  *
  * @internal
  */
-import * as Data from "effect/Data"
 import * as Either from "effect/Either"
-import * as Equal from "effect/Equal"
 import * as Option from "effect/Option"
-import * as ParseResult from "effect/ParseResult"
-import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
-import * as SortedSet from "effect/SortedSet"
+import * as Schemas from "../../edition/Schemas.js"
+import * as Sides from "../../edition/Sides.js"
 import { maxDepth } from "../bytes.js"
 import { AnnotationId, isKnown } from "../schema/declaredCodec.js"
 import { constructorOf, schemaOf } from "../schema/effectTypes.js"
@@ -22,6 +19,7 @@ import { throughSchema } from "../schema/throughSchema.js"
 import { memberOf } from "../schema/unionCodec.js"
 import type { Codec } from "../types.js"
 import * as Collections from "./collections.js"
+import { data, retiredCollection } from "./retiredTypes.js"
 import { roundTrip } from "./roundTrip.js"
 import { struct } from "./structs.js"
 import type { Conform, Walk } from "./Walk.js"
@@ -180,7 +178,7 @@ const typeLiteral = (ast: AST.TypeLiteral, { go, isParsed }: Context, isClass: b
   }))
   return struct(
     isParsed ? fields : fields.toSorted((a, b) => Number(a.isOptional) - Number(b.isOptional)),
-    signature && { isKey: ParseResult.is(Schema.make(signature.parameter)), conform: go(signature.type) },
+    signature && { isKey: Schemas.guardOf(signature.parameter), conform: go(signature.type) },
     isClass
   )
 }
@@ -294,10 +292,10 @@ const instance = (ast: AST.AST, of: AST.AST, context: Context, make: (fields: un
   return (value, before, walk) => {
     const made = make(fields(value, before, walk))
     if (!Either.isEither(made) || Either.isLeft(made)) return walk.expect(String(ast), value)
-    if (!isPlain(value) && Object.getPrototypeOf(made.right) !== Object.getPrototypeOf(value)) {
+    if (!isPlain(value) && Object.getPrototypeOf(Sides.right(made)) !== Object.getPrototypeOf(value)) {
       walk.warn(`an instance of another class is stored as ${String(ast)}`)
     }
-    return made.right
+    return Sides.right(made)
   }
 }
 
@@ -325,12 +323,6 @@ const transformation = (ast: AST.Transformation, context: Context): Conform => {
 /** A transformation of the user may make other elements of those that it decodes. */
 const isTypeOf = (part: AST.AST, type: AST.AST | undefined): boolean => String(AST.typeAST(part)) === String(type)
 
-const data = (content: Conform): Conform => (value, before, walk) => {
-  if (!Equal.isEqual(value)) return walk.expect("a value of Data", value)
-  const plain = content(value, before, walk)
-  return Array.isArray(plain) ? Data.array(plain) : Data.struct(plain as object) // the content is a struct or an array
-}
-
 /** The collections of Effect that their Schemas encode as arrays. */
 const collection = (ast: AST.Transformation, to: AST.Declaration, parsed: Part): Conform | undefined => {
   const { from } = ast
@@ -347,13 +339,7 @@ const collection = (ast: AST.Transformation, to: AST.Declaration, parsed: Part):
       return has(item) ? Collections.hashSet(parsed(item)) : undefined
     case "effect/Chunk":
       return has(item) ? Collections.chunk(parsed(item)) : undefined
-    case "effect/List":
-      return has(item) ? Collections.list(parsed(item)) : undefined
-    case "effect/SortedSet": {
-      const empty = Either.getOrUndefined(ParseResult.decodeUnknownEither(Schema.make(ast))([]))
-      return has(item) && SortedSet.isSortedSet(empty) ? Collections.sortedSet(parsed(item), empty) : undefined
-    }
     default:
-      return undefined
+      return has(item) ? retiredCollection(constructorOf(to), ast, () => parsed(item)) : undefined
   }
 }

@@ -7,9 +7,8 @@
  * a field of a struct that is transformed to a number, is added to the nearest part above it.
  */
 import * as Either from "effect/Either"
-import * as ParseResult from "effect/ParseResult"
-import * as Schema from "effect/Schema"
 import type * as AST from "effect/SchemaAST"
+import * as Schemas from "../../edition/Schemas.js"
 import { isMember, markersIn, type Source, View } from "../schema/sources.js"
 import { type Described, follow, type Rule, type Shape, withParts } from "./shape.js"
 import { bare } from "./typeNames.js"
@@ -125,7 +124,7 @@ const without = (rules: ReadonlyArray<Rule>, others: ReadonlyArray<Rule>): Reado
 
 /** The codec of an encoded side has no filters. This decoder applies those of the Schema. */
 const checking = (decode: NonNullable<Described["decode"]>, ast: AST.AST): NonNullable<Described["decode"]> => {
-  const parse = ParseResult.decodeUnknownEither(Schema.make(ast))
+  const parse = Schemas.decoderOf(ast)
   return (reader) => {
     const value = decode(reader)
     return Either.isRight(parse(value)) ? value : reader.fail(`not a ${String(ast)}`)

@@ -6,6 +6,7 @@ import * as Either from "effect/Either"
 import * as Option from "effect/Option"
 import * as Predicate from "effect/Predicate"
 import * as AST from "effect/SchemaAST"
+import * as Sides from "../../edition/Sides.js"
 import { nameOf } from "../description/shape.js"
 import type { Codec } from "../types.js"
 import { type Compile, type Node, padded } from "./node.js"
@@ -85,8 +86,8 @@ const either = (right: Node, left: Node): Node => ({
   encode: (value, writer) => {
     const self = value as Either.Either<unknown, unknown>
     writer.boolean(Either.isRight(self))
-    if (Either.isRight(self)) right.encode(self.right, writer)
-    else left.encode(self.left, writer)
+    if (Either.isRight(self)) right.encode(Sides.right(self), writer)
+    else left.encode(Sides.left(self), writer)
   },
   decode: (reader) => reader.boolean() ? Either.right(right.decode(reader)) : Either.left(left.decode(reader)),
   isEmpty: false,

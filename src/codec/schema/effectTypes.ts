@@ -54,3 +54,17 @@ export const schemaOf = (ast: AST.Declaration): AST.AST | undefined => {
     ? schemas[name]!(...ast.typeParameters.map((parameter): Any => Schema.make(parameter))).ast
     : undefined
 }
+
+/** The classes whose instances are plain data. */
+const plain: ReadonlyArray<unknown> = [Object, Array, Error, Uint8Array]
+
+/**
+ * Returns the name of a type whose values certainly have no encoding here: instances of any other class, and sorted
+ * sets, which need their order.
+ */
+export const foreignClassOf = (ast: AST.Declaration): string | undefined => {
+  if (constructorOf(ast) === "effect/SortedSet") return "SortedSet without its Schema"
+  const annotation = ast.annotations[Schema.InstanceOfSchemaId]
+  if (!Predicate.hasProperty(annotation, "constructor") || plain.includes(annotation.constructor)) return undefined
+  return typeof annotation.constructor === "function" ? annotation.constructor.name : undefined
+}

@@ -1,7 +1,6 @@
 /** Codecs of values without parts. */
-import * as ParseResult from "effect/ParseResult"
-import * as Schema from "effect/Schema"
 import type * as AST from "effect/SchemaAST"
+import * as Schemas from "../../edition/Schemas.js"
 import { CodecError, type Reader, type Writer } from "../bytes.js"
 import { constantOf, type Leaf } from "../description/shape.js"
 import * as dynamic from "./dynamicCodec.js"
@@ -58,7 +57,7 @@ export const symbol: Node = {
 }
 
 export const checked = (node: Node, ast: AST.AST): Node => {
-  const is = ParseResult.is(Schema.make(ast))
+  const is = Schemas.guardOf(ast)
   return {
     ...node,
     decode: (reader) => {

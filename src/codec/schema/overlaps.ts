@@ -6,10 +6,9 @@
  */
 import * as Either from "effect/Either"
 import * as Option from "effect/Option"
-import * as ParseResult from "effect/ParseResult"
 import * as Predicate from "effect/Predicate"
-import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
+import * as Schemas from "../../edition/Schemas.js"
 import { maxDepth, Writer } from "../bytes.js"
 import * as dynamic from "./dynamicCodec.js"
 import { constructorOf } from "./effectTypes.js"
@@ -187,7 +186,7 @@ const guards = new WeakMap<AST.AST, (value: unknown) => boolean>()
 
 /** Does not visit the elements of a collection. */
 const is = (ast: AST.AST, value: unknown): boolean => {
-  const guard = guards.get(ast) ?? ParseResult.is(Schema.make(ast._tag === "Declaration" ? ofAnything(ast) : ast))
+  const guard = guards.get(ast) ?? Schemas.guardOf(ast._tag === "Declaration" ? ofAnything(ast) : ast)
   guards.set(ast, guard)
   return guard(value)
 }

@@ -5,9 +5,9 @@
  */
 import * as Either from "effect/Either"
 import * as Option from "effect/Option"
-import * as ParseResult from "effect/ParseResult"
-import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
+import * as Schemas from "../../edition/Schemas.js"
+import * as Sides from "../../edition/Sides.js"
 import { CodecError, type Writer } from "../bytes.js"
 import { branded, type Described, nameOf, ruleOf } from "../description/shape.js"
 import { OmittingWriter } from "../OmittingWriter.js"
@@ -201,7 +201,7 @@ const compileStruct = (ast: AST.TypeLiteral, go: Compile): Node => {
   const signature = ast.indexSignatures[0]
   const index = signature === undefined
     ? undefined
-    : { key: go(signature.parameter), value: go(signature.type), is: ParseResult.is(Schema.make(signature.parameter)) }
+    : { key: go(signature.parameter), value: go(signature.type), is: Schemas.guardOf(signature.parameter) }
   const keysOf = (signature?.parameter._tag === "SymbolKeyword" ? Object.getOwnPropertySymbols : Object.keys) as (
     record: object
   ) => ReadonlyArray<PropertyKey>
@@ -331,7 +331,7 @@ const compileClass = (ast: AST.Transformation, to: AST.Declaration, go: Compile)
     encode: fields.encode,
     decode: (reader) => {
       const made = found.make(fields.decode(reader))
-      return Either.isEither(made) && Either.isRight(made) ? made.right : reader.fail(`not a ${String(to)}`)
+      return Either.isEither(made) && Either.isRight(made) ? Sides.right(made) : reader.fail(`not a ${String(to)}`)
     },
     isEmpty: fields.isEmpty,
     shape: fields.shape.kind === "struct" ? { ...fields.shape, class: nameOf(to) } : fields.shape
@@ -349,7 +349,7 @@ const compileTypeSide = (ast: AST.Declaration, go: Compile): Node | undefined =>
     decode: (reader) => {
       const properties = fields.decode(reader)
       const made = make(properties, AST.defaultParseOption, ast)
-      return Either.isEither(made) && Either.isRight(made) ? made.right : reader.fail(`not a ${String(ast)}`)
+      return Either.isEither(made) && Either.isRight(made) ? Sides.right(made) : reader.fail(`not a ${String(ast)}`)
     },
     isEmpty: fields.isEmpty,
     shape: fields.shape.kind === "struct" ? { ...fields.shape, class: nameOf(ast) } : { kind: "suspended", of: fields }

@@ -1,16 +1,16 @@
 /** Values that are written as their Schema encodes them. */
 import * as Either from "effect/Either"
-import * as ParseResult from "effect/ParseResult"
-import * as Predicate from "effect/Predicate"
-import * as Schema from "effect/Schema"
 import type * as AST from "effect/SchemaAST"
+import * as Schemas from "../../edition/Schemas.js"
+import * as Sides from "../../edition/Sides.js"
 import { CodecError } from "../bytes.js"
+import { ordered } from "./copyOrder.js"
 import * as declared from "./declaredCodec.js"
-import { constructorOf, schemaOf } from "./effectTypes.js"
+import { foreignClassOf, schemaOf } from "./effectTypes.js"
 import { anything, refused } from "./leafCodec.js"
 import type { Compile, Node } from "./node.js"
 import { encodedSide, encodingOf } from "./sides.js"
-import { lossless, ordered, preserving, unfiltered } from "./variants.js"
+import { lossless, preserving, unfiltered } from "./variants.js"
 
 /** A data type of Effect has no transformation around it if it is in a class or a container. */
 export const compileEffectType = (ast: AST.Declaration, go: Compile): Node | undefined => {
@@ -24,8 +24,8 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
   if (foreign !== undefined) {
     return refused(ast, `a ${foreign} has no encoding; annotate its Schema with Codec.AnnotationId, or transform it`)
   }
-  const encoder = (of: AST.AST): Parse => ParseResult.encodeUnknownEither(Schema.make(of))
-  const decoder = (of: AST.AST): Parse => ParseResult.decodeUnknownEither(Schema.make(ordered(of)))
+  const encoder = Schemas.encoderOf
+  const decoder = (of: AST.AST): Parse => Schemas.decoderOf(ordered(of))
   const [encode, decode] = [withFilters(ast, encoder, go), withFilters(ast, decoder, go)]
   const [encodeAny, decodeAny] = [withoutFilters(ast, encoder), withoutFilters(ast, decoder)]
   const side = ast._tag === "Transformation" ? encodedSide(ast.from) : ast
@@ -34,13 +34,16 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
   return {
     encode: (value, writer) => {
       const encoded = Either.orElse(encode(value), (issue) => go.isStored ? encodeAny(value) : Either.left(issue))
-      if (Either.isLeft(encoded)) throw new CodecError({ reason: `not a ${String(ast)}`, offset: -1 })
-      inner.encode(encoded.right, writer)
+      if (Either.isLeft(encoded)) {
+        const issue = Sides.left(encoded)
+        throw new CodecError({ reason: typeof issue === "string" ? issue : `not a ${String(ast)}`, offset: -1 })
+      }
+      inner.encode(Sides.right(encoded), writer)
     },
     decode: (reader) => {
       const encoded = inner.decode(reader)
       const decoded = decode(encoded)
-      if (Either.isRight(decoded)) return decoded.right
+      if (Either.isRight(decoded)) return Sides.right(decoded)
       reader.breach(`not a ${String(ast)}`)
       return Either.getOrElse(decodeAny(encoded), () => reader.fail(`not a ${String(ast)}`))
     },
@@ -53,6 +56,7 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
   }
 }
 
+/** An issue that is a text says why a value has no encoding. */
 type Parse = (value: unknown) => Either.Either<unknown, unknown>
 
 /** A stored value does not lose a field in order to satisfy a filter. */
@@ -71,17 +75,3 @@ const withoutFilters = (ast: AST.AST, parserOf: (ast: AST.AST) => Parse): Parse 
 
 /** A declaration with a codec. The result of its encoding need not be plain data. */
 const isDescribed = (ast: AST.Declaration): boolean => declared.isKnown(ast) || schemaOf(ast) !== undefined
-
-/** The classes whose instances are plain data. */
-const plain: ReadonlyArray<unknown> = [Object, Array, Error, Uint8Array]
-
-/**
- * Returns the name of a type whose values certainly have no encoding here: instances of any other class, and sorted
- * sets, which need their order.
- */
-const foreignClassOf = (ast: AST.Declaration): string | undefined => {
-  if (constructorOf(ast) === "effect/SortedSet") return "SortedSet without its Schema"
-  const annotation = ast.annotations[Schema.InstanceOfSchemaId]
-  if (!Predicate.hasProperty(annotation, "constructor") || plain.includes(annotation.constructor)) return undefined
-  return typeof annotation.constructor === "function" ? annotation.constructor.name : undefined
-}

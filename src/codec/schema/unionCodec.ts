@@ -3,10 +3,9 @@
  * it is the first that accepts the value and keeps the most of it.
  */
 import * as Option from "effect/Option"
-import * as ParseResult from "effect/ParseResult"
 import * as Predicate from "effect/Predicate"
-import * as Schema from "effect/Schema"
 import * as AST from "effect/SchemaAST"
+import * as Schemas from "../../edition/Schemas.js"
 import { CodecError } from "../bytes.js"
 import { partsOf } from "./defaults.js"
 import type { Compile, Node } from "./node.js"
@@ -136,7 +135,7 @@ const literalsOf = (ast: AST.AST): Map<PropertyKey, AST.LiteralValue> => {
 const literalOf = (ast: AST.AST): AST.Literal | undefined =>
   ast._tag === "Literal" ? ast : ast._tag === "Transformation" ? literalOf(ast.to) : undefined
 
-const guardOf = (ast: AST.AST): Guard => quickGuardOf(ast) ?? ParseResult.is(Schema.make(ast))
+const guardOf = (ast: AST.AST): Guard => quickGuardOf(ast) ?? Schemas.guardOf(ast)
 
 /**
  * The guard of plain members, and of structs, arrays and unions of them. It accepts the same values as the parser, which

@@ -3,14 +3,9 @@
  *
  * @internal
  */
-import type * as Effect from "effect/Effect"
-import * as HashMap from "effect/HashMap"
-import * as HashSet from "effect/HashSet"
-import * as ParseResult from "effect/ParseResult"
-import * as Schema from "effect/Schema"
+import * as Either from "effect/Either"
 import * as AST from "effect/SchemaAST"
-import * as SortedSet from "effect/SortedSet"
-import { constructorOf } from "./effectTypes.js"
+import * as Schemas from "../../edition/Schemas.js"
 import { isOverlapping, lossesOf } from "./overlaps.js"
 
 type Rewrite = (ast: AST.AST) => AST.AST
@@ -62,34 +57,31 @@ const withParts = (ast: AST.AST, go: Rewrite): AST.AST => {
 /** The Schema without its filters. */
 export const unfiltered: Rewrite = rewriting((ast) => ast._tag === "Refinement" ? ast.from : ast)
 
-type Parse = (value: unknown, options: AST.ParseOptions) => Effect.Effect<unknown, ParseResult.ParseIssue>
-
 const byLoss = (mayLose: boolean): Rewrite =>
   rewriting((ast, original) => {
     if (ast._tag !== "Union" || original._tag !== "Union" || !isOverlapping(original)) return ast
-    const parser =
-      (parserOf: (schema: Schema.Schema<unknown>) => Parse, isEncoded: boolean) => (...members: Array<AST.AST>) => {
-        const parsers = new Map<string, Parse>()
-        const among = (positions: ReadonlyArray<number>) => {
-          const parse = parsers.get(positions.join()) ??
-            parserOf(Schema.make<unknown>(AST.Union.make(positions.map((i) => members[i]!), ast.annotations)))
-          parsers.set(positions.join(), parse)
-          return parse
-        }
-        return (value: unknown, options: AST.ParseOptions) => {
-          const losses = lossesOf(original.types, value, isEncoded)
-          const from = (least: number): ReturnType<Parse> => {
-            const parsed = among(losses.flatMap((loss, i) => loss === least ? [i] : []))(value, options)
-            const rest = losses.filter((loss) => loss > least)
-            return rest.length === 0 || !mayLose ? parsed : ParseResult.orElse(parsed, () => from(Math.min(...rest)))
-          }
-          return from(Math.min(...losses))
-        }
+    const parser = (parserOf: (ast: AST.AST) => Schemas.Parse, isEncoded: boolean) => (...members: Array<AST.AST>) => {
+      const parsers = new Map<string, Schemas.Parse>()
+      const among = (positions: ReadonlyArray<number>) => {
+        const parse = parsers.get(positions.join()) ??
+          parserOf(AST.Union.make(positions.map((i) => members[i]!), ast.annotations))
+        parsers.set(positions.join(), parse)
+        return parse
       }
+      return (value: unknown, options?: AST.ParseOptions) => {
+        const losses = lossesOf(original.types, value, isEncoded)
+        const from = (least: number): ReturnType<Schemas.Parse> => {
+          const parsed = among(losses.flatMap((loss, i) => loss === least ? [i] : []))(value, options)
+          const rest = losses.filter((loss) => loss > least)
+          return rest.length === 0 || !mayLose ? parsed : Either.orElse(parsed, () => from(Math.min(...rest)))
+        }
+        return from(Math.min(...losses))
+      }
+    }
     return new AST.Declaration(
       ast.types,
-      parser(ParseResult.decodeUnknown, true),
-      parser(ParseResult.encodeUnknown, false)
+      parser(Schemas.decoderOf, true),
+      parser(Schemas.encoderOf, false)
     )
   })
 
@@ -98,24 +90,3 @@ export const preserving: Rewrite = byLoss(true)
 
 /** The Schema whose unions try only those members. */
 export const lossless: Rewrite = byLoss(false)
-
-/**
- * The Schema that decodes a `HashMap`, a `HashSet` and a `SortedSet` in the order in which they were encoded.
- *
- * Each copy of such a collection swaps the first two keys that have the same hash, or reverses the elements of the same
- * rank. Encoding and decoding make three copies together, so this Schema makes a fourth one.
- */
-export const ordered: Rewrite = rewriting((ast) => {
-  if (ast._tag !== "Transformation" || ast.to._tag !== "Declaration") return ast
-  const { annotations, from, to, transformation } = ast
-  if (!AST.isFinalTransformation(transformation) || !reordering.includes(constructorOf(to))) return ast
-  const decode: typeof transformation.decode = (...given) => ParseResult.map(transformation.decode(...given), copyOf)
-  return new AST.Transformation(from, to, new AST.FinalTransformation(decode, transformation.encode), annotations)
-})
-
-const reordering: ReadonlyArray<string | undefined> = ["effect/HashMap", "effect/HashSet", "effect/SortedSet"]
-
-const copyOf = (all: unknown): unknown => {
-  if (SortedSet.isSortedSet(all)) return SortedSet.union(SortedSet.filter(all, () => false), all)
-  return HashMap.isHashMap(all) ? HashMap.fromIterable(all) : HashSet.isHashSet(all) ? HashSet.fromIterable(all) : all
-}

@@ -3,9 +3,9 @@
  * message. The receiver looks for the tag among the classes of the actor, so bytes from the network can only create
  * messages that a handler expects.
  */
-import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import { fingerprint } from "../../../core/Canonical.js"
+import { tagOf, untyped } from "../../../edition/Schemas.js"
 import * as Codec from "../../../network/Codec.js"
 import { CodecError } from "../../../network/Codec.js"
 import { around, declarationOf, shortened, translatorOf } from "../../../network/internal/channels/declarations.js"
@@ -93,7 +93,7 @@ const messageCodec = (Class: object): Codec.Codec<unknown> => {
 
 const codecOf = (schema: unknown): Codec.Codec<unknown> =>
   // decoding a ref requires a system, which `reading` provides
-  Schema.isSchema(schema) ? Codec.fromSchema(Schema.make<unknown, unknown>(schema.ast)) : noCodec
+  Schema.isSchema(schema) ? Codec.fromSchema(untyped(schema)) : noCodec
 
 const refuse = (): never => {
   throw new Codec.CodecError({ reason: "a class without a Schema has no encoding", offset: -1 })
@@ -130,7 +130,7 @@ export const write = (message: Tagged): Written => ({ _tag: message._tag, bytes:
 
 /** Returns the class of an actor that has this tag. */
 export const classOf = (classes: ReadonlyArray<AnyClass>, tag: string): AnyClass | undefined =>
-  classes.find((candidate) => Predicate.hasProperty(candidate, "_tag") && candidate._tag === tag)
+  classes.find((candidate) => tagOf(candidate) === tag)
 
 /**
  * Decodes a message from a range of bytes. Throws `CodecError` if the actor has no class for it, if the bytes are
@@ -166,7 +166,7 @@ const readAs = (
   } catch (error) {
     if (!(error instanceof Codec.CodecError)) throw error
     const what = part === "message" ? "" : `, ${part}`
-    throw new Codec.CodecError({ ...error, reason: `${String(Reflect.get(Class, "_tag"))}${what}: ${error.reason}` })
+    throw new Codec.CodecError({ ...error, reason: `${String(tagOf(Class))}${what}: ${error.reason}` })
   }
 }
 

@@ -4,6 +4,7 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
+import { tagOf } from "../../../edition/Schemas.js"
 import { ActorTerminated } from "../../ActorError.js"
 import type { Address, Reason } from "../../DeathWatch.js"
 import { askFromFiber } from "../actorFiber.js"
@@ -35,7 +36,7 @@ export const proxyOf = (
       messages,
       initial: (self) => start(self, module, name),
       handlers: {
-        ...Object.fromEntries(messages.map((Class) => [Reflect.get(Class, "_tag"), pass])),
+        ...Object.fromEntries(messages.map((Class) => [tagOf(Class), pass])),
         [changed._tag]: (proxy: Proxy) => Effect.as(proxy.confirm(), proxy)
       },
       stopping: (proxy: Proxy, reason) => Effect.sync(() => proxy.setReason(reason)),

@@ -8,6 +8,7 @@ import type { AnyClass, Supervision, Tagged } from "../../../actor/internal/type
 import { restart } from "../../../actor/Supervision.js"
 import { conform, survey } from "../../../codec/conformance/conformance.js"
 import { breach, Misfit, nothing, Walk } from "../../../codec/conformance/Walk.js"
+import { tagOf, untyped } from "../../../edition/Schemas.js"
 import * as Codec from "../../../network/Codec.js"
 import * as SchemaChange from "../../../network/SchemaChange.js"
 import { type Manifest, manifest, type Value } from "./records.js"
@@ -24,8 +25,7 @@ export interface Format {
 
 const partOf = (kind: Kind, tag: string): string => tag === "" ? kind : `${kind} ${tag}`
 
-const codecOf = (schema: Schema.Schema.Any): Codec.Codec<unknown> =>
-  Codec.fromSchema(Schema.make<unknown, unknown>(schema.ast))
+const codecOf = (schema: Schema.Schema.Any): Codec.Codec<unknown> => Codec.fromSchema(untyped(schema))
 
 const defaultSupervision = restart({ intensity: 4, backoff: Schedule.exponential("50 millis") })
 
@@ -88,7 +88,7 @@ export class ActorType {
   }
 
   private add(Class: AnyClass): void {
-    const tag: unknown = Reflect.get(Class, "_tag")
+    const tag = tagOf(Class)
     const schema: unknown = Schema.isSchema(Class) ? Class : Reflect.get(Class, "schema")
     if (typeof tag !== "string" || !Schema.isSchema(schema)) {
       this.refuse(`the class ${Class.name} has no Schema; create it with Actor.Message or Actor.Request`)

@@ -1,0 +1,14 @@
+/** The private parts of a `HashMap` and a `HashSet`. Each function returns `undefined` for what it does not recognise. */
+import * as HashMap from "effect/HashMap"
+import type * as HashSet from "effect/HashSet"
+import * as Option from "effect/Option"
+import * as Predicate from "effect/Predicate"
+
+/** The entries of a node without children. */
+export const entriesIn = (node: { readonly _tag: string }): ReadonlyArray<readonly [unknown, unknown]> | undefined =>
+  node._tag === "LeafNode" && "key" in node && "value" in node && Option.isOption(node.value)
+    ? Option.isSome(node.value) ? [[node.key, node.value.value]] : []
+    : undefined
+
+export const keysOf = (all: HashSet.HashSet<unknown>): HashMap.HashMap<unknown, unknown> | undefined =>
+  Predicate.hasProperty(all, "_keyMap") && HashMap.isHashMap(all._keyMap) ? all._keyMap : undefined
