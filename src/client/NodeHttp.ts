@@ -6,13 +6,13 @@
 import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { Agent } from "@effect/platform-node/Undici"
 import * as HttpClient from "@effect/platform/HttpClient"
-import * as HttpClientError from "@effect/platform/HttpClientError"
 import * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import { createPrivateKey, X509Certificate } from "node:crypto"
 import type { SecureContextOptions } from "node:tls"
 import { mistakeIn } from "../core/internal/certificates.js"
+import { transportError } from "../edition/HttpErrors.js"
 
 /**
  * The certificates for HTTPS, in PEM format. `ca` is the authority of the members. `cert` and `key` are those of the
@@ -74,6 +74,6 @@ export const layer = (options: Options = {}): Layer.Layer<HttpClient.HttpClient>
       return HttpClient.transform(http, (response, request) =>
         /^http:/i.test(request.url)
           ? response
-          : new HttpClientError.RequestError({ request, reason: "Transport", cause }))
+          : Effect.fail(transportError(request, cause)))
     })
   )

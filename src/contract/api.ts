@@ -11,9 +11,7 @@ import * as HttpApiGroup from "@effect/platform/HttpApiGroup"
 import * as HttpApiSchema from "@effect/platform/HttpApiSchema"
 import * as OpenApi from "@effect/platform/OpenApi"
 import * as Schema from "effect/Schema"
-import { batches } from "./batch.js"
-import { keys } from "./keys.js"
-import { elections, locks } from "./locks.js"
+import { batches, elections, keys, locks } from "./groups.js"
 import { backups, members } from "./operations.js"
 import {
   BadRequest,
@@ -30,6 +28,7 @@ import {
 } from "./terms.js"
 
 export * from "./batch.js"
+export * from "./groups.js"
 export * from "./keys.js"
 export * from "./locks.js"
 export * from "./operations.js"

@@ -1,9 +1,6 @@
 /** The route for many small operations of one client in one request. */
-import * as HttpApiEndpoint from "@effect/platform/HttpApiEndpoint"
-import * as HttpApiGroup from "@effect/platform/HttpApiGroup"
-import * as OpenApi from "@effect/platform/OpenApi"
 import * as Schema from "effect/Schema"
-import { BadRequest, Deadline, entryFields, Forbidden, Level, MaybeExecuted, NotExecuted, TooLarge } from "./terms.js"
+import { BadRequest, entryFields, Forbidden, Level, MaybeExecuted, NotExecuted, TooLarge } from "./terms.js"
 
 /** Maximum number of operations in one batch. */
 export const maxBatch = 1_024
@@ -53,15 +50,3 @@ export const shortType = "application/vnd.synod.short+json"
 
 /** An outcome of `shortType`: the value of a get or null, true for a put, and whether a deleted key existed. */
 export const ShortOutcome = Union(NullOr(String), Boolean, Outcome)
-
-/** The route for many small operations. */
-export const batches = HttpApiGroup.make("batches")
-  .annotate(OpenApi.Description, "Many small operations in one request.")
-  .add(
-    HttpApiEndpoint.post("execute", "/batch").setUrlParams(Deadline).setPayload(Batch)
-      .annotate(
-        OpenApi.Description,
-        `Executes independent operations, in any order. A string is a get of this key. Each has its own outcome. With \`Accept: ${shortType}\`, the outcome of a get is its value or null, that of a put is true, and that of a delete is whether the key existed. The values in an answer have at most ${maxAnswerBytes} bytes.`
-      )
-      .addSuccess(Outcomes).addError(BadRequest).addError(TooLarge).addError(NotExecuted)
-  )

@@ -1,48 +1,42 @@
 /** The routes that concern many keys: listing and watching. */
-import * as HttpApiEndpoint from "@effect/platform/HttpApiEndpoint"
-import * as HttpApiGroup from "@effect/platform/HttpApiGroup"
-import * as HttpApiSchema from "@effect/platform/HttpApiSchema"
-import * as OpenApi from "@effect/platform/OpenApi"
 import * as Schema from "effect/Schema"
+import { status, withMessage } from "../edition/Annotations.js"
+import type { Route } from "./terms.js"
 import {
   BadRequest,
   Deadline,
   entryFields,
   Key,
-  KeyNotFound,
   MaybeExecuted,
   NotExecuted,
+  parameter,
+  query,
   Reading,
-  says,
-  TooLarge
+  segments,
+  TooLarge,
+  wholeNumber
 } from "./terms.js"
 
-const Revision = Schema.NumberFromString.pipe(Schema.int(), Schema.between(0, Number.MAX_SAFE_INTEGER)).annotations(
-  says("a revision is a whole number")
-)
+const Revision = wholeNumber(0, Number.MAX_SAFE_INTEGER, "a revision is a whole number")
 
-const Limit = Schema.NumberFromString.pipe(Schema.int(), Schema.between(1, 10_000)).annotations(
-  says("a limit is a whole number from 1 to 10000")
-)
+const Limit = wholeNumber(1, 10_000, "a limit is a whole number from 1 to 10000")
 
-const optional = <A, I>(schema: Schema.Schema<A, I>, description: string) =>
-  Schema.optionalWith(schema, { exact: true }).annotations({ description })
+const Prefix = parameter(Schema.String, "the keys that begin with it; all keys without it")
 
-const Prefix = optional(Schema.String, "the keys that begin with it; all keys without it")
-
-const Listing = Schema.Struct({
+const Listing = query({
   ...Reading.fields,
   prefix: Prefix,
-  after: optional(Schema.String, "the last key of the previous page; the listing continues after it"),
-  limit: optional(Limit, "the largest number of entries; defaults to 1,000"),
-  revision: optional(Revision, "the revision of the previous page")
-}).annotations({ title: "query" })
+  after: parameter(Schema.String, "the last key of the previous page; the listing continues after it"),
+  limit: parameter(Limit, "the largest number of entries; defaults to 1,000"),
+  revision: parameter(Revision, "the revision of the previous page")
+})
 
-const Watching = Schema.Struct({
+/** The query of a watch. */
+export const Watching = query({
   prefix: Prefix,
-  key: optional(Schema.String, "a single key"),
-  from: optional(Revision, "the first revision; defaults to the next one. The header Last-Event-ID has priority")
-}).annotations({ title: "query" })
+  key: parameter(Schema.String, "a single key"),
+  from: parameter(Revision, "the first revision; defaults to the next one. The header Last-Event-ID has priority")
+})
 
 /** One page of a listing. All pages of a listing have the same revision and count. */
 export class Listed extends Schema.Class<Listed>("Listed")({
@@ -68,7 +62,7 @@ export const Progress = Schema.Struct({ revision: Schema.Number })
 export class Compacted extends Schema.TaggedError<Compacted>()(
   "Compacted",
   { wanted: Schema.Number, floor: Schema.Number, message: Schema.String },
-  HttpApiSchema.annotations({ status: 410, description: "the revision is no longer kept: list the keys again" })
+  status(410, "the revision is no longer kept: list the keys again")
 ) {}
 
 const about = {
@@ -119,9 +113,10 @@ export class Transacted extends Schema.Class<Transacted>("Transacted")({
 }) {}
 
 /** The time to live of a lease. */
-export const Seconds = Schema.Int.pipe(Schema.between(1, 31_536_000)).annotations({
-  message: () => "is a whole number of seconds from 1 to 31536000"
-})
+export const Seconds = withMessage(
+  Schema.Int.pipe(Schema.between(1, 31_536_000)),
+  "is a whole number of seconds from 1 to 31536000"
+)
 
 /** A new lease. */
 export class LeaseOptions extends Schema.Class<LeaseOptions>("LeaseOptions")({ ttl: Seconds }) {}
@@ -134,77 +129,47 @@ export class Leased extends Schema.Class<Leased>("Leased")({
 }) {}
 
 /** A lease in a path or a query. */
-export const LeaseId = Schema.NumberFromString.pipe(Schema.int(), Schema.between(1, Number.MAX_SAFE_INTEGER))
-  .annotations(
-    says("a lease is a whole number")
-  )
+export const LeaseId = wholeNumber(1, Number.MAX_SAFE_INTEGER, "a lease is a whole number")
 
-const leasePath = Schema.Struct({ lease: LeaseId }).annotations({ title: "path" })
-const keyPath = Schema.Struct({ key: Key }).annotations({ title: "path" })
-
-const Writing = Schema.Struct({
+/** The query of a write of bytes. */
+export const Writing = query({
   ...Deadline.fields,
-  lease: optional(LeaseId, "the lease with which the key ends")
-}).annotations({ title: "query" })
+  lease: parameter(LeaseId, "the lease with which the key ends")
+})
 
 /** The lease has ended, or never existed. */
 export class LeaseNotFound extends Schema.TaggedError<LeaseNotFound>()(
   "LeaseNotFound",
   { executed: Schema.Literal(false), message: Schema.String },
-  HttpApiSchema.annotations({ status: 404, description: "the lease has ended or never existed; nothing was executed" })
+  status(404, "the lease has ended or never existed; nothing was executed")
 ) {}
 
-/** The routes for many keys. */
-export const keys = HttpApiGroup.make("keys")
-  .annotate(OpenApi.Description, "Many keys of the store.")
-  .add(
-    HttpApiEndpoint.get("list", "/kv").setUrlParams(Listing)
-      .annotate(
-        OpenApi.Description,
-        "The keys with a prefix, in order. Ask the same member for the next page within a minute, with `revision` and `after`."
-      )
-      .addSuccess(Listed).addError(Compacted).addError(NotExecuted)
-  )
-  .add(
-    HttpApiEndpoint.get("watch", "/watch").setUrlParams(Watching)
-      .annotate(
-        OpenApi.Description,
-        "Server-sent events: `change` with the revision and its events, `progress` with the revision that was reached, and `compacted` or `unavailable`, which end the stream."
-      )
-      .addSuccess(HttpApiSchema.Text({ contentType: "text/event-stream" })).addError(NotExecuted)
-  )
-  .add(
-    HttpApiEndpoint.post("transact", "/txn").setUrlParams(Deadline).setPayload(Transaction)
-      .annotate(
-        OpenApi.Description,
-        "Executes `success` if all comparisons hold, and `failure` otherwise, as one command."
-      )
-      .addSuccess(Transacted).addError(BadRequest).addError(TooLarge).addError(LeaseNotFound)
-      .addError(NotExecuted).addError(MaybeExecuted)
-  )
-  .add(
-    HttpApiEndpoint.get("getBytes", "/kv/:key/bytes").setPath(keyPath).setUrlParams(Reading)
-      .annotate(OpenApi.Description, "The value alone, with the content type that it was written with.")
-      .addSuccess(HttpApiSchema.Uint8Array()).addError(BadRequest).addError(KeyNotFound).addError(NotExecuted)
-  )
-  .add(
-    HttpApiEndpoint.put("putBytes", "/kv/:key/bytes").setPath(keyPath).setUrlParams(Writing)
-      .setPayload(HttpApiSchema.Uint8Array())
-      .annotate(OpenApi.Description, "The body is the value, whatever its bytes. Its content type is kept.")
-      .addSuccess(Transacted).addError(BadRequest).addError(TooLarge).addError(LeaseNotFound)
-      .addError(NotExecuted).addError(MaybeExecuted)
-  )
-  .add(
-    HttpApiEndpoint.post("grantLease", "/leases").setUrlParams(Deadline).setPayload(LeaseOptions)
-      .annotate(OpenApi.Description, "A lease of `ttl` seconds. Its keys end with it.")
-      .addSuccess(Leased).addError(BadRequest).addError(TooLarge).addError(NotExecuted).addError(MaybeExecuted)
-  )
-  .add(
-    HttpApiEndpoint.post("keepAlive", "/leases/:lease/keepalive").setPath(leasePath).setUrlParams(Deadline)
-      .addSuccess(Leased).addError(LeaseNotFound).addError(NotExecuted).addError(MaybeExecuted)
-  )
-  .add(
-    HttpApiEndpoint.del("revokeLease", "/leases/:lease").setPath(leasePath).setUrlParams(Deadline)
-      .annotate(OpenApi.Description, "Ends the lease, and deletes its keys.")
-      .addSuccess(Leased).addError(LeaseNotFound).addError(NotExecuted).addError(MaybeExecuted)
-  )
+const onLease = {
+  path: segments({ lease: LeaseId }),
+  urlParams: Deadline,
+  successes: [Leased],
+  errors: [LeaseNotFound, NotExecuted, MaybeExecuted]
+} as const
+
+/** The routes for keys and leases that `synod/client` calls. */
+export const keyRoutes = {
+  list: { method: "GET", url: "/kv", urlParams: Listing, successes: [Listed], errors: [Compacted, NotExecuted] },
+  transact: {
+    method: "POST",
+    url: "/txn",
+    urlParams: Deadline,
+    payload: Transaction,
+    successes: [Transacted],
+    errors: [BadRequest, TooLarge, LeaseNotFound, NotExecuted, MaybeExecuted]
+  },
+  grantLease: {
+    method: "POST",
+    url: "/leases",
+    urlParams: Deadline,
+    payload: LeaseOptions,
+    successes: [Leased],
+    errors: [BadRequest, TooLarge, NotExecuted, MaybeExecuted]
+  },
+  keepAlive: { ...onLease, method: "POST", url: "/leases/:lease/keepalive" },
+  revokeLease: { ...onLease, method: "DELETE", url: "/leases/:lease" }
+} as const satisfies Record<string, Route>

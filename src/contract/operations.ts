@@ -5,7 +5,8 @@ import * as HttpApiSchema from "@effect/platform/HttpApiSchema"
 import * as OpenApi from "@effect/platform/OpenApi"
 import * as Schema from "effect/Schema"
 import { isNodeId } from "../core/NodeId.js"
-import { Deadline, inPath, MaybeExecuted, NotExecuted, Reading, says } from "./terms.js"
+import { says } from "../edition/Annotations.js"
+import { Deadline, inPath, MaybeExecuted, NotExecuted, Reading } from "./terms.js"
 
 /** A node that does not take part any more. `existed` says whether it was a member before. */
 export class Removed extends Schema.Class<Removed>("Removed")({ node: Schema.String, existed: Schema.Boolean }) {}
@@ -46,13 +47,13 @@ const newMemberPath = Schema.Struct({ node: inPath(NewMember) }).annotations({ t
 
 const Changing = Schema.Struct({
   ...Deadline.fields,
-  force: Schema.optionalWith(Schema.BooleanFromString.annotations(says("force is true or false")), { exact: true })
+  force: Schema.optionalWith(says(Schema.BooleanFromString, "force is true or false"), { exact: true })
     .annotations({ description: "makes the change even if no majority of the voters would be running afterwards" })
 }).annotations({ title: "query" })
 
 const Adding = Schema.Struct({
   ...Changing.fields,
-  role: Schema.optionalWith(Schema.Literal("voter", "learner").annotations(says("a role is voter or learner")), {
+  role: Schema.optionalWith(says(Schema.Literal("voter", "learner"), "a role is voter or learner"), {
     exact: true
   }).annotations({ description: "defaults to voter: the node votes as soon as it has caught up" })
 }).annotations({ title: "query" })

@@ -1,8 +1,7 @@
 /** What the routes of the HTTP API share: keys, deadlines, levels and refusals. */
-import * as HttpApiSchema from "@effect/platform/HttpApiSchema"
-import type * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
 import * as Utf8 from "../core/Utf8.js"
+import { describe, says, status, text } from "../edition/Annotations.js"
 
 /** Maximum size of a key in UTF-8 bytes. */
 export const maxKeyBytes = 1024
@@ -22,12 +21,10 @@ export const isKey = (key: string): boolean => {
 }
 
 /** A key of the store. */
-export const Key = Schema.String.pipe(
-  Schema.filter((key): boolean => isKey(key), {
-    jsonSchema: { minLength: 1, maxLength: maxKeyBytes },
-    message: ({ actual }) =>
-      `a key has 1 to ${maxKeyBytes} bytes of UTF-8, this one has ${Utf8.encode(String(actual)).length}`
-  })
+export const Key = text(
+  isKey,
+  (key) => `a key has 1 to ${maxKeyBytes} bytes of UTF-8, this one has ${Utf8.encode(key).length}`,
+  maxKeyBytes
 )
 
 /**
@@ -48,42 +45,40 @@ export const pathProblem = (name: string): string | undefined => {
   return name.isWellFormed() ? undefined : "it has half of a surrogate pair, which a URL cannot hold"
 }
 
-/**
- * An error message of one sentence, instead of those of the inner schemas. `got` is the client's text, because a number
- * might be rounded.
- *
- * @internal
- */
-export const says = (expected: string) => ({
-  message: ({ actual }: ParseResult.ParseIssue) => ({
-    message: `${expected}, got ${JSON.stringify(actual)}`,
-    override: true
-  })
-})
+/** A whole number in a path or a query. */
+export const wholeNumber = (least: number, most: number, expected: string): Schema.Schema<number, string> =>
+  says(Schema.NumberFromString.pipe(Schema.int(), Schema.between(least, most)), expected)
 
-const Millis = Schema.NumberFromString.pipe(Schema.int(), Schema.between(1, 60_000)).annotations(
-  says("a deadline is a whole number of milliseconds from 1 to 60000")
-)
+/** An optional parameter of a query. */
+export const parameter = <A, I>(schema: Schema.Schema<A, I>, description: string) =>
+  describe(Schema.optionalWith(schema, { exact: true }), { description })
+
+/** The parameters of a query. */
+export const query = <Fields extends Schema.Struct.Fields>(fields: Fields) =>
+  describe(Schema.Struct(fields), { title: "query" })
+
+/** The parameters of a path. */
+export const segments = <Fields extends Schema.Struct.Fields>(fields: Fields) =>
+  describe(Schema.Struct(fields), { title: "path" })
+
+const Millis = wholeNumber(1, 60_000, "a deadline is a whole number of milliseconds from 1 to 60000")
 
 /** The consistency of a read. */
-export const Level = Schema.Literal("linearizable", "sequential", "stale").annotations(
-  says("a level is linearizable, sequential or stale")
+export const Level = says(
+  Schema.Literal("linearizable", "sequential", "stale"),
+  "a level is linearizable, sequential or stale"
 )
 
 /** The option of every request. */
-export const Deadline = Schema.Struct({
-  timeout: Schema.optionalWith(Millis, { exact: true }).annotations({
-    description: "the deadline in milliseconds; defaults to that of the node"
-  })
-}).annotations({ title: "query" })
+export const Deadline = query({
+  timeout: parameter(Millis, "the deadline in milliseconds; defaults to that of the node")
+})
 
 /** The options of a read. A write has no level. */
-export const Reading = Schema.Struct({
+export const Reading = query({
   ...Deadline.fields,
-  level: Schema.optionalWith(Level, { exact: true }).annotations({
-    description: "defaults to linearizable; stale answers at once from the local state"
-  })
-}).annotations({ title: "query" })
+  level: parameter(Level, "defaults to linearizable; stale answers at once from the local state")
+})
 
 /** A key with its value. The details are absent until the store has its first transaction or lease. */
 export const entryFields = {
@@ -101,50 +96,66 @@ export const entryFields = {
 export class KeyNotFound extends Schema.TaggedError<KeyNotFound>()(
   "KeyNotFound",
   { key: Schema.String },
-  HttpApiSchema.annotations({ status: 404, description: "the key has no value" })
+  status(404, "the key has no value")
 ) {}
 
 /** The request is invalid. Nothing was executed. */
 export class BadRequest extends Schema.TaggedError<BadRequest>()(
   "BadRequest",
   { executed: Schema.Literal(false), message: Schema.String },
-  HttpApiSchema.annotations({ status: 400, description: "the request is wrong; nothing was executed" })
+  status(400, "the request is wrong; nothing was executed")
 ) {}
 
 /** The request has no valid token. */
 export class Unauthorized extends Schema.TaggedError<Unauthorized>()(
   "Unauthorized",
   { executed: Schema.Literal(false), message: Schema.String },
-  HttpApiSchema.annotations({ status: 401, description: "a valid token is missing; nothing was executed" })
+  status(401, "a valid token is missing; nothing was executed")
 ) {}
 
 /** The token does not permit the request. */
 export class Forbidden extends Schema.TaggedError<Forbidden>()(
   "Forbidden",
   { executed: Schema.Literal(false), message: Schema.String },
-  HttpApiSchema.annotations({ status: 403, description: "the token does not permit it; nothing was executed" })
+  status(403, "the token does not permit it; nothing was executed")
 ) {}
 
 /** The value is too large. Nothing was executed. */
 export class TooLarge extends Schema.TaggedError<TooLarge>()(
   "TooLarge",
   { executed: Schema.Literal(false), limit: Schema.Number, message: Schema.String },
-  HttpApiSchema.annotations({ status: 413, description: "the value is too large; nothing was executed" })
+  status(413, "the value is too large; nothing was executed")
 ) {}
 
 /** Nothing was executed, and nothing will be. */
 export class NotExecuted extends Schema.TaggedError<NotExecuted>()(
   "Unavailable",
   { executed: Schema.Literal(false), reason: Schema.String, message: Schema.String },
-  HttpApiSchema.annotations({
-    status: 503,
-    description: "nothing was executed, and nothing will be: try again, or use another node"
-  })
+  status(503, "nothing was executed, and nothing will be: try again, or use another node")
 ) {}
 
 /** The outcome is unknown: the request may have been executed, or may still be. */
 export class MaybeExecuted extends Schema.TaggedError<MaybeExecuted>()(
   "OutcomeUnknown",
   { executed: Schema.Literal("unknown"), reason: Schema.String, message: Schema.String },
-  HttpApiSchema.annotations({ status: 504, description: "it may have been executed, or may still be executed" })
+  status(504, "it may have been executed, or may still be executed")
 ) {}
+
+/** A route that applications call. The endpoint of the server and the request of the client are derived from it. */
+export interface Route {
+  readonly method: "DELETE" | "GET" | "POST"
+  readonly url: `/${string}`
+  readonly path?: Schema.Schema.AnyNoContext
+  readonly urlParams: Schema.Schema.AnyNoContext
+  readonly payload?: Schema.Schema.AnyNoContext
+  readonly successes: ReadonlyArray<Schema.Schema.AnyNoContext>
+  /** Every route may also fail with `Unauthorized` and `Forbidden`. */
+  readonly errors: ReadonlyArray<Schema.Schema.AnyNoContext>
+}
+
+/** The type of a part of a route. It is `never` if the route lacks that part. */
+export type PartOf<R extends Route, Part extends keyof Route> = Part extends keyof R
+  ? TypeOf<R[Part] extends ReadonlyArray<infer One> ? One : R[Part]>
+  : never
+
+type TypeOf<S> = S extends { readonly Type: infer A } ? A : never

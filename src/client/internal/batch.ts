@@ -5,20 +5,20 @@
  * @internal
  */
 import * as HttpBody from "@effect/platform/HttpBody"
-import type { HttpClientError } from "@effect/platform/HttpClientError"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
 import type { Operation } from "../../contract/batch.js"
 import { Outcome, shortType } from "../../contract/batch.js"
+import type { HttpError } from "../../edition/HttpErrors.js"
 import type { Forbidden, TooLarge, Unauthorized, Unavailable } from "../ClientError.js"
 import { BadRequest } from "../ClientError.js"
 import { accepted, unknown } from "./failures.js"
 import type { Member } from "./members.js"
 
 /** The errors of a whole batch. */
-export type BatchError = BadRequest | Forbidden | HttpClientError | TooLarge | Unauthorized | Unavailable
+export type BatchError = BadRequest | Forbidden | HttpError | TooLarge | Unauthorized | Unavailable
 
 export type Asked = typeof Operation.Type
 type Answer = typeof Outcome.Type

@@ -4,25 +4,19 @@
  *
  * @internal
  */
-import type * as HttpApiError from "@effect/platform/HttpApiError"
-import * as HttpClientError from "@effect/platform/HttpClientError"
 import type * as HttpClientResponse from "@effect/platform/HttpClientResponse"
 import * as Data from "effect/Data"
 import * as Effect from "effect/Effect"
-import type * as ParseResult from "effect/ParseResult"
 import * as Predicate from "effect/Predicate"
 import * as Schema from "effect/Schema"
+import * as HttpErrors from "../../edition/HttpErrors.js"
 import { BadRequest, Forbidden, OutcomeUnknown, TooLarge, Unauthorized, Unavailable } from "../ClientError.js"
 
 /** The response does not follow the contract. */
 export class Unreadable extends Data.TaggedError("Unreadable")<{ readonly cause: unknown }> {}
 
-/** The errors that the contract does not have. A `ParseError` is one of the request. */
-export type Foreign =
-  | HttpApiError.HttpApiDecodeError
-  | HttpClientError.HttpClientError
-  | ParseResult.ParseError
-  | Unreadable
+/** The errors that the contract does not have. */
+export type Foreign = HttpErrors.HttpError | Unreadable
 
 /** The errors of a request after `settle`. */
 export type Settled<E> = Exclude<E, Foreign> | BadRequest | OutcomeUnknown | Unauthorized | Unavailable
@@ -64,14 +58,14 @@ const told = (message: string, cause: unknown): string => {
   return typeof text === "string" && text !== "" ? `${message} (${text.split("\n", 1)[0]!.slice(0, 200)})` : message
 }
 
-const foreign = ["HttpApiDecodeError", "ParseError", "RequestError", "ResponseError", "Unreadable"]
-
-const isForeign = <E>(error: E | Foreign): error is Foreign => foreign.some((tag) => Predicate.isTagged(error, tag))
+/** The failure of a request that its Schema refuses. */
+export const invalid = (error: { readonly message: string }): BadRequest =>
+  causedBy(new BadRequest({ executed: false, message: error.message }), error)
 
 const Refused = Schema.Union(BadRequest, Forbidden, TooLarge, Unauthorized, Unavailable)
 
 /** The refusal of a path or a query. */
-const Undecoded = Schema.transform(
+export const Undecoded = Schema.transform(
   Schema.TaggedStruct("HttpApiDecodeError", { message: Schema.String }),
   Schema.typeSchema(BadRequest),
   {
@@ -89,34 +83,25 @@ export const accepted = (response: HttpClientResponse.HttpClientResponse) =>
 /** Fails with the refusal in the body of a response, or with an error with its status. */
 const refusalIn = (response: HttpClientResponse.HttpClientResponse) =>
   Effect.matchEffect(Effect.flatMap(response.json, readRefusal), {
-    onFailure: () =>
-      Effect.fail(new HttpClientError.ResponseError({ request: response.request, response, reason: "StatusCode" })),
+    onFailure: () => Effect.fail(HttpErrors.statusError(response)),
     onSuccess: (refusal): Effect.Effect<never, typeof Refused.Type> => Effect.fail(refusal)
   })
 
 /** Converts an error of a request to `url` to one of the contract. */
 export const settle = <E>(url: string, error: E | Foreign): Settled<E> => {
-  if (!isForeign(error)) return error as Exclude<E, Foreign>
-  switch (error._tag) {
-    case "ParseError":
-    case "HttpApiDecodeError":
-      return causedBy(new BadRequest({ executed: false, message: error.message }), error)
-    case "RequestError":
-      if (error.cause instanceof Unauthorized) return error.cause
-      // only the inner cause is kept, because the request has the token
-      if (error.reason !== "Transport") {
-        return causedBy(new BadRequest({ executed: false, message: error.message }), error.cause)
-      }
-      return ofTransport(url, error.cause)
-    case "Unreadable":
-      return unknown("Unreadable", `the response of ${url} cannot be read`, error.cause)
-    case "ResponseError": {
-      const { status } = error.response
-      const message = `${url} answered with status ${status}`
-      const isRefusal = status === 503 || (status >= 400 && status < 500)
-      return isRefusal ? unavailable("Refused", message, error.cause) : unknown("Unreadable", message, error.cause)
-    }
+  if (error instanceof Unreadable) return unknown("Unreadable", `the response of ${url} cannot be read`, error.cause)
+  if (!HttpErrors.isHttpError(error)) return error as Exclude<E, Foreign>
+  const status = HttpErrors.statusOf(error)
+  if (status !== undefined) {
+    const message = `${url} answered with status ${status}`
+    const isRefusal = status === 503 || (status >= 400 && status < 500)
+    return isRefusal ? unavailable("Refused", message, error.cause) : unknown("Unreadable", message, error.cause)
   }
+  if (error.cause instanceof Unauthorized) return error.cause
+  // only the inner cause is kept, because the request has the token
+  return HttpErrors.isTransport(error)
+    ? ofTransport(url, error.cause)
+    : causedBy(new BadRequest({ executed: false, message: error.message }), error.cause)
 }
 
 /** A failed read has no effect, so an unknown outcome becomes a failure without execution. */

@@ -13,6 +13,7 @@ import type { Leased } from "../../contract/keys.js"
 import { LeaseOptions } from "../../contract/keys.js"
 import * as Durations from "../../time/Durations.js"
 import type { WriteError } from "../ClientError.js"
+import { invalid } from "./failures.js"
 import type { Members } from "./members.js"
 
 /** The part of a lease that is used, because clocks may differ by a twentieth. */
@@ -27,7 +28,10 @@ export const secondsOf = (ttl: Duration.DurationInput): number => Math.max(1, Ma
 export const grant = (members: Members, ttl: number, onAsk = () => {}): Effect.Effect<Leased, WriteError> =>
   members.ask(({ api }) => {
     onAsk()
-    return Effect.flatMap(readLease({ ttl }), (payload) => api.keys.grantLease({ payload, urlParams: {} }))
+    return Effect.flatMap(
+      Effect.mapError(readLease({ ttl }), invalid),
+      (payload) => api.keys.grantLease({ payload, urlParams: {} })
+    )
   }, { isRepeatable: true }) // an unused lease ends after its time
 
 export interface Lease {

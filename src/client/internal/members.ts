@@ -3,36 +3,25 @@
  *
  * @internal
  */
-import * as HttpApiClient from "@effect/platform/HttpApiClient"
 import * as HttpClient from "@effect/platform/HttpClient"
-import * as HttpClientError from "@effect/platform/HttpClientError"
 import * as HttpClientRequest from "@effect/platform/HttpClientRequest"
 import * as Effect from "effect/Effect"
-import * as ParseResult from "effect/ParseResult"
 import * as Redacted from "effect/Redacted"
 import * as Schedule from "effect/Schedule"
-import { api } from "../../contract/api.js"
+import * as HttpErrors from "../../edition/HttpErrors.js"
 import * as Durations from "../../time/Durations.js"
 import { InvalidEndpoint, OutcomeUnknown, Unauthorized, Unavailable } from "../ClientError.js"
 import type { Foreign, Settled } from "./failures.js"
-import { incurable, isRetryable, isTlsFailure, settle, unknown, Unreadable, wasClosed } from "./failures.js"
+import { incurable, isRetryable, isTlsFailure, settle, unknown, wasClosed } from "./failures.js"
+import { apiOf } from "./requests.js"
 
 /** One request may take this long. By default a member itself answers earlier. */
 export const requestMillis = 6_000
 
-const apiOf = (baseUrl: string, httpClient: HttpClient.HttpClient) =>
-  HttpApiClient.makeWith(api, {
-    baseUrl,
-    httpClient,
-    transformResponse: Effect.mapError((error) =>
-      ParseResult.isParseError(error) ? new Unreadable({ cause: error }) : error
-    )
-  })
-
 /** One member. `http` requests the batches and the streams, which `api` does not. Its paths begin with a slash. */
 export interface Member {
   readonly url: string
-  readonly api: Effect.Effect.Success<ReturnType<typeof apiOf>>
+  readonly api: ReturnType<typeof apiOf>
   readonly http: HttpClient.HttpClient
 }
 
@@ -134,10 +123,7 @@ const withToken = (http: HttpClient.HttpClient, token: string): HttpClient.HttpC
     executed: false,
     message: "the token is malformed: a token has printable ASCII characters and no spaces; nothing was executed"
   })
-  return HttpClient.mapRequestEffect(
-    http,
-    (request) => new HttpClientError.RequestError({ request, reason: "Encode", cause })
-  )
+  return HttpClient.mapRequestEffect(http, (request) => Effect.fail(HttpErrors.encodeError(request, cause)))
 }
 
 /**
@@ -146,13 +132,13 @@ const withToken = (http: HttpClient.HttpClient, token: string): HttpClient.HttpC
  */
 const afterGreeting = (http: HttpClient.HttpClient, url: string): HttpClient.HttpClient => {
   let hasAnswered = false
-  const isLost = (error: HttpClientError.HttpClientError): boolean =>
-    settle<never>(url, error) instanceof OutcomeUnknown
+  const isLost = (error: HttpErrors.HttpError): boolean => settle<never>(url, error) instanceof OutcomeUnknown
   const greeting = http.get(`${url}/health/live`).pipe(
     Effect.flatMap((response) => Effect.ignore(response.text)),
-    Effect.catchTag("ResponseError", () => Effect.void), // a client of the application may filter by status
+    // a client of the application may filter by status
+    Effect.catchIf((error) => HttpErrors.statusOf(error) !== undefined, () => Effect.void),
     Effect.retry({ while: isLost, times: 2 }), // a member that has just died refuses the next connection
-    Effect.tap(() => void (hasAnswered = true)),
+    Effect.map(() => hasAnswered = true),
     Effect.mapError((error) => {
       if (!isLost(error)) return error
       // browsers name no cause, not even for a member that is down
@@ -162,12 +148,7 @@ const afterGreeting = (http: HttpClient.HttpClient, url: string): HttpClient.Htt
           message: "it closes each connection, as it does without a valid client certificate"
         }
         : { code: "ERR_NO_GREETING", message: "the network or a certificate has failed" }
-      const { request } = error
-      return new HttpClientError.RequestError({
-        request,
-        reason: "Transport",
-        cause: Object.assign(new Error(), cause)
-      })
+      return HttpErrors.transportError(error.request, Object.assign(new Error(), cause))
     })
   )
   return HttpClient.transform(http, (response) => hasAnswered ? response : Effect.zipRight(greeting, response))
@@ -188,7 +169,7 @@ export const make = (
         const url = endpoint.replace(/\/+$/, "")
         const checked = parsed.protocol === "https:" ? afterGreeting(http, url) : http
         const own = HttpClient.mapRequest(checked, HttpClientRequest.prependUrl(url))
-        return { url, api: yield* apiOf(url, checked), http: own }
+        return { url, api: apiOf(own), http: own }
       }))
     return new Members(members, timeoutMillis)
   })

@@ -9,7 +9,7 @@ import * as Either from "effect/Either"
 import * as Encoding from "effect/Encoding"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
-import type * as Stream from "effect/Stream"
+import * as Stream from "effect/Stream"
 import type { Change, Leased, Listed, Transacted } from "../../contract/keys.js"
 import { Transaction } from "../../contract/keys.js"
 import type { Level } from "../../contract/terms.js"
@@ -24,7 +24,7 @@ import type {
 } from "../ClientError.js"
 import * as check from "./arguments.js"
 import { withTag } from "./batch.js"
-import { onlyRead } from "./failures.js"
+import { invalid, onlyRead } from "./failures.js"
 import { grant, secondsOf } from "./lease.js"
 import type { Members } from "./members.js"
 import type { Kind, Pipeline } from "./pipeline.js"
@@ -134,7 +134,8 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
   const transact: Store["transact"] = (transaction) =>
     members.ask(
       ({ api }) =>
-        Effect.flatMap(readTransaction(transaction), (payload) => api.keys.transact({ payload, urlParams: {} })),
+        Effect.flatMap(Effect.mapError(readTransaction(transaction), invalid), (payload) =>
+          api.keys.transact({ payload, urlParams: {} })),
       { isRepeatable: false }
     )
   return {
@@ -166,9 +167,11 @@ export const make = (members: Members, pipeline: Pipeline): Store => {
       return check.text("prefix", prefix) ?? check.inQuery("prefix", prefix) ?? check.inQuery("after", after) ??
         onlyRead(members.ask(({ api }) => api.keys.list({ urlParams }), { isRepeatable: true }))
     },
-    watch: (options) =>
-      check.inQuery("key", options?.key) ?? check.inQuery("prefix", options?.prefix) ??
-        check.revision("from", options?.from) ?? watch(members, options ?? {}),
+    watch: (options) => {
+      const refusal = check.inQuery("key", options?.key) ?? check.inQuery("prefix", options?.prefix) ??
+        check.revision("from", options?.from)
+      return refusal === undefined ? watch(members, options ?? {}) : Stream.fromEffect(refusal)
+    },
     leases: {
       grant: (ttl) => grant(members, secondsOf(ttl)),
       keepAlive: (lease) =>

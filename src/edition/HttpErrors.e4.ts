@@ -1,0 +1,20 @@
+import * as Errors from "effect/http/HttpClientError"
+import type { HttpClientRequest } from "effect/http/HttpClientRequest"
+import type { HttpClientResponse } from "effect/http/HttpClientResponse"
+
+export type HttpError = Errors.HttpClientError
+
+export const isHttpError = Errors.isHttpClientError
+
+export const transportError = (request: HttpClientRequest, cause: unknown): HttpError =>
+  new Errors.HttpClientError({ reason: new Errors.TransportError({ request, cause }) })
+
+export const encodeError = (request: HttpClientRequest, cause: unknown): HttpError =>
+  new Errors.HttpClientError({ reason: new Errors.EncodeError({ request, cause }) })
+
+export const statusError = (response: HttpClientResponse): HttpError =>
+  new Errors.HttpClientError({ reason: new Errors.StatusCodeError({ request: response.request, response }) })
+
+export const isTransport = (error: HttpError): boolean => error.reason._tag === "TransportError"
+
+export const statusOf = (error: HttpError): number | undefined => error.response?.status
