@@ -3,7 +3,6 @@
  *
  * @since 0.2.0
  */
-import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { Agent } from "@effect/platform-node/Undici"
 import * as HttpClient from "@effect/platform/HttpClient"
 import * as Clock from "effect/Clock"
@@ -12,7 +11,9 @@ import * as Layer from "effect/Layer"
 import { createPrivateKey, X509Certificate } from "node:crypto"
 import type { SecureContextOptions } from "node:tls"
 import { mistakeIn } from "../core/internal/certificates.js"
+import { timeOfDay } from "../edition/Clocks.js"
 import { transportError } from "../edition/HttpErrors.js"
+import { clientOf } from "../edition/Undici.js"
 
 /**
  * The certificates for HTTPS, in PEM format. `ca` is the authority of the members. `cert` and `key` are those of the
@@ -32,12 +33,12 @@ const textOf = (given: Options["ca"] | null): string | undefined =>
     : [given].flat().map((one) => typeof one === "string" ? one : new TextDecoder().decode(one)).join("\n")
 
 /** Returns why the certificates cannot be used. Node.js itself checks a list of keys, which may have passphrases. */
-const problemOf = ({ ca, cert, key }: Options): string | undefined => {
+const problemOf = ({ ca, cert, key }: Options, now: number): string | undefined => {
   const own = Array.isArray(key) ? {} : { cert: textOf(cert), key: textOf(key) }
   const mistake = mistakeIn(
     { createPrivateKey, X509Certificate },
     { ca: textOf(ca), ...own },
-    Clock.make().unsafeCurrentTimeMillis()
+    now
   )
   return mistake && `the option ${mistake.part} of NodeHttp.layer ${mistake.problem}`
 }
@@ -63,11 +64,11 @@ export const layer = (options: Options = {}): Layer.Layer<HttpClient.HttpClient>
     HttpClient.HttpClient,
     Effect.gen(function*() {
       const agent = yield* Effect.acquireRelease(
-        Effect.sync(() => new Agent({ connect: { ...options, timeout: connectMillis } })),
+        Effect.sync(() => new Agent({ connect: { ...options, timeout: connectMillis }, allowH2: false })),
         (agent) => Effect.promise(() => agent.destroy())
       )
-      const http = NodeHttpClient.makeUndici(agent)
-      const problem = problemOf(options)
+      const http = yield* clientOf(agent)
+      const problem = problemOf(options, timeOfDay(Clock.make()))
       if (problem === undefined) return http
       yield* Effect.logError(problem)
       const cause = Object.assign(new Error(problem), { code: "ERR_UNUSABLE_CERTIFICATE" })

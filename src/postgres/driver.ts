@@ -8,6 +8,8 @@ import type { SqlClient } from "@effect/sql/SqlClient"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
+import { hasAddress } from "../edition/Postgres.js"
+import * as Sides from "../edition/Sides.js"
 import { Runner } from "./runner.js"
 import type { Driver, Row } from "./sessions.js"
 import { borrowed, withClient } from "./sessions.js"
@@ -26,10 +28,7 @@ export const driverOf = (sql: SqlClient): Effect.Effect<Either.Either<Driver, st
   Effect.gen(function*() {
     const { config } = sql as { readonly config?: PgClientConfig } // a `PgClient` has it
     if (config === undefined) return Either.left("the client is not a PgClient")
-    // a given pool without a host opens its sockets in a way of its own
-    if ("host" in config && (config.host ?? config.url ?? config.stream ?? process.env["PGHOST"]) === undefined) {
-      return Either.left("the configuration of the client has no host")
-    }
+    if (!hasAddress(config)) return Either.left("the configuration of the client has no host")
     // bundlers accept a missing package before `catch`
     const pg = yield* Effect.promise(() => import("pg").catch(() => undefined))
     if (pg === undefined) return Either.left("the package pg cannot be imported")
@@ -40,10 +39,10 @@ export const driverOf = (sql: SqlClient): Effect.Effect<Either.Either<Driver, st
         Effect.timeoutFail({ duration: probeMillis, onTimeout: () => new Error("timeout expired") }),
         Effect.either
       )
-      if (Either.isRight(found) && found.right.rows[0]?.["identity"] === expected?.["identity"]) {
+      if (Either.isRight(found) && Sides.right(found).rows[0]?.["identity"] === expected?.["identity"]) {
         return Either.right(driver)
       }
-      const reason = Either.isLeft(found) ? reasonOf(found.left) : "they reach another server, user or setting"
+      const reason = Either.isLeft(found) ? reasonOf(Sides.left(found)) : "they reach another server, user or setting"
       if (attempt === probeAttempts || reason.includes("timeout")) return Either.left(reason)
     }
   })

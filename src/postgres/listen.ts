@@ -1,15 +1,16 @@
 /**
  * Receives the notifications of a PostgreSQL channel on a connection of its own.
  *
- * `PgClient.listen` is only the substitute for a driver. It has no error handler while its connection opens, so an
- * error at that moment ends the process. It also does not report a lost connection.
+ * `PgClient.listen` is only the substitute for a driver. In Effect 3 it has no error handler while its connection opens,
+ * so an error at that moment ends the process, and it does not report a lost connection. In Effect 4 it occupies a
+ * connection of the pool.
  *
  * @internal
  */
 import type { PgClient } from "@effect/sql-pg/PgClient"
-import { SqlError } from "@effect/sql/SqlError"
+import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
-import * as Stream from "effect/Stream"
+import { listen, sqlError } from "../edition/Postgres.js"
 import type { Driver } from "./sessions.js"
 import { isRefusedLogin, withClient } from "./sessions.js"
 import { identifier } from "./sql.js"
@@ -20,8 +21,8 @@ export type Listen = (channel: string, hear: (payload: string) => void) => Effec
 export const listenerOf = (client: PgClient, driver: Driver | undefined): Listen => (channel, hear) => {
   const substitute = Effect.suspend(() => {
     let isWanted = true
-    return Stream.runForEach(client.listen(channel), (payload) => Effect.sync(() => isWanted && hear(payload))).pipe(
-      Effect.catchAllDefect((cause) => new SqlError({ cause, message: "Failed to listen" })),
+    return listen(client, channel, (payload) => isWanted && hear(payload)).pipe(
+      Effect.catchAllDefect((cause) => Effect.fail(sqlError("Failed to listen", cause))),
       Effect.disconnect, // its end waits for the server
       Effect.ensuring(Effect.sync(() => isWanted = false))
     )

@@ -6,11 +6,14 @@
  *
  * @internal
  */
-import { SqlError } from "@effect/sql/SqlError"
+import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import { createHash } from "node:crypto"
+import { sqlError } from "../edition/Postgres.js"
+import * as Sides from "../edition/Sides.js"
 import type { Done, Query, Rows, Sessions } from "./sessions.js"
+import { together } from "./sessions.js"
 import { codeOf, readCommitted, readOnly, reasonOf } from "./sql.js"
 
 /** The statements of an array are one transaction, in which each sees what was committed before it began. */
@@ -43,7 +46,7 @@ const isUnsent = (error: SqlError): boolean => reasonOf(error).includes("is not 
 const fromPrimary = (rows: Rows): Either.Either<Rows, SqlError> => {
   if (rows[0]?.["standby"] !== true) return Either.right(rows)
   const cause = Object.assign(new Error("the server is a standby"), { code: readOnly })
-  return Either.left(new SqlError({ cause, message: "Failed to execute statement" }))
+  return Either.left(sqlError("Failed to execute statement", cause))
 }
 
 export class Runner {
@@ -76,19 +79,19 @@ export class Runner {
       const reason = drop !== undefined
         ? noAnswer
         : `${noAnswer}: no connection is ready${refusal ? ` (${refusal.message})` : ""}`
-      done(Either.left(new SqlError({ cause: new Error(reason), message: reason })))
+      done(Either.left(sqlError(reason)))
     }, Math.min(this.timeoutMillis, longestTimer))
     const send = (left: number): void =>
       this.sessions((taken) => {
-        if (Either.isLeft(taken)) return done(Either.left(taken.left))
-        const session = taken.right
+        if (Either.isLeft(taken)) return done(Either.left(Sides.left(taken)))
+        const session = Sides.right(taken)
         if (!isWanted) return session.release()
         drop = session.drop
         session.query(...this.queryOf(statement, values), (answer) => {
           const result = Either.flatMap(answer, fromPrimary)
-          if (Either.isLeft(result) && codeOf(result.left) === readOnly) session.drop()
+          if (Either.isLeft(result) && codeOf(Sides.left(result)) === readOnly) session.drop()
           else session.release()
-          if (Either.isLeft(result) && this.isRepeatable(result.left) && left > 0 && isWanted) send(left - 1)
+          if (Either.isLeft(result) && this.isRepeatable(Sides.left(result)) && left > 0 && isWanted) send(left - 1)
           else done(result)
         })
       }, () =>
@@ -99,10 +102,10 @@ export class Runner {
 
   /** An interrupted caller does not wait for the statement. */
   readonly run = (statement: Statement, ...values: ReadonlyArray<unknown>): Effect.Effect<Rows, SqlError> =>
-    Effect.async((resume) => this.attempt(statement, values, resume))
+    Effect.async((resume) => this.attempt(statement, values, (result) => resume(Sides.toEffect(result))))
 
   private queryOf(statement: Statement, values: ReadonlyArray<unknown>): [Query, ReadonlyArray<unknown>] {
-    if (typeof statement !== "string" && !("text" in statement)) return [{ text: readCommitted(statement, values) }, []]
+    if (typeof statement !== "string" && !("text" in statement)) return [together(readCommitted(statement, values)), []]
     const query = typeof statement === "string" ? { text: statement } : statement
     // a procedure sets its own level, and cannot commit as one of several statements
     if (this.isStrict && !query.text.startsWith("CALL ")) return this.queryOf([query.text], values)

@@ -17,11 +17,11 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
-import * as Redacted from "effect/Redacted"
 import * as Scope from "effect/Scope"
 import { Socket } from "node:net"
 import type { Duplex } from "node:stream"
 import type * as Pg from "pg"
+import { execute, executeAll, executeAtomically, loginOf, sqlError } from "../edition/Postgres.js"
 import { codeOf } from "./sql.js"
 
 export type Row = Readonly<Record<string, unknown>>
@@ -32,7 +32,11 @@ export type Done<A> = (result: Either.Either<A, SqlError>) => void
 export interface Query {
   readonly name?: string
   readonly text: string
+  /** The statements in the text, if it has several. They are one transaction, and have no parameters. */
+  readonly statements?: ReadonlyArray<string>
 }
+
+export const together = (statements: ReadonlyArray<string>): Query => ({ text: statements.join(";\n"), statements })
 
 /** A connection that one user has until `release` or `drop`. Only the first of these calls counts. */
 export interface Session {
@@ -58,18 +62,11 @@ export interface Driver {
 /** The options of `pg`, and a function that closes all sockets that were opened with them. */
 const optionsOf = (config: PgClientConfig) => {
   const sockets = new Set<Duplex>()
+  const login = loginOf(config)
   const options: Pg.ClientConfig = {
-    connectionString: config.url && Redacted.value(config.url),
-    host: config.host,
-    port: config.port,
-    database: config.database,
-    user: config.username,
-    password: config.password && Redacted.value(config.password),
-    ssl: config.ssl,
-    application_name: config.applicationName ?? "@effect/sql-pg",
-    connectionTimeoutMillis: Duration.toMillis(config.connectTimeout ?? "5 seconds"),
+    ...login,
     stream: () => {
-      const socket = config.stream?.() ?? new Socket()
+      const socket = login.stream?.() ?? new Socket()
       sockets.add(socket)
       return socket.once("close", () => sockets.delete(socket))
     }
@@ -95,12 +92,15 @@ export const withClient = <A>(
         await opened.connect()
         return use(opened, lost)
       },
-      catch: (cause) => new SqlError({ cause, message: "Failed to use a connection" })
+      catch: (cause) => sqlError("Failed to use a connection", cause)
     }).pipe(Effect.ensuring(Effect.sync(() => {
       client?.removeAllListeners("notification").end(ignore)
       close()
     })))
   })
+
+/** The message of an error before a statement was sent. */
+export const notAcquired = "Failed to acquire connection"
 
 export const tooManyConnections = "53300"
 
@@ -133,7 +133,7 @@ export const pooled = (
     pool.connect((cause, client) => {
       if (!cause && client !== undefined) return onTaken(Either.right(ownSession(client)))
       if (!isRefusedLogin(cause) || !isWanted()) {
-        return onTaken(Either.left(new SqlError({ cause, message: "Failed to acquire connection" })))
+        return onTaken(Either.left(sqlError(notAcquired, cause)))
       }
       if (cause) onRefused?.(cause)
       if (codeOf(cause) !== tooManyConnections || open.size === 0) return spare(onTaken, isWanted, onRefused)
@@ -175,7 +175,7 @@ const ownSession = (client: Pg.PoolClient): Session => {
           warning = undefined
           done(
             cause
-              ? Either.left(new SqlError({ cause, message: "Failed to execute statement" }))
+              ? Either.left(sqlError("Failed to execute statement", cause))
               : Either.right((Array.isArray(result) ? result.at(-1)! : result).rows)
           )
         }
@@ -192,20 +192,21 @@ export const reserve = (sql: SqlClient): Effect.Effect<Connection, SqlError, Sco
     Effect.flatMap(Effect.forkDaemon(sql.reserve), (fiber) => restore(Effect.fromFiber(fiber)))
   )
 
-/** The rows of the last statement in the answer of a `Connection`. */
-export const lastRows = (answer: ReadonlyArray<Row | Rows>): Rows => {
-  const last = answer.at(-1)
-  return (Array.isArray(last) ? last : answer) as Rows
-}
-
 /**
  * Ends a borrowed connection, for which `Connection` has no operation. The second statement fails when the client has
  * noticed the end.
  */
 export const terminateSelf = (connection: Connection): Effect.Effect<void> =>
   Effect.forEach(
-    ["RESET SESSION AUTHORIZATION; SET ROLE NONE; SELECT pg_terminate_backend(pg_backend_pid())", "SELECT 1"],
-    (text) => Effect.exit(connection.executeUnprepared(text, [], undefined)),
+    [
+      executeAll(connection, [
+        "RESET SESSION AUTHORIZATION",
+        "SET ROLE NONE",
+        "SELECT pg_terminate_backend(pg_backend_pid())"
+      ]),
+      execute(connection, "SELECT 1")
+    ],
+    (request) => Effect.exit<unknown, SqlError, never>(request),
     { discard: true }
   )
 
@@ -215,7 +216,7 @@ export const callback = <A>(effect: Effect.Effect<A, SqlError>, done: Done<A>): 
     onExit: (exit) => {
       if (Exit.isSuccess(exit)) return done(Either.right(exit.value))
       const cause = Cause.squash(exit.cause)
-      done(Either.left(cause instanceof SqlError ? cause : new SqlError({ cause, message: "The client failed" })))
+      done(Either.left(cause instanceof SqlError ? cause : sqlError("The client failed", cause)))
     }
   })
 
@@ -223,7 +224,10 @@ export const callback = <A>(effect: Effect.Effect<A, SqlError>, done: Done<A>): 
 export const borrowed = (sql: SqlClient): Sessions => (onTaken) => {
   const scope = Effect.runSync(Scope.make())
   const giveBack = Scope.close(scope, Exit.void)
-  const taken = Effect.onError(Scope.extend(sql.reserve, scope), () => giveBack)
+  const taken = Scope.extend(sql.reserve, scope).pipe(
+    Effect.mapError(({ cause }) => sqlError(notAcquired, cause)),
+    Effect.onError(() => giveBack)
+  )
   callback(Effect.map(taken, (connection) => borrowedSession(connection, giveBack)), onTaken)
 }
 
@@ -234,8 +238,13 @@ const borrowedSession = (connection: Connection, giveBack: Effect.Effect<void>):
     isOver = true
   }
   return {
-    query: ({ text }, values, done) =>
-      callback(Effect.map(connection.execute(text, values, undefined), lastRows), done),
+    query: ({ statements, text }, values, done) =>
+      callback(
+        statements === undefined
+          ? execute(connection, text, values)
+          : Effect.map(executeAtomically(connection, statements), (all) => all.at(-1) ?? []),
+        done
+      ),
     release: () => end(giveBack),
     drop: () => end(Effect.zipRight(terminateSelf(connection), giveBack))
   }

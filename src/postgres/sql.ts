@@ -29,15 +29,20 @@ const literal = (value: unknown): string =>
     : quoted(Array.isArray(value) ? `{${value.map((one) => JSON.stringify(one)).join(",")}}` : String(value))
 
 /**
- * One request that runs the statements in one transaction with the level READ COMMITTED, whatever the default of the
+ * The parts of one request that runs the statements in one transaction with the level READ COMMITTED, whatever the default of the
  * database is. It changes no setting of the session, and its locks never wait for the client. PostgreSQL accepts no
  * parameters for several statements, so literals replace them: bytes, numbers, texts, and arrays of numbers or of
  * printable texts.
  */
-export const readCommitted = (statements: ReadonlyArray<string>, values: ReadonlyArray<unknown>): string =>
-  ["SET TRANSACTION ISOLATION LEVEL READ COMMITTED", ...statements].join(";\n").replaceAll(
-    /"[^"]*"|'[^']*'|\$(\d+)/g,
-    (text, number: string | undefined) => number === undefined ? text : literal(values[Number(number) - 1])
+export const readCommitted = (
+  statements: ReadonlyArray<string>,
+  values: ReadonlyArray<unknown>
+): ReadonlyArray<string> =>
+  ["SET TRANSACTION ISOLATION LEVEL READ COMMITTED", ...statements].map((statement) =>
+    statement.replaceAll(
+      /"[^"]*"|'[^']*'|\$(\d+)/g,
+      (text, number: string | undefined) => number === undefined ? text : literal(values[Number(number) - 1])
+    )
   )
 
 /** The SQLSTATE of a write on a standby, or on a connection that may only read. */
@@ -81,7 +86,7 @@ export const isSqlState = (code: string | undefined): code is string =>
 /** The client cannot read its certificates, does not trust that of the server, or the server has no TLS. */
 export const isTlsMistake = (error: unknown): boolean =>
   /^(ERR_OSSL_|ERR_TLS_CERT|CERT_|SELF_SIGNED|DEPTH_ZERO|UNABLE_TO)/.test(codeOf(error) ?? "") ||
-  reasonOf(error).includes("does not support SSL")
+  /does not support (SSL|TLS)/.test(reasonOf(error))
 
 /** The innermost message of an error. */
 export const reasonOf = (error: unknown): string => {

@@ -35,6 +35,7 @@ import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import * as NodeId from "../core/NodeId.js"
+import * as Sides from "../edition/Sides.js"
 import { configured } from "../network/internal/config.js"
 import { Network } from "../network/Network.js"
 import { driverOf, sharing } from "../postgres/driver.js"
@@ -98,7 +99,7 @@ export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError
       const client = yield* PgClient
       const found = yield* Effect.mapError(driverOf(client), failure)
       const partitions = yield* prepare(client.withoutTransforms(), schema, wanted)
-      if (Either.isLeft(found)) yield* Effect.logWarning(`${service}: ${sharing(found.left)}`)
+      if (Either.isLeft(found)) yield* Effect.logWarning(`${service}: ${sharing(Sides.left(found))}`)
       const runner = new Runner(yield* sessionsOf(client, Either.getOrUndefined(found)), timeoutMillis)
       return { node, network: yield* Network, ...callsOf(runner, { partitions, schema, timeoutMillis }) }
     })

@@ -36,6 +36,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
+import * as Sides from "../edition/Sides.js"
 import { configured } from "../network/internal/config.js"
 import { driverOf, sharing } from "../postgres/driver.js"
 import { listenerOf } from "../postgres/listen.js"
@@ -102,7 +103,7 @@ export const layer = (options: Options = {}): Layer.Layer<SharedLog, LogError, P
       const client = yield* PgClient
       const found = yield* Effect.mapError(driverOf(client), failure)
       yield* prepare(client.withoutTransforms(), tables)
-      if (Either.isLeft(found)) yield* Effect.logWarning(`shared log: ${sharing(found.left)}`)
+      if (Either.isLeft(found)) yield* Effect.logWarning(`shared log: ${sharing(Sides.left(found))}`)
       const driver = Either.getOrUndefined(found)
       const runner = new Runner(yield* sessionsOf(client, driver), timeoutMillis)
       const news = yield* Notifications.make(

@@ -5,12 +5,14 @@
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Holder } from "../../contract/locks.js"
 import { Leading } from "../../contract/locks.js"
+import * as Sides from "../../edition/Sides.js"
 import * as Durations from "../../time/Durations.js"
 import type { BadRequest, Forbidden, LockTimeout, ReadError, Unauthorized, WriteError } from "../ClientError.js"
 import { LockLost, Unavailable } from "../ClientError.js"
@@ -60,8 +62,8 @@ const campaign = ({ acquire }: Locks, key: string, value: string, options: Campa
     const limit = options.timeout === undefined ? Infinity : Duration.toMillis(options.timeout)
     for (let failures = 0;; failures++) {
       const outcome = yield* Effect.either(acquire(key, { ...options, value, timeout: Math.max(0, limit - now()) }))
-      if (outcome._tag === "Right") return outcome.right
-      const error = outcome.left
+      if (Either.isRight(outcome)) return Sides.right(outcome)
+      const error = Sides.left(outcome)
       const mayPass = isRetryable(error, true) || (error instanceof Unavailable && error.reason === "Full")
       if (!mayPass || now() >= limit) return yield* error
       if (failures === 0) yield* Effect.logWarning(`the candidate for ${JSON.stringify(key)} waits: ${error.message}`)

@@ -16,6 +16,7 @@ import * as Predicate from "effect/Predicate"
 import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { answerFull, maxBatch } from "../../contract/batch.js"
+import * as Fibers from "../../edition/Fibers.js"
 import { OutcomeUnknown, TooLarge, Unavailable } from "../ClientError.js"
 import type { Asked, BatchError, Done, Refusal } from "./batch.js"
 import { execute, outcomeOf } from "./batch.js"
@@ -291,7 +292,7 @@ export class Pipeline {
     const checkAll = Effect.sync(() => {
       const busy = this.senders.filter(({ flight }) => flight !== undefined)
       for (const { fiber, flight } of busy) {
-        if (++flight!.checks === maxChecks) fiber?.unsafeInterruptAsFork(fiber.id())
+        if (++flight!.checks === maxChecks && fiber !== undefined) Fibers.interrupt(fiber)
       }
       if (busy.length === 0) this.checker = undefined
       return busy.length > 0
@@ -312,7 +313,7 @@ export class Pipeline {
     for (const waiting of this.waiting.splice(0)) this.end(waiting, closed)
     return Effect.forEach(
       [this.checker, ...this.senders.map(({ fiber }) => fiber)].flatMap((fiber) => fiber ?? []),
-      (fiber) => Effect.zipRight(fiber.interruptAsFork(fiber.id()), fiber.await),
+      (fiber) => Effect.zipRight(Effect.sync(() => Fibers.interrupt(fiber)), Fibers.exitOf(fiber)),
       { discard: true }
     )
   })

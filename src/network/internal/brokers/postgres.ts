@@ -1,5 +1,6 @@
 /** Links through the notifications of a PostgreSQL server. */
 import type { PgClient } from "@effect/sql-pg/PgClient"
+import type { SqlClient } from "@effect/sql/SqlClient"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
@@ -8,11 +9,12 @@ import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
+import * as Sides from "../../../edition/Sides.js"
 import { driverOf, sharing } from "../../../postgres/driver.js"
 import { listenerOf } from "../../../postgres/listen.js"
 import { Runner } from "../../../postgres/runner.js"
 import { sessionsOf } from "../../../postgres/sessions.js"
-import { isTlsMistake } from "../../../postgres/sql.js"
+import { codeOf, isTlsMistake, reasonOf } from "../../../postgres/sql.js"
 import * as Durations from "../../../time/Durations.js"
 import { BrokerError } from "../../NetworkError.js"
 import type { BrokerOptions, Identified, NetworkService } from "../types.js"
@@ -41,18 +43,18 @@ SELECT pg_notify(channel, payload) FROM setting, unnest($1::text[], $2::text[]) 
 
 /** What the server or its client reported, without what surrounds it. */
 const problemOf = (
-  { cause, message }: SqlError
+  error: SqlError
 ): { readonly reason: BrokerError["reason"]; readonly detail: string } => {
-  const code = cause instanceof Error && "code" in cause ? String(cause.code) : ""
+  const code = codeOf(error) ?? ""
   return {
-    reason: isTlsMistake(cause)
+    reason: isTlsMistake(error)
       ? "options"
       : code.startsWith("28")
       ? "credentials"
       : code === "42501"
       ? "forbidden"
       : "unreachable",
-    detail: cause instanceof Error && cause.message !== "" ? cause.message : code === "" ? message : code
+    detail: reasonOf(error)
   }
 }
 
@@ -60,7 +62,7 @@ const addressOf = (cluster: string, node: string): string =>
   `synod_node_${createHash("sha256").update(JSON.stringify([cluster, node])).digest("hex").slice(0, 40)}`
 
 /** Waits for a server that cannot be reached, as the rest of the start does. */
-const connect = (client: PgClient, server: string) =>
+const connect = (client: PgClient & SqlClient, server: string) =>
   Effect.gen(function*() {
     let detail = "no answer in time"
     const found = yield* driverOf(client).pipe(
@@ -73,14 +75,14 @@ const connect = (client: PgClient, server: string) =>
         onTimeout: () => new BrokerError({ server, reason: "unreachable", detail })
       })
     )
-    if (Either.isLeft(found)) yield* Effect.logWarning(`network: ${sharing(found.left)}`)
+    if (Either.isLeft(found)) yield* Effect.logWarning(`network: ${sharing(Sides.left(found))}`)
     const driver = Either.getOrUndefined(found)
     return { listen: listenerOf(client, driver), run: new Runner(yield* sessionsOf(client, driver), lostMillis).run }
   })
 
 export const makePostgres = (
   options: BrokerOptions & Identified,
-  client: PgClient
+  client: PgClient & SqlClient
 ): Effect.Effect<NetworkService, BrokerError, Scope.Scope> =>
   Effect.gen(function*() {
     const { host = "localhost", port = 5432 } = client.config

@@ -7,7 +7,9 @@ import type { Connection } from "@effect/sql/SqlConnection"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import type { Row, Rows } from "../../../../postgres/sessions.js"
+import { execute, executeAll } from "../../../../edition/Postgres.js"
+import { cancellable } from "../../../../edition/Transactions.js"
+import type { Row } from "../../../../postgres/sessions.js"
 import { terminateSelf } from "../../../../postgres/sessions.js"
 import { codeOf, identifier, quoted, readOnly, reasonOf, standby, waitsForStandby } from "../../../../postgres/sql.js"
 import * as Durations from "../../../../time/Durations.js"
@@ -34,14 +36,21 @@ export const backendOf = (pid: string, start: string): string =>
 
 const ownBackend = `${backendOf("pg_backend_pid()", "now()")} AS backend`
 
+/** The columns that tell the transaction of a branch from a later one. */
+const marks = `${ownBackend}, current_setting('synod.branch', true) AS branch`
+
 /**
- * The work can set its isolation level only before the first query, so the query has a transaction of its own. All
- * transactions of one request have the same start.
+ * The work can set its isolation level only before the first query, so the query has a transaction of its own. With the
+ * client of Effect 3, all transactions of one request have the same start. With that of Effect 4, only the setting tells.
  */
-const begin =
-  `BEGIN; SELECT ${ownBackend}, ${standby}, ${database}, session_user AS login, current_setting('role') AS role,
-    ${waitsForStandby} AS replicated;
-  COMMIT; BEGIN`
+const begin = (name: string): ReadonlyArray<string> => [
+  "BEGIN",
+  `SELECT ${ownBackend}, ${quoted(name)}::text AS branch, ${standby}, ${database}, session_user AS login,
+    current_setting('role') AS role, ${waitsForStandby} AS replicated`,
+  "COMMIT",
+  "BEGIN",
+  `SET LOCAL synod.branch = ${quoted(name)}`
+]
 
 /** @internal */
 export interface Branch {
@@ -50,6 +59,8 @@ export interface Branch {
   /** The role that will end the branch. */
   readonly role: string
   readonly work: Effect.Effect<unknown, unknown>
+  /** Waits for the end of the branch, and returns whether it has committed. */
+  readonly outcome: Effect.Effect<boolean>
   /** The connection broke on the way, and this backend may still prepare the transaction. */
   readonly onUnsure: (backend: string) => void
 }
@@ -65,27 +76,25 @@ export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared
     Effect.gen(function*() {
       const connection = yield* restore(access.admit(branch.name, branch.tx))
       // a late request to cancel can hit the first attempt, and an open transaction must not return to the pool
-      const rollback = Effect.ignore(Effect.retry(run(connection, "ROLLBACK"), { times: 2 }))
+      const rollback = Effect.ignore(Effect.retry(execute(connection, "ROLLBACK"), { times: 2 }))
       let isStandby = false
-      const { backend, isReadOnly } = yield* Effect.gen(function*() {
-        const [begun] = (yield* run(connection, begin)).flat()
-        const backend = String(begun?.["backend"])
+      const backend = yield* Effect.gen(function*() {
+        const [begun] = (yield* executeAll(connection, begin(branch.name))).flat()
         isStandby = begun?.["standby"] === true
         access.isReplicated = begun?.["replicated"] === true
-        const own = cancellable(connection, access, backend)
+        const own = cancellable(connection, cancelling(access, String(begun?.["backend"])))
         const work = new Work(access.sql, own, String(begun?.["database"]))
-        const answer = yield* work.run(restore(branch.work))
+        const answer = yield* work.run(restore(branch.work), branch.outcome)
         const isReadOnly = answer === "ReadOnly" && !(yield* hasWritten(connection, begun, work))
         if (isStandby && !isReadOnly) return yield* new VoteNo({ reason: "the server is a standby" })
-        if (!isReadOnly) yield* restore(conclude(own, begun, branch.role))
-        return { backend, isReadOnly }
+        return isReadOnly ? undefined : yield* restore(conclude(own, begun, branch.role))
       }).pipe(Effect.onError((cause) =>
         // the address may lead to the primary by now
         isStandby || codeOf(Cause.squash(cause)) === readOnly
           ? Effect.zipRight(rollback, terminateSelf(connection))
           : rollback
       ))
-      if (isReadOnly) return yield* Effect.as(run(connection, "COMMIT"), "ReadOnly" as const)
+      if (backend === undefined) return yield* Effect.as(execute(connection, "COMMIT"), "ReadOnly" as const)
       const isPrepared = yield* Effect.tapError(
         prepareTransaction(connection, branch.name),
         () => Effect.sync(() => branch.onUnsure(backend))
@@ -101,7 +110,7 @@ const hasWritten = (
   work: Work
 ): Effect.Effect<boolean, SqlError | VoteNo> =>
   Effect.flatMap(
-    inspect(connection, begun, `${restoreRole(begun)}; SELECT ${written}, ${ownBackend}`),
+    inspect(connection, begun, [...restoreRole(begun), `SELECT ${written}, ${marks}`]),
     (row) =>
       row === undefined && work.mayHaveWritten
         ? new VoteNo({ reason: rolledBack })
@@ -110,65 +119,55 @@ const hasWritten = (
 
 /**
  * Only the role that prepares a transaction may end it, so this returns from a role that the work has set. Deferred
- * triggers run before, with the role of the work.
+ * triggers run before, with the role of the work. Returns the backend.
  */
 const conclude = (
   connection: Connection,
   begun: Row | undefined,
   role: string
-): Effect.Effect<void, SqlError | VoteNo> =>
+): Effect.Effect<string, SqlError | VoteNo> =>
   inspect(
     connection,
     begun,
-    `SET CONSTRAINTS ALL IMMEDIATE; ${restoreRole(begun)};
-     SET LOCAL SESSION AUTHORIZATION DEFAULT; SET LOCAL ROLE ${identifier(role)}; SELECT ${ownBackend}`
-  ).pipe(Effect.flatMap((row) => row === undefined ? new VoteNo({ reason: rolledBack }) : Effect.void))
+    [
+      "SET CONSTRAINTS ALL IMMEDIATE",
+      ...restoreRole(begun),
+      "SET LOCAL SESSION AUTHORIZATION DEFAULT",
+      `SET LOCAL ROLE ${identifier(role)}`,
+      `SELECT ${marks}`
+    ]
+  ).pipe(Effect.flatMap((row) =>
+    row === undefined ? new VoteNo({ reason: rolledBack }) : Effect.succeed(String(row["backend"]))
+  ))
 
 /** A function may have set a role for the session, which the next user of the connection would have. */
-const restoreRole = (begun: Row | undefined): string =>
-  `SET SESSION AUTHORIZATION ${quoted(String(begun?.["login"]))}; SET ROLE ${quoted(String(begun?.["role"]))}`
+const restoreRole = (begun: Row | undefined): ReadonlyArray<string> => [
+  `SET SESSION AUTHORIZATION ${quoted(String(begun?.["login"]))}`,
+  `SET ROLE ${quoted(String(begun?.["role"]))}`
+]
 
 /** Returns the row of the statements, or undefined if the transaction has failed. Fails if it is another transaction. */
 const inspect = (
   connection: Connection,
   begun: Row | undefined,
-  statements: string
+  statements: ReadonlyArray<string>
 ): Effect.Effect<Row | undefined, SqlError | VoteNo> =>
-  run(connection, statements).pipe(
+  executeAll(connection, statements).pipe(
     Effect.map((rows) => rows.flat()[0]),
     Effect.catchIf((error) => codeOf(error) === code.failedBefore, () => Effect.succeed(undefined)),
     Effect.filterOrFail(
-      (row) => row === undefined || row["backend"] === begun?.["backend"],
+      (row) => row === undefined || row["backend"] === begun?.["backend"] || row["branch"] === begun?.["branch"],
       () => new VoteNo({ reason: endedByWork })
     )
   )
 
-/**
- * The connection for the work. The client would cancel an interrupted statement through its pool, which may be full of
- * work that waits for this one. Its request could also arrive late, and hit another transaction.
- */
-const cancellable = (connection: Connection, access: Access, backend: string): Connection => {
+/** Cancels the statement of a backend, again and again. A request has no effect before the statement has begun. */
+const cancelling = (access: Access, backend: string): Effect.Effect<void> => {
   const cancel = access.run(
     `SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE ${backendOf("pid", "xact_start")} = $1`,
     backend
   )
-  // a request has no effect before its statement has begun
-  const cancelling = Effect.repeatN(Effect.zipRight(Effect.ignore(cancel), Durations.sleep(100)), 50)
-  const guarded = <A>(statement: Effect.Effect<A, SqlError>) =>
-    Effect.uninterruptibleMask((restore) =>
-      Effect.flatMap(Effect.forkDaemon(statement), (fiber) =>
-        Effect.onInterrupt(
-          restore(Effect.fromFiber(fiber)),
-          () => Effect.raceFirst(Effect.interruptible(fiber.await), Effect.interruptible(cancelling))
-        ))
-    )
-  return {
-    execute: (...all) => guarded(connection.execute(...all)),
-    executeRaw: (...all) => guarded(connection.executeRaw(...all)),
-    executeValues: (...all) => guarded(connection.executeValues(...all)),
-    executeUnprepared: (...all) => guarded(connection.executeUnprepared(...all)),
-    executeStream: (...all) => connection.executeStream(...all)
-  }
+  return Effect.repeatN(Effect.zipRight(Effect.ignore(cancel), Durations.sleep(100)), 50)
 }
 
 const rolledBack = "PostgreSQL rolled the transaction back, because one of its statements had failed. " +
@@ -176,9 +175,6 @@ const rolledBack = "PostgreSQL rolled the transaction back, because one of its s
 
 const endedByWork = "the work has ended its transaction, so its writes may be committed although the transaction " +
   "aborts: check its data"
-
-const run = (connection: Connection, statement: string): Effect.Effect<Rows, SqlError> =>
-  connection.executeUnprepared(statement, [], undefined)
 
 /**
  * Whether the transaction is prepared. Where a statement failed before, or no transaction is open, PostgreSQL rolls
@@ -191,7 +187,7 @@ const prepareTransaction = (connection: Connection, name: string): Effect.Effect
     return typeof tag === "string"
       ? Effect.succeed(tag.startsWith("PREPARE"))
       : Effect.map(
-        run(connection, `SELECT gid FROM pg_prepared_xacts WHERE gid = ${quoted(name)}`),
+        execute(connection, `SELECT gid FROM pg_prepared_xacts WHERE gid = ${quoted(name)}`),
         (rows) => rows.length > 0
       )
   })

@@ -32,6 +32,8 @@ export class Branches {
   private readonly prepared = new Set<TxId>()
   /** The branches whose connection broke during the preparation, with the backend that may still complete it. */
   private readonly unsure = new Map<TxId, string>()
+  /** What tells the work of each open branch whether it has committed. */
+  private readonly waiting = new Map<TxId, (isCommitted: boolean) => void>()
   /** The decisions of recent branches, in two generations. */
   private outcomes = new Map<TxId, Command>()
   private olderOutcomes = new Map<TxId, Command>()
@@ -48,19 +50,24 @@ export class Branches {
   ): Effect.Effect<"Prepared" | "ReadOnly", VoteNo> {
     const { access, prepared, undecided, unsure } = this
     const name = this.names.of(tx)
-    const release = Effect.sync(() => {
-      undecided.delete(tx)
-      access.ended(name)
-    })
-    return Effect.sync(() => undecided.add(tx)).pipe(
-      Effect.zipRight(prepare(access, { name, tx, role, work, onUnsure: (backend) => unsure.set(tx, backend) })),
+    const release = (isCommitted: boolean) =>
+      Effect.sync(() => {
+        undecided.delete(tx)
+        this.ended(tx, isCommitted)
+      })
+    return Effect.suspend(() => {
+      undecided.add(tx)
+      const ended = new Promise<boolean>((resolve) => this.waiting.set(tx, resolve))
+      const outcome = Effect.promise(() => ended)
+      return prepare(access, { name, tx, role, work, outcome, onUnsure: (backend) => unsure.set(tx, backend) })
+    }).pipe(
       Effect.tap((answer) => {
-        if (answer === "ReadOnly") return release
+        if (answer === "ReadOnly") return release(true)
         prepared.add(tx)
         return access.isReplicated ? this.confirmPrepared(name) : Effect.void
       }),
       Effect.tapError(() =>
-        unsure.has(tx) || prepared.has(tx) ? Effect.orDie(Effect.retry(this.abort(tx), patience)) : release
+        unsure.has(tx) || prepared.has(tx) ? Effect.orDie(Effect.retry(this.abort(tx), patience)) : release(false)
       )
     )
   }
@@ -129,8 +136,17 @@ export class Branches {
       (all) => Effect.forEach(this.own(all), attempt, { discard: true })
     )
     return Effect.forever(
-      Effect.zipRight(Durations.sleep(watchMillis), Effect.ignore(Effect.when(search, () => this.isRecovered)))
+      Effect.zipRight(
+        Durations.sleep(watchMillis),
+        Effect.ignore(Effect.suspend(() => this.isRecovered ? search : Effect.void))
+      )
     )
+  }
+
+  private ended(tx: TxId, isCommitted: boolean): void {
+    this.access.ended(this.names.of(tx))
+    this.waiting.get(tx)?.(isCommitted)
+    this.waiting.delete(tx)
   }
 
   private own(all: ReadonlyArray<string>): ReadonlyArray<TxId> {
@@ -157,7 +173,7 @@ export class Branches {
         return yield* new Transient({ reason: "it is prepared again, as after a failover" })
       }
       this.problem = undefined
-      this.access.ended(name)
+      this.ended(tx, command === "COMMIT")
       if (this.prepared.delete(tx) && isMissed) yield* Effect.logWarning(vanished(name))
     }).pipe(
       Effect.mapError((error) => error instanceof Transient ? error : transient(error)),

@@ -10,17 +10,19 @@
  */
 import type { SqlClient } from "@effect/sql/SqlClient"
 import type { Connection } from "@effect/sql/SqlConnection"
-import { SqlError } from "@effect/sql/SqlError"
+import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import type * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
 import type * as Scope from "effect/Scope"
 import { randomInt } from "node:crypto"
+import { sqlError } from "../../../../edition/Postgres.js"
+import * as Sides from "../../../../edition/Sides.js"
 import { driverOf, sharing } from "../../../../postgres/driver.js"
 import { Runner } from "../../../../postgres/runner.js"
 import type { Done, Rows, Session, Sessions } from "../../../../postgres/sessions.js"
-import { borrowed, pooled, reserve, tooManyConnections } from "../../../../postgres/sessions.js"
+import { borrowed, pooled, reserve, together, tooManyConnections } from "../../../../postgres/sessions.js"
 import {
   codeOf,
   identifier,
@@ -92,7 +94,7 @@ export class Access {
       this.isReplicated = rows[0]?.["replicated"] === true
       const message = "no synchronous standby has confirmed it"
       return this.isReplicated && rows[0]?.["barrier"] === null
-        ? Effect.fail(new SqlError({ cause: new Error(message), message }))
+        ? Effect.fail(sqlError(message))
         : Effect.succeed(namesOf(rows))
     })
   )
@@ -104,10 +106,10 @@ export class Access {
 
   /** Runs a statement as another role. The connection is reset and dropped afterwards, so that nothing else has that role. */
   runAs(role: string, statement: string): Effect.Effect<Rows, SqlError> {
-    const text = `RESET SESSION AUTHORIZATION; SET ROLE ${identifier(role)}`
+    const setRole = together(["RESET SESSION AUTHORIZATION", `SET ROLE ${identifier(role)}`])
     const inRole = ({ drop, query }: Session): Session => ({
       query: (next, values, done) =>
-        query({ text }, [], (set) =>
+        query(setRole, [], (set) =>
           Either.isLeft(set)
             ? done(set)
             : query(next, values, (result) => query({ text: "RESET ROLE" }, [], () => done(result)))),
@@ -125,9 +127,9 @@ export class Access {
       if (this.isExamined) return
       const driver = yield* driverOf(this.sql)
       this.isExamined = true
-      if (Either.isLeft(driver)) return yield* Effect.logWarning(`participant: ${sharing(driver.left)}`)
-      this.source = pooled(driver.right, this.source, { ...limits, max: 1 }).sessions
-      this.further = pooled(driver.right, this.spare.sessions, { ...limits, max: 3 }).sessions
+      if (Either.isLeft(driver)) return yield* Effect.logWarning(`participant: ${sharing(Sides.left(driver))}`)
+      this.source = pooled(Sides.right(driver), this.source, { ...limits, max: 1 }).sessions
+      this.further = pooled(Sides.right(driver), this.spare.sessions, { ...limits, max: 3 }).sessions
     }))
   )
 
@@ -177,7 +179,10 @@ export class Access {
 
   /** Opens a connection for `run` before work can take the last one that the server or the pool allows. */
   private readonly open = Effect.async<void, SqlError>((resume, signal) =>
-    this.spare.sessions((taken) => resume(Either.map(taken, ({ release }) => release())), () => !signal.aborted)
+    this.spare.sessions(
+      (taken) => resume(Sides.toEffect(Either.map(taken, ({ release }) => release()))),
+      () => !signal.aborted
+    )
   )
 
   /** Whether work may wait for a branch of another transaction. */
@@ -249,7 +254,7 @@ class Spare {
     return {
       query: (query, values, done) =>
         session.query(query, values, (result) => {
-          isBroken = Either.isLeft(result) && !isSqlState(codeOf(result.left))
+          isBroken = Either.isLeft(result) && !isSqlState(codeOf(Sides.left(result)))
           done(result)
         }),
       release: () => end(isBroken ? "release" : undefined),

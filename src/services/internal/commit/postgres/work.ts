@@ -7,20 +7,17 @@
  *
  * @internal
  */
-import * as SqlClient from "@effect/sql/SqlClient"
+import type { SqlClient } from "@effect/sql/SqlClient"
 import type { Connection } from "@effect/sql/SqlConnection"
-import { SqlError } from "@effect/sql/SqlError"
-import * as Statement from "@effect/sql/Statement"
-import * as Context from "effect/Context"
+import type { SqlError } from "@effect/sql/SqlError"
 import * as Effect from "effect/Effect"
-import * as FiberRef from "effect/FiberRef"
-import * as Option from "effect/Option"
-import * as Stream from "effect/Stream"
+import { execute, sqlError } from "../../../../edition/Postgres.js"
+import { Savepoints } from "../../../../edition/Savepoints.js"
+import { within } from "../../../../edition/Transactions.js"
 import { reasonOf } from "../../../../postgres/sql.js"
 import { VoteNo } from "../../../AtomicCommit.js"
 import type { Command } from "./commands.js"
 import { commandsOf } from "./commands.js"
-import { Savepoints } from "./savepoints.js"
 
 /** A column that is equal for all connections to one database of a running server. */
 export const database = "extract(epoch FROM pg_postmaster_start_time()) || ' ' || current_database() AS database"
@@ -49,23 +46,15 @@ export class Work {
   private isUnchecked = false
   /** Whether an inner transaction has undone statements of other fibers. */
   private isOverlapped = false
-  private readonly savepoints = new Savepoints()
-  private readonly connection: Connection
+  private readonly savepoints: Savepoints
 
   /** `reached` is the column `database` of the connection. */
   constructor(
-    private readonly client: SqlClient.SqlClient,
-    private readonly inner: Connection,
+    private readonly client: SqlClient,
+    private readonly connection: Connection,
     private readonly reached: string
   ) {
-    this.connection = {
-      execute: (text, ...rest) => this.send(text, (sent) => inner.execute(sent, ...rest)),
-      executeRaw: (text, ...rest) => this.send(text, (sent) => inner.executeRaw(sent, ...rest)),
-      executeValues: (text, ...rest) => this.send(text, (sent) => inner.executeValues(sent, ...rest)),
-      executeUnprepared: (text, ...rest) => this.send(text, (sent) => inner.executeUnprepared(sent, ...rest)),
-      executeStream: (text, ...rest) =>
-        Stream.unwrap(this.send(text, (sent) => Effect.succeed(inner.executeStream(sent, ...rest))))
-    }
+    this.savepoints = new Savepoints(client)
   }
 
   /** Whether a statement that succeeded may have written. After one that failed, PostgreSQL no longer tells. */
@@ -73,27 +62,26 @@ export class Work {
     return this.hasWritten || this.isUnchecked
   }
 
-  run<A, E>(work: Effect.Effect<A, E>): Effect.Effect<A, E | VoteNo> {
-    const checking =
-      (outer: Option.Option<Statement.Statement.Transformer>): Statement.Statement.Transformer =>
-      (statement, sql, ...rest) =>
-        Effect.zipRight(
-          this.checkClient(statement, sql),
-          Option.isSome(outer) ? outer.value(statement, sql, ...rest) : Effect.succeed(statement)
-        )
-    return work.pipe(
+  /** `outcome` waits for the end of the branch, and returns whether it has committed. */
+  run<A, E>(work: Effect.Effect<A, E>, outcome: Effect.Effect<boolean>): Effect.Effect<A, E | VoteNo> {
+    return within({
+      client: this.client,
+      connection: this.connection,
+      database: [`SELECT ${database}`, this.reached],
+      outcome,
+      guard: (text, send) => this.guard(text, send),
+      refuse: (reason, cause) => this.refusal ??= cause === undefined ? reason : `${reason} (${reasonOf(cause)})`
+    }, work).pipe(
       Effect.tap(() => {
         const reason = this.refusal ?? (this.isOverlapped && this.mayHaveWritten ? overlapped : undefined)
         return reason === undefined ? Effect.void : new VoteNo({ reason })
       }),
       // a fiber that outlives the work would write in the transaction of the next user of the connection
-      Effect.ensuring(Effect.sync(() => this.refusal = "the work of the participant has ended")),
-      Effect.provideService(SqlClient.TransactionConnection, [this.connection, 0]),
-      Effect.locallyWith(Statement.currentTransformer, (outer) => Option.some(checking(outer)))
+      Effect.ensuring(Effect.sync(() => this.refusal = "the work of the participant has ended"))
     )
   }
 
-  private send<A>(text: string, execute: (text: string) => Effect.Effect<A, SqlError>): Effect.Effect<A, SqlError> {
+  private guard<A>(text: string, send: (text: string) => Effect.Effect<A, SqlError>): Effect.Effect<A, SqlError> {
     return Effect.suspend(() => {
       const commands = commandsOf(text)
       // the setting of the server is not known here
@@ -101,11 +89,12 @@ export class Work {
         ends.test(words)
       )
       if (ending !== undefined) this.refusal ??= endsItself(ending)
-      if (this.refusal !== undefined) return new SqlError({ cause: new Error(this.refusal), message: this.refusal })
+      if (this.refusal !== undefined) return Effect.fail(sqlError(this.refusal))
       const checks = Effect.zipRight(this.checkWrites(), this.checkSavepoints(commands[0]))
-      return Effect.tap(Effect.zipRight(checks, execute(local(text, commands))), () => {
+      return Effect.map(Effect.zipRight(checks, send(local(text, commands))), (result) => {
         this.hasWritten ||= commands.some(({ words }) => writes.test(words))
         this.isUnchecked ||= commands.some(({ words }) => !controls.test(words))
+        return result
       })
     })
   }
@@ -120,38 +109,14 @@ export class Work {
   private checkWrites(): Effect.Effect<void> {
     if (this.hasWritten || !this.isUnchecked) return Effect.void
     this.isUnchecked = false
-    return this.inner.executeUnprepared(`SELECT ${written}`, [], undefined).pipe(
+    return execute(this.connection, `SELECT ${written}`).pipe(
       Effect.onExit((exit) =>
         Effect.sync(() => this.hasWritten ||= exit._tag === "Failure" || exit.value[0]?.["written"] !== false)
       ),
       Effect.ignore
     )
   }
-
-  /** In a transaction, `@effect/sql` sends the statements of every client to its connection. */
-  private checkClient(statement: Statement.Statement<unknown>, sql: Statement.Constructor): Effect.Effect<void> {
-    const source = sourceOf(statement)
-    if (source === sourceOf(this.client.unsafe("")) || databases.get(source) === this.reached) return Effect.void
-    return Effect.gen(this, function*() {
-      const current = yield* Effect.serviceOption(SqlClient.TransactionConnection)
-      if (Option.getOrUndefined(current)?.[0] !== this.connection) return
-      const found = yield* sql.unsafe(`SELECT ${database}`).values.pipe(
-        Effect.locally(Statement.currentTransformer, Option.none()),
-        Effect.locallyWith(FiberRef.currentContext, Context.omit(SqlClient.TransactionConnection)),
-        Effect.either
-      )
-      if (found._tag === "Right" && found.right[0]?.[0] === this.reached) databases.set(source, this.reached)
-      else this.refusal ??= found._tag === "Right" ? otherClient : `${otherClient} (${reasonOf(found.left)})`
-    })
-  }
 }
-
-/** What the statements of one client have in common. `Statement` has no public way to tell its client. */
-const sourceOf = (statement: object): object =>
-  "acquirer" in statement && statement.acquirer instanceof Object ? statement.acquirer : Statement
-
-/** The databases that the other clients have reached. */
-const databases = new WeakMap<object, string>()
 
 /** PREPARE TRANSACTION keeps the settings of the session, also if the branch is rolled back later. */
 const local = (text: string, commands: ReadonlyArray<Command>): string =>
@@ -168,6 +133,3 @@ const endsItself = ({ words }: Command): string =>
 
 const overlapped = "an inner transaction failed while other fibers of the work sent statements, and has undone those " +
   "too. Run calls of sql.withTransaction one after the other"
-
-const otherClient = "the work used a client of another database, whose statements would run in the database of the " +
-  "participant. Give that database a participant of its own"

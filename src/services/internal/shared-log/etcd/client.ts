@@ -12,6 +12,7 @@ import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Stream from "effect/Stream"
+import * as Sides from "../../../../edition/Sides.js"
 import { LogOutcomeUnknown, LogRefused, LogUnavailable } from "../../../SharedLogError.js"
 import { type Answers, type Method, resultOf, txnMessage, type WatchMessage } from "./messages.js"
 import type { Options } from "./options.js"
@@ -114,9 +115,10 @@ class Login {
       if (this.token !== stale) return
       if (this.refusal !== before) return yield* this.refusal!
       const answer = yield* Effect.either(this.authenticate(at, { name: user.user, password: user.password }))
-      if (Either.isLeft(answer) && !answer.left.detail.includes("authentication is not enabled")) {
-        if (answer.left._tag === "LogRefused" && isOfCluster(answer.left)) this.refusal = answer.left
-        return yield* answer.left
+      const error = Either.isLeft(answer) ? Sides.left(answer) : undefined
+      if (error !== undefined && !error.detail.includes("authentication is not enabled")) {
+        if (error._tag === "LogRefused" && isOfCluster(error)) this.refusal = error
+        return yield* error
       }
       this.token = Either.getOrUndefined(answer)
       this.isDue = false
@@ -174,8 +176,8 @@ const connect = (transport: Transport, endpoints: ReadonlyArray<string>, { now, 
       const errors: Array<LogRefused | Unanswered> = []
       for (let tried = first, tries = 1, pause = firstPauseMillis;; tries++) {
         const answer = yield* Effect.either(once(call, tried))
-        if (Either.isRight(answer)) return { ...answer.right, isRepeated: errors.some(mayBeExecuted) }
-        const error = answer.left
+        if (Either.isRight(answer)) return { ...Sides.right(answer), isRepeated: errors.some(mayBeExecuted) }
+        const error = Sides.left(answer)
         errors.push(error)
         // only a transaction has an outcome that an earlier try at the same endpoint leaves open
         if (call.method !== "txn" && errors.length > endpoints.length) errors.shift()

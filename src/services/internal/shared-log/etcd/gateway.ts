@@ -146,7 +146,7 @@ export const overUndici = (tls: Tls | undefined): Effect.Effect<DirectTransport,
   Effect.gen(function*() {
     const open = opening(
       yield* Effect.acquireRelease(
-        Effect.sync(() => new Agent({ connect: { ...tls }, keepAliveTimeout: idleMillis })),
+        Effect.sync(() => new Agent({ connect: { ...tls }, keepAliveTimeout: idleMillis, allowH2: false })),
         (agent) => Effect.promise(() => agent.destroy())
       )
     )

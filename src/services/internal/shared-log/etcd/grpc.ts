@@ -138,7 +138,15 @@ const within = (promise: Promise<void>, millis: number): Promise<void> =>
   })
 
 const watch = (connection: Connection, request: Request): Stream.Stream<Answer, unknown> =>
-  Stream.async<Answer, unknown>((emit) => Effect.sync(connection.call(request, (exit) => void emit.done(exit))))
+  Stream.async<Answer, unknown>((emit) =>
+    Effect.sync(
+      connection.call(request, (exit) =>
+        void Exit.match(exit, {
+          onSuccess: (answer) => emit.single(answer),
+          onFailure: (cause) => emit.fail(Cause.squash(cause))
+        }))
+    )
+  )
 
 /** Returns `gateway` itself if the packages for gRPC are not installed. */
 export const overGrpc = (

@@ -5,6 +5,7 @@
  */
 import type { SqlError } from "@effect/sql/SqlError"
 import { detailOf, refusalOf } from "../../../../postgres/refusal.js"
+import { notAcquired } from "../../../../postgres/sessions.js"
 import { codeOf, isSqlState, reasonOf } from "../../../../postgres/sql.js"
 import { LogOutcomeUnknown, LogRefused, LogUnavailable } from "../../../SharedLogError.js"
 
@@ -30,7 +31,7 @@ const unsure = new Set(["08", "57", "58", "XX"])
 export const appendFailure = (error: SqlError): LogOutcomeUnknown | LogRefused | LogUnavailable => {
   const code = codeOf(error)
   const isUndone = isSqlState(code) && !unsure.has(code.slice(0, 2))
-  return isUndone || error.message.startsWith("Failed to acquire connection")
+  return isUndone || error.message.startsWith(notAcquired)
     ? failure(error)
     : new LogOutcomeUnknown({ engine, detail: reasonOf(error), cause: error })
 }

@@ -9,6 +9,7 @@ import * as Exit from "effect/Exit"
 import * as Random from "effect/Random"
 import { Buffer } from "node:buffer"
 import { bufferOf } from "../../../../codec/slab.js"
+import * as Sides from "../../../../edition/Sides.js"
 import type { Runner } from "../../../../postgres/runner.js"
 import type { Row } from "../../../../postgres/sessions.js"
 import { printable } from "../../../../postgres/sql.js"
@@ -77,9 +78,9 @@ const openAt = (database: Database, name: string, firstMark: number): Effect.Eff
     runner.attempt(statement, parameters, (result) => {
       if (Either.isLeft(result)) {
         nextMark += 2 ** markBits // others may have read these entries, and this client would not notice their loss
-        return onDone(Exit.fail(appendFailure(result.left)))
+        return onDone(Exit.fail(appendFailure(Sides.left(result))))
       }
-      const [row] = result.right
+      const [row] = Sides.right(result)
       // nothing was appended: the log is gone, or lacks what was seen
       if (row === undefined) return void Effect.runCallback(Effect.zipRight(head, last.gone), { onExit: onDone })
       const previous = Number(row["previous"])

@@ -15,6 +15,7 @@ import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { Listen } from "../../../../postgres/listen.js"
 import type { Runner } from "../../../../postgres/runner.js"
+import { reasonOf } from "../../../../postgres/sql.js"
 import * as Durations from "../../../../time/Durations.js"
 
 /** Between two notifications of one log, between two tests of the connection, and until a test must have arrived. */
@@ -136,7 +137,7 @@ export class Notifications {
   readonly listening: Effect.Effect<never> = Effect.suspend(() =>
     this.server.listen(this.channel, (payload) => this.heard(payload)).pipe(
       Effect.match({
-        onFailure: ({ cause, message }) => cause instanceof Error ? cause.message : message,
+        onFailure: reasonOf,
         onSuccess: () => "the connection was lost"
       }),
       Effect.raceFirst(Effect.zipRight(this.hello, this.testing)),

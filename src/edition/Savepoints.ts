@@ -2,6 +2,7 @@
  * Notices inner transactions that overlap. `sql.withTransaction` sets a savepoint, and returns to it if its body fails.
  * All fibers of the work share one connection, so that also undoes what the others have done meanwhile.
  */
+import type { SqlClient } from "@effect/sql/SqlClient"
 import * as Effect from "effect/Effect"
 import * as FiberRef from "effect/FiberRef"
 
@@ -19,6 +20,10 @@ const own = FiberRef.unsafeMake<ReadonlyMap<string, Savepoint>>(new Map(), { joi
 export class Savepoints {
   /** A rollback returns to the latest savepoint with its name. */
   private readonly latest = new Map<string, Savepoint>()
+
+  /** Only Effect 4 needs the client. */
+  // oxlint-disable-next-line no-useless-constructor
+  constructor(_client: SqlClient) {}
 
   /** Notes a statement of the current fiber by its first words. Returns whether it undoes statements of others. */
   see(words: string): Effect.Effect<boolean> {

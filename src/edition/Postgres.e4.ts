@@ -1,0 +1,109 @@
+/**
+ * The client of Effect 4 speaks the protocol itself. It sends one statement in each query, gives numbers a type, and
+ * drops the warnings of the server. One warning means that a commit is not replicated, so Synod's own connections use `pg`.
+ */
+import type { PgClient, PgClientConfig } from "@effect/sql-pg/PgClient"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Queue from "effect/Queue"
+import * as Redacted from "effect/Redacted"
+import type { Connection, Row } from "effect/sql/SqlConnection"
+import { SqlError, UnknownError } from "effect/sql/SqlError"
+import { connect } from "node:net"
+import type { Duplex } from "node:stream"
+import type * as Pg from "pg"
+
+type Rows = ReadonlyArray<Row>
+
+export const sqlError = (message: string, cause: unknown = new Error(message)): SqlError =>
+  new SqlError({ reason: new UnknownError({ cause, message }) })
+
+export const hasAddress = (_config: PgClientConfig): boolean => true
+
+/** The parts of a URL, which the client has accepted, by the names of libpq. */
+const partsOf = (secret: Redacted.Redacted | undefined): Partial<Record<string, string>> => {
+  if (secret === undefined) return {}
+  const { hostname, password, pathname, port, searchParams, username } = new URL(Redacted.value(secret))
+  const parts = {
+    host: hostname.replace(/^\[(.*)\]$/, "$1"),
+    port,
+    user: username,
+    password,
+    dbname: pathname.slice(1)
+  }
+  return Object.fromEntries([
+    ...Object.entries(parts).flatMap(([name, value]) => value === "" ? [] : [[name, decodeURIComponent(value)]]),
+    ...searchParams
+  ])
+}
+
+const ignore = (): void => {}
+
+/** The client takes a stream that connects by itself. `pg` expects the methods of a socket. */
+const asSocket = (stream: Duplex): Duplex =>
+  Object.assign(stream, {
+    ...!("unref" in stream) && { ref: ignore, unref: ignore, setNoDelay: ignore },
+    connect: () => process.nextTick(() => stream.emit("connect"))
+  })
+
+const escaped = (text: string): string => text.replaceAll(/[\s\\]/g, "\\$&")
+
+/** A field has priority over the URL, unlike in `pg`, and the defaults do not come from the variables of libpq. */
+export const loginOf = (config: PgClientConfig): Pg.ClientConfig => {
+  const url = partsOf(config.url)
+  const { password, path, startupParameters = {} } = config
+  const user = config.username ?? url["user"] ?? process.env["USER"] ?? process.env["USERNAME"]
+  const open = config.stream ?? (path === undefined ? undefined : () => connect({ path }))
+  const settings = Object.entries(startupParameters).map(([name, value]) => `-c ${escaped(`${name}=${value}`)}`)
+  const timeout = config.connectTimeout ?? Number(url["connect_timeout"] ?? 5) * 1_000
+  return {
+    host: config.host ?? url["host"] ?? "localhost",
+    port: config.port ?? Number(url["port"] ?? 5432),
+    database: config.database ?? url["dbname"] ?? user,
+    user,
+    password: Effect.isEffect(password)
+      ? () => Effect.runPromise(Effect.map(password, Redacted.value))
+      : password === undefined
+      ? url["password"]
+      : Redacted.value(password),
+    ssl: config.ssl ?? (url["sslmode"] ?? "disable") !== "disable",
+    application_name: config.applicationName ?? startupParameters["application_name"] ?? url["application_name"] ??
+      "@effect/sql-pg",
+    options: [config.startupOptions ?? url["options"] ?? [], settings].flat().join(" "),
+    connectionTimeoutMillis: Math.min(Duration.toMillis(timeout), 2 ** 31 - 1),
+    ...open && { stream: () => asSocket(open()) }
+  }
+}
+
+/** The client leaves the type of a string to the server. It refuses an array with numbers of several sizes. */
+const untyped = (value: unknown): unknown =>
+  Array.isArray(value) ? value.map(untyped) : typeof value === "number" ? String(value) : value
+
+export const execute = (
+  connection: Connection,
+  text: string,
+  values: ReadonlyArray<unknown> = []
+): Effect.Effect<Rows, SqlError> => connection.executeUnprepared(text, values.map(untyped), undefined)
+
+export const executeAll = (
+  connection: Connection,
+  statements: ReadonlyArray<string>
+): Effect.Effect<ReadonlyArray<Rows>, SqlError> =>
+  connection.executeBatch?.(statements.map((text) => [text, []])) ??
+    Effect.forEach(statements, (text) => execute(connection, text))
+
+/** A batch is a transaction, but no transaction block, which LOCK needs. */
+export const executeAtomically: typeof executeAll = (connection, statements) =>
+  executeAll(connection, ["BEGIN", ...statements, "COMMIT"]).pipe(
+    Effect.map((all) => all.slice(1, -1)),
+    Effect.tapError(() => Effect.ignore(execute(connection, "ROLLBACK")))
+  )
+
+export const listen = (
+  client: PgClient,
+  channel: string,
+  hear: (payload: string) => void
+): Effect.Effect<void, SqlError> =>
+  Effect.scoped(Effect.flatMap(client.listen(channel), (queue) =>
+    // the queue fails when the connection is lost
+    Effect.ignore(Effect.forever(Effect.map(Queue.take(queue), ({ payload }) => hear(payload))))))

@@ -1,0 +1,56 @@
+/** What Synod needs of Effect's client for PostgreSQL. In Effect 3 that client uses the package `pg`. */
+import type { PgClient, PgClientConfig } from "@effect/sql-pg/PgClient"
+import type { Connection, Row } from "@effect/sql/SqlConnection"
+import { SqlError } from "@effect/sql/SqlError"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Redacted from "effect/Redacted"
+import * as Stream from "effect/Stream"
+import type * as Pg from "pg"
+
+type Rows = ReadonlyArray<Row>
+
+export const sqlError = (message: string, cause: unknown = new Error(message)): SqlError =>
+  new SqlError({ cause, message })
+
+/** Whether a configuration names its server. A given pool without a host opens its sockets in a way of its own. */
+export const hasAddress = (config: PgClientConfig): boolean =>
+  !("host" in config) || (config.host ?? config.url ?? config.stream ?? process.env["PGHOST"]) !== undefined
+
+/** The options with which `pg` connects as the client does. */
+export const loginOf = (config: PgClientConfig): Pg.ClientConfig => ({
+  connectionString: config.url && Redacted.value(config.url),
+  host: config.host,
+  port: config.port,
+  database: config.database,
+  user: config.username,
+  password: config.password && Redacted.value(config.password),
+  ssl: config.ssl,
+  application_name: config.applicationName ?? "@effect/sql-pg",
+  connectionTimeoutMillis: Duration.toMillis(config.connectTimeout ?? "5 seconds"),
+  ...config.stream && { stream: config.stream }
+})
+
+/** Executes one statement. The server infers the types of its parameters. */
+export const execute = (
+  connection: Connection,
+  text: string,
+  values: ReadonlyArray<unknown> = []
+): Effect.Effect<Rows, SqlError> => connection.executeUnprepared(text, values, undefined)
+
+/** Sends two or more statements in one request, which ends at the first error. Returns the rows of each. */
+export const executeAll = (
+  connection: Connection,
+  statements: ReadonlyArray<string>
+): Effect.Effect<ReadonlyArray<Rows>, SqlError> => connection.executeUnprepared(statements.join(";\n"), [], undefined)
+
+/** The same as one transaction, on a connection that has no open one. */
+export const executeAtomically = executeAll
+
+/** Calls `hear` with each payload of a channel, through the client. */
+export const listen = (
+  client: PgClient,
+  channel: string,
+  hear: (payload: string) => void
+): Effect.Effect<void, SqlError> =>
+  Stream.runForEach(client.listen(channel), (payload) => Effect.sync(() => hear(payload)))

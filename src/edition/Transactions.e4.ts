@@ -1,0 +1,87 @@
+/** In Effect 4 a transaction belongs to one client, and only its `withTransaction` can make the services for one. */
+import type { PgConnection } from "@effect/sql-pg/PgConnection"
+import * as Context from "effect/Context"
+import * as Deferred from "effect/Deferred"
+import * as Effect from "effect/Effect"
+import type { SqlClient } from "effect/sql/SqlClient"
+import type { Connection } from "effect/sql/SqlConnection"
+import type { SqlError } from "effect/sql/SqlError"
+import * as Statement from "effect/sql/Statement"
+import * as Stream from "effect/Stream"
+
+export type Guard = <A>(
+  text: string,
+  execute: (text: string) => Effect.Effect<A, SqlError>
+) => Effect.Effect<A, SqlError>
+
+export interface Transaction {
+  readonly client: SqlClient
+  readonly connection: Connection
+  readonly guard: Guard
+  readonly database: readonly [query: string, answer: string]
+  readonly refuse: (reason: string, cause?: SqlError) => void
+  readonly outcome: Effect.Effect<boolean>
+}
+
+/** Without `executeBatch`, the statements of a batch pass the guard one by one. */
+const wrap = (inner: Connection, guard: Guard): Connection => {
+  // a `PgClient` expects this field, and sends `queryTextValues` to it
+  const { connection } = inner as { readonly connection?: PgConnection }
+  const queryTextValues: PgConnection["queryTextValues"] = (text, ...rest) =>
+    guard(text, (sent) => connection!.queryTextValues(sent, ...rest))
+  return {
+    ...connection && { connection: Object.create(connection, { queryTextValues: { value: queryTextValues } }) },
+    execute: (text, ...rest) => guard(text, (sent) => inner.execute(sent, ...rest)),
+    executeRaw: (text, ...rest) => guard(text, (sent) => inner.executeRaw(sent, ...rest)),
+    executeValues: (text, ...rest) => guard(text, (sent) => inner.executeValues(sent, ...rest)),
+    executeValuesUnprepared: (text, ...rest) => guard(text, (sent) => inner.executeValuesUnprepared(sent, ...rest)),
+    executeUnprepared: (text, ...rest) => guard(text, (sent) => inner.executeUnprepared(sent, ...rest)),
+    executeStream: (text, ...rest) =>
+      Stream.unwrap(guard(text, (sent) => Effect.succeed(inner.executeStream(sent, ...rest))))
+  }
+}
+
+/** The client cancels over a socket of its own, and ends the connection if the request might arrive late. */
+export const cancellable = (connection: Connection, _cancel: Effect.Effect<void>): Connection => connection
+
+/**
+ * Returns the services of a transaction of the client, which stays open until the outcome is known. So `afterCommit`
+ * waits for the decision. Synod begins and ends the real transaction, so the client's own BEGIN and COMMIT are not sent.
+ */
+const servicesOf = ({ client, connection, guard, outcome }: Transaction): Effect.Effect<Context.Context<never>> =>
+  Effect.suspend(() => {
+    const services = Deferred.makeUnsafe<Context.Context<never>>()
+    let isOpen = false
+    const guarded = wrap(connection, (text, execute) => isOpen ? guard(text, execute) : Effect.succeed([] as never))
+    const body = Effect.gen(function*() {
+      isOpen = true
+      yield* Deferred.succeed(services, yield* Effect.context<never>())
+      const isCommitted = yield* outcome
+      isOpen = false
+      if (!isCommitted) return yield* Effect.interrupt
+    })
+    return client.withTransaction(body).pipe(
+      Effect.provideService(client.transactionService, [guarded, -1]), // the depth before the outermost transaction
+      Effect.onError((cause) => Deferred.die(services, cause)),
+      Effect.forkDetach({ startImmediately: true }),
+      Effect.andThen(Deferred.await(services))
+    )
+  })
+
+export const within = <A, E>(transaction: Transaction, work: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+  Effect.flatMap(servicesOf(transaction), (services) => {
+    const { client, refuse } = transaction
+    const outer = Context.get(services, Statement.CurrentTransformer)
+    const checking: Statement.Transformer = (statement, sql, fiber, span) => {
+      const isOwn = "transactionService" in sql && sql.transactionService === client.transactionService
+      if (isOwn || Context.getOrUndefined(fiber.context, client.transactionService) === undefined) {
+        return outer?.(statement, sql, fiber, span) ?? Effect.succeed(statement)
+      }
+      refuse(otherClient)
+      return Effect.succeed(client.unsafe("SELECT"))
+    }
+    return Effect.provideContext(work, Context.add(services, Statement.CurrentTransformer, checking))
+  })
+
+const otherClient = "the work used another client, whose statements would commit outside of the transaction. " +
+  "Use the client of the participant, and give another database a participant of its own"
