@@ -101,7 +101,7 @@ export class Draft {
     else this.schedule(nextTime(repeat, timeOf(key), this.subject.epoch.site.tasks.timeOfDay()), reminder)
     if (name !== purge || this.row.state !== undefined) return
     this.trim(0, Math.ceil(Math.min(this.subject.epoch.site.settings.maxStepBytes / 2 / maxKeyLength, purgedAtOnce)))
-    if (this.row.firstEvent <= this.row.lastEvent) this.schedule(0, reminder)
+    if (this.row.firstEvent <= this.row.lastEvent) this.schedule(timeOf(key), reminder)
   }
 
   publish(event: unknown): number {

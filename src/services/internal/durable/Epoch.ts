@@ -35,7 +35,7 @@ export class Epoch {
   ticket = 0
   committed = 0
   /** The earliest time at which a row may be due that has not been looked at. */
-  readonly due: Record<Calendar, number> = { reminders: 0, expiry: 0 }
+  readonly due: Record<Calendar, number> = { reminders: -Infinity, expiry: -Infinity }
   private readonly gates = new Set<() => void>()
   private readonly waiting = new Ring<readonly [ticket: number, then: () => void]>()
 

@@ -22,10 +22,17 @@ export const endOf = (key: string): string => `${key}0`
 
 const digits = 16
 
+/** A negative number is written as a minus sign, and its distance from this one. */
+const least = -1e15
+
 /** Returns a text that sorts like the number. Times beyond the range of a Date become its end. */
-export const ordered = (n: number): string => String(Math.min(Math.max(0, Math.ceil(n)), 8.64e15)).padStart(digits, "0")
+export const ordered = (number: number): string => {
+  const n = Math.min(Math.max(least, Math.ceil(number)), 8.64e15)
+  return n < 0 ? `-${String(n - least).padStart(digits - 1, "0")}` : String(n).padStart(digits, "0")
+}
 
 /** Returns the time with which a key begins. */
-export const timeOf = (key: string): number => Number(key.slice(0, digits))
+export const timeOf = (key: string): number =>
+  key.startsWith("-") ? least + Number(key.slice(1, digits)) : Number(key.slice(0, digits))
 
 export const eventKey = (actorKey: string, number: number): string => `${actorKey}/${ordered(number)}`
