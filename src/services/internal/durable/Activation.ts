@@ -187,7 +187,9 @@ export class Activation implements Subject {
       return (this.subscribers ??= new Subscribers(this, () => this.row)).poll(delivery!, body.after)
     }
     if (reminder !== undefined && !this.row.reminders.some(([, key]) => key === reminder.key)) {
-      return reminder.onEnd(true)
+      // it was removed after it had been read, or while it was a dead letter
+      const removal = { table: "reminders", key: reminder.key, value: undefined } as const
+      return void epoch.step([removal], [], undefined, undefined, () => reminder.onEnd(true))
     }
     if (message === undefined) return this.submit(item, this.open(item), this.row.state, done())
     if (!formats.has(type, message)) {

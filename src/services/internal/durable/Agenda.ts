@@ -4,11 +4,12 @@
  */
 import type { Page } from "../actor-store/types.js"
 import type { Calendar, Epoch } from "./Epoch.js"
+import type { Layout } from "./records.js"
 import { timeOf } from "./rowKeys.js"
 import type { Site } from "./Site.js"
 
 /** Handles a row. It calls `onEnd` when that is durable, or with false if the row must be tried again later. */
-export type OnDue = (epoch: Epoch, key: string, value: Uint8Array, onEnd: (isDone: boolean) => void) => void
+export type OnDue<A> = (epoch: Epoch, key: string, row: A, onEnd: (isDone: boolean) => void) => void
 
 const retryMillis = 5_000
 const maxUnfinished = 2_048
@@ -21,13 +22,18 @@ interface Pass {
   readonly ended: Array<string>
 }
 
-export class Agenda {
+export class Agenda<A> {
   private readonly passes = new WeakMap<Epoch, Pass>()
   private isReading = false
   private budget = 0
   private turn = 0
 
-  constructor(private readonly site: Site, private readonly table: Calendar, private readonly onDue: OnDue) {}
+  constructor(
+    private readonly site: Site,
+    private readonly table: Calendar,
+    private readonly layout: Layout<A>,
+    private readonly onDue: OnDue<A>
+  ) {}
 
   private passOf(epoch: Epoch): Pass {
     if (!this.passes.has(epoch)) this.passes.set(epoch, { cursor: undefined, unfinished: new Set(), ended: [] })
@@ -76,13 +82,23 @@ export class Agenda {
       if (pass.unfinished.has(key)) continue
       this.budget--
       pass.unfinished.add(key)
-      tasks.guard(() =>
-        this.onDue(epoch, key, value, (isDone) => {
-          pass.ended.push(key)
-          if (!isDone) epoch.due[table] = Math.min(epoch.due[table], tasks.timeOfDay() + retryMillis)
-        })
-      )
+      tasks.guard(() => this.begin(epoch, key, value))
     }
     if (!hasMore) pass.cursor = undefined
+  }
+
+  private begin(epoch: Epoch, key: string, value: Uint8Array): void {
+    const { site: { tasks }, table } = this
+    const onEnd = (isDone: boolean): void => {
+      this.passOf(epoch).ended.push(key)
+      if (!isDone) epoch.due[table] = Math.min(epoch.due[table], tasks.timeOfDay() + retryMillis)
+    }
+    let row: A
+    try {
+      row = this.layout.decode(value)
+    } catch (error) {
+      return epoch.setAside(table, key, value, error, () => onEnd(true))
+    }
+    this.onDue(epoch, key, row, onEnd)
   }
 }

@@ -5,7 +5,7 @@ import { serving } from "../../../protocols/durable-actors/Host.js"
 import { overheadBytes, type Table, type Write } from "../../../protocols/durable-actors/Rows.js"
 import { isNext } from "../../../protocols/durable-actors/Sessions.js"
 import type * as Protocol from "../../../protocols/durable-actors/Types.js"
-import { Refused } from "./errors.js"
+import { Refused, textOf } from "./errors.js"
 import * as records from "./records.js"
 import { actorKey, ordered, partitionOf, timeOf } from "./rowKeys.js"
 import type { Site } from "./Site.js"
@@ -128,6 +128,22 @@ export class Epoch {
     return { partition: partitionOf(to, this.site.store.partitions), from, to, body }
   }
 
+  /** Moves a row that cannot be decoded into a dead letter, which keeps its bytes. */
+  setAside(table: Calendar | "jobs", key: string, bytes: Uint8Array, error: unknown, onCommitted?: () => void): void {
+    const cause = `the row ${key} of ${table} cannot be read at ${this.site.store.node}: ${textOf(error)}`
+    const message = { format: "", tag: table, bytes }
+    const rows = [
+      { table, key, value: undefined },
+      this.deadLetter({ type: "", id: "", message, isJob: false, origin: key, cause })
+    ]
+    if (sizeOf(rows, [], done()) <= this.site.settings.maxStepBytes) {
+      this.step(rows, [], undefined, undefined, onCommitted)
+    } else {this.site.tasks.warn(
+        "large row",
+        `${cause}. It is too large for a dead letter, and waits for the next owner`
+      )}
+  }
+
   /** Returns the row of a new dead letter. */
   deadLetter(letter: records.DeadLetterRow): Row {
     const { counters, tasks, unique } = this.site
@@ -135,7 +151,9 @@ export class Epoch {
     counters.deadLetters++
     tasks.warn(
       `dead ${type} ${message.tag}`,
-      `${message.tag} for ${type} ${JSON.stringify(id)} is a dead letter: ${cause}`
+      `${
+        message.format === "" ? "a row" : `${message.tag} for ${type} ${JSON.stringify(id)}`
+      } is a dead letter: ${cause}`
     )
     const key = `${ordered(tasks.timeOfDay())}/${unique()}`
     return { table: "dead_letters", key, value: records.deadLetterRow.encode(letter) }

@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import { Activation } from "./Activation.js"
 import { Agenda } from "./Agenda.js"
+import { removeDeadLetter } from "./deadLetters.js"
 import { type Delivery, Epoch, type Row } from "./Epoch.js"
 import { textOf } from "./errors.js"
 import { Jobs } from "./Jobs.js"
@@ -28,22 +29,21 @@ export class Hosting {
   readonly awake = new Set<Activation>()
   private awakeBytes = 0
   private readonly polled = new Set<Activation>()
-  private readonly reminders: Agenda
-  private readonly expiry: Agenda
+  private readonly reminders: Agenda<records.ReminderRow>
+  private readonly expiry: Agenda<string>
 
   constructor(private readonly site: Site) {
     this.jobs = new Jobs(site)
-    this.reminders = new Agenda(site, "reminders", (epoch, key, value, onEnd) => {
-      const row = records.reminderRow.decode(value)
+    this.reminders = new Agenda(site, "reminders", records.reminderRow, (epoch, key, row, onEnd) => {
       const actor = this.wake(this.partitions.get(epoch.partition)!, row.type, row.id)
       site.counters.reminders++
       if (actor === undefined) onEnd(false)
       else actor.offer({ message: row.message, reminder: { key, row, onEnd } })
     })
-    this.expiry = new Agenda(site, "expiry", (epoch, key, value, onEnd) => {
+    this.expiry = new Agenda(site, "expiry", records.expiryRow, (epoch, key, name, onEnd) => {
       const rows: ReadonlyArray<Row> = [
         { table: "expiry", key, value: undefined },
-        { table: "keys", key: records.expiryRow.decode(value), value: undefined }
+        { table: "keys", key: name, value: undefined }
       ]
       epoch.step(rows, [], undefined, undefined, () => onEnd(true))
     })
@@ -99,9 +99,10 @@ export class Hosting {
     try {
       body = records.body.decode(delivery.call.body)
     } catch (error) {
+      this.site.tasks.warn("body", `a message cannot be read, and is declined: ${textOf(error)}`)
       return epoch.decline(delivery, "Unsupported", textOf(error))
     }
-    if (body._tag === "Remove") return this.removeDeadLetter(partition, delivery, body)
+    if (body._tag === "Remove") return removeDeadLetter(epoch, keys, this.jobs, delivery, body)
     const { id, type } = body
     const offer = (claim?: Claim): void => {
       const actor = this.wake(partition, type, id)
@@ -114,32 +115,6 @@ export class Hosting {
     }
     if (body._tag === "Poll" || body.key === undefined) offer()
     else keys.admit(actorKey(type, id), body.key, body.message, delivery, offer)
-  }
-
-  private removeDeadLetter(
-    { epoch, keys }: Partition,
-    delivery: Delivery,
-    { isResent, key }: records.BodyOf<"Remove">
-  ): void {
-    keys.hold("dead_letters", key, (value, release) => {
-      if (value === undefined) {
-        release()
-        return epoch.answer(delivery, { _tag: "Absent" })
-      }
-      const { id, isJob, message, origin, type } = records.deadLetterRow.decode(value)
-      const rows: Array<Row> = [{ table: "dead_letters", key, value: undefined }]
-      const sends = isResent && !isJob ? [epoch.sendOf(actorKey(type, id), type, id, message, undefined, origin)] : []
-      let start: (() => void) | undefined
-      if (isResent && isJob) {
-        const [name, job] = [`${epoch.epoch}/${origin}`, { type, id, key: origin, job: message }]
-        rows.push({ table: "jobs", key: name, value: records.jobRow.encode(job) })
-        start = this.jobs.add(epoch, name, job)
-      }
-      epoch.step(rows, sends, delivery, undefined, () => {
-        release()
-        start?.()
-      })
-    })
   }
 
   /** Begins a handover. Messages that have not begun stay with their senders, which send them to the next owner. */

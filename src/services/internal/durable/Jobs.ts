@@ -47,8 +47,11 @@ export class Jobs {
   load(epoch: Epoch): void {
     this.site.reads.insist(epoch, allRows(this.site.store, "jobs", epoch.partition), (rows) => {
       for (const [key, value] of rows) {
-        if (!key.startsWith(`${epoch.epoch}/`)) {
+        if (key.startsWith(`${epoch.epoch}/`)) continue
+        try {
           this.site.tasks.guard(this.add(epoch, key, records.jobRow.decode(value)))
+        } catch (error) {
+          epoch.setAside("jobs", key, value, error)
         }
       }
     })

@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto"
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Delivery, Epoch, Row } from "./Epoch.js"
+import { textOf } from "./errors.js"
 import * as records from "./records.js"
 import { ordered, part } from "./rowKeys.js"
 
@@ -65,7 +66,12 @@ export class Keys {
         return onNew({ name: `${name}/${digest}`, isDerived: key.isDerived, rowsFor, release })
       }
       release()
-      const first = records.keyRow.decode(value)
+      let first: ReturnType<typeof records.keyRow.decode>
+      try {
+        first = records.keyRow.decode(value)
+      } catch (error) {
+        return epoch.decline(delivery, "Unsupported", `the answer to this key cannot be read: ${textOf(error)}`)
+      }
       // the bytes of another Schema cannot be compared
       if (first.tag === tag && (first.layout !== layout || first.digest === digest)) {
         epoch.step([], [], delivery, first.outcome)

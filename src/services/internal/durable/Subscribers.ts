@@ -5,6 +5,7 @@
 import * as Effect from "effect/Effect"
 import type { Subject } from "./Draft.js"
 import type { Delivery } from "./Epoch.js"
+import { textOf } from "./errors.js"
 import * as records from "./records.js"
 import { endOf, eventKey } from "./rowKeys.js"
 
@@ -52,9 +53,16 @@ export class Subscribers {
             return epoch.answer(delivery, { _tag: "Lost", first, last })
           }
           let bytes = 0
-          const values = rows
-            .filter(([, value], i) => (bytes += value.length) <= settings.maxStepBytes / 2 || i === 0)
-            .map(([, value]) => records.eventRow.decode(value))
+          const values: Array<records.Value> = []
+          try {
+            for (const [, value] of rows) {
+              if ((bytes += value.length) > settings.maxStepBytes / 2 && values.length > 0) break
+              values.push(records.eventRow.decode(value))
+            }
+          } catch (error) {
+            const detail = `the event ${after + 1} cannot be read: ${textOf(error)}`
+            if (values.length === 0) return epoch.decline(delivery, "Unsupported", detail)
+          }
           epoch.answer(delivery, { _tag: "Events", after, values })
         })
     )

@@ -7,15 +7,16 @@ import * as Stream from "effect/Stream"
 import type { Tagged } from "../../../actor/internal/types.js"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
 import type { OutcomeUnknown } from "../../ReplicatedStateMachine.js"
-import type { ActorStoreError } from "../actor-store/types.js"
+import { ActorStoreError } from "../actor-store/types.js"
 import { readValue, type Target } from "./calls.js"
-import type { Refused } from "./errors.js"
+import { type Refused, textOf } from "./errors.js"
 import type { Node } from "./node.js"
 import * as records from "./records.js"
 import { endOf, part, timeOf } from "./rowKeys.js"
 
 /**
- * A reminder that waits. `message` is undefined if this node cannot read it.
+ * A reminder that waits. `message` is undefined if this node cannot read it. If it cannot read the whole row, the names
+ * are empty too.
  *
  * @since 0.3.0
  * @category models
@@ -31,7 +32,7 @@ export interface Reminder {
 
 /**
  * A message or a job that could not be handled. `key` names it for `resend` and `discard`. `message` is undefined if this
- * node cannot read it.
+ * node cannot read it. For a row that could not be decoded, `type` and `id` are empty, and `tag` is its table.
  *
  * @since 0.3.0
  * @category models
@@ -80,16 +81,41 @@ const messageOf = (
   return Effect.catchAllDefect(message, () => Effect.succeed(undefined))
 }
 
+/** One row that cannot be decoded does not end a listing. */
+const decodeOr = <A>({ decode }: records.Layout<A>, value: Uint8Array, other: (cause: string) => A): A => {
+  try {
+    return decode(value)
+  } catch (error) {
+    return other(textOf(error))
+  }
+}
+
+const noMessage: records.Value = { format: "", tag: "", bytes: new Uint8Array() }
+
+/** It fails at its end if it has met a row that it cannot read. */
 export const ids = (node: Node, type: string): Stream.Stream<string, ActorStoreError> =>
-  rowsOf(node, "actors", part(type)).pipe(
-    Stream.map(([, , value]) => records.actorRow.decode(value)),
-    Stream.filter(({ reminders, state }) => state !== undefined || reminders.some(([name]) => name.startsWith(":"))),
-    Stream.map(({ id }) => id)
-  )
+  Stream.suspend(() => {
+    let detail: string | undefined
+    const readable = Stream.mapConcat(rowsOf(node, "actors", part(type)), ([, key, value]) => {
+      try {
+        const { id, reminders, state } = records.actorRow.decode(value)
+        return state !== undefined || reminders.some(([name]) => name.startsWith(":")) ? [id] : []
+      } catch (error) {
+        detail ??= `the row of the actor ${key} cannot be read: ${textOf(error)}`
+        return []
+      }
+    })
+    return Stream.concat(
+      readable,
+      Stream.suspend(() => detail ? Stream.fail(new ActorStoreError({ detail })) : Stream.empty)
+    )
+  })
+
+const unreadableReminder = () => ({ type: "", id: "", name: "", repeat: undefined, message: noMessage })
 
 export const reminders = (node: Node): Stream.Stream<Reminder, ActorStoreError> =>
   rowsOf(node, "reminders").pipe(
-    Stream.map(([, key, value]) => [key, records.reminderRow.decode(value)] as const),
+    Stream.map(([, key, value]) => [key, decodeOr(records.reminderRow, value, unreadableReminder)] as const),
     Stream.filter(([, { message }]) => message !== undefined),
     Stream.mapEffect(([key, { id, message, name, repeat, type }]) =>
       Effect.map(messageOf(node, type, message!), (message) => ({
@@ -103,9 +129,18 @@ export const reminders = (node: Node): Stream.Stream<Reminder, ActorStoreError> 
     )
   )
 
+const unreadableDeadLetter = (cause: string): records.DeadLetterRow => ({
+  type: "",
+  id: "",
+  message: noMessage,
+  isJob: false,
+  origin: "",
+  cause: `the dead letter cannot be read: ${cause}`
+})
+
 export const deadLetters = (node: Node): Stream.Stream<DeadLetter, ActorStoreError> =>
   Stream.mapEffect(rowsOf(node, "dead_letters"), ([partition, key, value]) => {
-    const { cause, id, message: stored, type } = records.deadLetterRow.decode(value)
+    const { cause, id, message: stored, type } = decodeOr(records.deadLetterRow, value, unreadableDeadLetter)
     const fields = { key: `${partition}/${key}`, type, id, time: new Date(timeOf(key)), cause, tag: stored.tag }
     return Effect.map(messageOf(node, type, stored), (message) => ({ ...fields, message }))
   })

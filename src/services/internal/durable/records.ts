@@ -118,7 +118,10 @@ const JobRow = Struct({ ...actor, key: Text, job: Value })
 export type JobRow = typeof JobRow.Type
 export const jobRow = layoutOf(JobRow)
 
-/** A row of `dead_letters`, whose key begins with its time. The `origin` of a job is its key. */
+/**
+ * A row of `dead_letters`, whose key begins with its time. The `origin` of a job is its key. If the message has no
+ * format, it is a row that could not be decoded: `tag` is its table, and `origin` its key.
+ */
 const DeadLetterRow = Struct({ ...actor, message: Value, isJob: Flag, origin: Text, cause: Text })
 export type DeadLetterRow = typeof DeadLetterRow.Type
 export const deadLetterRow = layoutOf(DeadLetterRow)
