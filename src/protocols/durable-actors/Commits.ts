@@ -126,6 +126,7 @@ export const blank = <V>(partition: number, epoch: number, phase: "loading" | "c
     next: none,
     last: none,
     backlog: none,
+    backlogBytes: 0,
     queue: undefined,
     sequence: 0,
     inFlight: undefined

@@ -66,7 +66,7 @@ export const protocol = <V>(config: Config<V>): Host<V> => ({
       case "Call":
         return called(config, state, { from, call: message }, out)
       case "Answer":
-        return answered(state, message, out)
+        return answered(config, state, message, out)
       case "Release": {
         const owned = state.owned[message.partition]
         return owned?.phase === "active" ? withOwned(state, Owner.release(config, owned, message)) : state
@@ -100,14 +100,16 @@ const called = <V>(config: Config<V>, state: State<V>, delivery: Delivery<V>, ou
   return epoch > (state.routes[partition]?.epoch ?? Infinity) && !state.isStale ? { ...state, isStale: true } : state
 }
 
-const answered = <V>(state: State<V>, answer: Answer<V>, out: Out<V>): State<V> => {
+const answered = <V>(config: Config<V>, state: State<V>, answer: Answer<V>, out: Out<V>): State<V> => {
   const waiting = Lanes.awaiting(state, answer)
   if (waiting === undefined) return state
   const [lane, call] = waiting
   if (answer.status === "Moved") return Lanes.hurry(state, lane)
   const { partition, sequence } = answer
   const next = Lanes.remove(state, lane, sequence)
-  if (lane.source >= 0) return withOwned(next, Owner.delivered(next.owned[lane.source]!, { partition, sequence, call }))
+  if (lane.source >= 0) {
+    return withOwned(next, Owner.delivered(config, next.owned[lane.source]!, { partition, sequence, call }))
+  }
   out.emit({ _tag: "Answered", answer })
   return next
 }

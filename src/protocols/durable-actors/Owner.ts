@@ -12,6 +12,7 @@ import {
   type Pending,
   type Release,
   type Step,
+  weightOf,
   withSession
 } from "./Types.js"
 
@@ -20,10 +21,11 @@ const pairOf = <V>({ from, to }: Pick<Pending<V>, "from" | "to">): string => `${
 const outboxKey = (partition: number, sequence: number): string => `${partition}/${sequence}`
 
 /** Counts a send as unanswered. */
-const track = <V>(owned: Owned<V>, { call, sequence }: Outgoing<V>): Owned<V> => ({
+const track = <V>(config: Config<V>, owned: Owned<V>, { call, sequence }: Outgoing<V>): Owned<V> => ({
   ...owned,
   last: owned.last.set(pairOf(call), sequence),
-  backlog: owned.backlog.set(call.from, (owned.backlog.get(call.from) ?? 0) + 1)
+  backlog: owned.backlog.set(call.from, (owned.backlog.get(call.from) ?? 0) + 1),
+  backlogBytes: owned.backlogBytes + weightOf(config.sizeOf(call.body))
 })
 
 /**
@@ -59,7 +61,13 @@ export const load = <V>(config: Config<V>, blank: Owned<V>, rows: ReadonlyArray<
     sessions = sessions.set(name, Sessions.raise(config, name, { ...session, floor: 1 }, session.floor, stale))
   }
   sends.sort((a, b) => a.sequence - b.sequence || a.partition - b.partition)
-  const owned = sends.reduce(track<V>, { ...blank, phase: "checking", forgotten, next, sessions })
+  const owned = sends.reduce<Owned<V>>((sum, send) => track(config, sum, send), {
+    ...blank,
+    phase: "checking",
+    forgotten,
+    next,
+    sessions
+  })
   const check = Commits.stage(owned, { ticket: 0, writes: [], sends, answer: undefined }, out)
   return Commits.tidy(check, stale.filter(({ table }) => table === "answers"))
 }
@@ -114,7 +122,7 @@ export const step = <V>(config: Config<V>, before: Owned<V>, step: Step<V>, out:
     const value = config.encode({ _tag: "Sent", from, to, after, body })
     sends.push(send)
     writes.push({ table: "outbox", key: outboxKey(partition, sequence), value })
-    owned = track({ ...owned, next: owned.next.set(String(partition), sequence + 1) }, send)
+    owned = track(config, { ...owned, next: owned.next.set(String(partition), sequence + 1) }, send)
   }
   for (const partition of sends.length === 0 ? [] : new Set(sends.map(({ partition }) => partition))) {
     writes.push(Sessions.counter(config, `next/${partition}`, owned.next.get(String(partition))!))
@@ -133,10 +141,15 @@ export const step = <V>(config: Config<V>, before: Owned<V>, step: Step<V>, out:
 }
 
 /** Removes a send that has been handled from the outbox. */
-export const delivered = <V>(owned: Owned<V>, { call, partition, sequence }: Outgoing<V>): Owned<V> => {
+export const delivered = <V>(
+  config: Config<V>,
+  owned: Owned<V>,
+  { call, partition, sequence }: Outgoing<V>
+): Owned<V> => {
   const count = owned.backlog.get(call.from)! - 1
   const backlog = count === 0 ? owned.backlog.delete(call.from) : owned.backlog.set(call.from, count)
   const last = owned.last.get(pairOf(call)) === sequence ? owned.last.delete(pairOf(call)) : owned.last
   const removal: Write<V> = { table: "outbox", key: outboxKey(partition, sequence), value: undefined }
-  return Commits.tidy({ ...owned, backlog, last }, [removal])
+  const backlogBytes = owned.backlogBytes - weightOf(config.sizeOf(call.body))
+  return Commits.tidy({ ...owned, backlog, backlogBytes, last }, [removal])
 }

@@ -251,6 +251,8 @@ export interface Owned<V> {
   readonly last: PersistentMap<number>
   /** The number of unanswered sends of each actor. */
   readonly backlog: PersistentMap<number>
+  /** The memory that all unanswered sends take, as `weightOf` estimates it. */
+  readonly backlogBytes: number
   readonly queue: Queue<V> | undefined
   /** The sequence number of the last batch. */
   readonly sequence: number
@@ -304,6 +306,9 @@ export const nodeOf = (id: string): NodeId => id.slice(id.indexOf(":") + 1) as N
 /** Returns the name of the session of a partition. That of a node begins with a digit. */
 export const sessionOf = (partition: number): string => `p${partition}`
 
+/** Estimates the memory that a send or a job with this many bytes takes until it is finished. */
+export const weightOf = (bytes: number): number => bytes + 512
+
 export const isDurable = (session: string): boolean => session.startsWith("p")
 
 // Each call changes the state several times. V8 copies a spread object slowly once that object is itself such a copy,
@@ -326,9 +331,23 @@ export const withSteps = <V>(
   inFlight: Owned<V>["inFlight"],
   sessions = owned.sessions
 ): Owned<V> => {
-  const { backlog, epoch, forgotten, last, next, partition, phase, tombstones } = owned
+  const { backlog, backlogBytes, epoch, forgotten, last, next, partition, phase, tombstones } = owned
   const sequence = inFlight?.batch.sequence ?? owned.sequence
-  return { partition, epoch, phase, sessions, forgotten, tombstones, next, last, backlog, queue, sequence, inFlight }
+  return {
+    partition,
+    epoch,
+    phase,
+    sessions,
+    forgotten,
+    tombstones,
+    next,
+    last,
+    backlog,
+    backlogBytes,
+    queue,
+    sequence,
+    inFlight
+  }
 }
 
 export const withSession = <V>(owned: Owned<V>, name: string, session: Session<V>): Owned<V> =>

@@ -49,6 +49,7 @@ export interface Item {
 const outboxPatienceMillis = 60_000
 
 class OutboxFull extends RangeError {}
+class NodeFull extends OutboxFull {}
 
 /** Whether the message is in the store. Otherwise a caller waits, who can be refused. */
 const isStored = ({ delivery }: Item): boolean => delivery === undefined || isDurable(delivery.call.session)
@@ -340,6 +341,9 @@ export class Activation implements Subject {
       const Refusal = added > capacity ? RangeError : OutboxFull
       throw new Refusal(`the actor would have more than ${outboxCapacity} unfinished sends and jobs (outboxCapacity)`)
     }
+    const isSend = item.delivery !== undefined && isStored(item)
+    const shortage = added > 0 ? this.node.jobs.shortage(isSend ? 2 : 1) : undefined
+    if (shortage !== undefined) throw new NodeFull(shortage)
     const starts = jobs.map(([name, row]) => this.node.jobs.add(epoch, name, row))
     const onCommitted = claim === undefined && reminder === undefined && starts.length === 0 ? undefined : () => {
       claim?.release()
@@ -375,7 +379,10 @@ export class Activation implements Subject {
   private postpone(item: Item, error: OutboxFull): void {
     const now = this.epoch.site.tasks.now()
     this.undo()
-    if (!isStored(item)) return this.decline(item, "OutboxFull", error.message)
+    // a reminder waits in the store, where it takes no memory
+    if (!isStored(item) || (error instanceof NodeFull && item.reminder !== undefined)) {
+      return this.decline(item, "OutboxFull", error.message)
+    }
     if (now - (item.fullSince ??= now) >= outboxPatienceMillis) return this.crash(item, Cause.die(error))
     this.wait(Durations.sleep(100), () => this.mailbox.unshift(item))
   }

@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Tagged } from "../../../actor/internal/types.js"
+import { weightOf } from "../../../protocols/durable-actors/Types.js"
 import * as Durations from "../../../time/Durations.js"
 import { done, type Epoch, type Row, type Send, sizeOf } from "./Epoch.js"
 import { textOf } from "./errors.js"
@@ -26,10 +27,13 @@ interface Job {
 
 const delayAfter = (attempts: number): number => Math.min(60_000, 100 * 2 ** attempts)
 
+const weightOfJob = ({ row }: Job): number => weightOf(row.job.bytes.length + row.id.length)
+
 export class Jobs {
   private readonly all = new Set<Job>()
   private readonly counts = new Map<string, number>()
   private readonly ready = new Ring<Job>()
+  private bytes = 0
   private running = 0
   private isStarting = false
 
@@ -41,6 +45,15 @@ export class Jobs {
 
   countOf(actorKey: string): number {
     return this.counts.get(actorKey) ?? 0
+  }
+
+  /** Returns a refusal if the jobs and the sends of this node have reached a multiple of their limit. */
+  shortage(multiple: number): string | undefined {
+    const { driver, settings: { maxOutboxBytes }, store } = this.site
+    const bytes = driver.state.owned.reduce((sum, owned) => sum + (owned?.backlogBytes ?? 0), this.bytes)
+    return bytes < multiple * maxOutboxBytes
+      ? undefined
+      : `${store.node} has more than ${maxOutboxBytes} bytes of unfinished sends and jobs (maxOutboxBytes)`
   }
 
   /** Starts the jobs that earlier epochs have left. */
@@ -61,12 +74,14 @@ export class Jobs {
   add(epoch: Epoch, key: string, row: records.JobRow): () => void {
     const job: Job = { epoch, key, actor: actorKey(row.type, row.id), row, attempts: 0, fiber: undefined }
     this.all.add(job)
+    this.bytes += weightOfJob(job)
     this.counts.set(job.actor, this.countOf(job.actor) + 1)
     return () => this.offer(job)
   }
 
   private remove(job: Job): void {
     if (!this.all.delete(job)) return
+    this.bytes -= weightOfJob(job)
     const count = this.countOf(job.actor) - 1
     if (count === 0) this.counts.delete(job.actor)
     else this.counts.set(job.actor, count)

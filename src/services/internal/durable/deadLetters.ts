@@ -38,6 +38,11 @@ export const removeDeadLetter = (
       release()
       return epoch.answer(delivery, { _tag: "Absent" })
     }
+    const shortage = isResent ? jobs.shortage(1) : undefined
+    if (shortage !== undefined) {
+      release()
+      return epoch.decline(delivery, "OutboxFull", shortage)
+    }
     let revival: Revival
     try {
       revival = isResent ? revivalOf(epoch, value) : {}

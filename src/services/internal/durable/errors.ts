@@ -16,7 +16,7 @@ export const refusals = [
  *
  * - `Unreachable`: no owner of the actor was reached before the deadline, or this node has stopped.
  * - `Overloaded`: too many messages wait, at this node or at the actor.
- * - `OutboxFull`: too many sends and jobs of the actor are not done.
+ * - `OutboxFull`: too many sends and jobs of the actor, or of its node, are not done.
  * - `Full`: the store has reached its maximum size.
  * - `TooLarge`: the message, the id or the key is too large.
  * - `KeyReused`: the key belongs to another message.

@@ -27,6 +27,8 @@ export interface Options {
   readonly mailboxCapacity?: number | undefined
   /** Maximum number of unfinished sends and jobs of one actor. Defaults to 10,000. */
   readonly outboxCapacity?: number | undefined
+  /** Maximum size of the unfinished sends and jobs of all actors at this node. Defaults to 64 MiB. */
+  readonly maxOutboxBytes?: number | undefined
   /** Maximum number of calls that this node waits for. Defaults to 65,536. */
   readonly maxCalls?: number | undefined
   /** Maximum size of all that one step writes. A message may have half of it. Defaults to the limit of the store. */
@@ -61,6 +63,7 @@ const counts = {
   maxAwakeBytes: 32 * 2 ** 20,
   mailboxCapacity: 10_000,
   outboxCapacity: 10_000,
+  maxOutboxBytes: 64 * 2 ** 20,
   maxCalls: 65_536,
   maxStepBytes: Infinity,
   maxRemindersPerSecond: 2_000,
