@@ -18,6 +18,10 @@ import {
 
 const pairOf = <V>({ from, to }: Pick<Pending<V>, "from" | "to">): string => `${from.length}:${from}${to}`
 
+/** Returns the number of the last unanswered send from one actor to another. */
+export const lastSend = <V>(owned: Owned<V>, from: string, to: string): number | undefined =>
+  owned.last.get(pairOf({ from, to }))
+
 const outboxKey = (partition: number, sequence: number): string => `${partition}/${sequence}`
 
 /** Counts a send as unanswered. */

@@ -287,7 +287,7 @@ export class Activation implements Subject {
       if (actorKey === this.key) throw new Error(`${this.type.name} would wait for itself. Use self.send instead`)
       return (keys ??= callKeys(this.nameOf(item)))(actorKey, tag)
     }
-    draft.origin = { keyFor, gate: this.epoch.gate }
+    draft.origin = { keyFor, gate: this.epoch.gateOf(this.key, false) }
     return Context.add(Context.make(CurrentOrigin, draft.origin), Scope.Scope, this.scope ??= makeScope())
   }
 

@@ -2,13 +2,16 @@
 import * as Effect from "effect/Effect"
 import { Ring } from "../../../actor/internal/Ring.js"
 import { serving } from "../../../protocols/durable-actors/Host.js"
+import { laneOf } from "../../../protocols/durable-actors/Lanes.js"
+import { lastSend } from "../../../protocols/durable-actors/Owner.js"
 import { overheadBytes, type Table, type Write } from "../../../protocols/durable-actors/Rows.js"
 import { isNext } from "../../../protocols/durable-actors/Sessions.js"
-import type * as Protocol from "../../../protocols/durable-actors/Types.js"
+import * as Protocol from "../../../protocols/durable-actors/Types.js"
+import * as Durations from "../../../time/Durations.js"
 import { Refused, textOf } from "./errors.js"
 import * as records from "./records.js"
 import { actorKey, ordered, partitionOf, timeOf } from "./rowKeys.js"
-import type { Site } from "./Site.js"
+import type { Origin, Site } from "./Site.js"
 
 export type Row = Write<Uint8Array>
 export type Send = Protocol.Send<Uint8Array>
@@ -26,6 +29,8 @@ export const sizeOf = (rows: ReadonlyArray<Row>, sends: ReadonlyArray<Send>, out
   for (const { body, from, to } of sends) bytes += 4 * overheadBytes + body.length + from.length + to.length
   return bytes
 }
+
+const hasMoved = () => new Refused({ reason: "Unreachable", detail: "the calling actor has moved" })
 
 export class Epoch {
   isOpen = true
@@ -76,9 +81,8 @@ export class Epoch {
   }
 
   /** Waits until the steps so far are durable, and the store has confirmed the epoch. */
-  readonly gate: Effect.Effect<void, Refused> = Effect.async((resume) => {
-    const refuse = () =>
-      resume(Effect.fail(new Refused({ reason: "Unreachable", detail: "the calling actor has moved" })))
+  private readonly gate: Effect.Effect<void, Refused> = Effect.async((resume) => {
+    const refuse = () => resume(Effect.fail(hasMoved()))
     if (!this.isOpen) return refuse()
     this.gates.add(refuse)
     this.step([], [], undefined, undefined, () => {
@@ -86,6 +90,39 @@ export class Epoch {
       resume(Effect.void)
     })
   })
+
+  /** Returns the gate of the calls of an actor. Those of a job need not wait for any commit, unless sends are left. */
+  gateOf(from: string, isJob: boolean): Origin["gate"] {
+    return ({ key, partition }, deadline) =>
+      Effect.suspend(() => {
+        const { owned } = this
+        const sequence = owned && lastSend(owned, from, key)
+        if (sequence === undefined) return isJob ? Effect.void : this.gate
+        return Effect.flatMap(this.gate, () => this.delivery(partition, sequence, deadline, 1))
+      })
+  }
+
+  /** Waits until a committed send has been handled. Answers cause no event, so it looks at growing intervals. */
+  private delivery(
+    partition: number,
+    sequence: number,
+    deadline: number,
+    millis: number
+  ): Effect.Effect<void, Refused> {
+    const { driver, tasks } = this.site
+    if (this.owned === undefined) return Effect.fail(hasMoved())
+    if (laneOf(driver.state, Protocol.sessionOf(this.partition), partition)?.calls.has(String(sequence)) !== true) {
+      return Effect.void
+    }
+    if (tasks.now() < deadline) {
+      return Effect.flatMap(
+        Durations.sleep(millis),
+        () => this.delivery(partition, sequence, deadline, Math.min(2 * millis, 50))
+      )
+    }
+    const detail = "an earlier send of the calling actor to this one has not been handled before the deadline"
+    return Effect.fail(new Refused({ reason: "Unreachable", detail }))
+  }
 
   close(): void {
     this.isOpen = false

@@ -156,7 +156,7 @@ export class Jobs {
       const job = type.read("message", row.job, yield* formats.fetch(type, row.job)) as Tagged // it is a message class
       const handler = code?.jobs[job._tag] ?? (yield* Effect.fail(`${row.type} has no job ${job._tag}`))
       const result = yield* Effect.scoped(handler(job, { id: row.id, key: row.key })).pipe(
-        Effect.provideService(CurrentOrigin, { keyFor: callKeys(row.key), gate: Effect.void })
+        Effect.provideService(CurrentOrigin, { keyFor: callKeys(row.key), gate: epoch.gateOf(actor, true) })
       )
       // a job whose type is `void` may return anything, but a message of another actor is refused below
       if (typeof result !== "object" || result === null) return []

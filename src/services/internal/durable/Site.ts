@@ -46,8 +46,11 @@ export const assertListed = ({ types }: Site, { format, name }: ActorType): void
 export interface Origin {
   /** Returns the key of a call, which is the same when the step or the job runs again. Undefined after its end. */
   readonly keyFor: (actorKey: string, tag: string) => string | undefined
-  /** Waits until the earlier steps of the actor are durable. */
-  readonly gate: Effect.Effect<void, Refused>
+  /** Waits until the earlier steps of the actor are durable, and their sends to the called actor have been handled. */
+  readonly gate: (
+    to: { readonly key: string; readonly partition: number },
+    deadline: number
+  ) => Effect.Effect<void, Refused>
 }
 
 export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}

@@ -65,7 +65,7 @@ export const call = (
   options: CallOptions | undefined
 ): Effect.Effect<unknown, unknown> =>
   withFiber((fiber): Effect.Effect<unknown, unknown> => {
-    const { id, node: { caller, site: { settings } }, type } = target
+    const { id, node: { caller, site: { settings, tasks } }, type } = target
     const tag = request._tag
     const given = options?.key
     const unknown = options && Object.keys(options).find((name) => name !== "key" && name !== "timeout")
@@ -100,10 +100,16 @@ export const call = (
       origin: undefined
     })
     const millis = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
-    const answered = Effect.flatMap(
-      caller.call(target.partition, body, millis),
+    const deadline = origin === undefined ? 0 : tasks.now() + millis
+    return Effect.flatMap(
+      origin === undefined
+        ? caller.call(target.partition, body, millis)
+        : Effect.flatMap(origin.gate(target, deadline), () =>
+          caller.call(target.partition, body, deadline - tasks.now())),
       (outcome): Effect.Effect<unknown, unknown> => {
-        if (!isAsk) return Effect.void
+        if (!isAsk) {
+          return Effect.void
+        }
         if (outcome._tag === "Success") {
           return answerOf(target, "success", outcome.value)
         }
@@ -114,7 +120,6 @@ export const call = (
         return Effect.fail(new StepFailed({ detail }))
       }
     )
-    return origin === undefined ? answered : Effect.zipRight(origin.gate, answered)
   })
 
 /**
