@@ -280,7 +280,8 @@ export const durableActorsEntry: Entry = actionEntry({
     "no-tombstones": { expulsions: 0, delays: 1, sweeps: 1 },
     "earlier-epoch": { workload: "condition", expulsions: 0, crashes: 1, delays: 1 },
     "any-order": { workload: "sends", expulsions: 0, drops: 1 },
-    "no-outbox": { workload: "sends", expulsions: 0, crashes: 1 }
+    "no-outbox": { workload: "sends", expulsions: 0, crashes: 1 },
+    "no-expulsion": { expulsions: 0, crashes: 1 }
   }
 }, ({ workload, ...budgets }, mutant): ActionModel<Variables> => {
   const partitions = workload === "sends" ? 2 : 1

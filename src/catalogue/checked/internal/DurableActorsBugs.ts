@@ -15,7 +15,8 @@ export const mutants = {
   "no-tombstones": "an owner executes a late first attempt of a session that it has forgotten",
   "earlier-epoch": "a caller accepts the answer of an earlier epoch",
   "any-order": "a send is handled before the one that it follows",
-  "no-outbox": "a new owner does not load the sends of its predecessor"
+  "no-outbox": "a new owner does not load the sends of its predecessor",
+  "no-expulsion": "no round counts as a heartbeat, so a dead owner keeps its partitions"
 } as const
 
 export type Mutant = keyof typeof mutants
@@ -78,6 +79,10 @@ export const planted = (code: Code, mutant: Mutant | undefined): Code => {
       }))
     case "any-order":
       return { ...code, isNext: (owned, call) => code.isNext(owned, { ...call, after: 0 }) }
+    case "no-expulsion":
+      return withHost((host) => ({
+        onMessage: (state, from, message, out) => host.onMessage({ ...state, isBeat: false }, from, message, out)
+      }))
     case undefined:
       return code
   }
