@@ -100,8 +100,12 @@ export class Draft {
     if (repeat === undefined) this.cancel(name)
     else this.schedule(nextTime(repeat, timeOf(key), this.subject.epoch.site.tasks.timeOfDay()), reminder)
     if (name !== purge || this.row.state !== undefined) return
-    this.trim(0, Math.ceil(Math.min(this.subject.epoch.site.settings.maxStepBytes / 2 / maxKeyLength, purgedAtOnce)))
+    this.purge()
     if (this.row.firstEvent <= this.row.lastEvent) this.schedule(timeOf(key), reminder)
+  }
+
+  private purge(): void {
+    this.trim(0, Math.ceil(Math.min(this.subject.epoch.site.settings.maxStepBytes / 2 / maxKeyLength, purgedAtOnce)))
   }
 
   publish(event: unknown): number {
@@ -138,9 +142,12 @@ export class Draft {
   /** Adds the row of the actor if it has changed. `state` is undefined if it has none. */
   complete(state: records.Value | undefined): void {
     const { epoch, id, key, type } = this.subject
+    const { driver, tasks } = epoch.site
+    // a full store would refuse a deletion that adds the reminder and frees less
+    if (this.isDeleted && tasks.now() - driver.fullAt < purgeAfterMillis) this.purge()
     if (this.isDeleted && this.row.firstEvent <= this.row.lastEvent) {
       const reminder = { type: type.name, id, name: purge, repeat: undefined, message: undefined }
-      this.schedule(epoch.site.tasks.timeOfDay() + purgeAfterMillis, reminder)
+      this.schedule(tasks.timeOfDay() + purgeAfterMillis, reminder)
     }
     if (state !== this.row.state) this.row = { ...this.row, state }
     if (this.row === this.before) return

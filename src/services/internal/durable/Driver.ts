@@ -50,6 +50,8 @@ export class Driver {
   state: State<V>
   endpoint: Endpoint<PeerMessage<V>> | undefined = undefined
   commits = 0
+  /** When the store last refused a batch for lack of room, on the monotonic clock. */
+  fullAt = -Infinity
   private readonly host: Host.Host<V>
   private readonly out: Out<V>
   private readonly later = new Ring<() => void>()
@@ -201,7 +203,10 @@ export class Driver {
         for (const batch of batches) this.uncertain.add(batch)
         return this.reads.report(exit.cause)
       }
-      if (exit.value.includes("Full")) this.tasks.warn("full", "the store is full, and refuses steps that make it grow")
+      if (exit.value.includes("Full")) {
+        this.fullAt = this.tasks.now()
+        this.tasks.warn("full", "the store is full, and refuses steps that make it grow")
+      }
       const results = batches.map((batch, i) => {
         const verdict = exit.value[i] === "Full" && this.uncertain.has(batch) ? "Fenced" : exit.value[i]!
         return { partition: batch.partition, epoch: batch.epoch, sequence: batch.sequence, verdict }
