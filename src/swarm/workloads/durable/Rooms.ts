@@ -158,7 +158,8 @@ export class Rooms {
       const stay = yield* this.look(id)
       if (stay === undefined) continue
       const { request: { tenant }, ticks } = stay
-      if (ticks > (this.settledTicks.get(tenant) ?? Infinity)) yield* this.close(id)
+      // after a clock that was ahead, a repeated reminder waits for the time that it has set
+      if (this.run.allows("clock skew") || ticks > (this.settledTicks.get(tenant) ?? Infinity)) yield* this.close(id)
       else this.settledTicks.set(tenant, ticks)
     }
     return ids.length > 0 ? `the rooms ${ids.join(", ")} are left` : undefined
