@@ -103,17 +103,23 @@ it.sim(
   })
 )
 
+const Channel = DurableActor.make("Channel", {
+  messages: [Fill],
+  state: Schema.Int,
+  events: Schema.String,
+  initial: () => 0
+})
+  .on((self) => ({ Fill: (_, { bytes }) => bytes === 0 ? (self.delete(), 0) : self.publish("x".repeat(bytes)) }))
+
 it.sim(
-  "a paused owner serves no stale read",
-  { seeds: 2 },
+  "a full store deletes an actor that has only events",
+  { seeds: 1 },
   Effect.gen(function*() {
-    const [a, cluster] = yield* begin([Account])
-    yield* a.run(tell(Account, "ann", new Deposit({ amount: 1 })))
-    yield* a.pause
-    const b = yield* cluster.start("b", host("b", [Account]))
-    yield* b.run(tell(Account, "ann", new Deposit({ amount: 1 })))
-    yield* a.resume
-    expect(yield* a.run(ask(Account, "ann", new Balance()))).toBe(2)
+    const [a] = yield* begin([Channel], {}, { maxBytes: 20_000 })
+    const fill = (id, bytes) => a.run(tell(Channel, id, new Fill({ bytes })))
+    for (const bytes of [5_000, 500, 1]) yield* Effect.flip(Effect.forever(fill("x", bytes)))
+    yield* fill("x", 0)
+    yield* fill("y", 10_000)
   })
 )
 

@@ -1,0 +1,85 @@
+import { Effect, Layer } from "effect"
+import { ActorStore, DurableActors } from "synod"
+import { it, Nodes } from "synod/testing"
+import { describe, expect } from "vitest"
+import { Account, ask, Balance, database, remote } from "./bank.js"
+import { all, Do, Read, worker } from "./worker.js"
+
+/** A host whose accounts cannot wake while a latch is closed, so sends to them stay unfinished. */
+const begin = (Worker, accounts, options = {}) =>
+  Effect.gen(function*() {
+    const store = Layer.effect(
+      ActorStore.ActorStore,
+      Effect.map(ActorStore.ActorStore, (store) => ({
+        ...store,
+        get: (keys) =>
+          keys.some(({ key }) => key.startsWith("Account")) ? accounts.whenOpen(store.get(keys)) : store.get(keys)
+      }))
+    )
+    const cluster = yield* Nodes.make()
+    yield* cluster.start("store", database())
+    const layer = DurableActors.layer([Worker, Account], { handoverTimeout: 1, ...options })
+    const node = yield* cluster.start("a", layer.pipe(Layer.provide(store), Layer.provide(remote("a"))))
+    return { node, perform: (what, id = "x") => node.run(ask(Worker, id, new Do({ what }))) }
+  })
+
+describe("a node with too many unfinished", () => {
+  for (const [what, kind] of [["pay ann", "sends"], ["run job", "jobs"]]) {
+    it.sim(
+      `${kind} refuses further ones, also after a restart, and puts off reminders until they have ended`,
+      { seeds: 1 },
+      Effect.gen(function*() {
+        const latch = yield* Effect.makeLatch()
+        const Worker = worker(latch.await)
+        const { node, perform } = yield* begin(Worker, latch, { maxOutboxBytes: 3_000, lostAfter: 25_000 })
+        yield* perform("plan")
+        const results = yield* Effect.forEach([..."abcdefghijkl"], (id) => Effect.either(perform(what, id)), {
+          concurrency: 12
+        })
+        const accepted = results.filter(({ _tag }) => _tag === "Right").length
+        expect(accepted).toBeGreaterThan(2)
+        expect(accepted).toBeLessThan(7)
+        yield* Effect.zipRight(node.stop, node.restart())
+        yield* Effect.sleep(70_000)
+        expect(yield* Effect.flip(perform(what))).toMatchObject({
+          reason: "OutboxFull",
+          detail: expect.stringMatching(/maxOutboxBytes/)
+        })
+        yield* Effect.zipRight(latch.open, Effect.sleep(10_000))
+        expect(yield* node.run(ask(Worker, "x", new Read()))).toEqual(["planned"])
+        expect(yield* node.run(all(DurableActors.deadLetters))).toEqual([])
+        expect(yield* node.run(ask(Account, "ann", new Balance()))).toBe(kind === "sends" ? accepted : 0)
+      })
+    )
+  }
+})
+
+describe("a call from an actor stays behind its earlier sends", () => {
+  it.sim(
+    "in a handler and in a job, although a full mailbox has declined them",
+    { seeds: 3 },
+    Effect.gen(function*() {
+      const latch = yield* Effect.makeLatch()
+      const Worker = worker(Effect.retry(ask(Account, "ann", new Balance()), { times: 3 }))
+      const { node, perform } = yield* begin(Worker, latch, { mailboxCapacity: 2 })
+      for (const verb of ["pay", "pay", "pay", "pay", "check"]) yield* perform(`${verb} ann`)
+      yield* latch.open
+      expect(yield* perform("ask ann")).toBe(5)
+      yield* Effect.sleep(2_000)
+      expect(yield* node.run(ask(Worker, "x", new Read()))).toEqual(["5"])
+    })
+  )
+
+  it.sim(
+    "until its deadline",
+    { seeds: 1 },
+    Effect.gen(function*() {
+      const latch = yield* Effect.makeLatch()
+      const call = Effect.map(Effect.flip(ask(Account, "ann", new Balance(), { timeout: 500 })), ({ reason }) => reason)
+      const Worker = worker(call)
+      const { node, perform } = yield* begin(Worker, latch)
+      yield* Effect.zipRight(perform("check ann"), Effect.sleep(1_500))
+      expect(yield* node.run(ask(Worker, "x", new Read()))).toEqual(["Unreachable"])
+    })
+  )
+})
