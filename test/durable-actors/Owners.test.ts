@@ -29,7 +29,8 @@ it.sim(
     yield* Effect.zipRight(views.close, Effect.sleep(1_000))
     yield* a.pause
     const b = yield* cluster.start("b", host("b", [Account]))
-    yield* b.run(deposit)
+    // a call that b made before its claim would reach a, and bring it up to date
+    yield* Effect.delay(b.run(deposit), 6_000)
     yield* a.resume
     const read = yield* Effect.fork(a.run(balance))
     yield* Effect.delay(views.open, 1_000)
