@@ -1,5 +1,6 @@
 /** What a running step has done so far. Nothing of it has an effect until the step is submitted. */
 import type { Tagged } from "../../../actor/internal/types.js"
+import { tagOf } from "../../../edition/Schemas.js"
 import { maxKeyLength } from "../../../protocols/durable-actors/Rows.js"
 import { type ActorType, typeOf } from "./ActorType.js"
 import type { Epoch, Row, Send } from "./Epoch.js"
@@ -130,7 +131,7 @@ export class Draft {
 
   run(job: Tagged): void {
     const { epoch, id, type } = this.subject
-    if (type.declared.jobs?.some((Class) => Reflect.get(Class, "_tag") === job._tag) !== true) {
+    if (type.declared.jobs?.some((Class) => tagOf(Class) === job._tag) !== true) {
       throw new TypeError(`${type.name} has no job ${job._tag}`)
     }
     const row = { type: type.name, id, key: epoch.site.unique(), job: this.messageOf(type, job) }

@@ -2,9 +2,9 @@
 import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import type { Tagged } from "../../../actor/internal/types.js"
+import { encodedBy } from "../../../edition/Schemas.js"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
 import type { OutcomeUnknown } from "../../ReplicatedStateMachine.js"
 import { ActorStoreError } from "../actor-store/types.js"
@@ -174,6 +174,5 @@ export const stateJson = (
     const value = row && records.actorRow.decode(row).state
     if (value === undefined) return Option.none()
     const state = yield* readValue(node, type, "state", value, id)
-    const schema = Schema.make<unknown, unknown>(type.declared.state.ast)
-    return Option.some(JSON.stringify(Schema.encodeSync(schema)(state), jsonOf) ?? "null")
+    return Option.some(JSON.stringify(encodedBy(type.declared.state)(state), jsonOf) ?? "null")
   })
