@@ -14,8 +14,8 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Metric from "effect/Metric"
-import * as MetricLabel from "effect/MetricLabel"
 import * as Schedule from "effect/Schedule"
+import * as Metrics from "../edition/Metrics.js"
 import * as Durations from "../time/Durations.js"
 import { ActorSystem, type Stats } from "./ActorSystem.js"
 
@@ -52,13 +52,13 @@ const counters = {
 export const layer = (interval: Duration.DurationInput = "10 seconds"): Layer.Layer<never, never, ActorSystem> =>
   Layer.scopedDiscard(Effect.gen(function*() {
     const { node, stats } = yield* ActorSystem
-    const tags = [MetricLabel.make("node", node)]
+    const { update } = Metrics.recorder({ node })
     let before: Pick<Stats, keyof typeof counters> = { spawned: 0, crashes: 0, deadLetters: 0 }
     const report = Effect.map(stats, (now) => {
-      alive.unsafeUpdate(now.spawned - now.ended, tags)
-      ready.unsafeUpdate(now.ready, tags)
+      update(alive, now.spawned - now.ended)
+      update(ready, now.ready)
       for (const name of ["spawned", "crashes", "deadLetters"] as const) {
-        counters[name].unsafeUpdate(now[name] - before[name], tags)
+        update(counters[name], now[name] - before[name])
       }
       before = now
     })

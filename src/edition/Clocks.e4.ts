@@ -1,6 +1,7 @@
 import type * as Clock from "effect/Clock"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import type * as TestClock from "effect/testing/TestClock"
 
 export const timeOfDay = (clock: Clock.Clock): number => clock.currentTimeMillisUnsafe()
 
@@ -22,4 +23,10 @@ export const make = (
     monotonicTimeNanos: Effect.sync(nanos),
     sleep
   }
+}
+
+export const asTestClock = (clock: Clock.Clock) => {
+  if (!("setTime" in clock && "stateUnsafe" in clock)) return undefined
+  const { setTime, stateUnsafe } = clock as TestClock.TestClock
+  return { setTime, sleeps: Effect.sync(() => stateUnsafe().sleeps.map(([end]) => end)) }
 }

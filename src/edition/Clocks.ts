@@ -2,6 +2,7 @@
 import * as Clock from "effect/Clock"
 import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import type * as TestClock from "effect/TestClock"
 
 /** Returns the time of day in milliseconds. */
 export const timeOfDay = (clock: Clock.Clock): number => clock.unsafeCurrentTimeMillis()
@@ -21,3 +22,7 @@ export const make = (
   currentTimeNanos: Effect.sync(nanos),
   sleep
 })
+
+/** Returns undefined for a Clock that is no TestClock. `sleeps` has the times at which the sleeps end. */
+export const asTestClock = (clock: Clock.Clock) =>
+  "setTime" in clock && "sleeps" in clock ? clock as TestClock.TestClock : undefined

@@ -1,9 +1,9 @@
-import type * as Context from "effect/Context"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import type * as Tracer from "effect/Tracer"
-import { waitFor } from "./resumption.js"
+import { later, waitFor } from "./resumption.js"
 
 export { getCurrent as current } from "effect/Fiber"
 export { interrupt } from "./resumption.js"
@@ -22,3 +22,14 @@ export const exitOf = <A, E>(fiber: Fiber.Fiber<A, E>): Effect.Effect<Exit.Exit<
   waitFor(() => fiber.pollUnsafe() !== undefined, Fiber.await(fiber))
 
 export const inheritAll = (_fiber: AnyFiber): Effect.Effect<void> => Effect.void
+
+export const contextOf = (fiber: AnyFiber): Context.Context<never> => fiber.context
+
+export const servicesOf = <R>(runtime: Context.Context<R>): Context.Context<R> => runtime
+
+export const forkWith = <A, E, R, T>(
+  runtime: Context.Context<R>,
+  effect: Effect.Effect<A, E, R>,
+  ref: Context.Reference<T>,
+  value: T
+): Fiber.Fiber<A, E> => Effect.runForkWith(Context.add(runtime, ref, value))(later(effect))

@@ -1,10 +1,13 @@
 /** The members of a fiber, which have other names in Effect 4. */
+import type * as Context from "effect/Context"
 import type * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as FiberId from "effect/FiberId"
 import type * as FiberRef from "effect/FiberRef"
+import * as FiberRefs from "effect/FiberRefs"
 import * as Option from "effect/Option"
+import * as Runtime from "effect/Runtime"
 import type * as Tracer from "effect/Tracer"
 
 type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
@@ -28,3 +31,19 @@ export const inheritAll = (fiber: AnyFiber): Effect.Effect<void> => fiber.inheri
 
 /** Interrupts a fiber without waiting for it. Its finalizers do not run on the stack of the caller. */
 export const interrupt = (fiber: AnyFiber): void => fiber.unsafeInterruptAsFork(FiberId.none)
+
+export const contextOf = (fiber: AnyFiber): Context.Context<never> => fiber.currentContext
+
+export const servicesOf = <R>(runtime: Runtime.Runtime<R>): Context.Context<R> => runtime.context
+
+/** Starts an interruptible fiber in a task, with one changed FiberRef. */
+export const forkWith = <A, E, R, T>(
+  runtime: Runtime.Runtime<R>,
+  effect: Effect.Effect<A, E, R>,
+  fiberRef: FiberRef.FiberRef<T>,
+  value: T
+): Fiber.RuntimeFiber<A, E> =>
+  Runtime.runFork(Runtime.make({ ...runtime, runtimeFlags: Runtime.defaultRuntimeFlags }))(effect, {
+    immediate: false,
+    updateRefs: (refs, fiberId) => FiberRefs.updateAs(refs, { fiberId, fiberRef, value })
+  })

@@ -2,6 +2,7 @@
  * Effect 4 runs a fiber on the stack of the code that resumes or interrupts it, which may be in the middle of a
  * protocol's step. These functions let the fiber continue in a task of its own, as Effect 3 does.
  */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import * as Scheduler from "effect/Scheduler"
@@ -33,13 +34,15 @@ export const internals = (fiber: AnyFiber) => fiber as InternalFiber
 /** After this number of rounds of microtasks in a row, timers and sockets get a turn. Effect 3 has the same limit. */
 const maxRounds = 2_048
 
+/** The original timer. A test or a simulation may replace the global one, and the queue must outlive both. */
+const nextTurn: (run: () => void) => void = globalThis.setImmediate ?? globalThis.setTimeout
+
 /** One queue of microtasks for all fibers. With the `setImmediate` of Effect 4, an ask takes twice the time. */
 class Microtasks implements Scheduler.SchedulerDispatcher {
   private tasks: Array<() => void> = []
   private isScheduled = false
   private rounds = 0
   private readonly resolved = Promise.resolve()
-  private readonly eventLoop = new Scheduler.MixedScheduler().makeDispatcher()
 
   scheduleTask(task: () => void): void {
     this.tasks.push(task)
@@ -59,14 +62,14 @@ class Microtasks implements Scheduler.SchedulerDispatcher {
       this.isScheduled = this.tasks.length > 0
       this.rounds = this.isScheduled ? this.rounds + 1 : 0
       if (this.rounds % maxRounds !== 0) void this.resolved.then(this.flush)
-      else if (this.isScheduled) this.eventLoop.scheduleTask(this.flush, 0)
+      else if (this.isScheduled) nextTurn(this.flush)
     }
   }
 }
 
 export const microtasks: Scheduler.SchedulerDispatcher = new Microtasks()
 
-const defaultScheduler = Scheduler.Scheduler.defaultValue()
+const defaultScheduler = Context.get(Context.empty(), Scheduler.Scheduler)
 
 export const hasDefaultScheduler = (fiber: AnyFiber): boolean => fiber.cache.scheduler === defaultScheduler
 
@@ -74,13 +77,15 @@ export const hasDefaultScheduler = (fiber: AnyFiber): boolean => fiber.cache.sch
 export const dispatcherOf = (fiber: AnyFiber): Scheduler.SchedulerDispatcher =>
   hasDefaultScheduler(fiber) ? microtasks : fiber.currentDispatcher
 
-/** Continues a parked fiber with an effect, in a task. The caller must make sure that nothing else resumes it. */
-export const resumeLater = (fiber: AnyFiber, effect: AnyEffect): Effect.Effect<never> =>
-  internals(fiber).yieldNow(effect, 0, false, dispatcherOf(fiber))
+/** Schedules a task that resumes a fiber. The deterministic runtime needs to know which one. */
+export const schedule = (fiber: AnyFiber, task: () => void): void => {
+  const dispatcher: { scheduleTask(task: () => void, priority: number, fiber: AnyFiber): void } = dispatcherOf(fiber)
+  dispatcher.scheduleTask(task, 0, fiber)
+}
 
 /** Runs an effect in a later task of the fiber. */
 export const later = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.withFiber((fiber) => resumeLater(fiber, effect))
+  Effect.withFiber((fiber) => internals(fiber).yieldNow(effect, 0, false, dispatcherOf(fiber)))
 
 /** Leaves the stack of the code that ends the wait. */
 export const waitFor = <A, E>(isOver: () => boolean, wait: Effect.Effect<A, E>): Effect.Effect<A, E> =>
@@ -94,7 +99,7 @@ export const interrupt = (fiber: AnyFiber): void => {
   fiber.interruptUnsafe()
   inner._running = false
   if (!inner._deferredInterrupt) return
-  dispatcherOf(fiber).scheduleTask(() => {
+  schedule(fiber, () => {
     if (inner._deferredInterrupt && !inner._running) inner.evaluate(Effect.void)
-  }, 0)
+  })
 }

@@ -23,6 +23,7 @@
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Ref from "effect/Ref"
+import * as Sides from "../edition/Sides.js"
 import { StaleToken } from "./LockError.js"
 
 /**
@@ -63,9 +64,12 @@ export const make = <S>(initial: S): Effect.Effect<FencedResource<S>> =>
   Effect.map(Ref.make<Fenced<S>>({ state: initial, highest: 0n }), (ref) => ({
     get: Effect.map(Ref.get(ref), ({ state }) => state),
     run: (token) => (next) =>
-      Effect.flatten(Ref.modify(ref, (before): readonly [Either.Either<S, StaleToken>, Fenced<S>] => {
-        if (token < before.highest) return [Either.left(new StaleToken({ token, highest: before.highest })), before]
-        const state = next(before.state)
-        return [Either.right(state), { state, highest: token }]
-      }))
+      Effect.flatMap(
+        Ref.modify(ref, (before): readonly [Either.Either<S, StaleToken>, Fenced<S>] => {
+          if (token < before.highest) return [Either.left(new StaleToken({ token, highest: before.highest })), before]
+          const state = next(before.state)
+          return [Either.right(state), { state, highest: token }]
+        }),
+        Sides.toEffect
+      )
   }))

@@ -31,6 +31,7 @@ import * as Stream from "effect/Stream"
 import { generateKeyPairSync } from "node:crypto"
 import * as ActorSystem from "../actor/ActorSystem.js"
 import * as Quorum from "../core/Quorum.js"
+import { publish } from "../edition/Topics.js"
 import { configured } from "../network/internal/config.js"
 import { Network } from "../network/Network.js"
 import type * as Types from "../protocols/pbft/Types.js"
@@ -136,7 +137,7 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
             replicate(
               settings,
               machine,
-              (capacity) => pbft(settings, machine, (evidence) => found.unsafeOffer(evidence), capacity)
+              (capacity) => pbft(settings, machine, (evidence) => publish(found, evidence), capacity)
             ).pipe(Effect.updateService(Network, (network) => withLongViewChanges(network, settings))),
             (scope) => Context.merge(context, scope)
           )

@@ -27,8 +27,8 @@ import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Metric from "effect/Metric"
-import * as MetricLabel from "effect/MetricLabel"
 import * as Schedule from "effect/Schedule"
+import * as Metrics from "../edition/Metrics.js"
 import { Network } from "../network/Network.js"
 import * as Durations from "../time/Durations.js"
 import type { Family } from "./internal/replica/status/metrics.js"
@@ -77,11 +77,11 @@ export const layer = <S, C, R, E, Env>(
 /** A counter of Effect takes the difference to the last value. */
 const update = ({ help, name, samples, type }: Family, node: string, before: Map<string, number>): void => {
   for (const { labels = {}, value } of samples) {
-    const tags = [["node", node], ...Object.entries(labels)].map(([name, text]) => MetricLabel.make(name!, text!))
-    if (type === "gauge") Metric.gauge(name, { description: help }).unsafeUpdate(value, tags)
+    const { update } = Metrics.recorder({ node, ...labels })
+    if (type === "gauge") update(Metric.gauge(name, { description: help }), value)
     else {
       const key = `${name} ${JSON.stringify(labels)}`
-      Metric.counter(name, { description: help, incremental: true }).unsafeUpdate(value - (before.get(key) ?? 0), tags)
+      update(Metric.counter(name, { description: help, incremental: true }), value - (before.get(key) ?? 0))
       before.set(key, value)
     }
   }

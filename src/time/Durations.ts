@@ -8,9 +8,10 @@
  *
  * @internal
  */
-import * as Clock from "effect/Clock"
+import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Clocks from "../edition/Clocks.js"
 
 /** The longest wait of one timer, in milliseconds: a little less than 25 days. */
 const longestTimer = 2 ** 31 - 1
@@ -22,8 +23,8 @@ const longestTimer = 2 ** 31 - 1
  * @internal
  */
 export const stopwatch = (clock: Clock.Clock): () => number => {
-  const begin = clock.unsafeCurrentTimeNanos()
-  return () => Number(clock.unsafeCurrentTimeNanos() - begin) / 1e6
+  const begin = Clocks.monotonic(clock)
+  return () => Number(Clocks.monotonic(clock) - begin) / 1e6
 }
 
 /** `stopwatch` of the fiber's Clock. */
@@ -46,14 +47,8 @@ const sleepOn = (clock: Clock.Clock, millis: number): Effect.Effect<void> =>
 export const sleep = (duration: Duration.DurationInput): Effect.Effect<void> =>
   Effect.clockWith((clock) => sleepOn(clock, Duration.toMillis(duration)))
 
-const clockOf = (clock: Clock.Clock, millis: () => number): Clock.Clock => ({
-  [Clock.ClockTypeId]: Clock.ClockTypeId,
-  unsafeCurrentTimeMillis: millis,
-  unsafeCurrentTimeNanos: () => clock.unsafeCurrentTimeNanos(),
-  currentTimeMillis: Effect.sync(millis),
-  currentTimeNanos: Effect.sync(() => clock.unsafeCurrentTimeNanos()),
-  sleep: (duration) => sleepOn(clock, Duration.toMillis(duration))
-})
+const clockOf = (clock: Clock.Clock, millis: () => number): Clock.Clock =>
+  Clocks.make(millis, () => Clocks.monotonic(clock), (duration) => sleepOn(clock, Duration.toMillis(duration)))
 
 /**
  * Runs an effect whose `Effect.sleep`, `Effect.timeout` and `Schedule` may be of any length. `Schedule.cron` follows
@@ -62,15 +57,15 @@ const clockOf = (clock: Clock.Clock, millis: () => number): Clock.Clock => ({
  * @internal
  */
 export const patiently = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
-  Effect.clockWith((clock) => Effect.withClock(effect, clockOf(clock, () => clock.unsafeCurrentTimeMillis())))
+  Effect.clockWith((clock) => Effect.withClock(effect, clockOf(clock, () => Clocks.timeOfDay(clock))))
 
 /**
  * `patiently`, on a clock that is never set back: for retries, and for schedules whose limit is a duration
- * (`Schedule.upTo`). It agrees with the time of day when the process starts.
+ * (`Schedule.upTo`).
  *
  * @internal
  */
 export const steadily = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
   Effect.clockWith((clock) =>
-    Effect.withClock(effect, clockOf(clock, () => Number(clock.unsafeCurrentTimeNanos() / 1_000_000n)))
+    Effect.withClock(effect, clockOf(clock, () => Number(Clocks.monotonic(clock) / 1_000_000n)))
   )

@@ -2,7 +2,8 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { readFileSync } from "node:fs"
-import { assertInstalled, assertSupported, supportedRange } from "../../src/actor/internal/effectVersion.js"
+import { supportedRange } from "../../src/actor/internal/effectParts.js"
+import { assertInstalled, assertSupported } from "../../src/actor/internal/effectVersion.js"
 
 const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8"))
 

@@ -1,6 +1,5 @@
 /** The declared failures of requests. Such a failure answers the asker, and the actor keeps its state. */
 import * as Cause from "effect/Cause"
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
@@ -28,7 +27,7 @@ export const askerGone = Symbol("synod/asker gone")
 /** Returns a declared failure as a value, and also `askerGone`. Fails with every other cause, which is a crash. */
 export const declared = (cause: Cause.Cause<unknown>): Effect.Effect<unknown, unknown> => {
   const defects = Cause.defects(cause)
-  if (defects.length > 0 && Chunk.every(defects, (defect) => defect === askerGone)) {
+  if (defects.length > 0 && [...defects].every((defect) => defect === askerGone)) {
     return Effect.succeed(new Declared(askerGone))
   }
   const failure = Cause.isInterrupted(cause) || Cause.isDie(cause) ? Option.none() : Cause.failureOption(cause)

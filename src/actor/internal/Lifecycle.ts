@@ -13,6 +13,7 @@ import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Scope from "effect/Scope"
+import * as Fibers from "../../edition/Fibers.js"
 import * as Durations from "../../time/Durations.js"
 import { SpawnError } from "../ActorError.js"
 import type { Reason } from "../DeathWatch.js"
@@ -225,7 +226,7 @@ export const inTime = (
 ): Effect.Effect<void> =>
   Effect.async<void>((resume) => {
     const work = fork(refs, effect)
-    const exit = work.unsafePoll()
+    const exit = Fibers.poll(work)
     if (exit !== null) return resume(exit)
     const late = Effect.suspend(() => {
       resume(Effect.logWarning(`${what} did not end within ${millis} ms`))

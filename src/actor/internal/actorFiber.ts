@@ -1,22 +1,26 @@
-/**
- * The fiber of an actor: its start and resumption, the actor and the Scope in its context, and asks. It uses internals
- * of Effect's fibers, like `fiber.ts`.
- */
+/** The fiber of an actor: its start and resumption, the actor and the Scope in its context, and asks. */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import type * as Fiber from "effect/Fiber"
-import * as FiberId from "effect/FiberId"
-import * as FiberRef from "effect/FiberRef"
-import * as Option from "effect/Option"
-import * as Runtime from "effect/Runtime"
-import * as RuntimeFlags from "effect/RuntimeFlags"
-import * as Scope from "effect/Scope"
-import * as Supervisor from "effect/Supervisor"
+import type * as Scope from "effect/Scope"
 import { AskCycle } from "../ActorError.js"
 import type { Cell } from "./Cell.js"
 import { Ask, isAsked, type Target } from "./Envelope.js"
-import { type AnyFiber, fork, type InternalFiber, internals, park, sharedQueue } from "./fiber.js"
+import {
+  addServices,
+  type AnyFiber,
+  type Asker,
+  askerOf,
+  awaitAnswer,
+  fork,
+  makeFiber,
+  runNow,
+  runSoon,
+  serviceOf,
+  soon,
+  withFiber,
+  withStatus
+} from "./fiber.js"
 import { BUSY } from "./Status.js"
 import type { Tagged } from "./types.js"
 
@@ -32,43 +36,24 @@ const loop = (cell: Cell): Effect.Effect<void, unknown, unknown> =>
  */
 export const startFiber = (cell: Cell, begin: Effect.Effect<unknown, unknown, unknown> | undefined): void => {
   const program = begin === undefined ? loop(cell) : Effect.zipRight(begin, loop(cell))
-  const fiber = new cell.system.FiberClass(FiberId.unsafeMake(), cell.inherited, Runtime.defaultRuntimeFlags)
-  cell.fiber = fiber
-  // arrays with room for one element, which is all that a parked actor needs: the first `push` would reserve 17, an
-  // eighth of the memory of an idle actor
-  fiber._observers = [(exit) => cell.onExit(exit)]
-  fiber._stack = [undefined]
-  fiber._stack.pop()
-  const { currentSupervisor } = fiber
-  if (currentSupervisor !== Supervisor.none) {
-    currentSupervisor.onStart(fiber.currentContext, program as Effect.Effect<unknown, unknown>, Option.none(), fiber)
-    fiber.addObserver((exit) => currentSupervisor.onEnd(exit, fiber))
-  }
-  fiber.start(program)
+  const fiber = cell.fiber = makeFiber(cell.system.FiberClass, cell.inherited, (exit) => cell.onExit(exit), program)
+  runNow(fiber, program)
 }
 
 /**
  * Resumes an actor with an effect, synchronously until it first waits. Through the scheduler a message took twice
- * the time. A pending interruption ends the fiber at this effect, so the interruptor of the parked fiber is removed.
+ * the time.
  */
-export const resumeHere = (cell: Cell, effect: Effect.Effect<unknown, unknown, unknown>): void => {
-  if (cell.fiber === undefined) return resumeWithoutFiber(cell, effect)
-  const parked = internals(cell.fiber)
-  parked._asyncInterruptor = null
-  parked.start(effect)
-}
+export const resumeHere = (cell: Cell, effect: Effect.Effect<unknown, unknown, unknown>): void =>
+  cell.fiber === undefined ? resumeWithoutFiber(cell, effect) : runNow(cell.fiber, effect)
 
 /** The first Effect of an instance starts its fiber. An instance that ends before that needs none. */
 const resumeWithoutFiber = (cell: Cell, effect: Effect.Effect<unknown, unknown, unknown>): void =>
   cell.alive ? startFiber(cell, Effect.map(effect, (value) => cell.settle(value))) : cell.onExit(Exit.void)
 
 /** Ends an instance that runs no handler, through the scheduler. Its fiber, if it has one, is resumed with `effect`. */
-export const endLater = (cell: Cell, effect: Effect.Effect<unknown>): void => {
-  if (cell.fiber === undefined) return sharedQueue.scheduleTask(() => cell.onExit(Exit.void), 0)
-  const parked = internals(cell.fiber)
-  parked._asyncInterruptor = null
-  parked.resume(effect)
-}
+export const endLater = (cell: Cell, effect: Effect.Effect<unknown>): void =>
+  cell.fiber === undefined ? soon(() => cell.onExit(Exit.void)) : runSoon(cell.fiber, effect)
 
 /**
  * Starts the fiber that handles a crash, and stores it in the cell while it runs. It does not start synchronously: the
@@ -93,26 +78,24 @@ export const withActor = (
   scope: Scope.CloseableScope,
   effect: Effect.Effect<unknown, unknown, unknown>
 ): Effect.Effect<unknown, unknown, unknown> =>
-  Effect.withFiberRuntime((fiber: Fiber.RuntimeFiber<unknown, unknown>) => {
-    const { currentContext, setFiberRef } = internals(fiber)
-    const context = new Map(currentContext.unsafeMap).set(Scope.Scope.key, scope).set(CurrentActor.key, cell)
-    setFiberRef.call(fiber, FiberRef.currentContext as FiberRef.FiberRef<unknown>, Context.unsafeMake(context))
+  withFiber((fiber) => {
+    addServices(fiber, scope, CurrentActor, cell)
     return effect
   })
 
 /**
- * Sends a request from a fiber and waits for the answer. It registers no canceler, which would cost 3 to 5 times as
- * much as the ask. Instead, the actor checks whether the asker was interrupted before it handles the request.
+ * Sends a request from a fiber and waits for the answer. The actor checks whether the asker was interrupted before it
+ * handles the request.
  */
 export const askFromFiber = (cell: Cell, message: Tagged, millis: number): Effect.Effect<unknown, unknown> =>
-  Effect.withFiberRuntime((fiber: Fiber.RuntimeFiber<unknown, unknown>, status) => {
+  withStatus((fiber: AnyFiber, status?: Parameters<typeof askerOf>[1]) => {
     const asker = actorOf(fiber)
     if (asker !== undefined) {
       const chain = cycle(asker, cell)
       if (chain !== undefined) return Effect.die(new AskCycle({ chain }))
     }
-    const gone = RuntimeFlags.interruptible(status.runtimeFlags) ? internals(fiber) : undefined
-    return park((resume) => {
+    const gone = askerOf(fiber, status)
+    return awaitAnswer(fiber, gone, (resume) => {
       const { deadlines, now } = cell.system.deadlinesOf(millis)
       const ask = new Ask(cell, message, resume, gone, deadlines, now + millis)
       if (asker !== undefined) asker.asking = ask
@@ -136,7 +119,7 @@ export const onLeave = (ask: Ask, leave: () => void): void => {
     resume(exit)
     if (!ask.answered) leave()
   }
-  const asker = ask.asker as InternalFiber | undefined // `askFromFiber` created it
+  const asker = ask.asker as Asker | undefined // `askFromFiber` created it
   const interruptor = asker?._asyncInterruptor
   if (asker === undefined || interruptor === null || interruptor === undefined) return
   asker._asyncInterruptor = (effect) => {
@@ -146,8 +129,8 @@ export const onLeave = (ask: Ask, leave: () => void): void => {
 }
 
 /** Returns the actor whose handler runs in this fiber, or undefined. */
-export const actorOf = (fiber: Fiber.RuntimeFiber<unknown, unknown>): Cell | undefined => {
-  const cell = internals(fiber).currentContext.unsafeMap.get(CurrentActor.key) as Cell | undefined
+export const actorOf = (fiber: AnyFiber): Cell | undefined => {
+  const cell = serviceOf(fiber, CurrentActor)
   return cell !== undefined && cell.fiber === fiber ? cell : undefined
 }
 

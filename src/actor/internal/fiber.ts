@@ -1,6 +1,6 @@
 /**
- * What actors need of the internals of Effect's fibers: parking, forking, inheritance and Scopes. Only this file and
- * `actorFiber.ts` use these internals.
+ * What actors need of the internals of Effect's fibers: parking, forking, inheritance and Scopes. Only this file uses
+ * these internals.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -10,9 +10,10 @@ import * as Fiber from "effect/Fiber"
 import * as FiberId from "effect/FiberId"
 import * as FiberRef from "effect/FiberRef"
 import * as FiberRefs from "effect/FiberRefs"
+import type * as FiberStatus from "effect/FiberStatus"
 import * as Option from "effect/Option"
 import * as Runtime from "effect/Runtime"
-import type * as RuntimeFlags from "effect/RuntimeFlags"
+import * as RuntimeFlags from "effect/RuntimeFlags"
 import * as Scheduler from "effect/Scheduler"
 import * as Scope from "effect/Scope"
 import * as Supervisor from "effect/Supervisor"
@@ -20,6 +21,8 @@ import * as Tracer from "effect/Tracer"
 import { assertInstalled } from "./effectVersion.js"
 
 assertInstalled()
+
+export { interrupt } from "../../edition/Fibers.js"
 
 /** The fiber of an actor, or one that serves it. */
 export type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
@@ -87,6 +90,63 @@ export const interruptBy = (fiber: AnyFiber, resume: Resume): void => {
   internals(fiber)._asyncInterruptor = resume
 }
 
+type Program = Effect.Effect<unknown, unknown, unknown>
+
+/** Creates the interruptible fiber of an actor. `runNow` starts its program. */
+export const makeFiber = (
+  Class: FiberClass,
+  refs: References,
+  onExit: (exit: AnyExit) => void,
+  program: Program
+): AnyFiber => {
+  const fiber = new Class(FiberId.unsafeMake(), refs, Runtime.defaultRuntimeFlags)
+  // arrays with room for one element, which is all that a parked actor needs: the first `push` would reserve 17, an
+  // eighth of the memory of an idle actor
+  fiber._observers = [onExit]
+  fiber._stack = [undefined]
+  fiber._stack.pop()
+  const { currentSupervisor } = fiber
+  if (currentSupervisor !== Supervisor.none) {
+    currentSupervisor.onStart(fiber.currentContext, program as Effect.Effect<unknown, unknown>, Option.none(), fiber)
+    fiber.addObserver((exit) => currentSupervisor.onEnd(exit, fiber))
+  }
+  return fiber
+}
+
+/**
+ * Runs an effect in a new or parked fiber, synchronously until it first waits. A pending interruption ends the fiber at
+ * this effect, so the interruptor of the parked fiber is removed.
+ */
+export const runNow = (fiber: AnyFiber, effect: Program): void => {
+  const parked = internals(fiber)
+  parked._asyncInterruptor = null
+  parked.start(effect)
+}
+
+/** Resumes a parked fiber with an effect, through the scheduler. */
+export const runSoon = (fiber: AnyFiber, effect: Program): void => {
+  const parked = internals(fiber)
+  parked._asyncInterruptor = null
+  parked.resume(effect)
+}
+
+/** Runs a task without a fiber, through the scheduler. */
+export const soon = (task: () => void): void => sharedQueue.scheduleTask(task, 0)
+
+/** Adds a Scope and one other service to the context of the running fiber, for the rest of its lifetime. */
+export const addServices = <I, S>(
+  fiber: AnyFiber,
+  scope: Scope.Scope,
+  { key }: Context.Tag<I, S>,
+  service: S
+): void => {
+  const context = new Map(fiber.currentContext.unsafeMap).set(Scope.Scope.key, scope).set(key, service)
+  setFiberRef(fiber, FiberRef.currentContext, Context.unsafeMake(context))
+}
+
+export const serviceOf = <I, S>(fiber: AnyFiber, { key }: Context.Tag<I, S>): S | undefined =>
+  fiber.currentContext.unsafeMap.get(key) as S | undefined // the key has this type
+
 /**
  * The FiberRefs that actors inherit from their spawner. They are computed once for each state of the spawner's
  * FiberRefs, so that many actors share one copy.
@@ -119,7 +179,7 @@ export class Inheritance {
  * it ever resumed, in a WeakMap that every garbage collection must traverse. This scheduler uses its queue for tasks
  * without a fiber. A message whose handler returns an Effect takes half the time.
  */
-export const sharedQueue: Scheduler.Scheduler = Object.create(Scheduler.defaultScheduler, {
+const sharedQueue: Scheduler.Scheduler = Object.create(Scheduler.defaultScheduler, {
   scheduleTask: {
     value: (task: Scheduler.Task, priority: number) => Scheduler.defaultScheduler.scheduleTask(task, priority)
   }
@@ -155,10 +215,6 @@ export const fork = <A, E>(
     fiberRefs: refs,
     runtimeFlags: Runtime.defaultRuntimeFlags
   }))(effect, options)
-
-/** Interrupts a fiber without waiting for it. */
-export const interrupt = (fiber: Fiber.RuntimeFiber<unknown, unknown>): void =>
-  fiber.unsafeInterruptAsFork(FiberId.none)
 
 /** Returns whether a fiber can wait for another turn of the event loop. Under `Effect.runSync` it cannot. */
 export const canWait = (fiber: AnyFiber): boolean =>
@@ -198,8 +254,27 @@ export const withFiber = <A, E, R>(then: (fiber: AnyFiber) => Effect.Effect<A, E
 export const setFiberRef = <A>(fiber: AnyFiber, ref: FiberRef.FiberRef<A>, value: A): void =>
   internals(fiber).setFiberRef(ref, value)
 
-/** Represents a waiting fiber of another node, with the parts that `Ask` and `onLeave` use. */
-export class RemoteAsker implements Pick<InternalFiber, "isInterrupted" | "_asyncInterruptor"> {
+/** The parts of a waiting fiber that `Ask` and `onLeave` use. */
+export type Asker = Pick<InternalFiber, "isInterrupted" | "_asyncInterruptor">
+
+/** Continues with the current fiber, and with the status that `askerOf` needs. */
+export const withStatus: <A, E>(
+  then: (fiber: AnyFiber, status?: FiberStatus.Running) => Effect.Effect<A, E>
+) => Effect.Effect<A, E> = Effect.withFiberRuntime
+
+/** Returns undefined if the fiber cannot be interrupted. */
+export const askerOf = (fiber: AnyFiber, status: FiberStatus.Running | undefined): Asker | undefined =>
+  RuntimeFlags.interruptible(status!.runtimeFlags) ? internals(fiber) : undefined
+
+/** Parks the current fiber for an ask. It registers no canceler, which would cost 3 to 5 times as much as the ask. */
+export const awaitAnswer = (
+  _fiber: AnyFiber,
+  _asker: Asker | undefined,
+  ask: (resume: Resume) => void
+): Effect.Effect<unknown, unknown> => park(ask)
+
+/** Represents a waiting fiber of another node. */
+export class RemoteAsker implements Asker {
   private left = false
   _asyncInterruptor: (effect: Effect.Effect<unknown, unknown>) => void = () => {}
   readonly isInterrupted = (): boolean => this.left

@@ -5,6 +5,7 @@
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
+import * as Fibers from "../../edition/Fibers.js"
 import { askOf, onLeave } from "./actorFiber.js"
 import { askerGone } from "./DeclaredFailures.js"
 import { type AnyFiber, ended, interrupt } from "./fiber.js"
@@ -25,12 +26,12 @@ export const whileAsked = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effe
           left = true
           interrupt(child)
         })
-        const end = Effect.onInterrupt(restore(child.await), () =>
+        const end = Effect.onInterrupt(restore(Fibers.exitOf(child)), () =>
           Effect.zipRight(Effect.sync(() => interrupt(child)), ended(child)))
         return Effect.flatMap(end, (exit) =>
           left && Exit.isFailure(exit) && Cause.isInterruptedOnly(exit.cause)
             ? Effect.die(askerGone)
-            : Effect.zipRight(child.inheritAll, exit))
+            : Effect.zipRight(Fibers.inheritAll(child), exit))
       })
     )
   })

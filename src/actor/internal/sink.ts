@@ -1,6 +1,7 @@
 /** An actor as a Sink. */
 import * as Effect from "effect/Effect"
 import * as Sink from "effect/Sink"
+import * as Fibers from "../../edition/Fibers.js"
 import { ActorTerminated } from "../ActorError.js"
 import type { Reason } from "../DeathWatch.js"
 import type { Cell } from "./Cell.js"
@@ -14,7 +15,7 @@ export const sinkOf = (cell: Cell): Sink.Sink<void, Tagged, never, ActorTerminat
     const end = yield* Effect.forkScoped(Effect.interruptible(system.await(cell)))
     const fail = (reason: Reason) => Effect.fail(new ActorTerminated({ address: cell.address, reason }))
     const check = () => {
-      const exit = end.unsafePoll()
+      const exit = Fibers.poll(end)
       if (exit?._tag === "Success") return fail(exit.value.reason)
       return cell.accepting === false ? fail(cell.terminated?.reason ?? { _tag: "Stopped" }) : undefined
     }

@@ -19,3 +19,6 @@ export const isEmpty = <E>(self: Cause.Cause<E>): boolean => self.reasons.length
 
 /** Unlike `hasInterruptsOnly`, it is true for the empty cause. */
 export const isInterruptedOnly = <E>(self: Cause.Cause<E>): boolean => self.reasons.every(Cause.isInterruptReason)
+
+export const failures = <E>(self: Cause.Cause<E>): ReadonlyArray<E> =>
+  self.reasons.filter(Cause.isFailReason).map(({ error }) => error)

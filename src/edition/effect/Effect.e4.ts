@@ -9,7 +9,7 @@ import { dual } from "effect/Function"
 import * as PlainLatch from "effect/Latch"
 import type * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
-import { dispatcherOf, interrupt, later, waitFor } from "../resumption.js"
+import { interrupt, later, schedule, waitFor } from "../resumption.js"
 
 export { into as intoDeferred } from "effect/Deferred"
 export * from "effect/Effect"
@@ -170,7 +170,7 @@ export const async = <A, E = never, R = never>(
       let state: "registering" | "parked" | "resumed" = "registering"
       const cancel = register((effect) => {
         if (state === "registering") resume(effect)
-        else if (state === "parked") dispatcherOf(fiber).scheduleTask(() => resume(effect), 0)
+        else if (state === "parked") schedule(fiber, () => resume(effect))
         state = "resumed"
       }, signal!)
       if (state === "registering") state = "parked"

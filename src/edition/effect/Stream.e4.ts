@@ -9,8 +9,8 @@ import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
 import * as Result from "effect/Result"
 import type * as Scope from "effect/Scope"
-import * as Stream from "effect/Stream"
-import type { Stream as Plain } from "effect/Stream"
+import * as Base from "effect/Stream"
+import type { Stream as Plain, Success as PlainSuccess } from "effect/Stream"
 import { dispatcherOf } from "../resumption.js"
 import { make as makeQueue } from "./Queue.js"
 
@@ -22,6 +22,12 @@ export {
   unwrap as unwrapScoped
 } from "effect/Stream"
 
+export type Stream<A, E = never, R = never> = Plain<A, E, R>
+
+export declare namespace Stream {
+  type Success<T extends Any> = PlainSuccess<T>
+}
+
 type Any = Plain<unknown, unknown, unknown>
 
 // ---- sources
@@ -32,12 +38,12 @@ interface Emit<A, E> {
   readonly fail: (error: E) => void
 }
 
-/** `register` has ended before the first pull returns, whereas `Stream.callback` runs it in a fiber of its own. */
+/** `register` has ended before the first pull returns, whereas `Base.callback` runs it in a fiber of its own. */
 export const asyncPush = <A, E = never, R = never>(
   register: (emit: Emit<A, E>) => Effect.Effect<unknown, E, R | Scope.Scope>,
   options?: { readonly bufferSize?: number | "unbounded"; readonly strategy?: "sliding" | "dropping" | undefined }
 ): Plain<A, E, Exclude<R, Scope.Scope>> =>
-  Stream.unwrap(Effect.gen(function*() {
+  Base.unwrap(Effect.gen(function*() {
     const { bufferSize = "unbounded", strategy = "dropping" } = options ?? {}
     const queue = yield* makeQueue<A, E | Cause.Done>(
       bufferSize === "unbounded" ? {} : { capacity: bufferSize, strategy }
@@ -54,7 +60,7 @@ export const asyncPush = <A, E = never, R = never>(
       end: () => close(Cause.Done()),
       fail: close
     })
-    return Stream.fromQueue(queue) as Plain<A, E> // `Done` is the end, and no error
+    return Base.fromQueue(queue) as Plain<A, E> // `Done` is the end, and no error
   }))
 
 export const async = <A, E = never>(
@@ -66,13 +72,13 @@ export const async = <A, E = never>(
 export const acquireRelease = <A, E, R>(
   acquire: Effect.Effect<A, E, R>,
   release: (resource: A, exit: Exit.Exit<unknown, unknown>) => Effect.Effect<unknown>
-): Plain<A, E, R> => Stream.unwrap(Effect.map(Effect.acquireRelease(acquire, release), Stream.succeed))
+): Plain<A, E, R> => Base.unwrap(Effect.map(Effect.acquireRelease(acquire, release), Base.succeed))
 
 export const paginateChunkEffect = <S, A, E, R>(
   first: S,
   page: (state: S) => Effect.Effect<readonly [Chunk.Chunk<A>, Option.Option<S>], E, R>
 ): Plain<A, E, R> =>
-  Stream.paginate(
+  Base.paginate(
     first,
     (state) => Effect.map(page(state), ([values, next]) => [Chunk.toReadonlyArray(values), next] as const)
   )
@@ -103,20 +109,25 @@ export const repeatEffectOption = <A, E, R>(pull: Effect.Effect<A, Option.Option
 
 // ---- transformations
 
+/** In Effect 3 each Effect is also a Stream of one value. */
+type Source<A, E, R> = Plain<A, E, R> | Effect.Effect<A, E, R>
+
 export const flatMap: {
   <A, B, E2, R2>(
     f: (value: A) => Plain<B, E2, R2>,
     options?: { readonly switch: true }
-  ): <E, R>(self: Plain<A, E, R>) => Plain<B, E | E2, R | R2>
+  ): <E, R>(self: Source<A, E, R>) => Plain<B, E | E2, R | R2>
   <A, E, R, B, E2, R2>(
-    self: Plain<A, E, R>,
+    self: Source<A, E, R>,
     f: (value: A) => Plain<B, E2, R2>,
     options?: { readonly switch: true }
   ): Plain<B, E | E2, R | R2>
 } = dual(
-  (args) => Stream.isStream(args[0]),
-  (self: Any, f: (value: unknown) => Any, options?: object) =>
-    options === undefined ? Stream.flatMap(self, f) : Stream.switchMap(self, f)
+  (args) => Base.isStream(args[0]) || Effect.isEffect(args[0]),
+  (self: Source<unknown, unknown, unknown>, f: (value: unknown) => Any, options?: object) => {
+    const stream = Base.isStream(self) ? self : Base.fromEffect(self)
+    return options === undefined ? Base.flatMap(stream, f) : Base.switchMap(stream, f)
+  }
 )
 
 export const mapConcat: {
@@ -125,7 +136,7 @@ export const mapConcat: {
 } = dual(
   2,
   (self: Any, f: (value: unknown) => Iterable<unknown>) =>
-    Stream.flattenIterable(Stream.map(Stream.chunks(self), (values) => values.flatMap((value) => [...f(value)])))
+    Base.flattenIterable(Base.map(Base.chunks(self), (values) => values.flatMap((value) => [...f(value)])))
 )
 
 export { mapConcat as mapConcatChunk }
@@ -134,8 +145,8 @@ export const mapChunks = <A, E, R, B>(
   self: Plain<A, E, R>,
   f: (values: Chunk.Chunk<A>) => Chunk.Chunk<B>
 ): Plain<B, E, R> =>
-  Stream.flattenIterable(
-    Stream.map(Stream.chunks(self), (values) => Chunk.toReadonlyArray(f(Chunk.fromArrayUnsafe(values))))
+  Base.flattenIterable(
+    Base.map(Base.chunks(self), (values) => Chunk.toReadonlyArray(f(Chunk.fromArrayUnsafe(values))))
   )
 
 export const mapAccum: {
@@ -144,7 +155,7 @@ export const mapAccum: {
 } = dual(
   3,
   (self: Any, first: unknown, f: (state: unknown, value: unknown) => readonly [unknown, unknown]) =>
-    Stream.mapAccum(self, () => first, (state, value) => {
+    Base.mapAccum(self, () => first, (state, value) => {
       const [next, result] = f(state, value)
       return [next, [result]]
     })
@@ -156,7 +167,7 @@ export const filterMap: {
 } = dual(
   2,
   (self: Any, f: (value: unknown) => Option.Option<unknown>) =>
-    Stream.filterMap(self, (value) => Result.fromOption(f(value), () => value))
+    Base.filterMap(self, (value) => Result.fromOption(f(value), () => value))
 )
 
 export const timeoutFail: {
@@ -165,7 +176,7 @@ export const timeoutFail: {
 } = dual(
   3,
   (self: Any, error: () => unknown, duration: Duration.Input) =>
-    Stream.timeoutOrElse(self, { duration, orElse: () => Stream.failSync(error) })
+    Base.timeoutOrElse(self, { duration, orElse: () => Base.failSync(error) })
 )
 
 // ---- consumers
@@ -174,12 +185,12 @@ export const runFoldEffect = <A, E, R, S, E2, R2>(
   self: Plain<A, E, R>,
   first: S,
   f: (state: S, value: A) => Effect.Effect<S, E2, R2>
-): Effect.Effect<S, E | E2, R | R2> => Stream.runFoldEffect(self, () => first, f)
+): Effect.Effect<S, E | E2, R | R2> => Base.runFoldEffect(self, () => first, f)
 
 export const runCollect = <A, E, R>(self: Plain<A, E, R>): Effect.Effect<Chunk.Chunk<A>, E, R> =>
-  Effect.map(Stream.runCollect(self), Chunk.fromArrayUnsafe)
+  Effect.map(Base.runCollect(self), Chunk.fromArrayUnsafe)
 
 export const runForEachChunk = <A, E, R, E2, R2>(
   self: Plain<A, E, R>,
   f: (values: Chunk.Chunk<A>) => Effect.Effect<unknown, E2, R2>
-): Effect.Effect<void, E | E2, R | R2> => Stream.runForEachArray(self, (values) => f(Chunk.fromArrayUnsafe(values)))
+): Effect.Effect<void, E | E2, R | R2> => Base.runForEachArray(self, (values) => f(Chunk.fromArrayUnsafe(values)))

@@ -6,13 +6,10 @@
  *
  * @since 0.1.0
  */
-import * as Chunk from "effect/Chunk"
-import type * as Clock from "effect/Clock"
 import * as Data from "effect/Data"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
-import type * as TestClock from "effect/TestClock"
 import { type Behavior, type Failure, later, make, type Success, type Tagged } from "../../actor/Actor.js"
 import type { SpawnError } from "../../actor/ActorError.js"
 import type { ActorRef } from "../../actor/ActorRef.js"
@@ -23,6 +20,7 @@ import { isRequest } from "../../actor/internal/DeclaredFailures.js"
 import { Note } from "../../actor/internal/Envelope.js"
 import * as Mailbox from "../../actor/Mailbox.js"
 import type { Self } from "../../actor/Self.js"
+import * as Clocks from "../../edition/Clocks.js"
 import * as Durations from "../../time/Durations.js"
 
 /**
@@ -217,18 +215,12 @@ export const probe = <const Classes extends ReadonlyArray<MessageClass>>(
 
 /** Lets time pass until the next sleep ends, but at most `millis`. */
 const pass = (millis: number): Effect.Effect<void> =>
-  Effect.clockWith((clock) =>
-    Effect.flatMap(clock.currentTimeMillis, (now) =>
-      isTestClock(clock)
-        ? Effect.flatMap(
-          clock.sleeps,
-          (ends) =>
-            clock.setTime(Chunk.reduce(ends, now + millis, (first, due) => due > now && due < first ? due : first))
-        )
-        : Effect.sleep(Math.min(pollMillis, millis)))
-  )
+  Effect.clockWith((clock) => {
+    const [testClock, now] = [Clocks.asTestClock(clock), Clocks.timeOfDay(clock)]
+    if (testClock === undefined) return Effect.sleep(Math.min(pollMillis, millis))
+    return Effect.flatMap(testClock.sleeps, (ends) =>
+      testClock.setTime([...ends].reduce((first, due) => due > now && due < first ? due : first, now + millis)))
+  })
 
 /** The interval in milliseconds at which a probe checks for messages on any other clock. */
 const pollMillis = 5
-
-const isTestClock = (clock: Clock.Clock): clock is TestClock.TestClock => "setTime" in clock && "sleeps" in clock

@@ -9,6 +9,7 @@
 import * as Metric from "effect/Metric"
 import * as MetricBoundaries from "effect/MetricBoundaries"
 import { Buffer, constants } from "node:buffer"
+import * as Metrics from "../../edition/Metrics.js"
 import { type AppendError, StorageClosed, StorageFailed, StorageOverloaded, StorageTooLarge } from "../StorageError.js"
 import { bounded, CheckpointRefused, writeCheckpoint } from "./Checkpoint.js"
 import { codeOf, type FileSystem, replaceFile, writeAll } from "./FileSystem.js"
@@ -32,29 +33,25 @@ import type { Frame, Limits, Stats } from "./types.js"
 /** From 0.1 ms to 6.6 s. */
 const seconds = MetricBoundaries.exponential({ start: 0.0001, factor: 2, count: 17 })
 
-const syncs = Metric.histogram(
+const syncs = Metrics.register(Metric.histogram(
   "synod_journal_sync_seconds",
   seconds,
   "From the write of a batch to the journal until the disk has it."
-).register()
-const checkpoints = Metric.histogram(
+))
+const checkpoints = Metrics.register(Metric.histogram(
   "synod_journal_checkpoint_seconds",
   MetricBoundaries.exponential({ start: 0.001, factor: 4, count: 10 }),
   "The time of a checkpoint of the journal."
-).register()
+))
 const queued = Metric.gauge("synod_journal_queued_bytes", {
   description: "Bytes that waited for the disk when the last batch was written."
 })
 
 /** Starts to measure. Returns how to end it. */
-const measuring = (histogram: Metric.Metric.Histogram<number>) => (): () => void => {
+const measure = (metrics: Metrics.Recorder, histogram: typeof syncs): () => void => {
   const start = performance.now()
-  return () => histogram.unsafeUpdate((performance.now() - start) / 1_000, [])
+  return () => metrics.update(histogram, (performance.now() - start) / 1_000)
 }
-
-const timeSync = measuring(syncs)
-const timeCheckpoint = measuring(checkpoints)
-const queue = (bytes: number): void => queued.unsafeUpdate(bytes, [])
 
 export interface Bounds extends Limits {
   readonly segmentBytes: number
@@ -92,6 +89,8 @@ const call = (callback: (error?: AppendError) => void, error: AppendError | unde
 }
 
 export class FileJournal {
+  /** The Effect that has opened the journal replaces it with the recorder of its own registry. */
+  metrics = Metrics.recorder()
   private forming = emptyBatch()
   private flying = emptyBatch()
   private busy = false
@@ -254,8 +253,8 @@ export class FileJournal {
   private write({ frames }: Active, path: string): void {
     const batch = this.flying
     const length = batch.length + this.seal(batch)
-    queue(this.queued())
-    const synced = timeSync()
+    this.metrics.update(queued, this.queued())
+    const synced = measure(this.metrics, syncs)
     writeAll(this.files.commit, frames, batch.buffer, length, this.position, (error) => {
       synced()
       if (error === null) this.committed()
@@ -393,7 +392,7 @@ export class FileJournal {
     if (this.dead !== undefined) throw this.dead
     if (upTo < this.upTo) return
     try {
-      const written = timeCheckpoint()
+      const written = measure(this.metrics, checkpoints)
       await writeCheckpoint(this.files, this.directory, { salt: this.known.salt, upTo }, pieces)
       written()
       this.upTo = upTo

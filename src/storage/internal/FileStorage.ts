@@ -5,6 +5,7 @@
 import * as Effect from "effect/Effect"
 import { Buffer } from "node:buffer"
 import { createHash, randomBytes } from "node:crypto"
+import * as Metrics from "../../edition/Metrics.js"
 import {
   type AppendError,
   type CheckpointError,
@@ -176,7 +177,10 @@ export const makeFile = (options: FileOptions, files: FileSystem): StorageServic
       const text = journal === undefined ? folder : `${folder}/${folderName(journal)}`
       return Effect.map(
         Effect.acquireRelease(
-          Effect.tryPromise({ try: opened, catch: openError(text) }),
+          Effect.tap(
+            Effect.tryPromise({ try: opened, catch: openError(text) }),
+            ({ journal }) => Effect.sync(() => journal.metrics = Metrics.recorder())
+          ),
           ({ journal, release }) => Effect.promise(() => journal.close().then(() => release().catch(() => undefined)))
         ),
         ({ directory, journal, pages, recovered }): Journal => ({

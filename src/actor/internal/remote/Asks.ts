@@ -9,6 +9,7 @@
  */
 import * as Exit from "effect/Exit"
 import { TransientMap } from "../../../core/internal/TransientMap.js"
+import * as Causes from "../../../edition/Causes.js"
 import { AskTimeout } from "../../ActorError.js"
 import { onLeave } from "../actorFiber.js"
 import { Ask } from "../Envelope.js"
@@ -134,7 +135,8 @@ export class Asks {
 
 /** Whether an ask has ended with its own timeout, and not with that of an ask that its handler made. */
 const hasExpired = ({ target }: Ask, exit: Exit.Exit<unknown, unknown>): boolean => {
-  if (!Exit.isFailure(exit) || exit.cause._tag !== "Fail" || !(exit.cause.error instanceof AskTimeout)) return false
-  const { incarnation, node } = exit.cause.error.address
+  const error = Exit.isFailure(exit) ? Causes.onlyError(exit.cause) : undefined
+  if (!(error instanceof AskTimeout)) return false
+  const { incarnation, node } = error.address
   return incarnation === target.address.incarnation && node === target.address.node
 }

@@ -4,6 +4,7 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
+import * as Causes from "../../../edition/Causes.js"
 import { tagOf } from "../../../edition/Schemas.js"
 import { ActorTerminated } from "../../ActorError.js"
 import type { Address, Reason } from "../../DeathWatch.js"
@@ -153,7 +154,7 @@ class Proxy {
     if (exit._tag === "Success" && streamMark in ask.message) {
       return answer(this.cell, ask, Exit.succeed(read(this.cell, ask.message, exit.value as Cell)))
     }
-    const error = exit._tag === "Failure" && exit.cause._tag === "Fail" ? exit.cause.error : undefined
+    const error = exit._tag === "Failure" ? Causes.onlyError(exit.cause) : undefined
     if (!(error instanceof ActorTerminated) || !this.isOwn(error.address)) return void ask.end(exit)
     const reason = this.failure ?? (error.reason._tag === "NodeLost" ? this.death : error.reason)
     if (this.current?.ask === ask) this.current.reason = reason

@@ -7,10 +7,10 @@
  */
 import type * as Cause from "effect/Cause"
 import type * as Fiber from "effect/Fiber"
-import { globalValue } from "effect/GlobalValue"
 import * as MutableRef from "effect/MutableRef"
 import { syncBuiltinESMExports } from "node:module"
 import { promiseHooks } from "node:v8"
+import { fiberIds, hashes } from "./effectGlobals.js"
 import { replaceTimers } from "./nodeTimers.js"
 import type { Cancellable } from "./Timers.js"
 
@@ -42,8 +42,7 @@ export const microtask: (run: () => void) => void = globalThis.queueMicrotask
 
 let world: World | undefined
 
-/** The id of Effect's next fiber. Programs put ids into names and messages, so each run counts from the same one. */
-const fiberIds = globalValue(Symbol.for("effect/Fiber/Id/_fiberCounter"), () => MutableRef.make(0))
+/** Programs put ids into names and messages, so each run counts from the same one. */
 const firstFiberId = 1_000_000
 let idOutside = 0
 
@@ -215,8 +214,6 @@ const millis = (target: object, clock: "now" | "monotonic") => (real: () => numb
  * Effect draws the hash of a plain object from `Math.random` at its first use, which may be in an earlier run. These
  * hashes have a stream of their own, so that they do not shift the random numbers of the program.
  */
-const hashes = globalValue(Symbol.for("effect/Hash/randomHashCache"), () => new WeakMap<object, number>())
-
 const hashed = (real: (key: object) => boolean) => (key: object): boolean => {
   if (world !== undefined && !real.call(hashes, key)) hashes.set(key, world.hash())
   return real.call(hashes, key)

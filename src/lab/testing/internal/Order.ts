@@ -3,7 +3,7 @@
  * waited longest, for as long as Effect itself would let it run.
  */
 import type * as Fiber from "effect/Fiber"
-import type * as FiberRefs from "effect/FiberRefs"
+import type { References } from "../../../actor/internal/fiber.js"
 import type { Ring } from "../../../actor/internal/Ring.js"
 import type { Choice } from "../../../core/Choice.js"
 import type { Process } from "./Process.js"
@@ -21,6 +21,11 @@ export interface Order {
   readonly next: (ready: Ring<Task>) => Task | undefined
   /** Returns the maximum number of Effect operations in the turn of the last task. */
   readonly quota: () => number
+  /**
+   * Returns that number for a fiber that continues on the stack of other code, as in Effect 4. With 0 it becomes a ready
+   * task instead. Defaults to `quota`.
+   */
+  readonly nestedQuota?: () => number
   /** Only for a systematic search. */
   readonly search?: Search
 }
@@ -39,7 +44,7 @@ export interface Search {
 export interface Stage {
   readonly transcript: Transcript
   /** Adds a task. It belongs to the process of a fiber with these references, or to the test. */
-  readonly soon: (run: () => void, references: FiberRefs.FiberRefs | undefined) => void
+  readonly soon: (run: () => void, references: References | undefined) => void
   /** Makes the running fiber yield at its next operation. */
   readonly endTurn: () => void
   /** Adds an entry to the trace, and returns its index. `who` defaults to the running fiber. */
@@ -64,12 +69,14 @@ const window = 64
 export const random = (choice: Choice): Order => {
   const [order, preemption] = [choice.fork("order"), choice.fork("preemption")]
   const pace = paces[preemption.below(paces.length, "pace")]!
+  const quota = () => operations(preemption.below(1 + pace, "preempt"))
   return {
     next: (ready) => {
       let i = ready.length > 1 ? order.below(Math.min(ready.length, window), "ready") : 0
       return i === 0 ? ready.shift() : ready.take(() => i-- === 0)
     },
-    quota: () => operations(preemption.below(1 + pace, "preempt"))
+    quota,
+    nestedQuota: () => pace > 0 && order.below(2, "defer") === 1 ? 0 : quota()
   }
 }
 
@@ -136,6 +143,7 @@ export const pct = (choice: Choice, depth: number): Order => {
       if (changes.has(++turn) || (streak > spinning && ready.length > 1)) rankOf.set(owner, ranks + turn)
       return ready.take((task) => task === chosen)
     },
-    quota: () => changes.has(turn) ? operations(points.below(1 + pctPace, "preempt")) : stock
+    quota: () => changes.has(turn) ? operations(points.below(1 + pctPace, "preempt")) : stock,
+    nestedQuota: () => 0 // only the priorities decide
   }
 }

@@ -6,9 +6,9 @@ import type * as Cause from "effect/Cause"
 import type * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import * as FiberRef from "effect/FiberRef"
-import * as FiberRefs from "effect/FiberRefs"
-import * as Runtime from "effect/Runtime"
-import { release } from "./roots.js"
+import type * as Runtime from "effect/Runtime"
+import * as Fibers from "../../../edition/Fibers.js"
+import { release } from "./effectGlobals.js"
 import type { Cancellable, Timer, Timers } from "./Timers.js"
 
 type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
@@ -117,10 +117,7 @@ export class Process {
 
   /** Starts a fiber of the process. It is interruptible, even if its creator is not. */
   fork<A, E, R>(runtime: Runtime.Runtime<R>, effect: Effect.Effect<A, E, R>): Fiber.RuntimeFiber<A, E> {
-    return Runtime.runFork(Runtime.make({ ...runtime, runtimeFlags: Runtime.defaultRuntimeFlags }))(effect, {
-      immediate: false,
-      updateRefs: (refs, fiberId) => FiberRefs.updateAs(refs, { fiberId, fiberRef: currentProcess, value: this })
-    })
+    return Fibers.forkWith(runtime, effect, currentProcess, this)
   }
 
   /** `origin` is the callback of the program, or the fiber that sleeps. It describes the timer if it leaks. */
@@ -144,7 +141,7 @@ export class Process {
       if (typeof origin === "function") {
         return `a timer for ${String(origin).replaceAll(/\s+/g, " ").slice(0, 100)}, ${due}`
       }
-      return (origin as AnyFiber | undefined)?.unsafePoll() ? [] : `a sleep, ${due}` // see `after`
+      return origin !== undefined && Fibers.poll(origin as AnyFiber) !== null ? [] : `a sleep, ${due}` // see `after`
     })
   }
 
@@ -160,7 +157,7 @@ export class Process {
 
   /** Returns the fibers that have not ended. */
   liveFibers(): ReadonlyArray<AnyFiber> {
-    for (const fiber of this.fibers) if (fiber.unsafePoll() !== null) this.fibers.delete(fiber)
+    for (const fiber of this.fibers) if (Fibers.poll(fiber) !== null) this.fibers.delete(fiber)
     return [...this.fibers]
   }
 

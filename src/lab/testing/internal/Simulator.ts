@@ -6,33 +6,28 @@
  * complete. If a fiber is woken after the run has come to a standstill, the event came from outside.
  */
 import * as Cause from "effect/Cause"
-import * as Clock from "effect/Clock"
+import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Fiber from "effect/Fiber"
-import * as FiberRef from "effect/FiberRef"
-import * as FiberRefs from "effect/FiberRefs"
-import * as HashSet from "effect/HashSet"
+import type * as Fiber from "effect/Fiber"
 import * as Inspectable from "effect/Inspectable"
 import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
-import * as Option from "effect/Option"
-import * as Random from "effect/Random"
-import * as Runtime from "effect/Runtime"
-import type * as Scheduler from "effect/Scheduler"
 import type * as Scope from "effect/Scope"
 import { Dispatcher, eventLoop, type Turns } from "../../../actor/Dispatcher.js"
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Choice } from "../../../core/Choice.js"
 import * as Prng from "../../../core/Prng.js"
+import * as Clocks from "../../../edition/Clocks.js"
+import * as Fibers from "../../../edition/Fibers.js"
 import { Deadlock, Escape, type SimulationError, TurnLimit } from "../SimulationError.js"
 import { Coordinators, isIndirect } from "./Coordinators.js"
-import { Fibers } from "./Fibers.js"
 import * as Globals from "./Globals.js"
-import { collectRejections, watchFibers } from "./hooks.js"
 import type { Order, Search, Stage, Task } from "./Order.js"
 import { currentProcess, type MachineClock, Process } from "./Process.js"
+import { collectRejections } from "./rejections.js"
+import { Roster } from "./Roster.js"
+import { type Driver, refIn, start, watchFibers } from "./scheduling.js"
 import { type Cancellable, Timers } from "./Timers.js"
 import { type Entry, Transcript } from "./Transcript.js"
 
@@ -99,13 +94,13 @@ export type Simulation = Omit<Simulator<never, never>, "start">
 /** Resources that belong to output and to timers of other code. They are not a sign of I/O by the program. */
 const harmless = new Set(["Timeout", "Immediate", "TTYWrap", "WriteWrap", "PipeWrap", "MessagePort"])
 
-export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stage {
+export class Simulator<A, E> implements Driver, Globals.World, Stage {
   readonly search: Search | undefined
   readonly transcript = new Transcript()
   readonly timers = new Timers()
   turns = 0
   private readonly ready = new Ring<Task>()
-  private readonly fibers = new Fibers()
+  private readonly fibers = new Roster()
   private readonly coordinators = new Coordinators()
   private readonly prng: Prng.Prng
   private readonly hashes: Prng.Prng
@@ -133,6 +128,8 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   private process: Process | undefined = undefined
   /** The last fiber that was found to be allowed to run in `process`. */
   private admitted: Fiber.RuntimeFiber<unknown, unknown> | undefined = undefined
+  /** The fiber of the present task, until it begins to run. */
+  private owner: Fiber.RuntimeFiber<unknown, unknown> | undefined = undefined
 
   /** `onEnd` is called once, on its own stack. */
   constructor(
@@ -150,7 +147,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   /** Starts immediately. The caller must provide a separate turn of the event loop. */
   start(program: Effect.Effect<A, E, Scope.Scope>): void {
     Globals.enter(this)
-    const fiber = Runtime.runFork(Runtime.defaultRuntime)(this.inside(program), { scheduler: this, immediate: false })
+    const fiber = start(this, this.inside(program), this.prng.next(), this.logger)
     fiber.addObserver((exit) => {
       this.exit ??= exit
     })
@@ -167,16 +164,13 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   private inside(program: Effect.Effect<A, E, Scope.Scope>): Effect.Effect<A, E> {
     return Effect.scoped(program).pipe(
       Effect.provideService(Dispatcher, this.turnsOf(undefined)),
-      Effect.withClock(clock(this)),
-      Effect.withRandom(Random.make(this.prng.next())),
-      Effect.locally(FiberRef.currentLoggers, HashSet.make(this.logger)),
-      Effect.locally(FiberRef.currentMinimumLogLevel, LogLevel.All)
+      Effect.withClock(clock(this))
     )
   }
 
   private readonly logger = Logger.make<unknown, void>(({ cause, message }) => {
     this.quota += logged
-    this.tell(Option.getOrUndefined(Fiber.getCurrentFiber()), "log", () => {
+    this.tell(Fibers.current(), "log", () => {
       return textOf([message, Cause.prettyErrors(cause).map((error) => error.message)].flat())
     })
   })
@@ -205,7 +199,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
 
   /** A fiber can start on the stack of other code. It must yield if that code belongs to another process. */
   private admit(fiber: Fiber.RuntimeFiber<unknown, unknown>): boolean {
-    const process = this.clusters === 0 ? undefined : fiber.getFiberRef(currentProcess)
+    const process = this.clusters === 0 ? undefined : Fibers.refOf(fiber, currentProcess)
     process?.adopt(fiber)
     if (process !== this.process || (process !== undefined && process.state !== "running")) return false
     this.admitted = fiber
@@ -214,12 +208,37 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
 
   scheduleTask(run: () => void, _priority: number, fiber?: Fiber.RuntimeFiber<unknown, unknown>): void {
     if (fiber !== undefined && isIndirect(run, fiber)) {
-      if (this.coordinators.add(Option.getOrUndefined(Fiber.getCurrentFiber()), fiber)) this.endTurn()
+      if (this.coordinators.add(Fibers.current(), fiber)) this.endTurn()
     }
     if (fiber === undefined || this.clusters === 0) return this.schedule({ run, fiber, process: this.process })
-    const process = fiber.getFiberRef(currentProcess)
+    const process = Fibers.refOf(fiber, currentProcess)
     process?.adopt(fiber)
     this.schedule({ run, fiber, process })
+  }
+
+  /** Effect 4 wakes those who wait for a queue, a latch or a permit in a task. They may belong to any process. */
+  scheduleWakeUp(run: () => void): void {
+    this.schedule({ run, fiber: undefined, process: undefined })
+  }
+
+  /** Effect 4 also runs a fiber on the stack of the code that starts or resumes it. That is a turn of its own. */
+  runFiber<B>(fiber: Fiber.RuntimeFiber<unknown, unknown>, run: () => B): B {
+    if (fiber === this.owner) {
+      this.owner = undefined
+      return run()
+    }
+    if (this.isOver) return run()
+    const { quota, setup: { order, stallMillis } } = this
+    this.turns++
+    const isOutside = Globals.current() !== this
+    this.quota = stallMillis > 0 || isOutside ? 0 : (order.nestedQuota ?? order.quota)()
+    this.transcript.mix(this.quota)
+    this.tell(fiber, "turn", runs)
+    try {
+      return run()
+    } finally {
+      this.quota = quota
+    }
   }
 
   private schedule(task: Task): void {
@@ -308,14 +327,14 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   // ---- Stage: called by a systematic search
 
   readonly soon: Stage["soon"] = (run, references) =>
-    this.schedule({ run, fiber: undefined, process: references && FiberRefs.getOrDefault(references, currentProcess) })
+    this.schedule({ run, fiber: undefined, process: references && refIn(references, currentProcess) })
 
   readonly endTurn = (): void => {
     this.quota = 0
   }
 
   readonly record: Stage["record"] = (who, what, text, sent) => {
-    const fiber = Option.getOrUndefined(Fiber.getCurrentFiber())
+    const fiber = Fibers.current()
     if (fiber !== undefined) this.fibers.numberOf(fiber) // also without a trace, which must not change the numbers
     if (!this.setup.isTold) return 0
     return this.add(
@@ -359,7 +378,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
     this.reacting = this.process ?? this.reacting
   }
   readonly onCause: Globals.World["onCause"] = (fiber, cause, message) => {
-    const process = fiber.getFiberRef(currentProcess) ?? this.process
+    const process = Fibers.refOf(fiber, currentProcess) ?? this.process
     if (process === undefined || !Cause.isDie(cause)) return
     if (message === undefined) process.onDefect(cause, "a fiber has died", fiber)
     else process.onDefect(cause, `it has logged "${textOf(message)}"`)
@@ -417,12 +436,13 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
     this.transcript.mix(this.timers.now)
     this.transcript.mix(this.quota)
     this.process = process
-    this.admitted = fiber
+    this.admitted = this.owner = fiber
     this.tell(fiber, "turn", runs)
     task.run()
+    this.owner = undefined
     this.switchTo(undefined)
     if (fiber === undefined) return
-    if (fiber.unsafePoll() !== null) this.fibers.forget(fiber)
+    if (Fibers.poll(fiber) !== null) this.fibers.forget(fiber)
     const released = this.coordinators.release(fiber)
     if (released !== undefined) this.ready.push(released)
   }
@@ -439,7 +459,7 @@ export class Simulator<A, E> implements Scheduler.Scheduler, Globals.World, Stag
   private tell(fiber: Fiber.RuntimeFiber<unknown, unknown> | undefined, what: Entry["what"], text: () => string): void {
     this.transcript.mix(fiber === undefined ? 0 : this.fibers.numberOf(fiber))
     if (!this.setup.isTold || (what === "turn" && this.clusters > 0)) return
-    const node = (fiber === undefined ? this.process : fiber.getFiberRef(currentProcess))?.name
+    const node = (fiber === undefined ? this.process : Fibers.refOf(fiber, currentProcess))?.name
     const who = fiber !== undefined ? this.fibers.nameOf(fiber) : node === undefined ? "actors" : `${node} actors`
     this.add(node, who, what, text())
   }
@@ -518,24 +538,12 @@ const opened = (before: ReadonlyArray<string>): ReadonlyArray<string> => {
 
 // Effect's default services and the dispatcher settings of actors inside a simulation.
 
-const clock = ({ after, monotonic, now }: Globals.World): Clock.Clock => {
-  const nanos = () => BigInt(monotonic()) * 1_000_000n
-  return {
-    [Clock.ClockTypeId]: Clock.ClockTypeId,
-    unsafeCurrentTimeMillis: now,
-    unsafeCurrentTimeNanos: nanos,
-    currentTimeMillis: Effect.sync(now),
-    currentTimeNanos: Effect.sync(nanos),
-    sleep: (duration) =>
-      Effect.async<void>((resume) => {
-        const timer = after(Duration.toMillis(duration), () =>
-          resume(Effect.void), Option.getOrUndefined(Fiber.getCurrentFiber()))
-        return Effect.sync(() =>
-          void timer.cancel()
-        )
-      })
-  }
-}
+const clock = ({ after, monotonic, now }: Globals.World): Clock.Clock =>
+  Clocks.make(now, () => BigInt(monotonic()) * 1_000_000n, (duration) =>
+    Effect.async<void>((resume) => {
+      const timer = after(Duration.toMillis(duration), () => resume(Effect.void), Fibers.current())
+      return Effect.sync(() => void timer.cancel())
+    }))
 
 /** The possible numbers of messages in one turn of the dispatcher. The first one is the number in production. */
 const slices = [eventLoop.slice, 1, 1, 1, 2, 8]

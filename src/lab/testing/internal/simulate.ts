@@ -6,6 +6,7 @@ import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import { mkdirSync, writeFileSync } from "node:fs"
 import { dirname, resolve } from "node:path"
+import * as Sides from "../../../edition/Sides.js"
 import * as Deterministic from "../Deterministic.js"
 import { summary } from "./story.js"
 
@@ -46,7 +47,7 @@ export const simulate = async <A, E>(
   }
   if (Exit.isFailure(verdict)) throw Cause.squash(verdict.cause)
   if (Either.isRight(verdict.value)) return
-  const { left: found } = verdict.value
+  const found = Sides.left(verdict.value)
   const written = page && found._tag === "Counterexample"
     ? writePage(page, Deterministic.toHtml(found, `${name}, seed ${found.seed}`))
     : ""

@@ -7,6 +7,7 @@ import * as Either from "effect/Either"
 import { createHash } from "node:crypto"
 import { derivations } from "../../../codec/derivations.js"
 import { read as readDescription, withoutDetail } from "../../../codec/description/description.js"
+import * as Sides from "../../../edition/Sides.js"
 import type { Reader } from "../../Bytes.js"
 import { CodecError } from "../../Bytes.js"
 import type { Codec } from "../../Codec.js"
@@ -102,7 +103,9 @@ const mostLooks = 150_000
 const translate = <A>(codec: Codec<A>, told: string): Read<A> => {
   try {
     const description = readDescription(told, mostLooks)
-    if (Either.isLeft(description)) fail(`the description of the sender's Schema cannot be read: ${description.left}`)
+    if (Either.isLeft(description)) {
+      fail(`the description of the sender's Schema cannot be read: ${Sides.left(description)}`)
+    }
     return Either.getOrElse(SchemaChange.decoder(told, codec), ({ differences }) => fail(sayAll(differences)))
   } catch (error) {
     // the text is not a description, or its nesting exceeds the stack

@@ -19,13 +19,12 @@ const Entries = Schema.parseJson(
  * addresses again.
  */
 export const read = (file: string): Effect.Effect<ReturnType<AddressBook["entries"]>> =>
-  Effect.tryPromise(() => readFile(file, "utf8")).pipe(
+  Effect.tryPromise({ try: () => readFile(file, "utf8"), catch: (cause) => cause }).pipe(
     Effect.flatMap(Schema.decode(Entries)),
     Effect.map((entries) =>
       Object.entries(entries).filter((entry): entry is [NodeId, typeof entry[1]] => isNodeId(entry[0]))
     ),
-    Effect.catchAll((error) => {
-      const cause = error._tag === "UnknownException" ? error.error : error
+    Effect.catchAll((cause) => {
       // ENOTDIR: a part of the path is a file. The storage refuses that with its own message
       return cause instanceof Error && "code" in cause && (cause.code === "ENOENT" || cause.code === "ENOTDIR")
         ? Effect.succeed([])

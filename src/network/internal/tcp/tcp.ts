@@ -111,7 +111,7 @@ export const makeLinked = <E>(
           host.renew(tls)
           host.tls = tls
         }).pipe(
-          Effect.catchAll(({ error }) =>
+          Effect.catchAll(({ cause: error }) =>
             Effect.logWarning(
               `network: the new certificates cannot be used, so the present ones stay in use: ${error}`
             )

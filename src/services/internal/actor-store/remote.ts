@@ -9,9 +9,11 @@
  * has caught up for this node, and no other one has answered since that read began.
  */
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
+import * as Sides from "../../../edition/Sides.js"
 import { type Endpoint, Network, type NetworkJoinError } from "../../../network/Network.js"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../time/Durations.js"
@@ -192,10 +194,10 @@ const describe = (caller: Caller, now: () => number) =>
   Effect.gen(function*() {
     for (let warnAt = now() + warningMillis;; yield* Effect.sleep(startPauseMillis)) {
       const outcome = yield* Effect.either(caller.call(() => ({ _tag: "Describe" })))
-      if (outcome._tag === "Right") return outcome.right
+      if (Either.isRight(outcome)) return Sides.right(outcome)
       if (now() < warnAt) continue
       warnAt = now() + warningMillis
-      yield* Effect.logWarning(`this node waits for the store of the durable actors: ${outcome.left.detail}`)
+      yield* Effect.logWarning(`this node waits for the store of the durable actors: ${Sides.left(outcome).detail}`)
     }
   })
 

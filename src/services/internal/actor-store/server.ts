@@ -5,6 +5,7 @@ import * as FiberSet from "effect/FiberSet"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as Causes from "../../../edition/Causes.js"
 import type { Endpoint, NetworkJoinError } from "../../../network/Network.js"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../replica/limits.js"
@@ -38,11 +39,8 @@ export const serve = (store: ActorStoreService): Effect.Effect<void, NetworkJoin
   })
 
 const detailOf = (cause: Cause.Cause<ActorStoreError>): string =>
-  Cause.isFailType(cause)
-    ? cause.error.detail
-    : Cause.isInterruptedOnly(cause)
-    ? "the node has stopped"
-    : String(Cause.squash(cause))
+  Causes.onlyError(cause)?.detail ??
+    (Cause.isInterruptedOnly(cause) ? "the node has stopped" : String(Cause.squash(cause)))
 
 const answerOf = (store: ActorStoreService, lifetime: number, call: Call): Effect.Effect<Answer, ActorStoreError> => {
   const { maxCommitBytes, network, partitions } = store

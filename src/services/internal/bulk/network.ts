@@ -144,7 +144,7 @@ const inPieces = (bulk: BulkFrames.Bulk<Place>): Effect.Effect<Outgoing, never, 
       queues.set(to, queue)
       yield* Queue.take(queue).pipe(
         Effect.flatMap((bytes) => Effect.ignore(sendTo(to, bytes))), // a silent peer loses the message
-        Effect.tap(() => count(to, -1)),
+        Effect.map(() => count(to, -1)),
         Effect.forever,
         Effect.forkScoped
       )

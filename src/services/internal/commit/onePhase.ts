@@ -17,6 +17,7 @@ import * as FiberSet from "effect/FiberSet"
 import type * as Scope from "effect/Scope"
 import { boolean, optional, string, struct, unionAfter } from "../../../codec/combinators.js"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as Fibers from "../../../edition/Fibers.js"
 import type { NetworkJoinError } from "../../../network/Network.js"
 import { Network } from "../../../network/Network.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
@@ -65,12 +66,12 @@ const shielded = (tx: TxId, commit: Completion): Completion =>
     Effect.flatMap(
       Effect.forkDaemon(Effect.interruptible(commit)),
       (fiber) =>
-        Effect.matchCauseEffect(restore(fiber.await), {
+        Effect.matchCauseEffect(restore(Fibers.exitOf(fiber)), {
           onSuccess: (exit) => exit,
           onFailure: () =>
             Effect.ensuring(
-              Effect.flatten(briefly(tx, fiber.await)),
-              Effect.zipRight(fiber.interruptAsFork(fiber.id()), fiber.await)
+              Effect.flatten(briefly(tx, Fibers.exitOf(fiber))),
+              Effect.zipRight(Effect.sync(() => Fibers.interrupt(fiber)), Fibers.exitOf(fiber))
             )
         })
     )
@@ -184,7 +185,7 @@ export const join = (
           )
           const result = yield* Deferred.await(said)
           waiting.delete(tx)
-          yield* asking.interruptAsFork(asking.id())
+          yield* Effect.sync(() => Fibers.interrupt(asking))
           if (result === undefined) return yield* new InDoubt({ tx })
           if (result.isCommitted) return yield* committed(tx)
           const reason = result.culprit?.isDeadlock === true ? "Deadlock" : "VotedNo"

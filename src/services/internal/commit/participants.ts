@@ -13,6 +13,7 @@ import type * as FiberSet from "effect/FiberSet"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import { TransientMap } from "../../../core/internal/TransientMap.js"
+import * as Fibers from "../../../edition/Fibers.js"
 import { decodeSync } from "../../../network/Codec.js"
 import type { Decision } from "../../../protocols/two-phase-commit/Durable.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
@@ -54,7 +55,7 @@ class Branch {
 /** The delay until the next attempt while a store does not answer: 50 ms, doubling up to 5 s. */
 const patience = Schedule.union(Schedule.exponential(50), Schedule.spaced(5_000))
 
-const stop = (running: Running) => Effect.zipRight(running.interruptAsFork(running.id()), running.await)
+const stop = (running: Running) => Effect.zipRight(Effect.sync(() => Fibers.interrupt(running)), Fibers.exitOf(running))
 
 /** @internal */
 export class Participants {

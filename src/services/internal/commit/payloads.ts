@@ -9,6 +9,7 @@
 import * as Data from "effect/Data"
 import * as Either from "effect/Either"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as Sides from "../../../edition/Sides.js"
 import type { Codec } from "../../../network/Codec.js"
 import { CodecError, encodeSync, Reader, Writer } from "../../../network/Codec.js"
 import * as SchemaChange from "../../../network/SchemaChange.js"
@@ -47,12 +48,12 @@ export const writePayload = (
   const { node, participant } = host
   const translator = SchemaChange.translator(codec, layout, { lossless: true })
   if (Either.isLeft(translator)) {
-    const differences = translator.left.differences.map(({ after, before, path }) =>
+    const differences = Sides.left(translator).differences.map(({ after, before, path }) =>
       `${path}: ${before} is sent, and ${after} is expected`
     )
     return new Unfit({ culprit: { node, participant, detail: differences.join("; ") } })
   }
-  const { right: translate } = translator
+  const translate = Sides.right(translator)
   if (translate === undefined) return { bytes, layout: layout.fingerprint }
   try {
     const writer = new Writer()

@@ -4,6 +4,7 @@ import type * as Clock from "effect/Clock"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import { type AnyFiber, fork, interruptAll, type References } from "../../../actor/internal/fiber.js"
+import * as Clocks from "../../../edition/Clocks.js"
 import * as Durations from "../../../time/Durations.js"
 
 /** A warning is repeated after this time at the earliest. */
@@ -22,7 +23,7 @@ export class Tasks {
 
   timeOfDay(): number {
     // oxlint-disable-next-line house/no-wall-clock -- reminders and keys outlive the process
-    return this.clock.unsafeCurrentTimeMillis()
+    return Clocks.timeOfDay(this.clock)
   }
 
   /** Starts a fiber. `onExit` may be called before this returns. It is not called after the node has stopped. */

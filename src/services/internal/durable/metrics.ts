@@ -1,6 +1,6 @@
 /** The Effect metrics of a node of durable actors. Each has the tag `node`. */
 import * as Metric from "effect/Metric"
-import * as MetricLabel from "effect/MetricLabel"
+import * as Metrics from "../../../edition/Metrics.js"
 
 const gauge = (name: string, description: string) => Metric.gauge(`synod_durable_${name}`, { description })
 const counter = (name: string, description: string) =>
@@ -27,12 +27,12 @@ export type Figures = Readonly<Record<keyof typeof gauges | keyof typeof counter
 
 /** Returns a function that sets the metrics to the figures of a node. */
 export const reporter = (node: string): (figures: Figures) => void => {
-  const tags = [MetricLabel.make("node", node)]
+  const { update } = Metrics.recorder({ node })
   let before: Readonly<Record<string, number>> = {}
   return (figures: Readonly<Record<string, number>>) => {
-    for (const [name, metric] of Object.entries(gauges)) metric.unsafeUpdate(figures[name]!, tags)
+    for (const [name, metric] of Object.entries(gauges)) update(metric, figures[name]!)
     for (const [name, metric] of Object.entries(counters)) {
-      metric.unsafeUpdate(figures[name]! - (before[name] ?? 0), tags)
+      update(metric, figures[name]! - (before[name] ?? 0))
     }
     before = figures
   }

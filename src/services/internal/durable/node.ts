@@ -6,6 +6,7 @@ import * as Exit from "effect/Exit"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
+import * as Fibers from "../../../edition/Fibers.js"
 import type { NetworkJoinError } from "../../../network/NetworkError.js"
 import { isImporter } from "../../../protocols/durable-actors/Imports.js"
 import type { Event } from "../../../protocols/durable-actors/Types.js"
@@ -158,7 +159,7 @@ class Parts implements Node {
         const orderly = Effect.zipRight(isHost ? this.left.await : Effect.void, caller.idle)
         // this fiber may have been interrupted, so the race needs one of its own
         const race = tasks.run(Effect.race(orderly, Durations.sleep(settings.handoverTimeout + stopMillis)))
-        yield* race!.await
+        yield* Fibers.exitOf(race!)
       }
       caller.problem = new Refused({ reason: "Unreachable", detail: "the node has stopped" })
       caller.expire()

@@ -11,6 +11,8 @@ import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as NodeId from "../../../core/NodeId.js"
+import * as Causes from "../../../edition/Causes.js"
+import * as Clocks from "../../../edition/Clocks.js"
 import { fromSchema } from "../../../network/Codec.js"
 import type { NetworkService } from "../../../network/Network.js"
 import type { NetworkJoinError } from "../../../network/NetworkError.js"
@@ -92,7 +94,7 @@ export class LockClient {
         return
       }
       // if a session was opened nevertheless, it ends with its lease
-      const error = Exit.isFailure(outcome) && outcome.cause._tag === "Fail" ? outcome.cause.error : undefined
+      const error = Exit.isFailure(outcome) ? Causes.onlyError(outcome.cause) : undefined
       const reason = error?._tag === "Unavailable" ? error.reason : "NoLeader"
       for (const onOpened of waiting) onOpened(reason)
     })
@@ -146,7 +148,7 @@ const portOf = (machine: Port["machine"], handOver: Port["handOver"]): Effect.Ef
     return {
       machine,
       handOver,
-      now: () => globalThis.Number(clock.unsafeCurrentTimeNanos()) / 1e6,
+      now: () => globalThis.Number(Clocks.monotonic(clock)) / 1e6,
       later: (millis, then) => void run(Effect.forkIn(Effect.delay(Effect.sync(then), millis), scope))
     }
   })

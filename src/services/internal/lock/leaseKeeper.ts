@@ -12,6 +12,7 @@
  * @internal
  */
 import * as Exit from "effect/Exit"
+import * as Metrics from "../../../edition/Metrics.js"
 import { countExpired } from "./metrics.js"
 import type { Port } from "./session.js"
 
@@ -26,6 +27,7 @@ export class Keeper {
    */
   private readonly ending = new Set<number>()
   private looked: number
+  private readonly metrics = Metrics.recorder()
 
   constructor(private readonly port: Port, private readonly node: string, readonly lookMillis: number) {
     this.looked = port.now()
@@ -82,7 +84,7 @@ export class Keeper {
     this.port.machine.unsafePropose({ _tag: "Expire", session, epoch }, (outcome) => {
       if (Exit.isFailure(outcome)) return this.port.later(this.lookMillis, () => this.again(session, epoch))
       this.ending.delete(session)
-      if (this.epoch === epoch) countExpired()
+      if (this.epoch === epoch) countExpired(this.metrics)
     })
   }
 

@@ -11,6 +11,7 @@ import * as MetricBoundaries from "effect/MetricBoundaries"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
+import * as Metrics from "../../../edition/Metrics.js"
 import type { LockGrant } from "./types.js"
 
 /** From 0.1 ms to about 7 minutes. */
@@ -26,16 +27,17 @@ const expired = Metric.counter("synod_lock_expired_sessions_total", {
   incremental: true
 })
 
-export const countExpired = (): void => expired.unsafeUpdate(1, [])
+export const countExpired = (metrics: Metrics.Recorder): void => metrics.update(expired, 1)
 
 /** One request, from the call to the end. */
 export class Visit {
+  private readonly metrics = Metrics.recorder()
   private since: number
   private isWaiting = true
 
   constructor(private readonly now: () => number) {
     this.since = now()
-    waiting.unsafeModify(1, [])
+    this.metrics.add(waiting, 1)
   }
 
   /** Milliseconds since the request was made, or since it was granted. */
@@ -47,14 +49,14 @@ export class Visit {
   answered(isGranted: boolean): void {
     if (!this.isWaiting) return
     this.isWaiting = false
-    waiting.unsafeModify(-1, [])
+    this.metrics.add(waiting, -1)
     if (!isGranted) return
-    waits.unsafeUpdate(this.elapsed / 1_000, [])
+    this.metrics.update(waits, this.elapsed / 1_000)
     this.since = this.now()
   }
 
   left(): void {
-    holds.unsafeUpdate(this.elapsed / 1_000, [])
+    this.metrics.update(holds, this.elapsed / 1_000)
   }
 }
 

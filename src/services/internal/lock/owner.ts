@@ -13,6 +13,7 @@ import * as FiberRef from "effect/FiberRef"
 import type { AnyFiber } from "../../../actor/internal/fiber.js"
 import { setFiberRef, withFiber } from "../../../actor/internal/fiber.js"
 import { join } from "../../../core/Names.js"
+import * as Fibers from "../../../edition/Fibers.js"
 import type { Entry, Grant, Mode } from "../../../protocols/lock/index.js"
 import { isReentrant } from "../../../protocols/lock/index.js"
 import type { Visit } from "./metrics.js"
@@ -97,8 +98,8 @@ const isNamed = (holder: string): boolean => holder.startsWith("=")
 
 /** @internal */
 export const askerOf = (fiber: AnyFiber, name: string | undefined): Asker => {
-  const place = fiber.getFiberRef(current)
-  return { holder: name === undefined ? holderOf(fiber.id().id, place) : `=${name}`, place }
+  const place = Fibers.refOf(fiber, current)
+  return { holder: name === undefined ? holderOf(Fibers.idOf(fiber), place) : `=${name}`, place }
 }
 
 /** Returns the same holder during the whole lifetime of a fiber. */
@@ -146,7 +147,7 @@ export const runIn = <A, E, R>(
   body: Effect.Effect<A, E, R>
 ): Effect.Effect<A, E, R> =>
   withFiber((fiber) => {
-    const { id } = fiber.id()
+    const id = Fibers.idOf(fiber)
     const here: Place = {
       fiber: id,
       holder: isNamed(holder) ? `#${id}/${holder}` : holder,

@@ -10,6 +10,7 @@ import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { type AnyFiber, ended, interrupt, withFiber } from "../../../actor/internal/fiber.js"
+import * as Fibers from "../../../edition/Fibers.js"
 import {
   type Command,
   exclusive,
@@ -181,7 +182,7 @@ const aroundBody =
             const guarded = ask.options.onSessionLost === "signal"
               ? Effect.ensuring(run, Effect.sync(leave))
               : whileOpen(restore, held, grant, run, leave)
-            return inSpan(fiber.currentSpan, guarded, grants)
+            return inSpan(Fibers.spanOf(fiber), guarded, grants)
           }
         })
     )
@@ -227,7 +228,7 @@ const whileOpen = <A, E, R>(
       forget()
       leave()
     }
-    return Effect.matchCauseEffect(restore(child.await), {
+    return Effect.matchCauseEffect(restore(Fibers.exitOf(child)), {
       onFailure: (cause) => { // the caller was interrupted
         interrupt(child)
         return Effect.flatMap(ended(child), () => {
@@ -239,7 +240,7 @@ const whileOpen = <A, E, R>(
         end()
         return isLost && Exit.isFailure(exit) && Cause.isInterruptedOnly(exit.cause)
           ? Effect.fail(new SessionLost({ name, token }))
-          : Effect.flatMap(child.inheritAll, () => exit)
+          : Effect.flatMap(Fibers.inheritAll(child), () => exit)
       }
     })
   })

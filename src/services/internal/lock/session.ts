@@ -13,6 +13,7 @@
  */
 import * as Exit from "effect/Exit"
 import { join } from "../../../core/Names.js"
+import * as Causes from "../../../edition/Causes.js"
 import type { Answer, Command, Grant, Mode, Refusal, Result, State } from "../../../protocols/lock/index.js"
 import { exclusive, isReentrant } from "../../../protocols/lock/index.js"
 import type { Unavailable } from "../../ReplicatedStateMachine.js"
@@ -213,11 +214,11 @@ export class LockSession {
           this.unanswered.delete(seq)
           return this.answered(seq, outcome.value.answer)
         }
-        const { cause } = outcome
-        if (cause._tag === "Fail" && cause.error._tag === "OutcomeUnknown") isPerhapsExecuted = true
+        const error = Causes.onlyError(outcome.cause)
+        if (error?._tag === "OutcomeUnknown") isPerhapsExecuted = true
         else if (!isPerhapsExecuted) {
           this.unanswered.delete(seq)
-          const { detail, reason } = cause._tag === "Fail" && cause.error._tag === "Unavailable" ? cause.error : stopped
+          const { detail, reason } = error?._tag === "Unavailable" ? error : stopped
           return this.settle(seq, { _tag: "Unavailable", reason, detail: isOfSize(reason) ? detail : undefined })
         }
         this.port.later(pauseMillis, attempt)

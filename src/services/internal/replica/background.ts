@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import type * as Scope from "effect/Scope"
+import * as Fibers from "../../../edition/Fibers.js"
 
 export type Fork = (effect: Effect.Effect<void>) => () => void
 
@@ -10,6 +11,6 @@ export const makeFork: Effect.Effect<Fork, never, Scope.Scope> = Effect.map(
   FiberSet.makeRuntime<never, void, never>(),
   (run) => (effect) => {
     const fiber = run(Effect.interruptible(effect))
-    return () => fiber.unsafeInterruptAsFork(fiber.id())
+    return () => Fibers.interrupt(fiber)
   }
 )

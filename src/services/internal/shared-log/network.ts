@@ -7,6 +7,8 @@ import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
+import * as Fibers from "../../../edition/Fibers.js"
+import * as Sides from "../../../edition/Sides.js"
 import { encodeSync, Reader } from "../../../network/Codec.js"
 import { ownVersion } from "../../../network/internal/version.js"
 import type { Endpoint, JoinOptions, NetworkService } from "../../../network/Network.js"
@@ -39,7 +41,7 @@ const patientScope = (onEnd: () => void): Effect.Effect<Scope.Scope, never, Scop
     Effect.gen(function*() {
       onEnd()
       const closing = yield* Effect.forkDaemon(Scope.close(own, exit))
-      yield* Effect.interruptible(Effect.timeoutOption(closing.await, farewellMillis))
+      yield* Effect.interruptible(Effect.timeoutOption(Fibers.exitOf(closing), farewellMillis))
     }))
 
 export const logNetwork = <S, C, R>(
@@ -57,7 +59,7 @@ export const logNetwork = <S, C, R>(
     /** Mail that this release cannot read is lost, as any message may be. */
     const onMail = (from: NodeId, bytes: Uint8Array): void => {
       const message = Either.try(() => codec.decode(new Reader(bytes)))
-      if (Either.isRight(message)) receive(from, message.right)
+      if (Either.isRight(message)) receive(from, Sides.right(message))
     }
     return Effect.flatMap(patientScope(() => void (isOver = true)), (own) =>
       Effect.gen(function*() {

@@ -1,8 +1,8 @@
 /** The defects of one node. Each one fails the run, unless the test receives it or allows it, or a fault explains it. */
 import * as Cause from "effect/Cause"
-import * as Runtime from "effect/Runtime"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { PageLost } from "../../../../core/Pages.js"
+import * as Causes from "../../../../edition/Causes.js"
 import type { Simulation } from "../Simulator.js"
 import { chainOf, explanation } from "../story.js"
 import type { Options } from "./types.js"
@@ -22,12 +22,10 @@ interface Suspect {
 const isObject = (value: unknown): value is object => typeof value === "object" && value !== null
 
 const defectsOf = (cause: Cause.Cause<unknown>): ReadonlyArray<unknown> =>
-  Array.from(Cause.defects(cause)).flatMap((defect) =>
-    // a rejected `Effect.runPromise` wraps its cause
-    Runtime.isFiberFailure(defect) && Cause.isDie(defect[Runtime.FiberFailureCauseId])
-      ? defectsOf(defect[Runtime.FiberFailureCauseId])
-      : [Cause.originalError(defect)]
-  )
+  Array.from(Cause.defects(cause)).flatMap((defect) => {
+    const wrapped = Causes.ofRejection(defect)
+    return wrapped !== undefined && Cause.isDie(wrapped) ? defectsOf(wrapped) : [Cause.originalError(defect)]
+  })
 
 /** The errors of a broken disk, and those with which a replica answers them. */
 const tagsOfStorage = new Set<unknown>([

@@ -5,12 +5,12 @@ import * as Effect from "effect/Effect"
 import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
-import * as FiberId from "effect/FiberId"
 import * as Layer from "effect/Layer"
 import * as Runtime from "effect/Runtime"
 import * as Scope from "effect/Scope"
 import { Dispatcher } from "../../../../actor/Dispatcher.js"
 import type { NodeId } from "../../../../core/NodeId.js"
+import * as Fibers from "../../../../edition/Fibers.js"
 import { Network } from "../../../../network/Network.js"
 import type * as DiskFaults from "../../../../storage/DiskFaults.js"
 import { Storage } from "../../../../storage/Storage.js"
@@ -97,7 +97,8 @@ export class Machine {
 
   /** The services of the present process, after its layer is built. */
   get services(): Context.Context<never> | undefined {
-    return this.present?.runtime?.context
+    const runtime = this.present?.runtime
+    return runtime && Fibers.servicesOf(runtime)
   }
 
   private report(kind: Event["kind"], text: string, leaks?: Leaks): void {
@@ -146,7 +147,7 @@ export class Machine {
       this.report("ready", "is ready")
       return yield* Effect.never
     }))
-    const main = process.fork(Runtime.updateContext(runtime, Context.merge(own)), serve)
+    const main = process.fork(Runtime.updateContext(runtime, (services) => Context.merge(services, own)), serve)
     const incarnation: Incarnation = {
       process,
       main,
@@ -219,7 +220,7 @@ export class Machine {
     let result: Effect.Effect<Leaks> | undefined
     present.stoppers.push((given) => result = given)
     present.isStopping = true
-    present.main.unsafeInterruptAsFork(FiberId.none)
+    Fibers.interrupt(present.main)
     return Effect.async((resume) => result === undefined ? void present.stoppers.push(resume) : resume(result))
   }
 
@@ -297,7 +298,7 @@ export class Machine {
     if (present.runtime !== undefined) call.begin(present.runtime)
     return () => {
       isAwaited = false
-      if (call.fiber !== undefined) return call.fiber.unsafeInterruptAsFork(FiberId.none)
+      if (call.fiber !== undefined) return Fibers.interrupt(call.fiber)
       present.calls.delete(call)
       this.defects.endCall(call)
     }

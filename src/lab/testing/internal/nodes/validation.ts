@@ -5,6 +5,7 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as ParseResult from "effect/ParseResult"
 import * as Schema from "effect/Schema"
+import * as Sides from "../../../../edition/Sides.js"
 
 const { optional, Struct, TaggedStruct } = Schema
 
@@ -105,6 +106,6 @@ export const valid = <A>(call: keyof typeof schemas, argument: A): A => {
   const schema: Schema.Schema.AnyNoContext = schemas[call]
   const result = ParseResult.decodeUnknownEither(schema)(argument, { onExcessProperty: "error" })
   if (Either.isRight(result)) return argument
-  const { message, path } = ParseResult.ArrayFormatter.formatIssueSync(result.left)[0]! // each issue has a message
+  const { message, path } = ParseResult.ArrayFormatter.formatIssueSync(Sides.left(result))[0]! // each issue has a message
   throw new RangeError([call, path.join("."), message].filter(Boolean).join(": "))
 }

@@ -24,7 +24,7 @@ export const exportOf = (store: ActorStoreService): Stream.Stream<Uint8Array, Fa
     )
     return Stream.make<[Frame]>({ _tag: "Epochs", epochs: fenced.map(({ epoch }) => epoch) }).pipe(
       Stream.concat(pagesOf(store)),
-      Stream.concat(end),
+      Stream.concat(Stream.fromEffect(end)),
       Stream.map(makeEncoder())
     )
   }))

@@ -13,6 +13,7 @@ import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import { blob, varint } from "../../../../codec/combinators.js"
 import type { NodeId } from "../../../../core/NodeId.js"
+import * as Sides from "../../../../edition/Sides.js"
 import { decodeSync, encodeSync } from "../../../../network/Codec.js"
 import type { JoinOptions, NetworkService } from "../../../../network/Network.js"
 import { contentLimitOf } from "../limits.js"
@@ -90,7 +91,7 @@ export const inParts = (network: NetworkService, { maxBytes, mayBeLong, nodes }:
         if (!(message instanceof MessagePart)) return options.receive(from, message)
         const whole = assemblies.get(from)?.add(message)
         const decoded = whole && Either.try(() => decodeSync(codec, whole)) // a faulty node may send any bytes
-        if (decoded?._tag === "Right") options.receive(from, decoded.right)
+        if (decoded !== undefined && Either.isRight(decoded)) options.receive(from, Sides.right(decoded))
       }
       const joining = network.join({ ...options, codec: withSideMessages(codec, [partKind]), receive })
       return Effect.map(joining, (endpoint) => ({

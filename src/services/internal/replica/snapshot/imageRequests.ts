@@ -10,6 +10,7 @@ import * as MetricBoundaries from "effect/MetricBoundaries"
 import type * as Scope from "effect/Scope"
 import { assertUnchecked, misfitIn } from "../../../../codec/conformance/conformance.js"
 import { nothing } from "../../../../codec/conformance/Walk.js"
+import * as Metrics from "../../../../edition/Metrics.js"
 import { CodecError } from "../../../../network/Codec.js"
 import type { Image, SnapshotMade, SnapshotReply, TakeSnapshot } from "../../../../protocols/replication/Types.js"
 import { StorageClosed } from "../../../../storage/StorageError.js"
@@ -24,11 +25,11 @@ import type { Made, PagedImages } from "./pagedImages.js"
 import type { StateSize } from "./StateSize.js"
 import * as ImageWriter from "./writer.js"
 
-const times = Metric.histogram(
+const times = Metrics.register(Metric.histogram(
   "synod_snapshot_seconds",
   MetricBoundaries.exponential({ start: 0.001, factor: 4, count: 12 }),
   "From the request for a snapshot until it is durable."
-).register()
+))
 
 /** An image is late if this part of the state was applied since it was requested. A restart applies it again. */
 const latePart = 0.25
@@ -114,6 +115,7 @@ export const make = <S, C, R>(
       }
     })
     const retry = yield* FiberHandle.makeRuntime<never>()
+    const metrics = Metrics.recorder()
     function* making(image: Image<Versioned<S>, Results<R>>): ImageWriter.Making<Digested> {
       stall = undefined
       measured = size.due("Snapshot")
@@ -138,7 +140,7 @@ export const make = <S, C, R>(
           onReply()
           answered(index, reply?._tag === "SnapshotKept")
           if (reply?._tag !== "SnapshotKept") return made.release()
-          times.unsafeUpdate((now() - dueAt) / 1_000, [])
+          metrics.update(times, (now() - dueAt) / 1_000)
           fork(
             Effect.catchAll(
               Effect.zipRight(images.kept(made), disk?.kept(index) ?? Effect.void),

@@ -24,6 +24,7 @@ import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { type Page, PageLost, type PageName, type PageReader } from "../../../../core/Pages.js"
+import * as Fibers from "../../../../edition/Fibers.js"
 import { contentOf, nameBytes, pageOf, sizeOf } from "../../../../storage/internal/PageFormat.js"
 import type { Pages, PagesError } from "../../../../storage/Pages.js"
 import type { CatchUp } from "../../../ReplicaStatus.js"
@@ -184,7 +185,9 @@ export class PageExchange {
   readonly serving: Effect.Effect<never> = Effect.gen(this, function*() {
     const loaded = yield* Queue.bounded<Wanted>(1)
     yield* Queue.take(this.waiting).pipe(
-      Effect.tap(([, wanted]) => "names" in wanted ? this.port.pages()?.preload(wanted.names, answerBytes) : undefined),
+      Effect.tap(([, wanted]) =>
+        ("names" in wanted ? this.port.pages()?.preload(wanted.names, answerBytes) : undefined) ?? Effect.void
+      ),
       Effect.flatMap((request) => Queue.offer(loaded, request)),
       Effect.forever,
       Effect.fork
@@ -277,7 +280,7 @@ export class PageExchange {
             Effect.tap((sent) => pages.prepare(sent?.pages.map(([, page]) => page) ?? [])),
             Effect.exit
           )
-          yield* Effect.fork(Effect.map(answer, (exit) => answers.unsafeOffer([request, exit])))
+          yield* Effect.fork(Effect.map(answer, (exit) => Queue.unsafeOffer(answers, [request, exit])))
         }
         if (requests.open > 0) {
           const [request, exit] = yield* Queue.take(answers)
@@ -287,7 +290,7 @@ export class PageExchange {
         yield* pages.room
         if (fetch.bytes - durable >= flushBytes) {
           yield* flushing
-          flushing = Effect.flatten((yield* Effect.fork(pages.flush)).await)
+          flushing = Effect.flatten(Fibers.exitOf(yield* Effect.fork(pages.flush)))
           durable = fetch.bytes
         }
         if (fetch.bytes > (wish.most ?? Infinity)) {

@@ -11,6 +11,7 @@ import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
 import { PageLost } from "../../../../core/Pages.js"
+import * as Sides from "../../../../edition/Sides.js"
 import { encodeSync, Reader } from "../../../../network/Codec.js"
 import {
   type ProposeOptions,
@@ -193,7 +194,9 @@ const obstaclesOfMigration = <S, C, R>(machine: Machine<S, C, R>, { host, now, s
   const commandNeeds = (command: C) => (version: number) => {
     const bytes = Either.try(() => encodeSync(machine.command, command))
     if (Either.isLeft(bytes)) return undefined // the replica reports it
-    return losses.map((one) => version < one.until ? one.lossOf?.(new Reader(bytes.right)) : undefined).find(Boolean)
+    return losses.map((one) => version < one.until ? one.lossOf?.(new Reader(Sides.right(bytes))) : undefined).find(
+      Boolean
+    )
   }
   return {
     ofCommand: (command) => obstacleOf(commandNeeds(command), true),

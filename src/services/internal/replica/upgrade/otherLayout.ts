@@ -11,6 +11,7 @@ import { withoutFilters } from "../../../../codec/description/detail.js"
 import { follow, isComposed } from "../../../../codec/description/shape.js"
 import { mapCodec } from "../../../../codec/pages/mapCodec.js"
 import { PersistentMap } from "../../../../core/PersistentMap.js"
+import * as Sides from "../../../../edition/Sides.js"
 import { CodecError, type Reader } from "../../../../network/Bytes.js"
 import type { Codec, Paged } from "../../../../network/Codec.js"
 import { pagedBy } from "../../../../network/Paging.js"
@@ -30,14 +31,14 @@ export const readerUnder = <A>(
   const decoder = SchemaChange.decoder(written, codec, options)
   if (Either.isLeft(decoder)) {
     const refuse = (): never => {
-      throw at(decoder.left.message)
+      throw at(Sides.left(decoder).message)
     }
     return readOnly(codec, refuse, refuse)
   }
-  if (decoder.right === codec.decode) return codec
+  if (Sides.right(decoder) === codec.decode) return codec
   const decode = (reader: Reader): A => {
     try {
-      return decoder.right(reader)
+      return Sides.right(decoder)(reader)
     } catch (error) {
       throw error instanceof CodecError ? at(error.reason) : error // it concerns the Schemas, not a byte
     }

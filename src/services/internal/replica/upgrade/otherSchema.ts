@@ -9,6 +9,7 @@ import * as description from "../../../../codec/description/description.js"
 import { noDefaults } from "../../../../codec/schema/defaults.js"
 import { has } from "../../../../codec/translation/relation.js"
 import { relate } from "../../../../codec/translation/translation.js"
+import * as Sides from "../../../../edition/Sides.js"
 import type { Codec } from "../../../../network/Codec.js"
 import { CodecError, Reader } from "../../../../network/Codec.js"
 import * as SchemaChange from "../../../../network/SchemaChange.js"
@@ -85,14 +86,14 @@ export const isForeign = <A>(written: string | null, codec: Codec<A>): boolean =
   if (written === null || own === null) return false
   const [before, after] = [description.read(written), description.read(own)]
   if (Either.isLeft(before) || Either.isLeft(after)) return false
-  return relate(before.right, after.right, { defaults: noDefaults }).isForeign
+  return relate(Sides.right(before), Sides.right(after), { defaults: noDefaults }).isForeign
 }
 
 /** Whether the codec can read the bytes of the other Schema without a conversion, or the other way round. */
 export const isSameLayout = <A>(codec: Codec<A>, theirs: string | null): boolean => {
   if (theirs === null || !SchemaChange.isDescribed(codec)) return true
   const isDirect = (translator: ReturnType<typeof SchemaChange.translator>) =>
-    Either.isRight(translator) && translator.right === undefined
+    Either.isRight(translator) && Sides.right(translator) === undefined
   return isDirect(SchemaChange.translator(theirs, codec)) || isDirect(SchemaChange.translator(codec, theirs))
 }
 

@@ -10,6 +10,7 @@
  * @internal
  */
 import * as Either from "effect/Either"
+import * as Sides from "../../../../edition/Sides.js"
 import { type Codec, CodecError, Reader } from "../../../../network/Codec.js"
 import { shortened } from "../../../../network/internal/channels/declarations.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
@@ -528,13 +529,13 @@ export class SchemaReader<S, C, R> implements Layout {
     }
     if (Either.isRight(found)) {
       const removed = this.isLater(version, written) ? lacking(written, state) : undefined
-      if (removed === undefined) return found.right
+      if (removed === undefined) return Sides.right(found)
       throw new CodecError({ reason: `state: ${removed}`, offset: -1 })
     }
-    if (unsafe !== undefined) throw found.left
+    if (unsafe !== undefined) throw Sides.left(found)
     const rest = Either.try(() => read(readerOf("state", written, state, true)))
-    if (Either.isRight(rest) && this.isOlder(version, written)) return rest.right
-    throw found.left
+    if (Either.isRight(rest) && this.isOlder(version, written)) return Sides.right(rest)
+    throw Sides.left(found)
   }
 
   /** The image of another node, which declared this text, in the layout of this node. */

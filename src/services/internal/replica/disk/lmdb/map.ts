@@ -12,6 +12,7 @@ import * as Effect from "effect/Effect"
 import * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
+import * as Fibers from "../../../../../edition/Fibers.js"
 import { Reader, Writer } from "../../../../../network/Codec.js"
 import type { OpenError } from "../../../../../storage/StorageError.js"
 import { StorageFailed } from "../../../../../storage/StorageError.js"
@@ -324,7 +325,7 @@ export const openLmdb = (folder: string): Effect.Effect<LmdbMap, OpenError, Scop
   Effect.acquireRelease(
     Effect.flatMap(Effect.runtime<never>(), (runtime) => {
       const file = fileIn(folder)
-      const device = Context.getOrElse(runtime.context, OtherDevice, () => fileDevice)
+      const device = Context.getOrElse(Fibers.servicesOf(runtime), OtherDevice, () => fileDevice)
       const onAdding = () =>
         Runtime.runSync(runtime)(Effect.logInfo(`${file}: adds checksums, and reads all rows once`))
       return Effect.tryPromise({

@@ -1,14 +1,53 @@
-/** Notices the defects that Effect and Node would only log, or report without a node and a seed. */
+/** How a simulation takes control of the fibers of Effect. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import type * as Fiber from "effect/Fiber"
+import * as FiberId from "effect/FiberId"
+import * as FiberRef from "effect/FiberRef"
+import * as FiberRefs from "effect/FiberRefs"
+import * as HashSet from "effect/HashSet"
+import type * as Logger from "effect/Logger"
+import * as LogLevel from "effect/LogLevel"
+import * as Random from "effect/Random"
+import * as Runtime from "effect/Runtime"
+import type * as Scheduler from "effect/Scheduler"
 import * as Globals from "./Globals.js"
 
 type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
 type SetExit = (this: AnyFiber, exit: Exit.Exit<unknown, unknown>) => void
 type Unwind = (this: AnyFiber & { isInterrupted(): boolean }, exit: Exit.Failure<unknown, unknown>) => unknown
 type Log = (this: AnyFiber, message: unknown, cause: Cause.Cause<unknown>, level: unknown) => void
+
+/** What Effect calls. */
+export type Driver = Scheduler.Scheduler
+
+/** Starts the main fiber of a run, in a task of the driver. */
+export const start = <A, E>(
+  driver: Driver,
+  program: Effect.Effect<A, E>,
+  seed: number,
+  logger: Logger.Logger<unknown, void>
+): Fiber.RuntimeFiber<A, E> =>
+  Runtime.runFork(Runtime.defaultRuntime)(
+    program.pipe(
+      Effect.withRandom(Random.make(seed)),
+      Effect.locally(FiberRef.currentLoggers, HashSet.make(logger)),
+      Effect.locally(FiberRef.currentMinimumLogLevel, LogLevel.All)
+    ),
+    { scheduler: driver, immediate: false }
+  )
+
+/** Returns the value of a FiberRef for the fibers that start with these references. */
+export const refIn = FiberRefs.getOrDefault
+
+/** Returns the ids of the fibers that a fiber waits for, or that have created the Deferred that it waits for. */
+export const blockersOf = (fiber: AnyFiber): Iterable<number> =>
+  // every fiber of effect 3.22 has it
+  FiberId.ids((fiber as { readonly _asyncBlockingOn?: FiberId.FiberId | null })._asyncBlockingOn ?? FiberId.none)
+
+/** Follows the names of these fibers in a report. */
+export const blockedBy = ", either its end or a Deferred that it created"
 
 const prototype = Object.getPrototypeOf(Effect.runFork(Effect.void)) as object // Effect does not export the class
 let areFibersWatched = false
@@ -36,31 +75,4 @@ export const watchFibers = (): void => {
       if (!Cause.isEmptyType(cause)) Globals.current()?.onCause(this, cause, message ?? "")
       real.call(this, message, cause, level)
     })
-}
-
-/** Returns whether the rejection belongs to the caller. */
-type Claim = (reason: unknown, promise: object) => boolean
-type Emit = (event: string, ...args: ReadonlyArray<unknown>) => boolean
-
-const claims = new Set<Claim>()
-
-const intercept = Globals.shared(() => [
-  Globals.replace<Emit>(
-    process,
-    "emit",
-    (real) => (event, ...args) =>
-      (event === "unhandledRejection" && [...claims].some((claim) => claim(args[0], args[1] as object))) // a promise
-      || real.call(process, event, ...args)
-  )
-])
-
-/** Offers the unhandled rejections of this turn of the event loop to `claim`. Node reports them when the turn ends. */
-export const collectRejections = (claim: Claim, done: () => void): void => {
-  const restore = intercept()
-  claims.add(claim)
-  setImmediate(() => {
-    claims.delete(claim)
-    restore()
-    done()
-  })
 }

@@ -3,20 +3,16 @@
  * count all fibers of the process.
  */
 import type * as Fiber from "effect/Fiber"
-import * as FiberId from "effect/FiberId"
 import { actorOf } from "../../../actor/internal/actorFiber.js"
 import { BUSY } from "../../../actor/internal/Status.js"
+import * as Fibers from "../../../edition/Fibers.js"
+import { release } from "./effectGlobals.js"
 import { currentProcess } from "./Process.js"
-import { release } from "./roots.js"
+import { blockedBy, blockersOf } from "./scheduling.js"
 
 type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
 
-/** The parts of Effect's fiber class that this file uses in addition to the public interface. */
-interface Suspended extends AnyFiber {
-  readonly _asyncBlockingOn: FiberId.FiberId | null
-}
-
-export class Fibers {
+export class Roster {
   private readonly numbers = new Map<AnyFiber, number>()
   private seen = 0
 
@@ -39,7 +35,7 @@ export class Fibers {
 
   /** Returns the node of a fiber, its number, and its actor or span. */
   nameOf(fiber: AnyFiber): string {
-    const node = fiber.getFiberRef(currentProcess)?.name
+    const node = Fibers.refOf(fiber, currentProcess)?.name
     return [node, `#${this.numberOf(fiber)}`, actorOf(fiber)?.path ?? spanOf(fiber)].filter(Boolean).join(" ")
   }
 
@@ -50,8 +46,8 @@ export class Fibers {
     const lines: Array<string> = []
     for (const fiber of this.numbers.keys()) {
       const actor = actorOf(fiber)
-      if (fiber.unsafePoll() !== null || (actor !== undefined && actor.status !== BUSY)) continue
-      const process = fiber.getFiberRef(currentProcess)
+      if (Fibers.poll(fiber) !== null || (actor !== undefined && actor.status !== BUSY)) continue
+      const process = Fibers.refOf(fiber, currentProcess)
       if (process?.state === "ended") continue
       lines.push(process?.state === "paused" ? `${this.nameOf(fiber)} is paused with its node` : this.describe(fiber))
     }
@@ -66,18 +62,19 @@ export class Fibers {
   }
 
   private reasonOf(fiber: AnyFiber): string {
-    if (fiber.getFiberRef(currentProcess)?.isAsleep(fiber) === true) return "the end of a sleep"
-    const { _asyncBlockingOn: blockingOn } = fiber as Suspended // every fiber of effect 3.22 has it
-    const ids = new Set(FiberId.ids(blockingOn ?? FiberId.none))
-    ids.delete(fiber.id().id) // a fiber that takes from a queue creates the Deferred for which it waits
-    const others = [...this.numbers.keys()].filter((other) => ids.has(other.id().id)).map((other) => this.nameOf(other))
+    if (Fibers.refOf(fiber, currentProcess)?.isAsleep(fiber) === true) return "the end of a sleep"
+    const ids = new Set(blockersOf(fiber))
+    ids.delete(Fibers.idOf(fiber)) // a fiber that takes from a queue creates the Deferred for which it waits
+    const others = [...this.numbers.keys()].filter((other) => ids.has(Fibers.idOf(other))).map((other) =>
+      this.nameOf(other)
+    )
     return others.length === 0
       ? "something that no fiber provides, such as a value of a queue, a permit, a Deferred or a callback"
-      : `${others.join(", ")}, either its end or a Deferred that it created`
+      : `${others.join(", ")}${blockedBy}`
   }
 }
 
 const spanOf = (fiber: AnyFiber): string | undefined => {
-  const span = fiber.currentSpan
+  const span = Fibers.spanOf(fiber)
   return span?._tag === "Span" ? span.name : undefined
 }

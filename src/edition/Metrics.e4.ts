@@ -1,0 +1,24 @@
+import * as Context from "effect/Context"
+import * as Fiber from "effect/Fiber"
+import * as Metric from "effect/Metric"
+
+export interface Recorder {
+  readonly update: <Out>(metric: Metric.Metric<number, Out>, value: number) => void
+  readonly add: (gauge: Metric.Gauge<number>, value: number) => void
+}
+
+/** Takes only the registry from the fiber. The attributes of a caller would split the series of a node. */
+export const recorder = (labels?: Readonly<Record<string, string>>): Recorder => {
+  const registry = Fiber.getCurrent()?.getRef(Metric.MetricRegistry)
+  const plain = registry === undefined ? Context.empty() : Context.make(Metric.MetricRegistry, registry)
+  const context = labels === undefined ? plain : Context.add(plain, Metric.CurrentMetricAttributes, labels)
+  return {
+    update: (metric, value) => metric.updateUnsafe(value, context),
+    add: (gauge, value) => gauge.modifyUnsafe(value, context)
+  }
+}
+
+export const register = <Out>(metric: Metric.Metric<number, Out>): typeof metric => {
+  metric.valueUnsafe(Context.empty())
+  return metric
+}

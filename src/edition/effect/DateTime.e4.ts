@@ -1,0 +1,2 @@
+export * from "effect/DateTime"
+export { makeUnsafe as unsafeMake } from "effect/DateTime"

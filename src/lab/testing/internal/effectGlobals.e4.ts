@@ -1,0 +1,11 @@
+/**
+ * Effect 4 keeps no set of fibers, and hashes plain objects by their content. Its counter of fibers is private, so
+ * `scheduling` numbers the fibers of a run. Effect reads none of the values here.
+ */
+import * as MutableRef from "effect/MutableRef"
+
+export const release = (_fiber: object): void => {}
+
+export const fiberIds = MutableRef.make(0)
+
+export const hashes = new WeakMap<object, number>()

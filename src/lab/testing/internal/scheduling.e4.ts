@@ -1,0 +1,129 @@
+/**
+ * A task of Effect 4 does not name its fiber, and fibers start and resume each other without any task. So the
+ * simulation watches two methods of all fibers.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Fiber from "effect/Fiber"
+import * as Logger from "effect/Logger"
+import * as Predicate from "effect/Predicate"
+import * as Random from "effect/Random"
+import * as References from "effect/References"
+import type * as Scheduler from "effect/Scheduler"
+import * as Supervisor from "effect/Supervisor"
+import { later } from "../../../edition/resumption.js"
+import * as Globals from "./Globals.js"
+
+type AnyFiber = Fiber.Fiber<unknown, unknown>
+type Method = (this: AnyFiber, ...args: ReadonlyArray<unknown>) => unknown
+
+export interface Driver {
+  readonly shouldYield: (fiber: AnyFiber) => number | false
+  readonly scheduleTask: (run: () => void, priority: number, fiber?: AnyFiber) => void
+  readonly scheduleWakeUp: (run: () => void) => void
+  readonly runFiber: <A>(fiber: AnyFiber, run: () => A) => A
+}
+
+/** The fiber whose continuation is being scheduled. */
+let yielding: AnyFiber | undefined
+
+const blockers = new WeakMap<AnyFiber, object | undefined>()
+
+/** Programs put ids into names and messages, so each run counts from the same one. */
+const firstFiberId = 1_000_000_000
+
+class Control implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher, Supervisor.Supervisor {
+  readonly executionMode = "async"
+  private nextId = firstFiberId
+
+  constructor(readonly driver: Driver) {}
+
+  shouldYield(fiber: AnyFiber): boolean {
+    return this.driver.shouldYield(fiber) !== false
+  }
+
+  makeDispatcher(): Scheduler.SchedulerDispatcher {
+    return this
+  }
+
+  /** `edition/resumption` names the fiber. */
+  scheduleTask(run: () => void, priority: number, fiber = yielding): void {
+    if (fiber === undefined) this.driver.scheduleWakeUp(run)
+    else this.driver.scheduleTask(run, priority, fiber)
+  }
+
+  flush(): void {}
+
+  onStart(fiber: { id: number }): void {
+    fiber.id = this.nextId++
+  }
+
+  onEnd(): void {}
+
+  onBlock(fiber: AnyFiber, blockedOn: object | undefined): void {
+    blockers.set(fiber, blockedOn)
+  }
+
+  onUnblock(fiber: AnyFiber): void {
+    blockers.set(fiber, undefined)
+  }
+}
+
+const prototype = Object.getPrototypeOf(Effect.runFork(Effect.void)) as object // Effect does not export the class
+let areFibersWatched = false
+
+/** Also tells the current simulation of each fiber that dies. The hooks stay, because a change discards optimised code. */
+export const watchFibers = (): void => {
+  if (areFibersWatched) return
+  areFibersWatched = true
+  Globals.replace<Method>(prototype, "runLoop", (real) =>
+    function(effect) {
+      const { scheduler } = this.cache
+      const run = () => {
+        const result = real.call(this, effect)
+        if (Exit.isExit(result) && Exit.isFailure(result)) Globals.current()?.onCause(this, result.cause, undefined)
+        return result
+      }
+      return scheduler instanceof Control ? scheduler.driver.runFiber(this, run) : run()
+    })
+  Globals.replace<Method>(prototype, "yieldNow", (real) =>
+    function(...args) {
+      yielding = this // oxlint-disable-line typescript/no-this-alias
+      try {
+        return real.apply(this, [...args])
+      } finally {
+        yielding = undefined
+      }
+    })
+}
+
+const defects = Logger.make<unknown, void>(({ cause, fiber, message }) => {
+  if (cause.reasons.length > 0) Globals.current()?.onCause(fiber, cause, message ?? "")
+})
+
+export const start = <A, E>(
+  driver: Driver,
+  program: Effect.Effect<A, E>,
+  seed: number,
+  logger: Logger.Logger<unknown, void>
+): Fiber.Fiber<A, E> => {
+  watchFibers()
+  const control = new Control(driver)
+  const settings = Context.make(Supervisor.Supervisor, control).pipe(
+    Context.add(Logger.CurrentLoggers, new Set([logger, defects])),
+    Context.add(References.MinimumLogLevel, "All")
+  )
+  return Effect.runForkWith(settings)(later(Random.withSeed(program, seed)), { scheduler: control })
+}
+
+export const refIn = <A>(references: Context.Context<never>, ref: Context.Reference<A>): A =>
+  Context.get(references, ref)
+
+/** A Deferred of Effect 4 does not know its creator. */
+export const blockersOf = (fiber: AnyFiber): Iterable<number> => {
+  const blockedOn = blockers.get(fiber)
+  return [...Predicate.isIterable(blockedOn) ? blockedOn : [blockedOn]].filter(Fiber.isFiber).map(({ id }) => id)
+}
+
+export const blockedBy = " to end"
