@@ -20,6 +20,7 @@ import type { Ask, Watcher } from "../Envelope.js"
 import type { Tagged, Verdict } from "../types.js"
 import { Arrivals, type Origin, Refusal } from "./Arrivals.js"
 import { Asks } from "./Asks.js"
+import { Burst } from "./Burst.js"
 import type { Detector } from "./Detector.js"
 import { Directory } from "./Directory.js"
 import type { Envelope, Frame, Payload, Stop } from "./frames.js"
@@ -75,6 +76,7 @@ export class Peer implements Link, RemoteNode {
   private heardIn = 0
   private queuedBytes = 0
   private looksLeft = 0
+  private readonly burst = new Burst(this)
   private readonly tells: Tells
   private readonly arrivals = new Arrivals(this)
   private readonly asks = new Asks(this, this.arrivals)
@@ -120,6 +122,7 @@ export class Peer implements Link, RemoteNode {
   }
 
   get isBusy(): boolean {
+    if (this.burst.isWaiting && this.isLinked) return true
     if (!this.isOpen) return this.queuedBytes > busyBytes && this.isLinked
     if (!this.isInterrupted) return this.host.endpoint.isBusy?.(this.node, this.onDrain) === true
     this.awaitLink()
@@ -186,6 +189,10 @@ export class Peer implements Link, RemoteNode {
     if (request._tag === "Tell" && !this.isOpen && request.data.frame._tag === "Tells") {
       this.queue(request.data.frame.messages.bytes, true)
     }
+    if (!this.burst.holds(request)) this.step(request)
+  }
+
+  step(request: Request<Content>): void {
     this.state = session.onRequest(this.state, anyRequest, request, this.out)
     if (this.state.queue !== undefined) this.attend()
     this.perform()
@@ -195,13 +202,15 @@ export class Peer implements Link, RemoteNode {
   flush(): void {
     this.transit.flush()
     this.tells.flush()
+    this.burst.takeAll((request) => this.step(request))
   }
 
   /** Repeats what may have been lost, or says hello. */
   repeat(): void {
     if (this.isLinked) {
       this.directory.release()
-      this.request({ _tag: "Repeat" })
+      // during a burst, most watches without a confirmation are still on their way
+      if (!this.isOpen || !this.burst.isWaiting) this.request({ _tag: "Repeat" })
       this.directory.repeat()
       this.receipts.repeat()
     }
@@ -223,7 +232,7 @@ export class Peer implements Link, RemoteNode {
     return false
   }
 
-  private readonly onDrain = (): void => {
+  readonly onDrain = (): void => {
     this.transit.advance()
     this.asks.retry()
     this.tells.admitAll()
@@ -304,6 +313,7 @@ export class Peer implements Link, RemoteNode {
     this.queuedBytes = 0
     this.hasQueuedTells = false
     this.attend()
+    this.burst.schedule()
     this.directory.repeat()
     this.transit.advance()
     this.tells.admitAll()
@@ -314,9 +324,15 @@ export class Peer implements Link, RemoteNode {
     this.hasQueuedTells = false
     this.isAttended = false
     this.host.detector.forget(this.node)
+    const unsent: Array<number> = []
+    this.burst.takeAll((request) => {
+      if ("data" in request) request.data.onDrop?.(unreachable)
+      else if (request._tag === "Watch") unsent.push(request.id)
+    })
     const { arrivals, asks, directory, receipts, schemas, tells, transit } = this
     for (const part of [schemas, receipts, arrivals, directory, transit, tells, asks]) part.lose()
     this.host.onClosed(this, hasLeft)
+    for (const id of unsent) this.watchers.onNotified(id, undefined)
   }
 
   // ---- from the other node
