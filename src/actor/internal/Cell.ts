@@ -209,6 +209,8 @@ export class Extras {
   enlist: ((list: List) => Effect.Effect<void, never, Scope.Scope>) | undefined = undefined
   /** In an actor on a thread, hears of each request that it forwards. */
   onForward: ((ask: Ask) => void) | undefined = undefined
+  /** In an actor on a thread, calls a function when the messages that wait at its proxy have been handled. */
+  afterProxy: ((run: () => void) => void) | undefined = undefined
   restarts: Restarts | undefined = undefined
   /** Interrupts a handler that takes too long after a stop. */
   deadline: AnyFiber | undefined = undefined

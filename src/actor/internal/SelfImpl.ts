@@ -107,16 +107,19 @@ export class SelfImpl implements Self<Tagged> {
       target,
       watcher: (terminated) => {
         const { extras, system } = this.cell
-        if (terminated.address.node !== system.node) extras?.backlogs?.forEach((backlog) => backlog.flush())
-        this.cell.note(
-          new Note(() => {
-            if (!watch.active) return undefined
-            watch.active = false
-            const same = this.watches?.get(key)
-            if (same?.delete(watch) === true && same.size === 0) this.watches?.delete(key)
-            return message(terminated)
-          })
-        )
+        const note = new Note(() => {
+          if (!watch.active) return undefined
+          watch.active = false
+          const same = this.watches?.get(key)
+          if (same?.delete(watch) === true && same.size === 0) this.watches?.delete(key)
+          return message(terminated)
+        })
+        // the last messages of an actor of another node may not be in the mailbox yet
+        if (terminated.address.node !== system.node) {
+          extras?.backlogs?.forEach((backlog) => backlog.flush())
+          if (extras?.afterProxy !== undefined) return extras.afterProxy(() => this.cell.note(note))
+        }
+        this.cell.note(note)
       }
     }
     this.watches ??= new Map()

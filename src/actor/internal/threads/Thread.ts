@@ -9,6 +9,7 @@ import * as NodeId from "../../../core/NodeId.js"
 import { layerWorkers } from "../../../network/Network.js"
 import { sleep } from "../../../time/Durations.js"
 import type { Cell, List } from "../Cell.js"
+import { Note } from "../Envelope.js"
 import { fork } from "../fiber.js"
 import { subscribe } from "../Relays.js"
 import { connect, type Remote } from "../remote/Remote.js"
@@ -139,6 +140,8 @@ export class Thread {
         return void fork(this.proxy.inherited, this.enlist(report.number, report.list))
       case "Delist":
         return this.delist(report.number)
+      case "Mark":
+        return this.mark(report.number)
       case "DeadLetter":
         return system.deadLetter({ address: report.to }, { _tag: report.tag }, report.reason)
     }
@@ -158,7 +161,7 @@ export class Thread {
       this.enlistments.set(number, scope)
       return Effect.map(
         Scope.extend(add, scope),
-        () => this.send({ _tag: "Enlisted", number, changes: this.announced() })
+        () => this.send({ _tag: "Done", number, changes: this.announced() })
       )
     })
   }
@@ -167,6 +170,11 @@ export class Thread {
     const scope = this.enlistments.get(number)
     this.enlistments.delete(number)
     if (scope !== undefined) fork(this.proxy.inherited, Scope.close(scope, Exit.void))
+  }
+
+  private mark(number: number): void {
+    this.proxy.extras?.backlogs?.forEach((backlog) => backlog.flush())
+    this.proxy.note(new Note(() => void this.send({ _tag: "Done", number, changes: 0 })))
   }
 
   private send(command: Command): void {

@@ -10,7 +10,9 @@
  *       <- Changed                          the actor crashed or stopped: send a Confirm
  *       <- DeadLetter
  *       <- Enlist | Delist                  the actor registers or subscribes `self.ref`, which is the proxy
- *       -> Enlisted
+ *       -> Done
+ *       <- Mark                             a watch has fired, and must not overtake the mailbox of the proxy
+ *       -> Done                             the messages before the mark have been handled
  *       -> Close
  *       <- Forwarding                       the actor has ended; the thread stays for the requests that it forwarded
  * ```
@@ -54,7 +56,7 @@ export type Report =
   | { readonly _tag: "Changed" }
   | { readonly _tag: "Forwarding" }
   | { readonly _tag: "Enlist"; readonly number: number; readonly list: List }
-  | { readonly _tag: "Delist"; readonly number: number }
+  | { readonly _tag: "Delist" | "Mark"; readonly number: number }
   | { readonly _tag: "DeadLetter"; readonly to: Address; readonly tag: string; readonly reason: DeadLetterReason }
 
 /** `restart` skips `stopping`. A fault is the cause of a termination. */
@@ -64,7 +66,7 @@ export interface Close {
 }
 
 /** `changes` is the number of the frame after which the listings of the thread have the proxy. */
-export type Command = Close | { readonly _tag: "Enlisted"; readonly number: number; readonly changes: number }
+export type Command = Close | { readonly _tag: "Done"; readonly number: number; readonly changes: number }
 
 /** The options of the connection. The proxy knows when its thread ends, so silence means nothing. */
 export const link = { interval: 1_000, lostAfter: Number.POSITIVE_INFINITY, isThreadLink: true }

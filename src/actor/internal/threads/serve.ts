@@ -94,6 +94,7 @@ const serve = (parent: MessagePort, { drains, node, port, proxy, shutdownMillis 
       address = cell.address
       Object.defineProperty(cell, "address", { value: proxy })
       cell.more.enlist = commands.enlist
+      cell.more.afterProxy = commands.mark
       cell.more.onForward = forwards.add
       system.refs.add(textOf(proxy), cell)
     }).pipe(
@@ -142,6 +143,11 @@ class Commands {
       directory.whenKnown(command.changes, this.waiting.get(command.number)!)
       this.waiting.delete(command.number)
     })
+  }
+
+  readonly mark = (run: () => void): void => {
+    this.waiting.set(++this.numbers, run)
+    reportTo(this.parent)({ _tag: "Mark", number: this.numbers })
   }
 
   /** Returns when the proxy is in the list. It stays there until the Scope closes. */
