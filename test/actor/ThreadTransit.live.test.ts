@@ -18,7 +18,7 @@ import * as Topic from "synod/actor/Topic"
 import type * as Network from "synod/network/Network"
 import { isDone } from "./instances.js"
 import { a, b, diary, memory, Note, sent, type System, system, told } from "./remoteSupport.js"
-import { spawnThread } from "./threadSupport.js"
+import { onThread, spawnThread } from "./threadSupport.js"
 
 const at = (own: System) => Effect.provideService(ActorSystem.ActorSystem, own)
 const until = (holds: Effect.Effect<boolean> | (() => boolean)) =>
@@ -91,6 +91,27 @@ story("a busy link holds the messages of a thread, and nothing overtakes them", 
   yield* until(() => notes.length === 102)
   expect(notes).toEqual([...texts(100), "last", "end"])
 })
+
+for (const place of ["near", "far"] as const) {
+  story(`a watch on a thread does not overtake the last messages of a ${place} actor`, function*(given) {
+    const [own, gate, notes] = [given[place], yield* Effect.makeLatch(), [] as Array<string>]
+    const writer = yield* own.spawn(diary([]))
+    const Reader = Actor.make("reader", { messages: [Note], initial: () => 0 }).on((self) => ({
+      Note: (n, { text }) =>
+        Effect.flatMap(ActorSystem.ActorSystem, (thread) => {
+          if (notes.push(text) === 1) self.watch(sent(writer, thread), () => new Note({ text: "end" }))
+          return Effect.as(gate.await, n)
+        })
+    }))
+    const { ref, system: thread } = yield* at(given.near)(
+      onThread(Reader, { mailbox: Mailbox.bounded(place === "far" ? 4 : 64) })
+    )
+    const roundTrip = thread.await(thread.refAt({ ...writer.address, incarnation: 0 }))
+    yield* Effect.all([tellAll(sent(ref, own), texts(50)), until(() => notes.length === 1), roundTrip])
+    yield* Effect.all([own.stop(writer), roundTrip, gate.open, until(() => notes.length === 51)])
+    expect(notes).toEqual([...texts(50), "end"])
+  })
+}
 
 story("a closing node sends the last messages of its thread, also on a busy link", function*(given) {
   const notes: Array<string> = []

@@ -12,25 +12,29 @@ import { type Platform, ThreadPlatform } from "synod/actor/internal/threads/plat
 import { serveOn } from "synod/actor/internal/threads/serve"
 
 /** Spawns an actor on a thread. Returns its ref, and the system of the thread. */
-export const spawnThread = Effect.gen(function*() {
-  const fork = Runtime.runFork(Runtime.updateContext(yield* Effect.runtime<never>(), () => Context.empty()))
-  let system: ActorSystem.ActorSystemService
-  const initial = () => Effect.map(ActorSystem.ActorSystem, (own) => void (system = own))
-  const behavior = Actor.make("guest", { messages: [], initial }).on({})
-  const start: Platform["start"] = (assignment) => {
-    const [{ port1, port2 }, handle] = [new MessageChannel(), new EventEmitter()]
-    port1.on("message", (report) => handle.emit("message", report))
-    const fiber = fork(serveOn(port2, assignment, behavior))
-    fiber.addObserver(() => (port1.close(), handle.emit("exit", 0)))
-    return Object.assign(handle, {
-      postMessage: port1.postMessage.bind(port1),
-      terminate: () => (assignment.port.close(), fork(Fiber.interrupt(fiber)))
-    }) as never
-  }
-  const spawn = ActorSystem.spawn(ActorThread.make("file:///guest", behavior))
-  const ref = yield* Effect.provideService(spawn, ThreadPlatform, { channel: () => new MessageChannel(), start })
-  return { ref, system: system! }
-})
+export const onThread = (given: Actor.Behavior<never>, options?: ActorSystem.SpawnOptions) =>
+  Effect.gen(function*() {
+    const fork = Runtime.runFork(Runtime.updateContext(yield* Effect.runtime<never>(), () => Context.empty()))
+    let system: ActorSystem.ActorSystemService
+    const initial = (self: never) =>
+      Effect.map(ActorSystem.ActorSystem, (own) => (system = own, given.definition.initial(self)))
+    const behavior = { ...given, definition: { ...given.definition, initial } }
+    const start: Platform["start"] = (assignment) => {
+      const [{ port1, port2 }, handle] = [new MessageChannel(), new EventEmitter()]
+      port1.on("message", (report) => handle.emit("message", report))
+      const fiber = fork(serveOn(port2, assignment, behavior))
+      fiber.addObserver(() => (port1.close(), handle.emit("exit", 0)))
+      return Object.assign(handle, {
+        postMessage: port1.postMessage.bind(port1),
+        terminate: () => (assignment.port.close(), fork(Fiber.interrupt(fiber)))
+      }) as never
+    }
+    const spawn = ActorSystem.spawn(ActorThread.make("file:///guest", behavior), options)
+    const ref = yield* Effect.provideService(spawn, ThreadPlatform, { channel: () => new MessageChannel(), start })
+    return { ref, system: system! }
+  })
+
+export const spawnThread = onThread(Actor.make("guest", { messages: [], initial: () => 0 }).on({}))
 
 /** Returns the context of a new thread of a system. */
 export const threadOf = (parent: Context.Context<ActorSystem.ActorSystem>) =>
