@@ -4,6 +4,8 @@
  * - The notes of one sender reach one receiver in order, told or published, each at most once. So does each request.
  * - A watch fires at most once. It reports the end of an actor only after that end, unless it reports a lost node.
  */
+import type * as Effect from "effect/Effect"
+import type { ActorSystem } from "../../../actor/ActorSystem.js"
 import type { Address } from "../../../actor/DeathWatch.js"
 import type { Run } from "../../Workload.js"
 
@@ -24,6 +26,8 @@ export const rareEvents = [
 export const nameOf = ({ incarnation, node, path }: Address): string => `${node}${path}#${incarnation}`
 
 export class Witness {
+  /** What workers are asked to do. A simulated thread shares the memory of its node. */
+  readonly errands: Array<Effect.Effect<unknown, never, ActorSystem>> = []
   /** The number of the last note, by sender and receiver. */
   private readonly latest = new Map<string, number>()
   /** The number of notes that have arrived, by sender. */

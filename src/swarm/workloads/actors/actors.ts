@@ -1,6 +1,6 @@
 /**
  * Actors on several nodes. Callers find the desks of the other nodes, tell and ask them, hire workers there, watch these
- * and end them. `Witness` judges what the actors see.
+ * and end them. Workers on threads do the same. `Witness` judges what the actors see.
  *
  * After the healing, each node lists all desks and can ask them. Floods, streams and publications arrive completely.
  * Each watch fires when its worker has ended, and no actor is left of a stream.
@@ -13,6 +13,7 @@ import * as Stream from "effect/Stream"
 import * as ActorRef from "../../../actor/ActorRef.js"
 import * as ActorSystem from "../../../actor/ActorSystem.js"
 import * as ActorThread from "../../../actor/ActorThread.js"
+import { hostOf } from "../../../actor/internal/remote/threadNames.js"
 import * as Mailbox from "../../../actor/Mailbox.js"
 import * as Receptionist from "../../../actor/Receptionist.js"
 import * as Router from "../../../actor/Router.js"
@@ -31,6 +32,7 @@ import {
   desk,
   desks,
   Echo,
+  Errand,
   Follow,
   Hire,
   Note,
@@ -158,15 +160,56 @@ class Office {
         ...optional(
           "threads",
           () => Effect.flatMap(Receptionist.find(pools), (all) => this.disturb(draws.pick(all), draws))
-        )
+        ),
+        ...optional("threads", () => this.sendOut(draws))
       ])()
     })
   }
 
-  private tell(
-    send: (note: Note) => Effect.Effect<void, never, System>,
-    draws: Draws
+  /** Lets a thread of this node work with the desks, perhaps while a thread dies. */
+  private sendOut(draws: Draws): Effect.Effect<void, never, System> {
+    const errand = Effect.gen(this, function*() {
+      const target = draws.pick(yield* Receptionist.find(desks))
+      if (target === undefined) return
+      const send = (note: Note) => draws.chance(0.5) ? Topic.publish(bulletin, note) : ActorRef.tell(target, note)
+      yield* draws.pick<() => Effect.Effect<unknown, never, ActorSystem.ActorSystem>>([
+        () => this.tell(send, draws),
+        () => Effect.zipRight(this.flood(target, draws.size(30, 400)), this.ask(target, draws)),
+        () => this.read(target, draws),
+        () => this.route(draws),
+        () => this.dismiss(target, draws)
+      ])()
+    })
+    const work = this.onThread(Effect.ignore(Effect.timeout(errand, this.patience(draws))), this.patience(draws))
+    if (draws.chance(0.7)) return work
+    return together([work, Effect.flatMap(ownPool, (pool) => this.disturb(pool, draws))])
+  }
+
+  /** Runs an effect in the handler of a worker of this node's pool. */
+  private onThread(
+    errand: Effect.Effect<unknown, never, ActorSystem.ActorSystem>,
+    timeout: number
   ): Effect.Effect<void, never, System> {
+    const request = new Errand({ number: this.witness.errands.push(errand) - 1 })
+    return Effect.flatMap(
+      ownPool,
+      (pool) => pool ? Effect.ignore(ActorRef.ask(pool, request, { timeout })) : Effect.void
+    )
+  }
+
+  /** Hires a worker, and waits for its end. The watch may end with its thread, so it counts only when it fires. */
+  private dismiss(employer: Desk, draws: Draws): Effect.Effect<void, never, ActorSystem.ActorSystem> {
+    return Effect.ignore(Effect.gen(this, function*() {
+      const { witness } = this
+      const worker = yield* ActorRef.ask(employer, new Hire(), { timeout: this.patience(draws) })
+      this.workers.push(worker.address)
+      const quit = ActorRef.tell(worker, new Quit({ crashes: draws.chance(0.3) }))
+      const { reason } = yield* Effect.zipLeft(ActorSystem.await(worker), quit, { concurrent: true })
+      witness.onTerminated(witness.onWatch(hostOf((yield* ActorSystem.ActorSystem).node), worker.address), reason._tag)
+    }))
+  }
+
+  private tell<R>(send: (note: Note) => Effect.Effect<void, never, R>, draws: Draws): Effect.Effect<void, never, R> {
     return Effect.gen(this, function*() {
       const { tempo } = this.run.configuration
       const sender = ++this.numbers
@@ -317,7 +360,7 @@ class Office {
   }
 
   /** Asks any desk through a router. */
-  private route(draws: Draws): Effect.Effect<unknown, never, System> {
+  private route(draws: Draws): Effect.Effect<unknown, never, ActorSystem.ActorSystem> {
     return Effect.acquireUseRelease(
       Effect.orDie(Router.group(desks, { strategy: "round-robin" })),
       (router) => Effect.repeatN(Effect.suspend(() => this.ask(router, draws)), 2),
@@ -359,6 +402,14 @@ class Office {
         "floods",
         () => this.arrive("a flood arrives", 200, Effect.flatMap(farDesk, (one) => this.flood(one, 200)), at)
       ),
+      ifAllowed("threads", () => {
+        const send = Effect.suspend(() => {
+          let sender = 0
+          const flood = Effect.map(Effect.flatMap(farDesk, (one) => this.flood(one, 300)), (number) => sender = number)
+          return Effect.map(this.onThread(flood, 20 * run.configuration.tempo), () => sender)
+        })
+        return this.arrive("the flood of a thread arrives", 300, send, at)
+      }),
       ifAllowed("topics", () => this.arrive("each subscriber gets a publication", run.members().length, notice, at)),
       ifAllowed(
         "streams of actors",
@@ -379,6 +430,12 @@ class Office {
     ], { discard: true })
   }
 }
+
+const ownPool = Effect.zipWith(
+  ActorSystem.ActorSystem,
+  Receptionist.find(pools),
+  ({ node }, all) => all.find(({ address }) => address.node === node)
+)
 
 const pathsOf = (nodes: ReadonlyArray<ActorSystem.TreeNode>): ReadonlyArray<string> =>
   nodes.flatMap(({ address, children }) => [address.path, ...pathsOf(children)])

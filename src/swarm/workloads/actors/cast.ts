@@ -26,6 +26,9 @@ export class Count extends Actor.StreamRequest("Count", { payload: { length: Sch
 
 export class Quit extends Actor.Message("Quit", { crashes: Schema.Boolean }) {}
 
+/** Makes a worker run the effect that `Witness` keeps under this number. */
+export class Errand extends Actor.Request("Errand", { payload: { number: Schema.Int }, success: Schema.Void }) {}
+
 const common = (witness: Witness, ref: ActorRef.ActorRef<never>) => ({
   Note: (state: null, note: Note) => {
     witness.onNote(ref.address, note)
@@ -40,9 +43,10 @@ const echo = (witness: Witness, { fails, text }: Echo) => {
 }
 
 export const worker = (witness: Witness) =>
-  Actor.make("worker", { messages: [Note, Echo, Count, Quit], initial: () => null }).on((self) => ({
+  Actor.make("worker", { messages: [Note, Echo, Count, Quit, Errand], initial: () => null }).on((self) => ({
     ...common(witness, self.ref),
     Echo: (_, request) => echo(witness, request),
+    Errand: (state, { number }) => Effect.as(witness.errands[number]!, Actor.reply(undefined, state)),
     Quit: (state, { crashes }) => {
       witness.onEnd(self.ref.address)
       if (crashes) throw new Error(injected)
