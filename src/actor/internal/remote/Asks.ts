@@ -117,6 +117,13 @@ export class Asks {
   }
 
   private answer(id: number, ask: Ask, outcome: Outcome, origin: Origin): void {
+    const { transit } = this.link
+    if (!transit.isHolding) return this.sendAnswer(id, ask, outcome, origin)
+    // what an actor on a thread has told before it answered may still wait here
+    transit.inTurn((isLost) => isLost || this.sendAnswer(id, ask, outcome, origin))
+  }
+
+  private sendAnswer(id: number, ask: Ask, outcome: Outcome, origin: Origin): void {
     const { link } = this
     const onDrop = (obstacle: Obstacle): void => {
       if (obstacle === overflow || obstacle === unreachable) {

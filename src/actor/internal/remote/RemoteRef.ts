@@ -18,12 +18,14 @@ import { type Addressee, type Obstacle, terminated, unreachable } from "./Obstac
 
 /** Passes on what a third node sends to the actors of another one. `Transit` implements it. */
 export interface Passage {
+  /** Whether something waits for the link. */
+  readonly isHolding: boolean
   /** Passes on messages that were sent with credit. `settle` returns it. */
   offer(to: Addressee, messages: ReadonlyArray<Sealed>, settle: () => void): void
   /** Passes on an ask, or a message that was sent without credit. */
   deliver(to: Addressee, entry: Tagged): void
-  /** Calls a function when all that was passed on before has left, or was dropped. */
-  inTurn(step: () => void): void
+  /** Calls a function when all that was passed on before has left, or was lost with the session. */
+  inTurn(step: (isLost: boolean) => void): void
 }
 
 /** The connection to the actor system of another node, as a ref uses it. `Peer` implements it. */

@@ -29,6 +29,10 @@ export class Transit implements Passage {
 
   constructor(private readonly link: Link, private readonly tells: Tells, private readonly asks: Asks) {}
 
+  get isHolding(): boolean {
+    return this.held.length > 0
+  }
+
   offer(to: Addressee, messages: ReadonlyArray<Sealed>, settle: () => void): void {
     const lane = to.address.incarnation
     this.whenFree((isLost) => {
