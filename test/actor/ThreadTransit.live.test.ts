@@ -80,16 +80,22 @@ story("a busy link holds the messages of a thread, and nothing overtakes them", 
     initial: (self) => self.watch(sent(ref, far), () => new Note({ text: "end" }))
   }).on({ Note: (state, { text }) => (notes.push(text), state) })
   const reader = sent(yield* far.spawn(Reader), thread)
+  let isAsked = false
+  const Counter = Actor.make("counter", { messages: [Count], initial: () => 0 }).on({
+    Count: (n) => (isAsked = true, Actor.reply(7, n))
+  })
+  const counter = sent(yield* thread.spawn(Counter), far)
   yield* far.await(far.refAt({ node: a, path: "/nobody", incarnation: 0 })) // the watch has arrived
   link.isBusy = true
   yield* tellAll(reader, texts(100))
   ActorRef.unsafeTell(reader, new Note({ text: "last" }))
-  yield* Effect.zipRight(arrived, given.near.stop(ref))
-  expect(notes).toEqual([])
+  const asker = yield* Effect.fork(ActorRef.ask(counter, new Count()))
+  yield* Effect.all([until(() => isAsked), arrived, given.near.stop(ref), Effect.sleep(20)])
+  expect([notes, yield* isDone(asker)]).toEqual([[], false])
   link.isBusy = false
   link.drain()
   yield* until(() => notes.length === 102)
-  expect(notes).toEqual([...texts(100), "last", "end"])
+  expect([notes, yield* Fiber.join(asker)]).toEqual([[...texts(100), "last", "end"], 7])
 })
 
 for (const place of ["near", "far"] as const) {
