@@ -7,6 +7,7 @@ import * as Effect from "effect/Effect"
 import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Tagged } from "../../../actor/internal/types.js"
+import { tagOf } from "../../../edition/Schemas.js"
 import { weightOf } from "../../../protocols/durable-actors/Types.js"
 import * as Durations from "../../../time/Durations.js"
 import { done, type Epoch, type Row, type Send, sizeOf } from "./Epoch.js"
@@ -160,7 +161,7 @@ export class Jobs {
       )
       // a job whose type is `void` may return anything, but a message of another actor is refused below
       if (typeof result !== "object" || result === null) return []
-      if (!type.has("message", result._tag) && !("_tag" in (result.constructor ?? {}))) return []
+      if (!type.has("message", result._tag) && tagOf(result.constructor ?? {}) === undefined) return []
       const sends = [epoch.sendOf(actor, row.type, row.id, type.write("message", result._tag, result))]
       const isLarge = sizeOf([], sends, done()) > settings.maxStepBytes / 2
       return isLarge ? yield* Effect.fail(`its result is larger than half of maxStepBytes`) : sends
