@@ -110,6 +110,7 @@ const shared = {
     "cli/internal/admin/",
     "lab/testing/internal/states/"
   ],
+  "services/internal/actor-store/(memory|server|types)": ["swarm/"],
   "lab/testing/internal/": ["swarm/"],
   "services/internal/sort/replaceFile": ["cli/internal/output/"],
   "lab/model/internal/": ["lab/checker/"]
