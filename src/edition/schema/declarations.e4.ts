@@ -213,3 +213,15 @@ export const ofEffect = (link: Source.Link): readonly [Source.AST, AST.AST] | un
   })
   return found && [found[0].ast, found[1](transformationOf(link))]
 }
+
+const jsonText = Schema.fromJsonString(Schema.Unknown).ast.encoding![0]!.to
+
+/** Effect 3 reads JSON text in two steps, and a description names the first. */
+export const transformed = (from: AST.AST, to: AST.AST, link: Source.Link): AST.AST =>
+  link.to.annotations !== jsonText.annotations
+    ? new AST.Transformation(from, to, transformationOf(link))
+    : new AST.Transformation(
+      new AST.Transformation(from, AST.unknownKeyword, transformationOf(link), { title: "parseJson" }),
+      to,
+      new AST.FinalTransformation(Result.succeed, Result.succeed)
+    )

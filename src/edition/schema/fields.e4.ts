@@ -9,7 +9,7 @@ import * as Schema from "effect/Schema"
 import * as Source from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import * as AST from "../effect/SchemaAST.js"
-import { hasAdded, type Origin, unwrap } from "./origins.js"
+import { containerOf, hasAdded, type Origin, unwrap } from "./origins.js"
 import { decoderOf, encoderOf } from "./parser.js"
 import { type Getter, gettersOf, optionally } from "./running.js"
 
@@ -89,7 +89,7 @@ const sidesOf = (ast: Source.AST, origin: Origin | undefined, lower: Lower): Sid
   if (last.transformation._tag === "Middleware" || !seesAbsence(last)) {
     return isFilled ? withDefault(ast, lower(ast, origin), "key") : { from: lower(ast, origin) }
   }
-  const to = lower(without(1), inner, false)
+  const to = lower(without(1), inner ?? containerOf(ast, last.to), false)
   const by = (parserOf: typeof decoderOf) => (value: unknown) => Result.getSuccess(parserOf(to)(value))
   const { decode, encode } = gettersOf(last)
   return {

@@ -11,11 +11,19 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Source from "effect/SchemaAST"
 import * as AST from "../effect/SchemaAST.js"
-import { annotated, classOf, declaration, isClass, ofEffect } from "./declarations.js"
+import { annotated, classOf, declaration, isClass, ofEffect, transformed } from "./declarations.js"
 import { fieldOf, type Lower, renamesOf, structOf } from "./fields.js"
 import { refined } from "./filters.js"
-import { type Brand, hasAdded, type Origin, ownFieldsOf, parametersOf, unwrap } from "./origins.js"
-import { transformationOf } from "./running.js"
+import {
+  type Brand,
+  containerOf,
+  hasAdded,
+  type Origin,
+  ownFieldsOf,
+  parametersOf,
+  unwrap,
+  wholeOf
+} from "./origins.js"
 
 const roots = new WeakMap<object, AST.AST>()
 
@@ -48,6 +56,8 @@ class Lowering {
 
   /** `isEncoded` says that no transformation reads the encoded side of the node. */
   node(ast: Source.AST, origin: Origin | undefined, isEncoded: boolean, shape: Shape = {}): AST.AST {
+    const whole = isEncoded ? undefined : wholeOf(ast, origin)
+    if (whole !== undefined) return AST.typeAST(this.node(whole.ast, whole, true))
     const link = ast.encoding?.at(-1)
     const { brands, maker } = unwrap(origin, link)
     const [base, covered] = link === undefined
@@ -112,8 +122,8 @@ class Lowering {
     }
     const names = rest === undefined ? renamesOf(ast, link) : undefined
     if (names !== undefined) return [this.node(inner, to, isEncoded, { ...shape, names }), count(inner)]
-    const sides = [this.node(side, from, isEncoded), this.node(inner, to, false)] as const
-    const node = this.once([...sides, transformation], () => new AST.Transformation(...sides, transformationOf(link)))
+    const sides = [this.node(side, from, isEncoded), this.node(inner, to ?? containerOf(inner, side), false)] as const
+    const node = this.once([...sides, transformation], () => transformed(...sides, link))
     return [this.renamed(node, ast, isKnown ? inner : undefined), count(inner)]
   }
 
@@ -194,7 +204,7 @@ class Lowering {
           )
         })
       default:
-        return annotated(leaf(ast), ast.annotations)
+        return this.once([ast._tag, contentOf(ast), ast.annotations], () => annotated(leaf(ast), ast.annotations))
     }
   }
 }
@@ -228,6 +238,15 @@ const keyOf = (parameter: Source.AST, node: AST.AST): AST.AST => {
 }
 
 type Leaf = Exclude<Source.AST, { readonly _tag: "Suspend" | "Union" | "Arrays" | "Objects" | "Declaration" }>
+
+const contentOf = (ast: Leaf): unknown =>
+  "literal" in ast
+    ? ast.literal
+    : "symbol" in ast
+    ? ast.symbol
+    : "enums" in ast
+    ? ast.enums
+    : "parts" in ast && ast.parts
 
 const leaf = (ast: Leaf): AST.AST => {
   switch (ast._tag) {

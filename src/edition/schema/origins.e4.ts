@@ -69,3 +69,19 @@ export const ownFieldsOf = (maker: Origin | undefined): number | undefined => {
   const inherited = Schema.isSchema(parent) && "fields" in parent ? ownFieldsOf(parent as Origin) : undefined
   return inherited ?? (maker?.fields && Reflect.ownKeys(maker.fields).length)
 }
+
+/** The Schema of which `toType` has made this node. */
+export const wholeOf = (ast: Source.AST, origin: Origin | undefined): Origin | undefined =>
+  origin?.schema !== undefined && origin.identifier === undefined && Source.toType(origin.schema.ast) === ast
+    ? origin.schema
+    : undefined
+
+/** The origin of a container such as that of `OptionFromNullOr`, whose parameter is the Type side of a part of `side`. */
+export const containerOf = (ast: Source.AST, side: Source.AST): Origin | undefined => {
+  const parameter = ast._tag === "Declaration" ? ast.typeParameters[0] : undefined
+  const partsOf = (
+    one: Source.AST
+  ): Array<Source.AST> => [one, ...one._tag === "Union" ? one.types.flatMap(partsOf) : []]
+  const part = parameter && partsOf(side).find((one) => Source.toType(one) === parameter)
+  return parameter && part && { ast, value: { ast: parameter, schema: { ast: part } } }
+}
