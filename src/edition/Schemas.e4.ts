@@ -38,3 +38,5 @@ export const fromText = <A, R>(
     ),
     encode: SchemaGetter.transform(encode)
   }))
+
+export const hasInvalidDates: boolean = false

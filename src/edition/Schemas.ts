@@ -41,3 +41,6 @@ export const fromText = <A, R>(
     decode: (text, _, ast) => decode(text) ?? ParseResult.fail(new ParseResult.Type(ast, text, `not ${expected}`)),
     encode: (value) => ParseResult.succeed(encode(value))
   })
+
+/** Whether a Schema of dates can accept `Invalid Date`. */
+export const hasInvalidDates: boolean = true

@@ -1,4 +1,5 @@
 /** Refinements: a value that the written type allowed is refused if it violates a rule of the reader. */
+import { hasInvalidDates } from "../../edition/Schemas.js"
 import { bytesOf, CodecError, Reader } from "../bytes.js"
 import type { Described, Rule } from "../description/shape.js"
 import { bare, isImplied, isOtherMeaning, say } from "../description/typeNames.js"
@@ -10,7 +11,7 @@ export const relateRefined = (out: Relation, w: Described, r: Described, go: Rel
   const inner = go(from.base, to.base)
   out.run = out.wrap(inner)
   if (inner.isForeign) return
-  const isNarrower = to.rules.some((rule) => !isImplied(rule, from.rules)) &&
+  const isNarrower = to.rules.some((rule) => !isImplied(rule, from.rules) && !isAssumed(rule, to.base)) &&
     !(from.base.shape.kind === "constant" && isWithin(onlyValue(inner.run), r, from.rules))
   if (isOtherMeaning(from.rules, to.rules)) {
     out.note("refused", say(w), say(r))
@@ -24,6 +25,13 @@ export const relateRefined = (out: Relation, w: Described, r: Described, go: Rel
     }
   } else if (from.rules.some((rule) => !isImplied(rule, to.rules))) out.note("widened", say(w), say(r))
 }
+
+/** The filters that refuse only `Invalid Date`. */
+const validDate: ReadonlyArray<Rule> = ["Date", "ValidDateFromSelf", "validDate"].map((name) => ({ name }))
+
+/** Where no Schema has invalid dates, a stored one is an exception, which the codec reports when it reads it. */
+const isAssumed = (rule: Rule, { shape }: Described): boolean =>
+  !hasInvalidDates && shape.kind === "date" && isImplied(rule, validDate)
 
 const onlyValue = (run: Run): Uint8Array => bytesOf((writer) => run(new Reader(new Uint8Array()), writer))
 
@@ -46,8 +54,9 @@ const isWithin = (bytes: Uint8Array, r: Described, known: ReadonlyArray<Rule>): 
   if (r.decode !== undefined) return isAccepted(bytes, r)
   const { base, rules } = bare(r)
   const size = sizeOf(base, new Reader(bytes))
-  const limits = size === undefined ? known : [...known, { limits: size }]
-  return rules.every((rule) => isImplied(rule, limits))
+  const isValidDate = base.shape.kind === "date" && !Number.isNaN(new Reader(bytes).number())
+  const kept = [...known, ...size === undefined ? [] : [{ limits: size }], ...isValidDate ? validDate : []]
+  return rules.every((rule) => isImplied(rule, kept))
 }
 
 /** The size of a value, in the terms of the numeric limits. */
