@@ -13,7 +13,6 @@ import * as Stream from "effect/Stream"
 import * as ActorRef from "../../../actor/ActorRef.js"
 import * as ActorSystem from "../../../actor/ActorSystem.js"
 import * as ActorThread from "../../../actor/ActorThread.js"
-import { hostOf } from "../../../actor/internal/remote/threadNames.js"
 import * as Mailbox from "../../../actor/Mailbox.js"
 import * as Receptionist from "../../../actor/Receptionist.js"
 import * as Router from "../../../actor/Router.js"
@@ -205,7 +204,8 @@ class Office {
       this.workers.push(worker.address)
       const quit = ActorRef.tell(worker, new Quit({ crashes: draws.chance(0.3) }))
       const { reason } = yield* Effect.zipLeft(ActorSystem.await(worker), quit, { concurrent: true })
-      witness.onTerminated(witness.onWatch(hostOf((yield* ActorSystem.ActorSystem).node), worker.address), reason._tag)
+      const [node] = (yield* ActorSystem.ActorSystem).node.split("~") // a thread's name begins with that of its node
+      witness.onTerminated(witness.onWatch(node!, worker.address), reason._tag)
     }))
   }
 
