@@ -1,8 +1,8 @@
-// Shows that the swarm finds faults. It takes fixes out of a bundle of the source, one at a time, and looks for a seed
-// that fails without the fix and passes with it. The exit status is 1 if a bug is not found.
-// usage: node scripts/planted-bugs.mjs [--seeds 1000] [--cpu 60] [--gate | --renew] [NAME...]
-// --seeds  the last seed. Seeds that do not draw what a bug needs are skipped.
-// --cpu    the seconds of processor time after which the search for one bug ends
+// Shows that the swarm finds faults. It takes fixes out of a bundle of the source, and looks for a seed that fails
+// without one fix and passes with it. The exit status is 1 if a bug is not found.
+// usage: node scripts/planted-bugs.mjs [--seeds 1..1000] [--cpu SECONDS] [--gate | --renew] [NAME...]
+// --seeds  the range of seeds. Seeds that do not draw what a bug needs are skipped.
+// --cpu    the seconds of processor time after which the search ends
 // --gate   plants the bugs of planted-bugs/seeds.json, and tries their saved seeds first
 // --renew  searches these bugs again, or the named ones, and saves their seeds
 import { build } from "esbuild"
@@ -16,8 +16,8 @@ import { bugs, planted } from "./planted-bugs/bugs.mjs"
 
 const { positionals, values } = parseArgs({
   options: {
-    seeds: { type: "string", default: "1000" },
-    cpu: { type: "string", default: "60" },
+    seeds: { type: "string", default: "1..1000" },
+    cpu: { type: "string", default: "Infinity" },
     gate: { type: "boolean" },
     renew: { type: "boolean" }
   },
@@ -27,6 +27,8 @@ const unknown = positionals.filter((name) => !bugs.some((bug) => bug.name === na
 if (unknown.length > 0) {
   throw new RangeError(`no bug ${unknown[0]}; the bugs: ${bugs.map(({ name }) => name).join(", ")}`)
 }
+
+if (!/^\d+\.\.\d+$/.test(values.seeds)) throw new RangeError("--seeds takes a range, such as 1..1000")
 
 const savedFile = join(root, "scripts", "planted-bugs", "seeds.json")
 const saved = JSON.parse(readFileSync(savedFile, "utf8"))
@@ -41,6 +43,7 @@ const plant = {
 }
 
 globalThis.identity = (value) => value
+globalThis.plantedBugs = new Set()
 
 const outfile = join(root, "build", `planted-bugs-${process.pid}.mjs`)
 mkdirSync(join(root, "build"), { recursive: true })
@@ -59,43 +62,59 @@ await build({
 })
 const { isDrawnBy, runPromise, runRange } = await import(pathToFileURL(outfile).href).finally(() => rmSync(outfile))
 
-const violationOf = async (seed, bug) => {
-  globalThis.plantedBug = bug
+const violationOf = async (seed, some) => {
+  globalThis.plantedBugs = new Set(some.map(({ name }) => name))
   const [{ violations }] = await runPromise(runRange({ from: seed, to: seed }))
   return violations[0]
 }
 
 const cpuSeconds = () => process.cpuUsage().user / 1e6
 
-/** The saved seed comes first. It only saves time: after a change of the swarm, the search goes on without it. */
-const search = async ({ name, needs }) => {
-  const all = Array.from({ length: Number(values.seeds) }, (_, i) => i + 1)
-  const limit = cpuSeconds() + Number(values.cpu)
-  let runs = 0
-  for (const seed of values.gate ? new Set([saved[name], ...all]) : all) {
-    if (cpuSeconds() > limit) break
-    if (!isDrawnBy(seed, needs)) continue
-    runs++
-    const found = await violationOf(seed, name)
-    if (found === undefined) continue
-    const other = await violationOf(seed, undefined)
-    if (other === undefined) return { seed, text: `seed ${seed}, run ${runs}: ${found.property}: ${found.detail}` }
-    console.log(`seed ${seed} fails without a planted bug: ${other.property}: ${other.detail.slice(0, 300)}`)
-  }
-  return { text: `NOT FOUND in ${runs} runs` }
-}
-
 const names = positionals.length > 0 ? positionals : values.gate || values.renew ? Object.keys(saved) : undefined
 const chosen = bugs.filter(({ name }) => names?.includes(name) ?? true)
-let found = 0
-for (const bug of chosen) {
-  const { seed, text } = await search(bug)
-  console.log(`${bug.name}: ${text.split("\n")[0].slice(0, 130)}`)
-  if (seed === undefined) continue
-  found++
-  if (values.renew) {
-    writeFileSync(savedFile, `${JSON.stringify(Object.assign(saved, { [bug.name]: seed }), undefined, 2)}\n`)
+/** The bugs that are not found yet, each with the number of its runs. */
+const hidden = new Map(chosen.map((bug) => [bug, 0]))
+
+const report = ({ name }, seed, { detail, property }) => {
+  console.log(`${name}: seed ${seed}: ${property}: ${detail.split("\n")[0].slice(0, 110)}`)
+  if (!values.renew) return
+  writeFileSync(savedFile, `${JSON.stringify(Object.assign(saved, { [name]: seed }), undefined, 2)}\n`)
+}
+
+/** Finds each of these bugs that fails the seed alone, by halving. `violation` is that of all together. */
+const blame = async (seed, some, violation) => {
+  if (violation === undefined) return
+  if (some.length === 1) {
+    hidden.delete(some[0])
+    return report(some[0], seed, violation)
+  }
+  for (const half of [some.slice(0, some.length >> 1), some.slice(some.length >> 1)]) {
+    await blame(seed, half, await violationOf(seed, half))
   }
 }
-console.log(`found ${found} of ${chosen.length}, in ${Math.round(cpuSeconds())} s of processor time`)
-process.exitCode = found === chosen.length ? 0 : 1
+
+/** Most runs pass, so one run has all bugs that the seed can meet. */
+const attempt = async (seed, candidates) => {
+  const some = candidates.filter(({ needs }) => isDrawnBy(seed, needs))
+  if (some.length === 0) return
+  for (const bug of some) hidden.set(bug, hidden.get(bug) + 1)
+  const violation = await violationOf(seed, some)
+  const other = violation && await violationOf(seed, [])
+  if (other === undefined) return blame(seed, some, violation)
+  console.log(`seed ${seed} fails without a planted bug: ${other.property}: ${other.detail.slice(0, 300)}`)
+}
+
+// a saved seed only saves time: after a change of the swarm, the search goes on without it
+for (const seed of values.gate ? new Set(Object.values(saved)) : []) {
+  await attempt(seed, chosen.filter(({ name }) => saved[name] === seed))
+}
+const [first, last] = values.seeds.split("..").map(Number)
+let seed = first
+for (; seed <= last && hidden.size > 0 && cpuSeconds() < Number(values.cpu); seed++) {
+  await attempt(seed, [...hidden.keys()])
+}
+for (const [{ name }, runs] of hidden) console.log(`${name}: NOT FOUND in ${runs} runs, up to seed ${seed - 1}`)
+console.log(
+  `found ${chosen.length - hidden.size} of ${chosen.length}, in ${Math.round(cpuSeconds())} s of processor time`
+)
+process.exitCode = hidden.size === 0 ? 0 : 1

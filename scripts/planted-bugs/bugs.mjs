@@ -369,11 +369,11 @@ export const bugs = [
   }
 ]
 
-/** Returns the source with a bug, which `globalThis.plantedBug` switches on. Throws if its place is not unique. */
+/** Returns the source with a bug, which `globalThis.plantedBugs` switches on. Throws if its place is not unique. */
 export const planted = (source, { at, bug, file, name }) => {
   const [before, fix, after] = at.split(/[«»]/)
   const parts = source.split(before + fix + after)
   if (parts.length !== 2) throw new Error(`${name}: ${file} has its place ${parts.length - 1} times`)
   // a call, because a parenthesis at the start of a line would continue the line before it
-  return parts.join(`${before}globalThis.identity(globalThis.plantedBug === "${name}" ? (${bug}) : (${fix}))${after}`)
+  return parts.join(`${before}globalThis.identity(globalThis.plantedBugs.has("${name}") ? (${bug}) : (${fix}))${after}`)
 }
