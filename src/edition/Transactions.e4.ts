@@ -3,7 +3,8 @@ import type { PgConnection } from "@effect/sql-pg/PgConnection"
 import * as Context from "effect/Context"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
-import type { SqlClient } from "effect/sql/SqlClient"
+import * as References from "effect/References"
+import { makeWithTransaction, type SqlClient } from "effect/sql/SqlClient"
 import type { Connection } from "effect/sql/SqlConnection"
 import type { SqlError } from "effect/sql/SqlError"
 import * as Statement from "effect/sql/Statement"
@@ -45,31 +46,46 @@ const wrap = (inner: Connection, guard: Guard): Connection => {
 export const cancellable = (connection: Connection, _cancel: Effect.Effect<void>): Connection => connection
 
 /**
- * Returns the services of a transaction of the client, which stays open until the outcome is known. So `afterCommit`
- * waits for the decision. Synod begins and ends the real transaction, so the client's own BEGIN and COMMIT are not sent.
+ * The services that inner transactions need, among them a semaphore with a private key. They come from a transaction of
+ * the client that sends nothing.
  */
+const nestingOf = ({ client, connection }: Transaction): Effect.Effect<Context.Context<never>> =>
+  client.withTransaction(Effect.context<never>()).pipe(
+    // -1 is the depth before the outermost transaction
+    Effect.provideService(client.transactionService, [wrap(connection, () => Effect.succeed([] as never)), -1]),
+    Effect.withTracerEnabled(false),
+    Effect.orDie
+  )
+
+/** The services of a transaction that stays open until its outcome is known, so that `afterCommit` waits for it. */
 const servicesOf = ({ client, connection, guard, outcome }: Transaction): Effect.Effect<Context.Context<never>> =>
   Effect.suspend(() => {
     const services = Deferred.makeUnsafe<Context.Context<never>>()
-    let isOpen = false
-    const guarded = wrap(connection, (text, execute) => isOpen ? guard(text, execute) : Effect.succeed([] as never))
-    const body = Effect.gen(function*() {
-      isOpen = true
-      yield* Deferred.succeed(services, yield* Effect.context<never>())
-      const isCommitted = yield* outcome
-      isOpen = false
-      if (!isCommitted) return yield* Effect.interrupt
+    const nothing = () => Effect.void // Synod begins and ends the real transaction
+    const withTransaction = makeWithTransaction({
+      transactionService: client.transactionService,
+      spanAttributes: [],
+      acquireConnection: () => Effect.succeed(wrap(connection, guard)),
+      begin: nothing,
+      commit: nothing,
+      rollback: nothing,
+      savepoint: nothing,
+      rollbackSavepoint: nothing
     })
-    return client.withTransaction(body).pipe(
-      Effect.provideService(client.transactionService, [guarded, -1]), // the depth before the outermost transaction
-      Effect.onError((cause) => Deferred.die(services, cause)),
-      Effect.forkDetach({ startImmediately: true }),
-      Effect.andThen(Deferred.await(services))
+    const body = Effect.gen(function*() {
+      yield* Deferred.succeed(services, yield* Effect.context<never>())
+      if (!(yield* outcome)) return yield* Effect.interrupt
+    })
+    return Effect.andThen(
+      Effect.forkDetach(withTransaction(body), { startImmediately: true }),
+      Deferred.await(services)
     )
   })
 
 export const within = <A, E>(transaction: Transaction, work: Effect.Effect<A, E>): Effect.Effect<A, E> =>
-  Effect.flatMap(servicesOf(transaction), (services) => {
+  Effect.flatMap(Effect.zip(nestingOf(transaction), servicesOf(transaction)), ([nesting, own]) => {
+    const isTraced = Context.get(own, References.TracerEnabled)
+    const services = Context.add(Context.merge(nesting, own), References.TracerEnabled, isTraced)
     const { client, refuse } = transaction
     const outer = Context.get(services, Statement.CurrentTransformer)
     const checking: Statement.Transformer = (statement, sql, fiber, span) => {

@@ -69,7 +69,7 @@ export const make = (members: Members, store: Pick<Store, "entry">): Locks => {
       Durations.makeStopwatch,
       (now) =>
         Effect.retry(apart(claim(members, store, key, options, now)), {
-          while: (error) => error._tag === "LeaseNotFound"
+          while: (error): boolean => error._tag === "LeaseNotFound"
         })
     ).pipe(Effect.catchTag("LeaseNotFound", Effect.die)) // it was repeated
   return {

@@ -20,6 +20,9 @@ import { invalid, Undecoded, Unreadable } from "./failures.js"
 
 type Parts = "path" | "payload" | "urlParams"
 
+/** The encoded form of a path or a query. */
+type Texts = Record<string, string>
+
 type Request<R extends Route> = (
   parts: { readonly [Part in Parts & keyof R]: PartOf<R, Part> }
 ) => Effect.Effect<PartOf<R, "successes">, PartOf<R, "errors"> | BadRequest | Forbidden | Foreign | Unauthorized>
@@ -51,12 +54,12 @@ const request = <R extends Route>(http: HttpClient.HttpClient, route: R): Reques
   }
   const send = (parts: { readonly [Part in Parts]?: unknown }): Effect.Effect<unknown, unknown> =>
     Effect.gen(function*() {
-      const path: Record<string, string> = yield* encode("path", parts.path)
+      const path = (yield* encode("path", parts.path)) as Texts
       const payload: unknown = yield* encode("payload", parts.payload)
       const url = route.url.replaceAll(/:(\w+)/g, (_, name: string) => path[name]!)
       const response = yield* http.execute(
         HttpClientRequest.make(route.method)(url, {
-          urlParams: yield* encode("urlParams", parts.urlParams),
+          urlParams: (yield* encode("urlParams", parts.urlParams)) as Texts,
           ...payload !== undefined && { body: HttpBody.text(JSON.stringify(payload), "application/json") }
         })
       )

@@ -1,0 +1,1 @@
+export { decode as decodeBase64, encode as encodeBase64 } from "effect/encoding/Base64"
