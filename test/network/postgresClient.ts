@@ -1,53 +1,17 @@
 /** A client of a PostgreSQL server of the tests. */
 import * as PgClient from "@effect/sql-pg/PgClient"
-import type { Connection } from "@effect/sql/SqlConnection"
-import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
 import { Buffer } from "node:buffer"
 import * as Net from "node:net"
-import { Pool } from "pg"
 import type { Server } from "../../benchmarks/suites/commit/postgres.js"
 
-export const postgresClient = ({ host, port, username }: Server) =>
-  PgClient.layer({ host, port, username, database: "postgres", maxConnections: 2, connectTimeout: "5 seconds" })
+export { clientOf } from "./postgresPool.js"
 
 /** Whether Synod can open connections of its own with the configuration of a client, or has to share its pool. */
 export const kinds = ["own", "shared"] as const
 
-/**
- * Returns a client whose connections have only the methods of `Connection`. A shared one has a pool that opens its
- * sockets by itself, as the connectors of some hosting services do.
- */
-export const clientOf = (
-  kind: typeof kinds[number],
-  port: number,
-  { database = "postgres", max = 10, username = "synod" } = {}
-) => {
-  const stream = () => {
-    const socket = new Net.Socket()
-    const connect = socket.connect.bind(socket)
-    return Object.assign(socket, { connect: () => connect(port, "127.0.0.1") })
-  }
-  const acquire = Effect.acquireRelease(
-    Effect.sync(() => new Pool({ stream, database, user: username, max }).on("error", () => {})),
-    (pool) => Effect.sync(() => pool.end(() => {}))
-  )
-  const layer = kind === "own"
-    ? PgClient.layer({ host: "127.0.0.1", port, database, username, maxConnections: max })
-    : PgClient.layerFromPool({ acquire })
-  return Effect.map(Layer.build(layer), (context) => {
-    const sql = Context.get(context, PgClient.PgClient)
-    const reserve = Effect.map(sql.reserve, (connection): Connection => ({
-      execute: connection.execute.bind(connection),
-      executeRaw: connection.executeRaw.bind(connection),
-      executeStream: connection.executeStream.bind(connection),
-      executeUnprepared: connection.executeUnprepared.bind(connection),
-      executeValues: connection.executeValues.bind(connection)
-    }))
-    return Object.assign(sql, { reserve })
-  })
-}
+export const postgresClient = ({ host, port, username }: Server) =>
+  PgClient.layer({ host, port, username, database: "postgres", maxConnections: 2, connectTimeout: "5 seconds" })
 
 /** A port that leads to another one. Like a name in DNS, a change affects only new connections. */
 export const address = (first: number) =>

@@ -5,9 +5,9 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Option from "effect/Option"
-import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import * as Choice from "synod/core/Choice"
 import type { Log, SharedLogService } from "synod/services/SharedLog"
 
 /** A running engine, which only the tests use. */
@@ -163,16 +163,15 @@ export const laws = (
       "clients that save at the same time leave a whole snapshot, and the highest one",
       (a, b, engine) =>
         Effect.gen(function*() {
-          const random = Random.make(13)
+          const choice = Choice.random(13)
           const clients = [a, b, yield* Effect.flatMap(engine.connect, (client) => client.open(a.name))]
           for (let round = 0; round < 15; round++) {
             const { positions } = yield* a.append(["1", "2", "3"].map(bytes))
-            const saves = yield* Effect.forEach(clients, (log, client) =>
-              Effect.gen(function*() {
-                const position = positions[yield* random.nextIntBetween(0, 3)]!
-                const length = yield* random.nextIntBetween(1, 4)
-                return { log, position, pieces: Array.from({ length }, (_, i) => `${position}.${client}.${i} `) }
-              }))
+            const saves = clients.map((log, client) => {
+              const position = positions[choice.below(3, "position")]!
+              const length = 1 + choice.below(3, "length")
+              return { log, position, pieces: Array.from({ length }, (_, i) => `${position}.${client}.${i} `) }
+            })
             yield* Effect.forEach(
               saves,
               ({ log, pieces, position }) =>
@@ -293,7 +292,7 @@ export const laws = (
             // the other candidate sent its request at the same time, so the engine has answered it before all of these
             yield* Effect.repeatN(log.head, 9)
             expect(leaders).toBe(1)
-            expect(Option.isNone(yield* isLost.poll)).toBe(true)
+            expect(Option.isNone(yield* Fiber.poll(isLost))).toBe(true)
             leaders--
           }))
         yield* Effect.all([lead(a, "a"), lead(b, "b")], { concurrency: "unbounded" })

@@ -1,0 +1,8 @@
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+
+export * from "../../../src/edition/effect/Fiber.js"
+
+export const poll = (fiber) => Effect.sync(() => Option.fromNullishOr(fiber.pollUnsafe()))
+
+export const interruptFork = (fiber) => Effect.sync(() => fiber.interruptUnsafe())

@@ -1,0 +1,8 @@
+/** Each test of Effect 4 has a Scope. */
+import { it as plain } from "@effect/vitest"
+
+export * from "@effect/vitest"
+
+export const it = new Proxy(plain, {
+  get: (target, name) => Reflect.get(target, name === "scoped" ? "effect" : name === "scopedLive" ? "live" : name)
+})

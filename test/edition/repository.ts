@@ -1,0 +1,4 @@
+import { fileURLToPath } from "node:url"
+
+/** The root of the repository, also for the copy of a test in effect4/build. Its `dist` is the package for Effect 3. */
+export const repository = fileURLToPath(new URL("../../", import.meta.url).href.replace(/effect4\/build\/$/, ""))
