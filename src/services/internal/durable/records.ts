@@ -104,7 +104,9 @@ const Repeat = Union(
     hours: numbers,
     days: numbers,
     months: numbers,
-    weekdays: numbers
+    weekdays: numbers,
+    /** Whether a day must match both `days` and `weekdays`. */
+    and: Flag
   })
 )
 export type Repeat = typeof Repeat.Type

@@ -32,7 +32,8 @@ export const scheduleOf = (given: When, now: number): readonly [due: number, rep
       hours: [...hours],
       days: [...days],
       months: [...months],
-      weekdays: [...weekdays]
+      weekdays: [...weekdays],
+      and: Reflect.get(when.cron, "and") === true // not every version of Effect has it
     }
     return [nextTime(repeat, now, now), repeat]
   }
