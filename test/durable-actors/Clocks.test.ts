@@ -1,7 +1,9 @@
-import { Effect } from "effect"
+import { Cron, Effect } from "effect"
 import { DurableActors } from "synod"
 import * as Choice from "synod/core/Choice"
+import { reminderRow } from "synod/services/internal/durable/records"
 import { ordered, timeOf } from "synod/services/internal/durable/rowKeys"
+import { nextTime, scheduleOf } from "synod/services/internal/durable/schedules"
 import { it, Nodes } from "synod/testing"
 import { expect } from "vitest"
 import { alone, ask } from "./bank.js"
@@ -15,6 +17,17 @@ it("the key of a time sorts like it, and gives it back", () => {
   )
   const times = [-1e15, -1, 0, 1, 8.64e15, ...drawn]
   expect(times.map(ordered).sort().map(timeOf)).toEqual(times.sort((a, b) => a - b))
+})
+
+it.each(["0 0 */2 * 1", "0 0 13 * 5", "0 0 1-7 * */3", "30 8 * * 1"])("a stored Cron %s keeps its times", (text) => {
+  const cron = Cron.unsafeParse(text, "UTC")
+  const row = { type: "", id: "", name: "", repeat: scheduleOf({ cron }, 0)[1], message: undefined }
+  const { repeat } = reminderRow.decode(reminderRow.encode(row))
+  for (let time = 0, left = 10; left > 0; left--) {
+    const next = Cron.next(cron, new Date(time)).getTime()
+    expect(nextTime(repeat, time, time)).toBe(next)
+    time = next
+  }
 })
 
 it.sim(
