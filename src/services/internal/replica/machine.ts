@@ -50,6 +50,10 @@ export interface Disk<S> {
   readonly confirm: (state: S) => void
   /** Makes everything durable that was executed so far. A snapshot names the state only afterwards. */
   readonly flush: Effect.Effect<void, StorageFailed>
+  /** Whether the node has started with this usable state, and has found others: replaced ones, or unfinished copies. */
+  readonly hasRemains: (state: S) => boolean
+  /** Deletes these other states. */
+  readonly deleteRemains: (state: S) => Effect.Effect<void, StorageFailed>
   /** The snapshot up to `index` is durable. Deletes what only earlier ones need. */
   readonly kept: (index: number) => Effect.Effect<void, StorageFailed>
   /** Receives the state that the snapshot of another node up to `index` names. */

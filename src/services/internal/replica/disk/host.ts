@@ -5,7 +5,8 @@
  * journal folder/state/0, 1 ...   a new folder for each state that is received from another member
  * ```
  * The snapshot in the journal names the folder, so a state that was not received completely is never used. All folders
- * that the latest snapshot does not name are deleted, but never by a start, and never if they are damaged.
+ * that the latest snapshot does not name are deleted, but never if they are damaged. After a start they stay until the
+ * node has a usable state and a leader.
  *
  * @internal
  */
@@ -328,6 +329,18 @@ export class DiskHost<T> implements Disk<Held<T>> {
     const others = [...opened.keys()].filter((other) => other < current || (other !== current && found.includes(other)))
     return Effect.forEach(others, (other) => this.drop(other), { discard: true })
   })
+
+  hasRemains(held: Held<T>): boolean {
+    const { found, opened } = this
+    const isOfStart = held.folder === 0 || found.includes(held.folder) // a copy may not be in the journal yet
+    return isOfStart && found.some((one) => one !== held.folder && opened.has(one)) && this.damageOf(held) === undefined
+  }
+
+  deleteRemains({ folder }: Held<T>): Effect.Effect<void, StorageFailed> {
+    const remains = this.found.filter((one) => one !== folder)
+    this.found = [folder]
+    return Effect.forEach(remains, (one) => this.drop(one), { discard: true })
+  }
 
   kept(index: number): Effect.Effect<void, StorageFailed> {
     return Effect.suspend(() => {

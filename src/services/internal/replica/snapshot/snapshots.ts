@@ -17,6 +17,7 @@ import type { SnapshotDue } from "../../../../protocols/replication/Types.js"
 import type { Status } from "../../../ReplicaStatus.js"
 import type { Algorithm, Replicating } from "../algorithm.js"
 import { CheckpointDigests } from "../algorithms/checkpointDigests.js"
+import { makeFork } from "../background.js"
 import type { Batch, Results, Versioned } from "../batch.js"
 import { imageCodec } from "../batchMachine.js"
 import type { Capacity } from "../client/Capacity.js"
@@ -68,6 +69,21 @@ const makeMeasure = <S, C, R>(
       measured = size.due("State")
       imageWriter.heard({ _tag: "SnapshotDue", index: state.applied, image: { state: state.machine, sessions: [] } })
     }
+  })
+
+/**
+ * Returns a function that deletes the states on disk that an earlier lifetime has left, as soon as the node has a leader.
+ * The next snapshot would be too late: an idle node makes none, and a node that lacks the log first needs another copy.
+ */
+const makeTidy = <S, C, R, P extends Replicating<S, C, R>>(
+  { disk }: Machine<S, C, R>,
+  host: Host<P>,
+  status: () => Status
+): Effect.Effect<() => void, never, Scope.Scope> =>
+  disk === undefined ? Effect.succeed(() => {}) : Effect.map(makeFork, (fork) => () => {
+    const state = host.state()?.machine.state
+    if (state === undefined || !disk.hasRemains(state) || status().leader === undefined) return
+    fork(Effect.catchAll(disk.deleteRemains(state), (error) => Effect.sync(() => host.crash(error))))
   })
 
 /** The functions of its replica that it uses, apart from the node. */
@@ -162,6 +178,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       keep?.()
       return host.state()
     }, now)
+    const tidy = yield* makeTidy(machine, host, status)
     return {
       heard: (event) => {
         if (event._tag === "SnapshotInstalled") prompt.abandoned()
@@ -180,6 +197,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
         receiver.see(arrived?.snapshot.index, applied)
         noteUnsaved()
         prompt.see(applied)
+        tidy()
       },
       isSaving: () => {
         noteUnsaved()
