@@ -60,7 +60,7 @@ interface Incarnation {
 const noLeaks: Leaks = { fibers: [], timers: [] }
 
 export class Machine {
-  /** Counts the commands that start, end or pause a process. */
+  /** Counts the commands that start, end or pause a process. One that finds nothing to pause or resume does not count. */
   commands = 0
   /** The number of processes that it has started. */
   starts = 0
@@ -213,6 +213,7 @@ export class Machine {
 
   /** Begins a stop, and returns an effect that waits for its end. */
   stop(): Effect.Effect<Leaks> {
+    this.commands++
     this.resume()
     this.relabel("stopped")
     const { present } = this
@@ -225,15 +226,16 @@ export class Machine {
   }
 
   pause(): void {
+    if (this.present === undefined) return
     this.commands++
-    if (this.present?.process.state !== "running") return
+    if (this.present.process.state !== "running") return
     this.surroundings.simulation.suspend(this.present.process)
     this.report("pause", "is paused")
   }
 
   resume(): void {
-    this.commands++
     if (this.present?.process.state !== "paused") return
+    this.commands++
     this.present.process.resume()
     this.report("resume", "resumes")
   }
