@@ -108,6 +108,8 @@ export class MemoryLmdb {
   readonly readers = new Set<Reader>()
   private changes: Changes | undefined
   private syncing: Promise<unknown> = Promise.resolve()
+  /** Resolves when no sync is in progress. A later sync may overtake an earlier one. */
+  private quiet: Promise<unknown> = Promise.resolve()
   private isClosed = false
 
   constructor(private readonly file: MemoryFile, private readonly drive: Drive, private readonly onClose: () => void) {}
@@ -159,7 +161,7 @@ export class MemoryLmdb {
     const id = file.latest.id + 1
     file.commits = [...file.commits, { id, trees }]
     this.syncing = this.drive.later(() => void (file.commits = file.commits.filter((commit) => commit.id >= id)))
-    this.syncing.catch(() => undefined) // only a flush waits for it
+    this.quiet = Promise.allSettled([this.quiet, this.syncing]).then(() => {}) // only a flush sees a failure
   }
 
   openDB({ name: tree }: { readonly name: string }) {
@@ -216,6 +218,6 @@ export class MemoryLmdb {
   async close(): Promise<void> {
     this.isClosed = true
     this.onClose()
-    await this.syncing.catch(() => undefined)
+    await this.quiet
   }
 }
