@@ -34,6 +34,8 @@ export class Host {
   isJoining = false
   /** Whether a slip of the operator has given it data or options that do not fit the cluster. It may then end. */
   isMisfit = false
+  /** Whether it has begun a cluster of its own, and has not yet been seen healthy with a blank disk. */
+  wasForeign = false
   /** The pages of the present process, by journal. */
   pageUses = new Map<string | undefined, { readonly leak: () => string | undefined }>()
   /** The revision of the backup with which its cluster began. */
@@ -92,7 +94,7 @@ export class Deployment {
 
   add(
     start: Omit<Start, "release">,
-    fields: Partial<Pick<Host, "isIdle" | "isMisfit" | "restoredAt">> = {}
+    fields: Partial<Pick<Host, "isIdle" | "isMisfit" | "restoredAt" | "wasForeign">> = {}
   ): Effect.Effect<Host> {
     return Effect.suspend(() => {
       const host = Object.assign(new Host({ ...start, release: this.release }), { isJoining: start.joins }, fields)

@@ -37,7 +37,13 @@ const slips = ["older copy of a folder", "older journal", "lost state on disk"] 
 const maxMembers = 5
 
 /** The tasks in which most features meet are drawn more often. */
-const weights: { readonly [task: string]: number } = { "members": 3, "upgrade": 4, "damaged disk": 3 }
+const weights: { readonly [task: string]: number } = {
+  "members": 3,
+  "upgrade": 4,
+  "damaged disk": 3,
+  "older copy": 3,
+  "wrong store": 4
+}
 
 export class Operator {
   /** What the present task waits for. */
@@ -81,7 +87,7 @@ export class Operator {
       "blank disk": () => this.loseDisk("blank"),
       "damaged disk": () => this.loseDisk("damaged"),
       "older copy": () => this.goBack(),
-      "wrong store": () => this.misconfigure(),
+      ...this.plans[0]?.hasIdentity === true && { "wrong store": () => this.misconfigure() },
       "rash changes": () => this.changeRashly()
     }).flatMap((task) => allows(task[0]) ? Array.from({ length: weights[task[0]] ?? 1 }, () => task) : [])
     while (tasks.length > 0) {
@@ -140,7 +146,7 @@ export class Operator {
         ...members.filter((node) => node !== leaving?.start.node),
         ...joining ? [joining.start.node] : []
       ]
-      if (joining !== undefined) joining.isJoining = false
+      if (joining !== undefined) joining.isJoining = joining.wasForeign = false
       run.count(`member ${task}`)
       if (leaving === undefined) return
       if (leader?.role === "leader") run.count("leader removed")
@@ -157,7 +163,10 @@ export class Operator {
     return Effect.gen(this, function*() {
       const isTried = this.run.allows("foreign history") && !this.hasRestored && this.run.draws.chance(0.5)
       if (!isTried) return yield* deployment.add(start, { restoredAt })
-      const host = yield* deployment.add({ ...start, nodes: [start.node], joins: false }, { isMisfit: true })
+      const host = yield* deployment.add({ ...start, nodes: [start.node], joins: false }, {
+        isMisfit: true,
+        wasForeign: true
+      })
       yield* this.addForeign(host)
       Object.assign(host, { start: { ...start, release: deployment.release }, isJoining: true, isMisfit: false })
       yield* host.node.restart({ disk: "blank" })
@@ -262,11 +271,9 @@ export class Operator {
 
   /** Starts a member with the other kind of store, on its disk or a blank one, and corrects that later. */
   private misconfigure(): Effect.Effect<void> {
-    const { deployment, plans, run } = this
+    const { deployment, run } = this
     return Effect.gen(this, function*() {
-      if (plans[0]?.hasIdentity !== true || !this.mayLoseDisk() || (yield* healthOfAll(deployment)) !== undefined) {
-        return
-      }
+      if (!this.mayLoseDisk() || (yield* healthOfAll(deployment)) !== undefined) return
       const [node, disk] = [this.anyMember(), run.draws.pick(["same", "blank"])]
       const host = deployment.hostOf(node)
       const restart = (hasWrongStore: boolean) => {
@@ -276,7 +283,7 @@ export class Operator {
       run.used("wrong store")
       this.leaveLoneStart(host)
       yield* restart(true)
-      yield* Effect.sleep(run.draws.between(run.configuration.tempo, 4_000))
+      yield* Effect.sleep(run.draws.between(1_000, 5_000)) // it gives up after two seconds
       if ((yield* health(deployment, node)) === undefined) {
         run.violation("members are alike", `${node} has another store`)
       }
@@ -364,6 +371,7 @@ export class Operator {
       run.used(release === 2 ? "Schema change" : "migration")
       for (const host of run.draws.shuffled(deployment.active)) {
         yield* run.draws.chance(0.7) ? host.node.stop : host.node.kill
+        if (run.draws.chance(0.3)) yield* Effect.sleep(run.draws.size(2, 6) * run.configuration.tempo) // it falls behind
         host.start = { ...host.start, release }
         run.tell(`${host.start.node} gets release ${release}`)
         yield* host.node.restart()

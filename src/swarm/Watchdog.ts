@@ -88,10 +88,16 @@ export class Watchdog implements Listener {
       host.isMisfit || (this.run.configuration.foundation === "shared-log" && this.early.has(node))
   }
 
+  /** A member must report a node that the operator has added with the data of another cluster. */
+  private isAboutForeign(text: string): boolean {
+    const node = /the data of (\w+) belong to another cluster of the same name, so this node ignores/.exec(text)?.[1]
+    return node !== undefined && this.deployment.hosts.get(node)?.wasForeign === true
+  }
+
   onAlarm(host: Host, text: string): void {
     const { node } = host.start
     const isRepair = damageOf(host) !== undefined
-    if (text.includes(injected) || isRepair || this.isExcused(host)) return
+    if (text.includes(injected) || isRepair || this.isExcused(host) || this.isAboutForeign(text)) return
     this.run.violation("no crash", `${node}: ${text}`)
   }
 

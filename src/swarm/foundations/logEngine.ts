@@ -31,7 +31,16 @@ type Operation = typeof operations[number]
 const reasons = ["Authentication", "Permission", "Version", "Configuration", "Away"] as const
 type Reason = typeof reasons[number]
 
-const faults = ["log outage", "log cut", "log pause", "log losses", "log refusal", "late appends", "lost news"] as const
+const faults = [
+  "log outage",
+  "log cut",
+  "log pause",
+  "log losses",
+  "log refusal",
+  "late appends",
+  "lost news",
+  "slow reader"
+] as const
 
 export class LogEngine {
   static make(run: Run): Effect.Effect<LogEngine, never, Scope.Scope> {
@@ -52,6 +61,8 @@ export class LogEngine {
   private readonly snapshots = new Map<string, { position: number; saves: number }>()
   private hasLateAppends = false
   private losesNews = false
+  /** The node whose reads wait until the fault ends. The others may compact the log meanwhile. */
+  private slowReader: string | undefined
   /** The time until which requests may be slow, or wait for their timeout. */
   private stalledUntil = 0
 
@@ -112,6 +123,11 @@ export class LogEngine {
         Queue.unsafeOffer(this.work, Effect.ignore(Effect.delay(late, draws.size(1, 8 * this.run.configuration.tempo))))
         return Effect.delay(new LogOutcomeUnknown({ engine, detail: "a proxy has closed the connection" }), 1)
       })
+    const read: Log["read"] = (after, limit) =>
+      Effect.suspend(() => {
+        if (this.slowReader === node) return Effect.delay(read(after, limit), this.run.configuration.tempo)
+        return log.read(after, draws.pick([1, limit, limit]))
+      })
     return {
       name: log.name,
       limits: log.limits,
@@ -122,7 +138,7 @@ export class LogEngine {
         ),
       head: this.guard(node, "head", log.head),
       read: (after, limit) =>
-        this.guard(node, "read", Effect.suspend(() => log.read(after, draws.pick([1, limit, limit])))).pipe(
+        this.guard(node, "read", read(after, limit)).pipe(
           Effect.tapErrorTag("LogCompacted", () => Effect.sync(() => count("log: a reader needs compacted entries")))
         ),
       news: Stream.mapConcatChunk(
@@ -190,7 +206,7 @@ export class LogEngine {
         used(fault)
         tell(`${fault} begins (${node})`)
         yield* this.begin(fault, node)
-        yield* Effect.sleep(draws.size(tempo / 5, 10 * tempo))
+        yield* Effect.sleep(draws.size(fault === "slow reader" ? 8 * tempo : tempo / 5, 10 * tempo))
       }).pipe(Effect.ensuring(this.heal))
     )
   })
@@ -212,6 +228,8 @@ export class LogEngine {
         return Effect.sync(() => this.hasLateAppends = true)
       case "lost news":
         return Effect.sync(() => this.losesNews = true)
+      case "slow reader":
+        return Effect.sync(() => this.slowReader = node)
       case "log refusal": {
         const [refused, reason] = [draws.shuffled(operations).slice(0, draws.size(1, 8)), draws.pick(reasons)]
         const nodes = draws.pick([[node], members()])
@@ -227,6 +245,7 @@ export class LogEngine {
     this.run.tell("the engine of the log is healthy")
     this.stalledUntil = Math.min(this.stalledUntil, this.run.now() + 4 * this.run.configuration.tempo)
     this.refusals.clear()
+    this.slowReader = undefined
     this.hasLateAppends = this.losesNews = false
     return Effect.all([this.memory.heal, this.memory.resume, this.memory.setFaults({ delay: this.delay })])
   })

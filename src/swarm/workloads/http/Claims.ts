@@ -30,7 +30,8 @@ export class Claims {
   private observed: string | undefined
   private candidates = 0
 
-  constructor(private readonly run: Run) {
+  /** `cutOff` separates all clients from all members for some time. */
+  constructor(private readonly run: Run, private readonly cutOff?: (millis: number) => void) {
     this.holds = new Holds(run)
   }
 
@@ -49,7 +50,11 @@ export class Claims {
       Effect.suspend(() => {
         const use = granted(BigInt(token))
         if (name === election) this.leads(token, value)
-        const millis = hasEntered ? 1 : draws.size(1, tempo * (draws.chance(0.2) ? 20 : 1))
+        let millis = hasEntered ? 1 : draws.size(1, tempo * (draws.chance(0.2) ? 20 : 1))
+        if (!hasEntered && run.allows("cut of clients") && draws.chance(0.3)) {
+          millis = options.ttl * draws.between(8, 15) / 10
+          this.cutOff?.(millis)
+        }
         hasEntered = true
         if (run.allows("long faults") && draws.chance(0.1)) {
           run.strike(draws.pick(run.members()), draws.pick(["pause", "isolation"]), draws.size(4, 20) * tempo)

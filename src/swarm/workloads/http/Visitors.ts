@@ -47,6 +47,8 @@ export interface Way {
   readonly originOf: (node: string) => string
   /** Replaces the file of tokens at all members. It is first called before they start, or never. */
   readonly setTokens: (text: string) => void
+  /** Holds back all data of the clients for this time, or until the healing. Absent on real processes. */
+  readonly cutOff?: (millis: number) => void
 }
 
 export class Visitors {
@@ -64,7 +66,9 @@ export class Visitors {
   constructor(private readonly run: Run, private readonly way: Way, private readonly scope: Scope.Scope) {
     this.keys = new Keys.Keys(run)
     // a restored cluster does not know the later holders of the old one
-    this.claims = run.allows("claims over HTTP") && !run.allows("restore") ? new Claims.Claims(run) : undefined
+    this.claims = run.allows("claims over HTTP") && !run.allows("restore")
+      ? new Claims.Claims(run, way.cutOff)
+      : undefined
     this.mirrors = run.allows("watches") ? run.draws.between(1, 2) : 0
     this.hasTokens = run.allows("tokens")
     if (!this.hasTokens) return

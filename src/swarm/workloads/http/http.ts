@@ -72,6 +72,8 @@ class Site implements Way {
   private readonly reloads = new Map<string, () => void>()
   private readonly folders = new Map<string, DataFolder>()
   private readonly maxInFlight: number
+  /** The time until which the clients stay cut off. */
+  private cutUntil = 0
 
   constructor(private readonly run: Run, private readonly wires: Wires) {
     this.maxInFlight = run.allows("few requests in flight") ? run.draws.between(6, 10) : 64
@@ -79,6 +81,14 @@ class Site implements Way {
   }
 
   readonly originOf = (node: string): string => `http://${node}`
+
+  readonly cutOff = (millis: number): void => {
+    const { run } = this
+    if (run.isHealed()) return
+    run.tell(`the clients are cut off for ${millis} ms`)
+    this.cutUntil = run.now() + millis
+    for (const node of run.members()) this.wires.cut(node)
+  }
 
   setTokens(text: string): void {
     this.tokens = text
@@ -146,10 +156,12 @@ class Site implements Way {
     const { run, wires } = this
     const { configuration: { tempo }, draws } = run
     const allowed = ["reset of clients", "cut of clients"].filter((fault) => run.allows(fault))
-    while (allowed.length > 0) {
+    for (;;) {
       yield* Effect.sleep(draws.size(tempo, 8 * tempo))
+      if (!run.isHealed() && run.now() < this.cutUntil) continue
       wires.heal()
       if (run.isHealed()) return
+      if (allowed.length === 0) continue
       const [fault, nodes] = [draws.pick(allowed), draws.pick([[draws.pick(run.members())], run.members()])]
       run.used(fault)
       run.tell(`${fault} at ${nodes.join(", ")}`)

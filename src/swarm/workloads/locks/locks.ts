@@ -14,7 +14,7 @@ import { Holds, rareEvents } from "./Holds.js"
 const names = ["first", "second"]
 const semaphore = { name: "permits", permits: 4 }
 
-const forms = ["exclusive", "shared", "cohort", "try", "all", "semaphore", "nested", "reentry"] as const
+const forms = ["exclusive", "shared", "cohort", "try", "all", "semaphore", "nested", "crossed", "reentry"] as const
 
 const events = {
   SessionLost: "lock: a holder loses its session",
@@ -127,9 +127,14 @@ class Attempt implements Record<typeof forms[number], () => Outcome> {
   }
 
   /** Deadlocks through a cohort are not detected, so the inner request has a timeout. */
-  nested(): Outcome {
-    const other = names.find((name) => name !== this.name)!
-    return this.holding(this.name, {}, () => this.holding(other, { timeout: this.draws.size(50, 1_000) }))
+  nested(outer = this.name): Outcome {
+    const inner = names.find((name) => name !== outer)!
+    return this.holding(outer, {}, () => this.holding(inner, { timeout: this.draws.size(50, 1_000) }))
+  }
+
+  /** Two fibers take the locks in opposite orders. */
+  crossed(): Outcome {
+    return together(names.map((name) => this.nested(name)))
   }
 
   reentry(): Outcome {
