@@ -89,6 +89,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
   /** The state that the node uses. */
   private current = 0
   private held: Held<T> | undefined
+  /** The last copy that the journal names. A node under repair uses it only after its restart. */
+  private installedFolder: number | undefined
   /** Whether folder 0 was set aside. A node without a snapshot needs a new one. */
   private lacksFirst = false
   /** The highest folder that was dropped. Its deletion may be in progress, so no later copy takes its number. */
@@ -353,7 +355,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
     const folder = Math.max(this.current, this.dropped, ...this.opened.keys(), ...this.damaged.keys()) + 1
     this.unused = undefined
     const release = () => {
-      if (folder !== this.current) Effect.runFork(Effect.ignore(this.drop(folder)))
+      if (folder === this.current || folder === this.installedFolder) return
+      Effect.runFork(Effect.ignore(this.drop(folder)))
     }
     let state: Held<T> | undefined
     try {
@@ -377,6 +380,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
 
   installed(held: Held<T>): Effect.Effect<void, StorageFailed> {
     this.see(held)
+    this.installedFolder = held.folder
     return this.clean
   }
 
