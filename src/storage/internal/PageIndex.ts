@@ -26,9 +26,11 @@ export class PageIndex<E extends Indexed> {
   private reached: Array<PageName> | undefined
   /** While `retain` deletes, a page that it did not reach no longer exists. */
   private isDeleting = false
-  private holds = 0
-  /** Pages that were written or found during a hold. Those below them need not be here. */
-  private readonly held = new Set<PageName>()
+  /** The numbers of the open holds, the oldest first, and the last number that was given. */
+  private readonly holds = new Set<number>()
+  private lastHold = 0
+  /** Pages that were written or found during a hold, with the last hold until then. Those below them need not be here. */
+  private readonly held = new Map<PageName, number>()
 
   /** `removed` is called for every page that is deleted. */
   constructor(private readonly removed: (entry: E) => void) {}
@@ -111,12 +113,13 @@ export class PageIndex<E extends Indexed> {
    * Keeps every page that is written or found from now on, with all below it, until the returned function is called.
    */
   hold(): () => void {
-    let isOver = false
-    this.holds++
+    const { held, holds } = this
+    const number = ++this.lastHold
+    holds.add(number)
     return () => {
-      if (isOver) return
-      isOver = true
-      if (--this.holds === 0) this.held.clear()
+      holds.delete(number)
+      const [oldest = Infinity] = holds
+      for (const [name, last] of held) if (last < oldest) held.delete(name)
     }
   }
 
@@ -126,7 +129,7 @@ export class PageIndex<E extends Indexed> {
     if (missing !== undefined) return missing
     this.orphans.clear()
     this.round++
-    const reached = this.reached = [...roots, ...this.held]
+    const reached = this.reached = [...roots, ...this.held.keys()]
     let steps = 0
     for (let name = reached.pop(); name !== undefined; name = reached.pop()) {
       const entry = this.entries.get(name)
@@ -149,7 +152,7 @@ export class PageIndex<E extends Indexed> {
   }
 
   private touch(name: PageName): void {
-    if (this.holds > 0) this.held.add(name)
+    if (this.holds.size > 0) this.held.set(name, this.lastHold)
     this.reached?.push(name)
   }
 }
