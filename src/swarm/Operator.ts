@@ -189,8 +189,9 @@ export class Operator {
       // the members cannot ask a node that they do not reach
       if (run.draws.chance(0.5)) run.strike(id, "isolation", run.draws.size(1, 3) * run.configuration.tempo)
       yield* Effect.sleep(run.configuration.tempo / 2)
-      const addition = (replica: Replicated["replica"]) =>
-        Effect.flip(replica.changeMembership([{ _tag: "AddLearner", id, promote: false }]))
+      // a node that joins by itself remains the learner that the operator has made it
+      const change: Change = { _tag: "AddLearner", id, promote: run.allows("joining by itself") }
+      const addition = (replica: Replicated["replica"]) => Effect.flip(replica.changeMembership([change]))
       for (let isDecided = false; !isDecided; yield* Effect.sleep(run.configuration.tempo)) {
         const failures = yield* deployment.withReplicas(
           this.anyMember(),

@@ -37,6 +37,7 @@ export const machine: Workload = {
           Layer.scoped(
             Bank,
             Effect.gen(function*() {
+              client.hasRun.set(node, client.hasRun.get(node) ?? false)
               const accounts = yield* replicate(yield* Consensus, {
                 release,
                 container,
@@ -44,6 +45,7 @@ export const machine: Workload = {
                 isCareless: run.allows("changed arguments"),
                 onExecuted: (revision, command, result) => ledger.executed(node, revision, clone(command), result)
               })
+              client.hasRun.set(node, true)
               return { ...accounts, release }
             })
           ),
@@ -81,6 +83,8 @@ const modelOf = (first: ReadonlyArray<readonly [string, Account]>): Model<State,
 
 class Client {
   wasFull = false
+  /** The nodes that have begun a start, and whether one of their starts has ended. */
+  readonly hasRun = new Map<string, boolean>()
   private lastId = 0
   private readonly value: () => string
   private readonly keys: number
@@ -142,12 +146,13 @@ class Client {
 
   /**
    * Such a command has no revision and no effect. Only in memory, one whose result has no encoding is executed all the
-   * same. JSON on disk can hold any state.
+   * same. JSON on disk can hold any state. States are not checked while a member is unknown, because it may run 0.2.0.
    */
   private fail(session: Session): Effect.Effect<void, never, Bank> {
     const { ledger, run } = this
     const isOnDisk = run.configuration.state === "disk"
-    const by = run.draws.pick(isOnDisk ? ["error", "result"] : ["error", "result", "state"])
+    const isChecked = !isOnDisk && [...run.members(), ...this.hasRun.keys()].every((node) => this.hasRun.get(node))
+    const by = run.draws.pick(isChecked ? ["error", "result", "state"] : ["error", "result"])
     const command: Command = { _tag: "Fail", ...this.named(), by }
     const call = by === "result" && !isOnDisk ? ledger.call(command, session) : undefined
     return Effect.flatMap(Bank, ({ replica }) => replica.propose(command)).pipe(
