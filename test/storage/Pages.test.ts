@@ -90,6 +90,23 @@ const files = (choice: Choice.Choice): Disk => {
   }
 }
 
+it.effect("a hold that has ended protects nothing, although holds overlap without a gap", () =>
+  Effect.forEach([memory(), files(Choice.random(1))], (disk) =>
+    use(disk.storage(), (pages) =>
+      Effect.gen(function*() {
+        let before = { release: () => {}, root: pages.write({ children: [], bytes: text("first") }) }
+        for (let i = 0; i < 10; i++) {
+          const release = pages.hold()
+          const root = pages.write({ children: [], bytes: text(`image ${i}`) })
+          yield* pages.flush
+          yield* pages.retain([before.root])
+          expect(pages.sizeOf(root)).toBeGreaterThan(0)
+          expect(pages.stats().pages).toBe(2)
+          before.release()
+          before = { release, root }
+        }
+      }))))
+
 const laws = (name: string, make: (choice: Choice.Choice) => Disk) =>
   it.effect(`${name}: whatever crashes, the last image that the journal names is complete, and so is every other that exists`, () =>
     Effect.gen(function*() {

@@ -12,6 +12,7 @@ import * as DiskMap from "synod/services/DiskMap"
 import { DiskHost, Held } from "synod/services/internal/replica/disk/host"
 import type { PieceSent } from "synod/services/internal/replica/disk/messages"
 import { PieceWanted } from "synod/services/internal/replica/disk/messages"
+import type { Received } from "synod/services/internal/replica/machine"
 import type { Journal } from "synod/storage/Storage"
 
 const temporary = Effect.acquireRelease(
@@ -82,4 +83,29 @@ it.scopedLive("a member that replaces its state tells those that copy it that th
     yield* host.installed(new Held(host, 1, 0))
     host.received(NodeId.make("b"), new PieceWanted(5, 1))
     expect(sent.map(({ bytes, isEnd }) => [bytes !== undefined, isEnd])).toEqual([[true, false], [false, false]])
+  }))
+
+it.scopedLive("an installed copy stays, although a node under repair still shows its lost state", () =>
+  Effect.gen(function*() {
+    const [sender, receiver] = [new DiskHost(DiskMap.engine), new DiskHost(DiskMap.engine)]
+    const [a, b] = [NodeId.make("a"), NodeId.make("b")]
+    const folder = yield* temporary
+    yield* sender.open({ folder: yield* temporary, recovered: { incarnation: 1 } } as Journal, a)
+    const linksTo = (other: typeof sender, from: NodeId.NodeId) => () => ({
+      reachable: () => true,
+      peer: () => ({ protocol: 5, declaration: undefined }),
+      send: (_: unknown, message: unknown) => void setImmediate(() => other.received(from, message))
+    })
+    sender.connect(linksTo(receiver, a))
+    receiver.connect(linksTo(sender, b))
+    yield* Effect.scoped(Effect.gen(function*() {
+      yield* receiver.open({ folder, recovered: { incarnation: 1 } } as Journal, b)
+      const steps = receiver.receive(receiver.initial, a, 0)
+      yield* steps.next().value as Effect.Effect<void, unknown>
+      const { release, state } = steps.next().value as Received<typeof receiver.initial>
+      void receiver.installed(state)
+      receiver.see(receiver.initial)
+      release()
+    }))
+    expect(fs.readdirSync(`${folder}/state`)).toContain("1")
   }))
