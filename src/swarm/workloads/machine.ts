@@ -146,13 +146,14 @@ class Client {
 
   /**
    * Such a command has no revision and no effect. Only in memory, one whose result has no encoding is executed all the
-   * same. JSON on disk can hold any state. States are not checked while a member is unknown, because it may run 0.2.0.
+   * same. JSON on disk can hold any state. Values in memory are not checked while a member is unknown,
+   * because it may run 0.2.0.
    */
   private fail(session: Session): Effect.Effect<void, never, Bank> {
     const { ledger, run } = this
     const isOnDisk = run.configuration.state === "disk"
-    const isChecked = !isOnDisk && [...run.members(), ...this.hasRun.keys()].every((node) => this.hasRun.get(node))
-    const by = run.draws.pick(isChecked ? ["error", "result", "state"] : ["error", "result"])
+    const isChecked = [...run.members(), ...this.hasRun.keys()].every((node) => this.hasRun.get(node))
+    const by = run.draws.pick(isOnDisk ? ["error", "result"] : isChecked ? ["error", "result", "state"] : ["error"])
     const command: Command = { _tag: "Fail", ...this.named(), by }
     const call = by === "result" && !isOnDisk ? ledger.call(command, session) : undefined
     return Effect.flatMap(Bank, ({ replica }) => replica.propose(command)).pipe(
