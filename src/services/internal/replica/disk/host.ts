@@ -82,7 +82,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
   /** A damage remains for later lifetimes, which may not read the same place. */
   private readonly damaged = new Map<number, StateDamaged>()
   private listener: (damage: StateDamaged) => void = () => {}
-  /** The folders that existed when the journal was opened. */
+  /** The folders that existed when the journal was opened, and the first one if it was created then. */
   private found: ReadonlyArray<number> = []
   /** Of the current lifetime of the node. */
   private scope: Scope.Scope | undefined
@@ -170,7 +170,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
       for (const one of this.damaged.keys()) if (!this.found.includes(one)) this.damaged.delete(one)
       const needsFirst = this.found.length === 0 || this.lacksFirst
       this.lacksFirst = false
-      for (const one of new Set([...needsFirst ? [0] : [], ...this.found])) {
+      this.found = [...new Set([...needsFirst ? [0] : [], ...this.found])]
+      for (const one of this.found) {
         if (this.damaged.has(one)) continue
         yield* Effect.catchTag(
           this.openFolder(one),
@@ -334,7 +335,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
 
   hasRemains(held: Held<T>): boolean {
     const { found, opened } = this
-    const isOfStart = held.folder === 0 || found.includes(held.folder) // a copy may not be in the journal yet
+    const isOfStart = found.includes(held.folder) // a copy may not be in the journal yet
     return isOfStart && found.some((one) => one !== held.folder && opened.has(one)) && this.damageOf(held) === undefined
   }
 

@@ -95,6 +95,9 @@ export interface Port {
   readonly now: () => number
 }
 
+const decidedIn = ({ commitIndex, leader }: Status): number | undefined =>
+  leader === undefined ? undefined : commitIndex
+
 export interface SnapshotKeeper extends Pick<Receiver, "progress" | "received"> {
   /** Called for each event of the protocol that is not the execution of a command. */
   readonly heard: (event: { readonly _tag: string }) => void
@@ -129,10 +132,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
     const members = () => status().members
     const prompt = new PromptSnapshot({
       request,
-      commitIndex: () => {
-        const { commitIndex, leader } = status()
-        return leader === undefined ? undefined : commitIndex
-      },
+      commitIndex: () => decidedIn(status()),
       extendLog: () => void client.order(controlBatch({ _tag: "Mark" })),
       now
     })
