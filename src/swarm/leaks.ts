@@ -1,26 +1,24 @@
 /** What a node keeps when its work has ended: calls, pages, and readers and files of its states on disk. */
 import * as Effect from "effect/Effect"
 import { machineOf } from "../lab/testing/internal/nodes/cluster.js"
-import { firstOf, ofReplicas } from "./convergence.js"
+import { ofReplicas } from "./convergence.js"
 import type { Deployment } from "./Deployment.js"
 
 /** Returns the first thing that a member should no longer have. */
-export const leaks = (deployment: Deployment, mayHaveListings: boolean): Effect.Effect<string | undefined> =>
-  Effect.suspend(() =>
-    firstOf(
-      deployment.members,
-      (node) =>
-        ofReplicas(deployment, node, ({ replica }) =>
-          Effect.map(replica.stats, ({ pending }) => {
-            const { node: simulated, pageUses, replicas } = deployment.hostOf(node)
-            const { files, readers } = machineOf(simulated).disk.states
-            const states = files.filter((file) => !file.includes(".damaged-"))
-            const onDisk = replicas.filter(({ machine }) => machine.disk !== undefined).length
-            if (pending > 0) return `${pending} calls are pending`
-            if (states.length > onDisk) return `the disk has the states ${states.join(", ")}`
-            // each open state reads its present version
-            if (!mayHaveListings && readers > onDisk) return `the states on disk have ${readers} readers`
-            return [...pageUses.values()].map((use) => use.leak()).find((leak) => leak !== undefined)
-          }))
-    )
-  )
+export const leaks = (
+  deployment: Deployment,
+  node: string,
+  mayHaveListings: boolean
+): Effect.Effect<string | undefined> =>
+  ofReplicas(deployment, node, ({ replica }) =>
+    Effect.map(replica.stats, ({ pending }) => {
+      const { node: simulated, pageUses, replicas } = deployment.hostOf(node)
+      const { files, readers } = machineOf(simulated).disk.states
+      const states = files.filter((file) => !file.includes(".damaged-"))
+      const onDisk = replicas.filter(({ machine }) => machine.disk !== undefined).length
+      if (pending > 0) return `${pending} calls are pending`
+      if (states.length > onDisk) return `the disk has the states ${states.join(", ")}`
+      // each open state reads its present version
+      if (!mayHaveListings && readers > onDisk) return `the states on disk have ${readers} readers`
+      return [...pageUses.values()].map((use) => use.leak()).find((leak) => leak !== undefined)
+    }))

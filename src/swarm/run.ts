@@ -159,6 +159,7 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
     const { nodes, tempo } = configuration
     const listeners: Array<(event: Nodes.Event) => void> = []
     const liveness = { boundMillis: 90_000 + 60 * tempo, pauseMillis: tempo / 2 }
+    const mayHaveListings = workloads.some(({ service }) => service === "store") && tempo < 1_000
     let isHealed = false
     let deployment: Deployment | undefined = undefined
     const runOf = (part: string): Run => ({
@@ -224,10 +225,8 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
       yield* run.eventually("members catch up", healthOfAll(deployment))
       for (const plan of plans) if (observations.violations.length === 0) yield* plan.settle(at)
       yield* run.eventually("replicas are equal", equality(deployment))
-      yield* run.eventually(
-        "no leak",
-        leaks(deployment, workloads.some(({ service }) => service === "store") && tempo < 1_000)
-      )
+      // one member after the other, because some member may always be renewing a lease
+      for (const node of deployment.members) yield* run.eventually("no leak", leaks(deployment, node, mayHaveListings))
     }))
     const stopping = yield* Effect.forkScoped(
       Effect.forEach(deployment.hosts.values(), retire, { concurrency: "unbounded" })

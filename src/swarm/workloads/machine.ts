@@ -58,7 +58,7 @@ export const machine: Workload = {
           Effect.gen(function*() {
             yield* Clients.atEachMember(run, at, "the machine is read", client.readAll)
             if (client.wasFull) yield* Clients.atEachMember(run, at, "a full machine drains", client.drain)
-            yield* Clients.atEachMember(run, at, "the machine is written", client.touch)
+            yield* Clients.atEachMember(run, at, "the machine is written", client.touchOrDrain)
           }),
         judge: () => {}
       })
@@ -220,7 +220,12 @@ class Client {
     )
   )
 
-  readonly touch = Effect.suspend(() =>
+  /** The last command of a client may have filled the machine. */
+  readonly touchOrDrain = Effect.suspend(() =>
+    Effect.tap(this.touch, (obstacle) => obstacle !== undefined && this.wasFull ? this.drain : Effect.void)
+  )
+
+  private readonly touch = Effect.suspend(() =>
     this.propose({ seen: 0 }, { _tag: "Add", ...this.named("k1"), amount: 1, notes: [] })
   )
 }
