@@ -136,7 +136,9 @@ class Parts implements Node {
   /** Records the Schemas, and then begins the rounds. */
   start(isHost: boolean): void {
     const { driver, formats, reads, tasks, types } = this.site
-    const register = Effect.forEach(types.values(), ({ type }) => formats.register(type, isHost), { discard: true })
+    const register = Effect.forEach([...types.values()], ({ type }) => formats.register(type, isHost), {
+      discard: true
+    })
     reads.insist({ isOpen: true }, Effect.catchTag(register, "IncompatibleActor", Effect.succeed), (problem) => {
       if (problem === undefined) {
         this.isStarted = true
