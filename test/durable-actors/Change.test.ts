@@ -1,5 +1,5 @@
 import { Chunk, Effect, Layer, Schema, Stream } from "effect"
-import { Actor, DurableActor, DurableActors } from "synod"
+import { Actor, ActorStore, DurableActor, DurableActors } from "synod"
 import { it, Nodes } from "synod/testing"
 import { expect } from "vitest"
 import { Account, ask, Balance, database, Deposit, host, remote, tell } from "./bank.js"
@@ -54,6 +54,28 @@ it.sim(
     expect(yield* upgraded.run(ask(second, "x", new Balance()))).toBe(600)
     const back = yield* upgrade(upgraded, first)
     expect(yield* Effect.flip(back.run(ask(first, "x", new Balance())))).toMatchObject({ reason: "Unsupported" })
+  })
+)
+
+it.sim(
+  "a node records its Schemas although the first call of its store fails",
+  { seeds: 1 },
+  Effect.gen(function*() {
+    const cluster = yield* Nodes.make()
+    let calls = 0
+    const late = Layer.effect(
+      ActorStore.ActorStore,
+      Effect.map(ActorStore.ActorStore, (store) => ({
+        ...store,
+        scan: (ranges) => calls++ === 0 ? new ActorStore.ActorStoreError({ detail: "not yet" }) : store.scan(ranges)
+      }))
+    )
+    yield* cluster.start("store", database())
+    const layer = DurableActors.layer([first]).pipe(Layer.provide(late), Layer.provide(remote("a")))
+    const a = yield* cluster.start("a", layer)
+    yield* a.run(tell(First, "x", new Euros({ euros: 3 })))
+    const second = inCents({}, { version: 2, migration })
+    expect(yield* (yield* upgrade(a, second)).run(ask(second, "x", new Balance(), { timeout: 2_000 }))).toBe(300)
   })
 )
 
