@@ -212,6 +212,16 @@ export class Union extends Node {
   }
 }
 
+let isBuilding = false
+
+/** Prints a node while a tree is built. A suspended part is not followed, because it may be the unfinished one. */
+export const nameWhileBuilding = (ast: AST): string => {
+  isBuilding = true
+  const name = String(ast)
+  isBuilding = false
+  return name
+}
+
 export class Suspend extends Node {
   readonly _tag = "Suspend"
   readonly f: () => AST
@@ -223,7 +233,7 @@ export class Suspend extends Node {
   }
 
   protected format(): string {
-    return expected(this.f()) ?? "<suspended schema>"
+    return (isBuilding ? undefined : expected(this.f())) ?? "<suspended schema>"
   }
 }
 

@@ -188,7 +188,7 @@ export const dataTypes: Readonly<Record<string, DataType>> = {
     hasLayout: true,
     form: (value) => [
       AST.Union.make([tagged("None"), tagged("Some", { value: value! })], {
-        description: `OptionEncoded<${String(value)}>`
+        description: `OptionEncoded<${AST.nameWhileBuilding(value!)}>`
       }),
       total<{ readonly _tag: string; readonly value?: unknown }, Option.Option<unknown>>(
         (input) => input._tag === "None" ? Option.none() : Option.some(input.value),
@@ -201,7 +201,7 @@ export const dataTypes: Readonly<Record<string, DataType>> = {
     hasLayout: true,
     form: (right, left) => [
       AST.Union.make([tagged("Right", { right: right! }), tagged("Left", { left: left! })], {
-        description: `EitherEncoded<${String(left)}, ${String(right)}>`
+        description: `EitherEncoded<${AST.nameWhileBuilding(left!)}, ${AST.nameWhileBuilding(right!)}>`
       }),
       total<StoredResult, Result.Result<unknown, unknown>>(
         (input) => input._tag === "Left" ? Result.fail(input.left) : Result.succeed(input.right),

@@ -47,7 +47,7 @@ export const declaration = (
     const identifier = name === "Date" ? "DateFromString" : type.identifier
     return new AST.Transformation(from, AST.typeAST(bare), transformation, { identifier })
   }
-  const texts = parameters.map((parameter) => String(isEncoded ? AST.typeAST(parameter) : parameter))
+  const texts = parameters.map((parameter) => AST.nameWhileBuilding(isEncoded ? AST.typeAST(parameter) : parameter))
   const [decode, encode] = name === "Date" ? [anyDate, anyDate] : parsersOf(ast)
   const bare = new AST.Declaration(parameters, decode, encode, {
     typeConstructor: { _tag: type.name },
