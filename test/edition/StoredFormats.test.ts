@@ -10,7 +10,7 @@ import { leafNames, storedLeaf, storedSample, storedSet } from "./formats/sample
 
 const file = new URL("formats/recorded.json", import.meta.url)
 
-const seeds = Array.from({ length: 200 }, (_, i) => i)
+const seeds = Array.from({ length: 200 }, (_, i) => 200 + i)
 
 const digestOf = (value: unknown): string =>
   createHash("sha256").update(JSON.stringify(value)).digest("hex").slice(0, 10)
@@ -40,8 +40,8 @@ describe("equivalent Schemas", () => {
 
   it("have the recorded descriptions, bytes and verdicts when they are generated and edited", () => {
     const samples = seeds.map(storedSample)
-    for (const [seed, sample] of samples.entries()) {
-      expect(digestOf(sample), `seed ${seed}: ${JSON.stringify(sample)}`).toBe(recorded.seeds[seed])
+    for (const [i, sample] of samples.entries()) {
+      expect(digestOf(sample), `seed ${seeds[i]}: ${JSON.stringify(sample)}`).toBe(recorded.seeds[i])
     }
     const filled = samples.filter(({ verdict }) => verdict._tag === "Safe" && verdict.filled.length > 0)
     expect(filled.length).toBeGreaterThan(10)

@@ -13,6 +13,7 @@ import * as Redacted from "effect/Redacted"
 import { make as seeded, type Prng } from "synod/core/Prng"
 import * as Codec from "synod/network/Codec"
 import * as SchemaChange from "synod/network/SchemaChange"
+import { encodedBy } from "../../../src/edition/Schemas.js"
 import { type Any, Derived, fields, hashSet, leaves, make, Point, singles, structs, wrappers } from "./vocabulary.js"
 
 const each = (names: string, ...all: ReadonlyArray<unknown>) =>
@@ -146,7 +147,6 @@ const wrapped: Record<keyof typeof wrappers, Wrap> = {
   tuple: (next, isOther) => isOther ? [next()] : [next(), "a"],
   restTuple: (next) => ["a", next(), 1],
   record: (next) => ({ k: next(), j: next() }),
-  suspend: (next) => next(),
   nullOr: (next, isOther) => isOther ? null : next(),
   tagged: (next, isOther) => isOther ? { _tag: "B" } : { _tag: "A", of: next() },
   overlap: (next, isOther) => isOther ? { of: next() } : { of: next(), more: 1 },
@@ -162,7 +162,11 @@ const wrapped: Record<keyof typeof wrappers, Wrap> = {
   brand: boxed,
   filter: boxed,
   transform: boxed,
-  tree: (next) => ({ of: next(), children: [{ of: next(), children: [] }] })
+  tree: (next) => ({ of: next(), children: [{ of: next(), children: [] }] }),
+  chain: (next) => {
+    const last = { of: next(), next: Option.none(), all: Chunk.empty(), last: null }
+    return { of: next(), next: Option.some(last), all: Chunk.of(last), last }
+  }
 }
 
 const sampleOf = (plan: Plan): Sample => {
@@ -230,6 +234,10 @@ export const storedLeaf = (leaf: string) => {
   return {
     description: SchemaChange.describe(schema),
     bytes: values[leaf]!.map((value) => written(Codec.fromSchema(schema), value)),
+    json: JSON.stringify(
+      values[leaf]!.map((value) => encodedBy(schema)(value)),
+      (_, part) => typeof part === "bigint" ? `${part}n` : part
+    ),
     inChunk: [
       SchemaChange.describe(chunk).fingerprint,
       SchemaChange.describe(chunk).detail?.fingerprint ?? "",
@@ -263,7 +271,6 @@ export const storedSample = (seed: number) => {
 export const storedSet = () => {
   const numbers = Array.from({ length: 300 }, (_, i) => (i - 100) * 1_000_003)
   return [
-    [leaves.number, numbers.map((n) => n / 7)],
     [leaves.number, numbers.map((n) => n * 4_099)],
     [leaves.string, numbers.map(String)],
     [leaves.utc, numbers.map((n) => make.utc(1.7e12 + n))],

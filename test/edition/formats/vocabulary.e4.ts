@@ -126,7 +126,6 @@ export const wrappers = {
   tuple: (of: Any) => S.Tuple([of, S.optionalKey(S.String)]),
   restTuple: (of: Any) => S.TupleWithRest(S.Tuple([S.String]), [of, S.Int]),
   record: (of: Any) => S.Record(S.String.pipe(S.brand("Key")), of),
-  suspend: (of: Any) => S.suspend(() => of),
   nullOr: (of: Any) => S.NullOr(of),
   tagged: (of: Any) => S.Union([S.TaggedStruct("A", { of }), S.TaggedStruct("B", {})]),
   overlap: (of: Any) => S.Union([S.Struct({ of }), S.Struct({ of, more: S.Int })]),
@@ -149,6 +148,16 @@ export const wrappers = {
   tree: (of: Any) => {
     const Tree: Any = S.Struct({ of, children: S.Array(S.suspend(() => Tree)) })
     return Tree
+  },
+  chain: (of: Any) => {
+    const next = S.suspend(() => Link)
+    const Link: Any = S.Struct({
+      of,
+      next: S.Option(next),
+      all: S.Chunk(next),
+      last: S.NullOr(next).pipe(S.withDecodingDefaultType(Effect.succeed(null)))
+    })
+    return Link
   }
 }
 
