@@ -153,19 +153,15 @@ export class DiskHost<T> implements Disk<Held<T>> {
         return (await medium.readdir(this.root)).filter((name) => /^\d+$/.test(name)).map(Number)
       })
       this.unused = this.found.length === 0 ? created : undefined
-      yield* Effect.acquireRelease(
-        Effect.map(Effect.scope, (scope) => {
-          this.scope = scope
-        }),
-        () =>
-          Effect.suspend(() => {
-            this.scope = undefined
-            this.opened.clear()
-            const { unused } = this
-            const removal = unused === undefined ? Effect.void : this.files(() => medium.removeAll(unused))
-            return this.changing.withPermits(1)(Effect.ignore(removal))
-          })
-      )
+      yield* Effect.addFinalizer(() => {
+        this.scope = undefined
+        this.opened.clear()
+        const { unused } = this
+        const removal = unused === undefined ? Effect.void : this.files(() => medium.removeAll(unused))
+        return this.changing.withPermits(1)(Effect.ignore(removal))
+      })
+      // also a state that is received later closes only after its users, which would take that for a failure of the disk
+      this.scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
       yield* Effect.forkScoped(Effect.interruptible(this.exchange.expiring))
       for (const one of this.damaged.keys()) if (!this.found.includes(one)) this.damaged.delete(one)
       const needsFirst = this.found.length === 0 || this.lacksFirst
