@@ -13,7 +13,7 @@ import type { Config } from "./Config.js"
 import { execute, lastIndexOf, resume } from "./Executing.js"
 import { isComparing } from "./Images.js"
 import type { Draft, Out } from "./Node.js"
-import { copy, keepPatience, oldest } from "./Node.js"
+import { copy, keepPatience, oldest, sayWhere } from "./Node.js"
 import type { Checkpoint, Message, State, Transfer } from "./Types.js"
 
 type Msg<C, Tag extends string> = Extract<Message<C>, { readonly _tag: Tag }>
@@ -198,4 +198,6 @@ const take = <S, C, R>(
     resume(config, draft, out)
   }
   execute(config, draft, out)
+  // by the next status timers a busy cluster may have removed the batches that follow the checkpoint
+  sayWhere(config, draft, true, out)
 }
