@@ -110,7 +110,12 @@ const settle = (run: Run, at: At<KeyValue>, client: StoreClient, watchers: Reado
       yield* Clients.atEachMember(run, at, "a full store drains", client.drain)
       run.count("full store freed")
     }
-    yield* Clients.atEachMember(run, at, "the store is written", client.touch)
+    // the last command of a client may have filled the store
+    const touch = Effect.tap(
+      client.touch,
+      (found) => found !== undefined && client.wasFull ? client.drain : Effect.void
+    )
+    yield* Clients.atEachMember(run, at, "the store is written", touch)
     for (const watcher of watchers) yield* run.eventually("watches are fresh", Effect.sync(() => watcher.lag()))
   })
 
