@@ -225,8 +225,7 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
       yield* run.eventually("members catch up", healthOfAll(deployment))
       for (const plan of plans) if (observations.violations.length === 0) yield* plan.settle(at)
       yield* run.eventually("replicas are equal", equality(deployment))
-      // one member after the other, because some member may always be renewing a lease
-      for (const node of deployment.members) yield* run.eventually("no leak", leaks(deployment, node, mayHaveListings))
+      for (const node of deployment.members) yield* noLeak(run, leaks(deployment, node, mayHaveListings))
     }))
     const stopping = yield* Effect.forkScoped(
       Effect.forEach(deployment.hosts.values(), retire, { concurrency: "unbounded" })
@@ -234,6 +233,13 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
     yield* ends("nodes stop", stopping, () => "a node has not stopped")
     for (const plan of plans) plan.judge()
   })
+
+/** Looks at irregular times, because a periodic call, such as the renewal of a lease, could be pending at each look. */
+const noLeak = ({ configuration: { tempo }, draws, eventually }: Run, leak: Effect.Effect<string | undefined>) =>
+  eventually(
+    "no leak",
+    Effect.tap(leak, (found) => found === undefined ? Effect.void : Effect.sleep(draws.between(1, tempo)))
+  )
 
 /** Injects the faults that the seed has left on, and then ends them. */
 const disturb = (
