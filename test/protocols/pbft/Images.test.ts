@@ -187,6 +187,16 @@ describe("the state of another replica", () => {
     expect(cluster.at(3).machine).toEqual(cluster.at(0).machine)
   })
 
+  it("is followed at once by the batches after its checkpoint", () => {
+    const { cluster, fetch } = fallBehind()
+    const { snapshot: { data, index } } = fetch()
+    cluster.request(0, put("later"))
+    cluster.settle((_, to) => to !== 3)
+    restore(cluster, index, data)
+    cluster.settle()
+    expect(cluster.at(3).executed).toBe(9)
+  })
+
   it("comes from another source if the first one lied, or sent an unreadable state", () => {
     const lie = (rules = published) => {
       const { cluster, fetch } = fallBehind(rules)

@@ -109,3 +109,23 @@ it.scopedLive("an installed copy stays, although a node under repair still shows
     }))
     expect(fs.readdirSync(`${folder}/state`)).toContain("1")
   }))
+
+it.scopedLive("a received state closes only after the parts of the node that use it", () =>
+  Effect.gen(function*() {
+    const folder = yield* temporary
+    const ends: Array<string> = []
+    const { engine } = DiskMap
+    const noting = (name: string) => Effect.addFinalizer(() => Effect.sync(() => ends.push(name)))
+    const host = new DiskHost({
+      ...engine,
+      open: (directory: string) => Effect.tap(engine.open(directory), noting(path.basename(directory)))
+    })
+    yield* Effect.scoped(Effect.gen(function*() {
+      yield* host.open({ folder, recovered: { incarnation: 1 } } as Journal, "a")
+      yield* noting("node")
+      const steps = host.receive(host.initial, NodeId.make("b"), 1)
+      yield* Effect.forkScoped(steps.next().value as Effect.Effect<void, unknown>)
+      yield* Effect.repeat(Effect.sleep(1), { until: () => host.progress() !== undefined })
+    }))
+    expect(ends).toEqual(["node", "1", "0"])
+  }))
