@@ -2,13 +2,14 @@
 // usage: node scripts/effect4.mjs check [PATH...]    checks the types of the package, or only of these parts of src
 //        node scripts/effect4.mjs transpile          makes effect4/build a package without types, in a few seconds
 //        node scripts/effect4.mjs test [ARGUMENT...] runs vitest, which needs Node.js 22
+//        node scripts/effect4.mjs pack               builds the package, and prints the path of its tarball last
 import { build } from "esbuild"
 import { spawnSync } from "node:child_process"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
 import process from "node:process"
 import { edition, modules } from "./effect4/manifest.mjs"
-import { home, install, stage, staged, write } from "./effect4/stage.mjs"
+import { home, install, stage, staged, write, writeManifest } from "./effect4/stage.mjs"
 import { root } from "./package/manifest.mjs"
 
 const node = (args, options) =>
@@ -53,12 +54,18 @@ const transpile = async () => {
 
 const test = (args) => node([join(home, "node_modules", "vitest", "vitest.mjs"), "run", ...args]).status
 
-const commands = { check, transpile, test }
+const pack = async () => {
+  const { pack } = await import("./effect4/pack.mjs")
+  console.log(await pack())
+  return 0
+}
+
+const commands = { check, transpile, test, pack }
 const [command, ...args] = process.argv.slice(2)
 if (Object.hasOwn(commands, command)) {
   install()
   const sources = stage()
-  write("package.json", `${JSON.stringify(edition, null, 2)}\n`)
+  writeManifest(edition)
   process.exitCode = await commands[command](args, sources) ?? 1
 } else {
   console.error(`usage: node scripts/effect4.mjs ${Object.keys(commands).join(" | ")}`)

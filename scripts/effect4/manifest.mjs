@@ -15,7 +15,7 @@ const isEffect = (name) => name === "effect" || name.startsWith("@effect/")
 /** Packages of Effect are limited to the minor version that the tests use. The others moved into `effect`. */
 const peers = Object.fromEntries([
   ...Object.keys(tested).filter(isEffect).map((name) => [name, `~${tested[name]}`]),
-  ...Object.entries(manifest.peerDependencies).filter(([name]) => !isEffect(name)),
+  ...Object.entries(manifest.peerDependencies).filter(([name]) => !isEffect(name) && name !== "pg"),
   ["vitest", ">=5.0.0"]
 ])
 
@@ -23,6 +23,9 @@ const { devDependencies: _tools, packageManager: _manager, scripts: _scripts, ..
 
 export const edition = {
   ...common,
+  name: `${manifest.name}-effect4`,
+  // `@effect/sql-pg` 3 installs it, and version 4 has a driver of its own
+  dependencies: { ...manifest.dependencies, pg: manifest.peerDependencies.pg },
   engines: { node: ">=22.19.0" },
   peerDependencies: peers,
   peerDependenciesMeta: Object.fromEntries(

@@ -70,6 +70,8 @@ export const write = (file, content) => {
   writeFileSync(path, content)
 }
 
+export const writeManifest = (manifest) => write("package.json", `${JSON.stringify(manifest, null, 2)}\n`)
+
 export const stage = () => {
   const sources = origins()
   for (const [file, origin] of sources) {

@@ -7,8 +7,6 @@ import { chmodSync, copyFileSync, readdirSync, readFileSync, writeFileSync } fro
 import { join } from "node:path"
 import { root } from "./manifest.mjs"
 
-const folder = join(root, "dist", "cli")
-
 const threads = [
   "check/checkWorker",
   "graph/graphThread",
@@ -46,7 +44,8 @@ const common = {
   logLevel: "warning"
 }
 
-export const writeCommandLine = async () => {
+export const writeCommandLine = async (target) => {
+  const folder = join(target, "dist", "cli")
   const { metafile } = await build({
     ...common,
     entryPoints: ["src/cli/main.ts", ...threads.map((name) => `src/cli/internal/${name}.ts`)],

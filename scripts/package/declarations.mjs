@@ -4,26 +4,25 @@ import { once } from "node:events"
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join, posix } from "node:path"
 import process from "node:process"
-import { publicModules, root } from "./manifest.mjs"
-
-const all = join(root, "build", "declarations")
+import { root } from "./manifest.mjs"
 
 const relativeImports = /(?:\bfrom |\bimport\(|^import |^declare module )"(\.[^"]*)\.js"/gm
 
-export const writeDeclarations = async () => {
+export const writeDeclarations = async (home, modules, rewrite = (text) => text) => {
+  const all = join(home, "build", "declarations")
   rmSync(all, { recursive: true, force: true })
   const compiler = join(root, "node_modules", "@typescript", "native", "bin", "tsc")
   const [status] = await once(
-    spawn(process.execPath, [compiler, "-p", "tsconfig.build.json"], { cwd: root, stdio: "inherit" }),
+    spawn(process.execPath, [compiler, "-p", "tsconfig.build.json"], { cwd: home, stdio: "inherit" }),
     "close"
   )
   if (status !== 0) throw new Error("the compiler could not write the declarations")
-  const names = new Set(publicModules())
+  const names = new Set(modules)
   for (const name of names) {
-    const text = readFileSync(join(all, `${name}.d.ts`), "utf8")
+    const text = rewrite(readFileSync(join(all, `${name}.d.ts`), "utf8"))
     const code = text.replaceAll(/^\s*\/?\*.*$/gm, "") // examples have imports too
     for (const [, path] of code.matchAll(relativeImports)) names.add(posix.join(posix.dirname(name), path))
-    const file = join(root, "dist", `${name}.d.ts`)
+    const file = join(home, "dist", `${name}.d.ts`)
     mkdirSync(dirname(file), { recursive: true })
     writeFileSync(file, text)
   }

@@ -5,9 +5,14 @@ import { writeCommandLine } from "./commandLine.mjs"
 import { writeDeclarations } from "./declarations.mjs"
 import { forward } from "./forward.mjs"
 import { writeLibrary } from "./library.mjs"
+import { publicModules, root } from "./manifest.mjs"
 
-const outcomes = await Promise.allSettled([writeDeclarations(), writeCommandLine(), writeLibrary()])
+const outcomes = await Promise.allSettled([
+  writeDeclarations(root, publicModules()),
+  writeCommandLine(root),
+  writeLibrary(root, publicModules(), 3)
+])
 const errors = outcomes.filter(({ status }) => status === "rejected").map(({ reason }) => reason.message)
 for (const error of errors) console.error(error)
-if (errors.length === 0) forward()
+if (errors.length === 0) forward(root)
 else process.exitCode = 1

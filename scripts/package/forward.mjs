@@ -2,23 +2,23 @@
 // this script creates a file at the old path that exports the module from its new path. package.json has both paths.
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs"
 import { dirname, join, posix } from "node:path"
-import { manifest, root } from "./manifest.mjs"
+import { manifest } from "./manifest.mjs"
 
 /** Returns the old and the new path of each moved module, without the file extension. */
-const forwarded = () =>
+const forwarded = (home) =>
   Object.entries(manifest.exports).flatMap(([from, to]) => {
     if (to?.default === undefined || from === "." || from === "./*") return []
     const [old, target] = [from.slice(2), to.default.replace(/^\.\/dist\//, "").replace(/\.js$/, "")]
     if (old === target) return []
     if (!old.endsWith("/*")) return [[old, target]]
-    return readdirSync(join(root, "dist", dirname(target)), { recursive: true })
+    return readdirSync(join(home, "dist", dirname(target)), { recursive: true })
       .filter((file) => file.endsWith(".js") && !file.split("/").includes("internal"))
       .map((file) => [old.replace("*", file.slice(0, -3)), target.replace("*", file.slice(0, -3))])
   })
 
-export const forward = () => {
-  for (const [old, target] of forwarded()) {
-    const file = join(root, "dist", old)
+export const forward = (home) => {
+  for (const [old, target] of forwarded(home)) {
+    const file = join(home, "dist", old)
     if (existsSync(`${file}.js`)) continue
     mkdirSync(dirname(file), { recursive: true })
     const text = `/** @deprecated */\nexport * from "${posix.relative(posix.dirname(old), target)}.js"\n`

@@ -6,14 +6,15 @@ import { transform } from "esbuild"
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs"
 import { dirname, isAbsolute, join, relative, resolve, sep } from "node:path"
 import { rollup } from "rollup"
-import { publicModules, root } from "./manifest.mjs"
+import { checkFile, checkOf, withCheck } from "./editionCheck.mjs"
+import { root } from "./manifest.mjs"
 
-const source = join(root, "src")
-const fileOf = (name) => join(source, `${name}.ts`)
-const nameOf = (file) => relative(source, file).split(sep).join("/").slice(0, -".ts".length)
+// `home` is the folder with src and dist
+const fileOf = (home, name) => join(home, "src", `${name}.ts`)
+const nameOf = (home, file) => relative(join(home, "src"), file).split(sep).join("/").slice(0, -".ts".length)
 
-const write = (name, text) => {
-  const file = join(root, "dist", name)
+const write = (home, name, text) => {
+  const file = join(home, "dist", name)
   mkdirSync(dirname(file), { recursive: true })
   writeFileSync(file, text)
 }
@@ -29,10 +30,10 @@ const reached = (first, getModuleInfo) => {
  * Returns the joined file of each module that `synod` imports. Other modules may need optional packages, and remain
  * apart. Each folder has up to three files, so that a module loads Effect and Schema only if it needs them.
  */
-const filesOf = (getModuleInfo) => {
+const filesOf = (home, getModuleInfo) => {
   const files = new Map()
-  for (const id of reached(fileOf("index"), getModuleInfo)) {
-    const [room, ...rest] = nameOf(id).split("/")
+  for (const id of reached(fileOf(home, "index"), getModuleInfo)) {
+    const [room, ...rest] = nameOf(home, id).split("/")
     if (!isAbsolute(id) || rest.length === 0) continue
     const packages = [...reached(id, getModuleInfo)].filter((other) => !isAbsolute(other))
     const weight = packages.length === 0 ? "pure" : packages.includes("effect/Schema") ? "schema" : "effect"
@@ -55,7 +56,7 @@ const withFastNamespaces = (code) =>
 const { compilerOptions } = JSON.parse(readFileSync(join(root, "tsconfig.base.json"), "utf8"))
 
 /** Translates each module that a public one reaches. In a joined file, esbuild would rename classes. */
-const plugin = {
+const plugin = (home) => ({
   name: "modules",
   resolveId: (path, importer) =>
     importer === undefined ? path : resolve(dirname(importer), path.replace(/\.js$/, ".ts")),
@@ -68,11 +69,11 @@ const plugin = {
       sourcemap: true,
       sourcesContent: false
     })
-    write(`modules/${nameOf(id)}.js`, code)
+    write(home, `modules/${nameOf(home, id)}.js`, code)
     return { code, map }
   },
   renderChunk: (code) => ({ code: withFastNamespaces(code), map: null })
-}
+})
 
 /** Keeps of a source map what names the file and the line in a stack trace. The columns would take four times as much. */
 const byLines = ({ file, mappings, sources, version }) => {
@@ -81,13 +82,14 @@ const byLines = ({ file, mappings, sources, version }) => {
   return { version, file, sources, names: [], mappings: encode(lines) }
 }
 
-export const writeLibrary = async () => {
+/** Returns the imports of other packages. `major` is the version of Effect. */
+export const writeLibrary = async (home, modules, major) => {
   const build = await rollup({
-    input: Object.fromEntries(publicModules().map((name) => [name, fileOf(name)])),
+    input: Object.fromEntries(modules.map((name) => [name, fileOf(home, name)])),
     external: (id) => !id.startsWith(".") && !isAbsolute(id),
     treeshake: false,
     preserveEntrySignatures: "strict",
-    plugins: [plugin],
+    plugins: [plugin(home)],
     onwarn: ({ code, message }) => {
       // some modules have only types; a cycle between the joined files is an error
       if (code !== "CIRCULAR_DEPENDENCY" && code !== "EMPTY_BUNDLE") throw new Error(message)
@@ -95,21 +97,26 @@ export const writeLibrary = async () => {
   })
   let files
   const { output } = await build.generate({
-    dir: join(root, "dist"),
+    dir: join(home, "dist"),
     chunkFileNames: "internal/[name].js",
-    manualChunks: (id, { getModuleInfo }) => (files ??= filesOf(getModuleInfo)).get(id),
+    manualChunks: (id, { getModuleInfo }) => (files ??= filesOf(home, getModuleInfo)).get(id),
     onlyExplicitManualChunks: true,
     hoistTransitiveImports: false,
     generatedCode: "es2015",
     sourcemap: "hidden",
     sourcemapExcludeSources: true
   })
-  for (const { code, fileName, map } of output.filter(({ type }) => type === "chunk")) {
+  const chunks = output.filter(({ type }) => type === "chunk")
+  write(home, checkFile, checkOf(major))
+  for (const { code, fileName, map } of chunks) {
+    const checked = withCheck(code, fileName)
     // a file that only passes names on is in no stack trace
-    if (code.split("\n").every((line) => /^((import|export) .*;)?$/.test(line))) write(fileName, code)
+    if (code.split("\n").every((line) => /^((import|export) .*;)?$/.test(line))) write(home, fileName, checked)
     else {
-      write(fileName, `${code}//# sourceMappingURL=${map.file}.map\n`)
-      write(`${fileName}.map`, JSON.stringify(byLines(map)))
+      write(home, fileName, `${checked}//# sourceMappingURL=${map.file}.map\n`)
+      write(home, `${fileName}.map`, JSON.stringify(byLines(map)))
     }
   }
+  const imports = new Set(chunks.flatMap((chunk) => [...chunk.imports, ...chunk.dynamicImports]))
+  return [...imports].filter((id) => !chunks.some(({ fileName }) => fileName === id))
 }

@@ -31,7 +31,7 @@ export type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
 export type References = FiberRefs.FiberRefs
 
 /** The parts of Effect's fiber class that this file uses in addition to the public interface. */
-export interface InternalFiber extends Fiber.RuntimeFiber<unknown, unknown> {
+interface InternalFiber extends Fiber.RuntimeFiber<unknown, unknown> {
   /** Runs an effect synchronously until it first waits. */
   readonly start: (effect: Effect.Effect<unknown, unknown, unknown>) => void
   /** Runs an effect when the scheduler reaches it. */
@@ -49,7 +49,7 @@ export interface InternalFiber extends Fiber.RuntimeFiber<unknown, unknown> {
 }
 
 // `effectVersion.ts` checks these parts when this module loads, and the actor tests use each of them
-export const internals = (fiber: Fiber.RuntimeFiber<unknown, unknown>) => fiber as InternalFiber
+const internals = (fiber: Fiber.RuntimeFiber<unknown, unknown>) => fiber as InternalFiber
 
 interface Primitive extends Effect.Effect<unknown, unknown> {
   effect_instruction_i0: unknown

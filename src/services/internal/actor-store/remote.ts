@@ -99,12 +99,13 @@ class Caller {
   read<C extends Call>(callOf: (upToDate: number | undefined) => C): Effect.Effect<AnswerTo<C>, ActorStoreError> {
     return Effect.suspend(() => {
       const { latest } = this
-      return Effect.tap(
+      return Effect.map(
         this.call((server) =>
           callOf(latest?.isUpToDate === true && latest.server === server ? latest.lifetime : undefined)
         ),
-        () => {
+        (answer) => {
           if (latest !== undefined && latest === this.latest) latest.isUpToDate = true
+          return answer
         }
       )
     })

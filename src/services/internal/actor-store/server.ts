@@ -55,7 +55,7 @@ const answerOf = (store: ActorStoreService, lifetime: number, call: Call): Effec
     case "Scan": {
       const room = Math.min(call.maxBytes, contentLimitOf(network).bytes)
       return Effect.flatMap(
-        call.upToDate === lifetime ? Effect.void : store.coordinate([], []),
+        call.upToDate === lifetime ? Effect.void : Effect.asVoid(store.coordinate([], [])),
         (): Effect.Effect<Answer, ActorStoreError> =>
           call._tag === "Get"
             ? Effect.map(store.get(call.keys), (values) => ({

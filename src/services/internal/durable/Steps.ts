@@ -8,7 +8,7 @@ import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import { Buffer } from "node:buffer"
 import { Answered, isLater } from "../../../actor/internal/Envelope.js"
-import { type AnyFiber, closeEmpty, contextHere, interrupt, makeScope } from "../../../actor/internal/fiber.js"
+import { type AnyFiber, closeEmpty, contextHere, ended, interrupt, makeScope } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import type { ActorType } from "./ActorType.js"
 import { Draft, type Subject } from "./Draft.js"
@@ -287,6 +287,6 @@ export class Steps implements Subject {
     this.node.onResize(-(this.bytes?.length ?? 0))
     if (fiber !== undefined) interrupt(fiber)
     if (scope === undefined || (fiber === undefined && closeEmpty(scope, Exit.void))) return undefined
-    return Effect.uninterruptible(Effect.zipRight(fiber?.await ?? Effect.void, Scope.close(scope, Exit.void)))
+    return Effect.uninterruptible(Effect.zipRight(fiber === undefined ? Effect.void : ended(fiber), Scope.close(scope, Exit.void)))
   }
 }

@@ -5,8 +5,9 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
-import { internals, withFiber } from "../../../actor/internal/fiber.js"
+import { withFiber } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
+import * as Fibers from "../../../edition/Fibers.js"
 import * as Durations from "../../../time/Durations.js"
 import { type OutcomeUnknown, ResultUnreadable } from "../../ReplicatedStateMachine.js"
 import type { ActorType, Kind } from "./ActorType.js"
@@ -83,11 +84,11 @@ export const call = (
     if (given !== undefined && given.length > maxNameLength) {
       return tooLarge("the key", given.length, maxNameLength, "characters")
     }
-    const origin = Option.getOrUndefined(Context.getOption(internals(fiber).currentContext, CurrentOrigin))
+    const origin = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentOrigin))
     const derived = origin?.keyFor(target.key, tag)
     const text = given ?? derived
     const key = text === undefined ? undefined : { text, isDerived: given === undefined, layout: type.layoutOf(tag) }
-    const span = settings.tracing ? fiber.currentSpan : undefined
+    const span = settings.tracing ? Fibers.spanOf(fiber) : undefined
     const trace = span?.sampled === true ? { traceId: span.traceId, spanId: span.spanId } : undefined
     const body = records.body.encode({
       _tag: "Message",
