@@ -42,7 +42,11 @@ const comment = String.raw`/\*\*[^]*?\*/`
 const singles = /^import type \{ (\w+) \} from "[./]+edition\/effect\/([\w/-]+)\.js"/gm
 
 /** The modules of single types. */
-const homes = { ConfigError: "effect/Config", "sql/SqlError": "effect/sql/SqlError", "sql-pg/PgClient": "@effect/sql-pg/PgClient" }
+const homes = {
+  ConfigError: "effect/Config",
+  "sql/SqlError": "effect/sql/SqlError",
+  "sql-pg/PgClient": "@effect/sql-pg/PgClient"
+}
 
 const plainImport = (line, name, module) => module in homes ? `import type { ${name} } from "${homes[module]}"` : line
 

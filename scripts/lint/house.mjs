@@ -48,7 +48,56 @@ const noWallClock = {
   })
 }
 
+/** The members of Effect's values that only one version has, and the module of `src/edition` that reads them. */
+const editionMembers = Object.entries({
+  Clocks: /^(unsafeCurrentTime\w+|(current|monotonic)Time\w+Unsafe)$/,
+  Fibers:
+    /^(unsafePoll|pollUnsafe|(unsafeI|i)nterruptAsFork|interruptUnsafe|getFiberRef|inheritAll|currentSpan|currentContext)$/,
+  Metrics: /^(unsafe(Update|Modify)|(update|modify)Unsafe)$/
+})
+
+const nameOf = (node) => node.type === "MemberExpression" ? node.property.name : node.name
+
+/** The compiler finds most of these in the other edition, but not those of a value with a wide type. */
+const sameInBothEditions = {
+  create: (context) => {
+    const report = (node, module) =>
+      context.report({ node, message: `This differs between Effect 3 and Effect 4. Use src/edition/${module}.ts.` })
+    /** The variables that are tested as an Either, and the uses of members with the names of its sides. */
+    const [eithers, sides] = [new Set(), []]
+    return {
+      MemberExpression(node) {
+        const { object, property: { name = "" } } = node
+        if (node.computed || /^[A-Z]/.test(object.name ?? "")) return // a module
+        const [module] = editionMembers.find(([, members]) => members.test(name)) ?? []
+        if (module !== undefined) report(node, module)
+        if (name === "left" || name === "right") sides.push(node)
+      },
+      CallExpression({ arguments: [first], callee }) {
+        if (callee.object?.name === "Either" && /^is(Left|Right)$/.test(callee.property.name)) eithers.add(first?.name)
+      },
+      BinaryExpression({ left, right }) {
+        if (left.type !== "MemberExpression" || left.property.name !== "_tag") return
+        if (right.value === "Right") report(left, "Sides")
+        if (nameOf(left.object) === "cause" && ["Fail", "Die", "Interrupt", "Empty"].includes(right.value)) {
+          report(left, "Causes")
+        }
+      },
+      "Program:exit"() {
+        for (const node of sides) {
+          if (node.object.name !== undefined && eithers.has(node.object.name)) report(node, "Sides")
+        }
+      }
+    }
+  }
+}
+
 export default {
   meta: { name: "house" },
-  rules: { "no-spread-push": noSpreadPush, "async-takes-resume": asyncTakesResume, "no-wall-clock": noWallClock }
+  rules: {
+    "no-spread-push": noSpreadPush,
+    "async-takes-resume": asyncTakesResume,
+    "no-wall-clock": noWallClock,
+    "same-in-both-editions": sameInBothEditions
+  }
 }

@@ -7,6 +7,7 @@
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
+import { compareByIdentity } from "../../edition/Identity.js"
 import type { Address, Reason, Terminated } from "../DeathWatch.js"
 import { endLater, resumeHere, withActor } from "./actorFiber.js"
 import { admit, capacityOf, enterLater, hold, release } from "./Capacity.js"
@@ -376,3 +377,5 @@ export class CellImpl implements Cell, Runnable {
     endLater(this, wake)
   }
 }
+
+compareByIdentity(CellImpl.prototype)

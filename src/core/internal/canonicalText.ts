@@ -30,6 +30,13 @@ const write = (value: unknown, path: string, say: Say): string => {
 const hasToJSON = (value: object): value is { toJSON(): unknown } =>
   "toJSON" in value && typeof value.toJSON === "function"
 
+/**
+ * Whether Effect compares an object by its fields, as its `Data` and the classes of its Schema. In Effect 4 these have
+ * only `pipe`. The command line meets values of both versions.
+ */
+export const isData = (value: object): boolean =>
+  Symbol.for("effect/Equal") in value || "~effect/Equal" in value || "pipe" in value
+
 const writeObject = (value: object, path: string, say: Say): string => {
   if (Array.isArray(value)) return `[${value.map((item, i) => write(item, `${path}[${i}]`, say)).join()}]`
   if (value instanceof Uint8Array) return `b"${hex(value)}"`
@@ -43,8 +50,7 @@ const writeObject = (value: object, path: string, say: Say): string => {
   if (value instanceof Set) return `S{${[...value].map((v) => write(v, `${path}(member)`, say)).sort().join()}}`
   if (hasToJSON(value)) return `J${write(value.toJSON(), path, say)}`
   const prototype: unknown = Object.getPrototypeOf(value)
-  // Effect compares its `Data` and the classes of its Schema by their fields
-  if (prototype !== Object.prototype && prototype !== null && !(Symbol.for("effect/Equal") in value)) {
+  if (prototype !== Object.prototype && prototype !== null && !isData(value)) {
     throw new TypeError(`${path}: a ${value.constructor.name} has no canonical encoding`)
   }
   const parts: Array<string> = []

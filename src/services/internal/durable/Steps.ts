@@ -287,6 +287,8 @@ export class Steps implements Subject {
     this.node.onResize(-(this.bytes?.length ?? 0))
     if (fiber !== undefined) interrupt(fiber)
     if (scope === undefined || (fiber === undefined && closeEmpty(scope, Exit.void))) return undefined
-    return Effect.uninterruptible(Effect.zipRight(fiber === undefined ? Effect.void : ended(fiber), Scope.close(scope, Exit.void)))
+    return Effect.uninterruptible(
+      Effect.zipRight(fiber === undefined ? Effect.void : ended(fiber), Scope.close(scope, Exit.void))
+    )
   }
 }

@@ -24,6 +24,10 @@ export const scheduleOf = (given: When, now: number): readonly [due: number, rep
   }
   if ("cron" in when) {
     const { days, hours, minutes, months, seconds, tz, weekdays } = when.cron
+    // only Effect 4 has this option, and a stored reminder has no place for it
+    if ("onDstOverlap" in when.cron && when.cron.onDstOverlap !== "earlier") {
+      throw new RangeError("the Cron of a reminder must have the default of onDstOverlap")
+    }
     const repeat: Repeat = {
       _tag: "Cron",
       zone: Option.getOrUndefined(Option.map(tz, DateTime.zoneToString)),
