@@ -2,7 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { readFileSync } from "node:fs"
-import { supportedRange } from "../../src/actor/internal/effectParts.js"
+import { fiberParts, programParts, supportedRange } from "../../src/actor/internal/effectParts.js"
 import { assertInstalled, assertSupported } from "../../src/actor/internal/effectVersion.js"
 
 const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.meta.url), "utf8"))
@@ -11,7 +11,7 @@ const manifest = JSON.parse(readFileSync(new URL("../../package.json", import.me
 const fiberWithout = (part: string): Effect.Effect<object> =>
   Effect.withFiberRuntime((fiber) =>
     Effect.succeed(
-      new Proxy(fiber, { get: (target, name) => name === part ? undefined : Reflect.get(target, name, target) })
+      new Proxy(fiber, { has: (target, name) => name !== part && name in target })
     )
   )
 
@@ -26,7 +26,8 @@ describe("the supported versions of Effect", () => {
 
   it.effect("exclude a version whose fibers lack a private part; the error names the part and the range", () =>
     Effect.gen(function*() {
-      for (const part of ["start", "resume", "_fiberRefs", "_asyncInterruptor", "_observers", "setFiberRef"]) {
+      expect(Object.keys(fiberParts)).not.toEqual([])
+      for (const part of Object.keys(fiberParts)) {
         const fiber = yield* fiberWithout(part)
         const refuse = () => assertSupported(fiber, [])
         expect(refuse).toThrow(`lacks ${part}`)
@@ -37,6 +38,8 @@ describe("the supported versions of Effect", () => {
   it.effect("exclude a version whose programs have another structure", () =>
     Effect.gen(function*() {
       const fiber = yield* fiberWithout("")
-      expect(() => assertSupported(fiber, [{ _op: "Async" }])).toThrow("lacks effect_instruction_i0")
+      for (const part of Object.keys(programParts)) {
+        expect(() => assertSupported(fiber, [{ _op: "Async" }])).toThrow(`lacks ${part}`)
+      }
     }))
 })

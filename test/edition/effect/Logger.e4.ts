@@ -10,6 +10,13 @@ export const withMinimumLogLevel = dual(
   (self, level) => Effect.provideService(self, References.MinimumLogLevel, level)
 )
 
+/** A level is an object in Effect 3. */
+export const make = (log) => Logger.make((entry) => log({ ...entry, logLevel: levelOf(entry.logLevel) }))
+
+const levelOf = (level: string) => ({ _tag: level === "Warn" ? "Warning" : level, label: level.toUpperCase() })
+
 export const replace = (_replaced, logger) => Logger.layer([logger])
+
+export const remove = () => Logger.layer([])
 
 export const add = (logger) => Logger.layer([logger], { mergeWithExisting: true })

@@ -1,1 +1,6 @@
+import * as Effect from "effect/Effect"
+import * as TestClock from "effect/testing/TestClock"
+
 export * from "effect/testing/TestClock"
+
+export const testClock = () => TestClock.testClockWith(Effect.succeed)

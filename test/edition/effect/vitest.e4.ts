@@ -1,5 +1,7 @@
 /** Each test of Effect 4 has a Scope. */
 import { it as plain } from "@effect/vitest"
+// oxlint-disable-next-line import/no-unassigned-import
+import "./members.js"
 
 export * from "@effect/vitest"
 

@@ -1,0 +1,2 @@
+export * from "effect/Cron"
+export { parseUnsafe as unsafeParse } from "effect/Cron"

@@ -1,0 +1,13 @@
+import * as Effect from "effect/Effect"
+import { dual } from "effect/Function"
+import * as Layer from "effect/Layer"
+import * as Tracer from "effect/Tracer"
+
+export * from "../../../src/edition/effect/Layer.js"
+
+export const setTracer = (tracer) => Layer.succeed(Tracer.Tracer, tracer)
+
+export const map = dual(
+  2,
+  (self, f) => Layer.flatMap(self, (context) => Layer.effectContext(Effect.succeed(f(context))))
+)
