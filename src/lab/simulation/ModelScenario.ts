@@ -3,14 +3,14 @@
  * the simulator.
  *
  * A simulation sees the nodes and the history of the model. Claims about anything else, such as the messages in flight,
- * are left to the checker, and `unjudged` names them. The others are judged after each step that changes a node, and in
+ * are left to the checker, and `unjudged` names them. The others are judged after each whole step, as in the checker, and in
  * the end. Claims about whole runs must hold when the faults have ended.
  *
  * @since 0.2.0
  */
-import { fingerprint } from "../../core/Canonical.js"
+import { encode, fingerprint } from "../../core/Canonical.js"
 import type { NodeId } from "../../core/NodeId.js"
-import type { Protocol, Vocabulary } from "../../core/Protocol.js"
+import type { Protocol, RequestId, Vocabulary } from "../../core/Protocol.js"
 import type { Property } from "../model/Property.js"
 import type { Local, System, SystemModel } from "../model/SystemModel.js"
 import { noFaults, protocolOf } from "../model/SystemModel.js"
@@ -51,7 +51,7 @@ const longestPause = 400
 export const ofSystem = <P extends Vocabulary, H>(model: SystemModel<P, H>): ModelScenario<P> => {
   const first = new Run(model)
   const start = model.nodes.map((id) => ({ id, state: undefined, durable: protocolOf(model, id).durable?.empty }))
-  const judged = model.properties.filter((property) => isSeen(property, first.system(start)))
+  const judged = model.properties.filter((property) => first.sees(property, start))
   let run = first
   return {
     name: model.name,
@@ -63,16 +63,6 @@ export const ofSystem = <P extends Vocabulary, H>(model: SystemModel<P, H>): Mod
     },
     protocol: (id) => watched(protocolOf(model, id), id, run),
     digest: (message) => parseInt(fingerprint(message).slice(0, 8), 16) | 0
-  }
-}
-
-/** Whether a simulation can judge a claim: by its kind, and by what it reads of the first state. */
-const isSeen = <S, R>(property: Property<S, R>, state: S): boolean => {
-  try {
-    return predicatesOf(property).map((holds) => holds(state)).length > 0
-  } catch (error) {
-    if (error instanceof Unseen) return false
-    throw error
   }
 }
 
@@ -95,33 +85,99 @@ const unseen = (part: string): never => {
   throw new Unseen(`a simulation does not see the ${part} of the model`)
 }
 
-/** Tells the history of the run which messages arrive. */
+/** Tells the history of the run which messages and requests a node handles. */
 const watched = <P extends Vocabulary, H>(protocol: Protocol<P>, id: NodeId, run: Run<P, H>): Protocol<P> => ({
   ...protocol,
   onMessage: (state, from, message, out) => {
     run.history = run.model.history.onDeliver(run.history, { from, to: id, message })
     return protocol.onMessage(state, from, message, out)
+  },
+  onRequest: (state, request, input, out) => {
+    run.begin(run.calls.findIndex((call) => call?.id === request))
+    return protocol.onRequest === undefined ? state : protocol.onRequest(state, request, input, out)
   }
 })
 
+/** A request that has reached its node, and whose end the history does not know yet. */
+interface Call<P extends Vocabulary> extends Ask<P> {
+  readonly id: RequestId
+  /** Whether the history knows the request. It may wait in the inbox of its node. */
+  hasBegun: boolean
+}
+
+interface Finding {
+  readonly property: string
+  readonly detail: string
+}
+
+/** Maximum number of characters of a state in a violation. */
+const longestState = 400
+
 class Run<P extends Vocabulary, H> {
   history: H
-  private answered = 0
+  answered = 0
+  /** By client. */
+  readonly calls: Array<Call<P> | undefined> = []
+  /** The replies of the current step. The history gets them after its messages and events, as in the checker. */
+  private readonly replies: Array<{ readonly client: number; readonly reply: P["reply"] }> = []
   /** For each claim about whole runs: whether it is still open. */
   private readonly open: Array<boolean>
+  /** Whether the history and the disks lack a part of a step that the model takes at once. */
+  private isBehind = false
+  /** Whether the current claim has read one of these. */
+  private readsPast = false
+  /** A part that the current claim has read, and for which a simulation has only a substitute. */
+  private substitute: string | undefined
+  /** The history of the last judgement, unless a node has changed since. */
+  private judged: { readonly history: H } | undefined
 
   constructor(readonly model: SystemModel<P, H>, private readonly properties = model.properties) {
     this.history = model.history.initial
     this.open = properties.map(({ kind }) => kind === "eventually")
   }
 
+  /** Whether a simulation can judge a claim: by its kind, and by what it reads of nodes that have not started. */
+  sees(property: SystemModel<P, H>["properties"][number], members: ReadonlyArray<Member<P>>): boolean {
+    this.substitute = undefined
+    const predicates = predicatesOf(property)
+    for (const holds of predicates) {
+      try {
+        holds(this.system(members))
+      } catch (error) {
+        if (error instanceof Unseen) return false // a run reports any other error, with its state
+      }
+    }
+    return predicates.length > 0 && this.substitute === undefined
+  }
+
   /** Returns the system as claims see it. Reading a part that a simulation does not know throws `Unseen`. */
-  system(members: ReadonlyArray<Member<P>>): System<P, H> {
+  private system(members: ReadonlyArray<Member<P>>): System<P, H> {
     const { history } = this
+    const past = <A>(value: A): A => {
+      this.readsPast = true
+      return value
+    }
+    const instead = <A>(part: string, value: A): A => {
+      this.substitute = part
+      return value
+    }
     return {
-      nodes: members.map(({ durable, state }): Local<P> => ({ up: state !== undefined, state, timers: [], durable })),
-      history,
-      used: noFaults,
+      nodes: members.map(({ durable, state }): Local<P> => ({
+        up: state !== undefined,
+        state,
+        get timers() {
+          return instead("timers", [])
+        },
+        get durable() {
+          return past(durable)
+        }
+      })),
+      get history() {
+        return past(history)
+      },
+      get used() {
+        return instead("used", noFaults)
+      },
       get network() {
         return unseen("messages in flight")
       },
@@ -141,21 +197,37 @@ class Run<P extends Vocabulary, H> {
   }
 
   session(): Session<P> {
-    const { model, open, properties } = this
+    const { calls, model, open, properties } = this
     const { history: hooks } = model
+    const onSend = ({ durable, id: from }: Member<P>, to: NodeId, message: P["message"]): void => {
+      const envelope = { from, to, message }
+      this.history = hooks.onSendFrom?.(this.history, envelope, durable) ?? hooks.onSend(this.history, envelope)
+    }
     return {
       clients: model.clients.map((client, i) => (api: ClientApi<P>) => new Asker(api, client, i, this)),
       operations: () => this.answered,
-      onSend: ({ durable, id: from }, to, message) => {
-        const envelope = { from, to, message }
-        this.history = hooks.onSendFrom === undefined
-          ? hooks.onSend(this.history, envelope)
-          : hooks.onSendFrom(this.history, envelope, durable)
-      },
+      onSend,
+      onSendToSelf: (from, message) => onSend(from, from.id, message),
       onEvent: (node, event) => {
-        if (hooks.onEmit !== undefined) this.history = hooks.onEmit(this.history, node, event)
+        this.history = hooks.onEmit?.(this.history, node, event) ?? this.history
       },
-      always: (members) => this.judge(members),
+      onRequest: (node, id, request, client) => {
+        calls[client] = { node, id, request, hasBegun: false }
+      },
+      onReply: (_, id, reply) => {
+        this.replies.push({ client: calls.findIndex((call) => call?.id === id), reply })
+      },
+      always: (members, changed, before) => {
+        this.judged = undefined
+        if (members[changed]!.state !== undefined || before.state === undefined) return undefined
+        for (const [client, call] of calls.entries()) if (call?.node === before.id) this.lose(client)
+        return undefined
+      },
+      afterStep: (members, isWriting) => {
+        this.tellReplies(members)
+        this.isBehind = isWriting && model.durability !== "delayed"
+        return this.judged !== undefined && this.judged.history === this.history ? undefined : this.judge(members)
+      },
       atEnd: (members) => {
         const broken = this.judge(members)
         const left = properties.filter((_, at) => open[at]).map(({ kind, name }) => ({
@@ -167,23 +239,76 @@ class Run<P extends Vocabulary, H> {
     }
   }
 
-  /** Returns a claim about states that is false, and notes which claims about the whole run are open. */
-  private judge(members: ReadonlyArray<Member<P>>): { readonly property: string; readonly detail: string } | undefined {
-    const { open, properties } = this
+  /** Tells the history of the request of a client, unless it knows it. */
+  begin(client: number): void {
+    const call = this.calls[client]
+    if (call === undefined || call.hasBegun) return
+    call.hasBegun = true
+    this.history = this.model.history.onRequest?.(this.history, client, call.request, call.node) ?? this.history
+  }
+
+  /** Tells the history that the outcome of a request is unknown, if the request has reached a node. */
+  lose(client: number): void {
+    const call = this.calls[client]
+    if (call === undefined) return
+    this.begin(client)
+    this.calls[client] = undefined
+    this.history = this.model.history.onLost?.(this.history, client, call.request) ?? this.history
+  }
+
+  private tellReplies(members: ReadonlyArray<Member<P>>): void {
+    for (const { client, reply } of this.replies.splice(0)) {
+      const call = this.calls[client]
+      if (call === undefined) continue
+      this.calls[client] = undefined
+      const { state } = members.find(({ id }) => id === call.node)!
+      this.history = this.model.history.onReply?.(this.history, client, reply, call.request, state) ?? this.history
+    }
+  }
+
+  /** Returns a claim that is false or throws, and notes which claims about the whole run are open. */
+  private judge(members: ReadonlyArray<Member<P>>): Finding | undefined {
     const system = this.system(members)
-    for (const [at, property] of properties.entries()) {
-      if (property.kind === "always" && !property.holds(system)) return { property: property.name, detail: "is false" }
-      if (property.kind === "eventually" && property.holds(system)) open[at] = false
-      if (property.kind === "eventuallyAlways") open[at] = !property.holds(system)
-      if (property.kind === "leadsTo") open[at] = !property.to(system) && (open[at]! || property.from(system))
+    this.judged = this.isBehind ? undefined : { history: this.history }
+    for (const [at, property] of this.properties.entries()) {
+      this.readsPast = false
+      this.substitute = undefined
+      const answer = this.answerOf(at, system)
+      if (this.isBehind && this.readsPast) continue
+      if (typeof answer === "string") {
+        const state = shown({ nodes: members.map(({ state }) => state), history: this.history })
+        return { property: property.name, detail: `${answer}, in the state ${state}` }
+      }
+      if (property.kind !== "always") this.open[at] = answer
+      else if (answer) {
+        const doubt = `, but it reads ${this.substitute}, which only the checker knows`
+        return { property: property.name, detail: `is false${this.substitute === undefined ? "" : doubt}` }
+      }
     }
     return undefined
   }
 
-  replied(client: number, { request }: Ask<P>, reply: P["reply"], state: P["state"] | undefined): void {
-    this.answered++
-    const { onReply } = this.model.history
-    if (onReply !== undefined) this.history = onReply(this.history, client, reply, request, state)
+  /** Returns whether a claim is unmet after this state, or why it has no answer. */
+  private answerOf(at: number, system: System<P, H>): boolean | string {
+    const property = this.properties[at]!
+    const isOpen = this.open[at]!
+    try {
+      const answers: ReadonlyArray<unknown> = predicatesOf(property).map((holds) => holds(system))
+      if (answers.some((answer) => answer instanceof Promise)) return "returns a promise instead of true or false"
+      if (property.kind === "leadsTo") return !answers[1] && (isOpen || Boolean(answers[0]))
+      return !answers[0] && (property.kind !== "eventually" || isOpen)
+    } catch (error) {
+      return `threw ${String(error)}`
+    }
+  }
+}
+
+const shown = (state: unknown): string => {
+  try {
+    const text = encode(state)
+    return text.length > longestState ? `${text.slice(0, longestState)}...` : text
+  } catch {
+    return "(not data)"
   }
 }
 
@@ -203,7 +328,7 @@ class Asker<P extends Vocabulary, H> implements Client<P> {
   }
 
   onWake(): void {
-    const { api, client, run: { model: { history: { onRequest } } } } = this
+    const { api, client } = this
     const asks = client.asks(this.state)
     if (asks.length === 0 || api.isClosing()) return
     if (!this.hasPaused) {
@@ -213,19 +338,18 @@ class Asker<P extends Vocabulary, H> implements Client<P> {
     this.hasPaused = false
     const ask = asks[api.choose(asks.length, "ask")]!
     this.ask = ask
-    if (onRequest !== undefined) this.run.history = onRequest(this.run.history, this.index, ask.request, ask.node)
     api.ask(ask.node, ask.request, patience)
   }
 
-  onReply(reply: P["reply"] | undefined, state: P["state"] | undefined): void {
+  onReply(reply: P["reply"] | undefined): void {
     const { ask, client, index, run } = this
     if (ask === undefined) return
     if (reply === undefined) {
       this.state = client.onLost(this.state, ask)
-      run.history = run.model.history.onLost?.(run.history, index, ask.request) ?? run.history
+      run.lose(index)
     } else {
       this.state = client.onReply(this.state, reply, ask)
-      run.replied(index, ask, reply, state)
+      run.answered++
     }
     this.onWake()
   }

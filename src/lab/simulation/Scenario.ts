@@ -96,12 +96,28 @@ export interface Session<P extends Vocabulary> {
     changed: number,
     before: Member<P>
   ) => { readonly property: string; readonly detail: string } | undefined
-  /** Called when a node receives a request of a client. */
-  readonly onRequest?: (node: NodeId, id: RequestId, request: P["request"]) => void
+  /**
+   * Called after every step or crash, when its effects have left the node. Returns a violated property, as `always`
+   * does. The first call comes when all nodes have started. `isWriting` tells whether some node waits for its disk.
+   *
+   * @since 0.3.0
+   */
+  readonly afterStep?: (
+    members: ReadonlyArray<Member<P>>,
+    isWriting: boolean
+  ) => { readonly property: string; readonly detail: string } | undefined
+  /** Called when a node receives a request of a client. `client` is its index in `clients`. */
+  readonly onRequest?: (node: NodeId, id: RequestId, request: P["request"], client: number) => void
   /** Called when a node answers a request that it has received and that has no answer yet. */
   readonly onReply?: (node: NodeId, id: RequestId, reply: P["reply"]) => void
   /** Called when a node sends a message. */
   readonly onSend?: (from: Member<P>, to: NodeId, message: P["message"]) => void
+  /**
+   * Called instead of `onSend` when a node sends a message to itself.
+   *
+   * @since 0.3.0
+   */
+  readonly onSendToSelf?: (from: Member<P>, message: P["message"]) => void
   readonly onEvent?: (node: NodeId, event: P["event"]) => void
   /** Called at the end of the run, some time after the faults were healed. Returns the violated properties. */
   readonly atEnd: (

@@ -39,7 +39,7 @@ export class Clients<P extends Vocabulary> {
     readonly honest: ReadonlyArray<NodeId>
   ) {
     this.waiting = host.nodes.map(() => new Map())
-    session.clients.forEach((make, i) => new Caller(host, this, make, choice.fork(`client-${i}`)))
+    session.clients.forEach((make, i) => new Caller(host, this, make, choice.fork(`client-${i}`), i))
   }
 
   /** Passes a node's answer to the client. Answers to unknown or finished requests are counted. */
@@ -62,7 +62,7 @@ export class Clients<P extends Vocabulary> {
     const id = requestId(0, this.sequence++)
     this.waiting[node.index]!.set(id, caller)
     this.host.digest.int(Mark.request | node.index << 12).number(id)
-    this.session.onRequest?.(node.id, id, request)
+    this.session.onRequest?.(node.id, id, request, caller.index)
     node.request(id, request)
     return id
   }
@@ -95,7 +95,8 @@ class Caller<P extends Vocabulary> {
     private readonly host: Host<P>,
     private readonly all: Clients<P>,
     make: (api: ClientApi<P>) => Client<P>,
-    private readonly choice: Choice
+    private readonly choice: Choice,
+    readonly index: number
   ) {
     this.client = make({
       nodes: all.honest,

@@ -45,6 +45,7 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
   /** Whether the faults have ended. */
   healed = false
   closing = false
+  private hasStarted = false
   private readonly agenda = new Agenda<Scheduled<P>>()
   private readonly byId: ReadonlyMap<NodeId, SimulatedNode<P>>
   private readonly session: Session<P>
@@ -77,6 +78,8 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
     this.links = new Links(this.nodes.length, plan, choice.fork("link"))
     this.nemesis = new Nemesis(this, choice.fork("nemesis"))
     for (const node of this.nodes) node.boot()
+    this.hasStarted = true
+    this.settled()
     this.clients = new Clients(this, this.session, choice, scenario.nodes.filter((id) => !liars.has(id)))
   }
 
@@ -148,6 +151,10 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
     }
   }
 
+  sendsToSelf(node: SimulatedNode<P>, message: P["message"]): void {
+    this.session.onSendToSelf?.(this.members[node.index]!, message)
+  }
+
   private deliver({ from, message, to }: Scheduled<P>): void {
     if (from === undefined || to === undefined) return
     if (this.now < this.nemesis.spoiledUntil && this.nemesis.cuts(from.index, to.index)) {
@@ -194,6 +201,12 @@ export class Cluster<P extends Vocabulary> implements Target<P> {
     if ((current === before.state && durable === before.durable) || before.isLiar === true) return
     this.members[index] = { id: node.id, state: current, durable, isLiar: false }
     const found = this.session.always(this.members, index, before)
+    if (found !== undefined) this.violate(found.property, found.detail)
+  }
+
+  settled(): void {
+    if (this.session.afterStep === undefined || !this.hasStarted) return
+    const found = this.session.afterStep(this.members, this.nodes.some((node) => node.isWriting))
     if (found !== undefined) this.violate(found.property, found.detail)
   }
 

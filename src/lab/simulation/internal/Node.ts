@@ -26,12 +26,15 @@ export interface Host<P extends Vocabulary> extends Clock {
   readonly healed: boolean
   readonly digest: Digest
   send(from: SimulatedNode<P>, to: NodeId, message: P["message"]): void
+  sendsToSelf(node: SimulatedNode<P>, message: P["message"]): void
   emit(node: SimulatedNode<P>, event: P["event"]): void
   reply(node: SimulatedNode<P>, id: RequestId, reply: P["reply"]): void
   /** Called for a message that reached the node but will not be handled. */
   missed(from: NodeId, to: SimulatedNode<P>, message: P["message"]): void
   /** Called when the node's state or disk may have changed. */
   stepped(node: SimulatedNode<P>): void
+  /** Called when the effects of a step have left the node, or wait for its disk. */
+  settled(): void
   /** Called when the node starts a flush that takes the given number of microseconds. */
   flushing(node: SimulatedNode<P>, micros: number): void
 }
@@ -100,6 +103,10 @@ export class SimulatedNode<P extends Vocabulary> {
     return this.up
   }
 
+  get isWriting(): boolean {
+    return this.up && !this.gate.isOpen
+  }
+
   /** The state, or `undefined` while the node is down. */
   get current(): P["state"] | undefined {
     return this.state
@@ -141,6 +148,7 @@ export class SimulatedNode<P extends Vocabulary> {
     this.timers.end()
     this.host.digest.int(stamp(Mark.crash | this.index << 12 | Math.min(survived, 0xfff), this.host.now))
     this.host.stepped(this)
+    this.host.settled()
     for (const input of this.inbox) if (input._tag === "Message") this.host.missed(input.from, this, input.message)
   }
 
@@ -149,6 +157,7 @@ export class SimulatedNode<P extends Vocabulary> {
     this.disk.lose()
     this.host.digest.int(stamp(Mark.damage | this.index << 12, this.host.now))
     this.host.stepped(this)
+    this.host.settled()
   }
 
   /** Pauses the node. All its inputs wait, including completed writes. */
@@ -277,7 +286,7 @@ export class SimulatedNode<P extends Vocabulary> {
         this.isFlushing = false
         this.flushed += input.frames
         this.gate.release(this.flushed, this.leave)
-        if (protocol.onDurable === undefined) return
+        if (protocol.onDurable === undefined) return this.host.settled()
         return this.after(protocol.onDurable(this.state, this.disk.contents, recorder))
     }
   }
@@ -291,13 +300,15 @@ export class SimulatedNode<P extends Vocabulary> {
     this.after(this.protocol.onTimer(this.state, slot.timer, this.recorder))
   }
 
-  /** Ends a step. The properties are checked before the effects leave the node. */
+  /** Ends a step. Properties are checked before the effects leave the node, and afterwards. */
   private after(state: P["state"]): void {
     this.state = state
     this.host.stepped(this)
-    if (this.recorder.isEmpty) return
-    this.interpret()
-    this.recorder.clear()
+    if (!this.recorder.isEmpty) {
+      this.interpret()
+      this.recorder.clear()
+    }
+    this.host.settled()
   }
 
   /** Performs the effects in the order of the calls. Effects after a record of this step wait for its frame. */
@@ -324,6 +335,7 @@ export class SimulatedNode<P extends Vocabulary> {
       case "Send":
         if (effect.to !== this.id) return this.host.send(this, effect.to, effect.message)
         this.host.digest.int(stamp(Mark.send | this.index << 12 | this.index, this.host.now))
+        this.host.sendsToSelf(this, effect.message)
         return this.enqueue({ _tag: "Message", from: this.id, message: effect.message })
       case "Reply":
         return this.host.reply(this, effect.id, effect.reply)
