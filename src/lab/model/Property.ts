@@ -92,7 +92,8 @@ export interface Ltl<S, R> extends Claim<R> {
 }
 
 /**
- * `done` is true in every state that no step leaves. A step that changes nothing does not leave the state.
+ * `done` is true in every state that no step leaves. A step that changes nothing does not leave the state. Nor
+ * does a crash, a drop, a duplicate or a partition count, because no run has to contain one.
  *
  * @since 0.1.0
  * @category models

@@ -344,7 +344,7 @@ export class Search implements Sink {
       return
     }
     graph?.close(at.number)
-    if (this.leaves === 0) judge.ended?.(at)
+    if (judge.ended !== undefined && this.leaves === (this.space.faultEdges?.() ?? 0)) judge.ended(at)
   }
 
   /** Ends the search with an error of the model. The report contains the path to it. */

@@ -42,7 +42,7 @@ export interface Judge {
   readonly step:
     | ((from: Entry, event: number, label: number, vector: Int32Array, length: number, edge: number) => void)
     | undefined
-  /** Called for a state without outgoing steps. */
+  /** Called for a state that only faults can leave. */
   readonly ended: ((state: Entry) => void) | undefined
 }
 

@@ -85,6 +85,7 @@ export class Rounds<P extends Vocabulary, H> {
       next.spend("crashes")
       next.crash(slot, down)
     }
+    if (chosen.some(({ down }) => down !== none)) next.faultEdges++
     const parts = chosen.map(({ part }) => part)
     next.end(next.isWatched && { _tag: "Round", parts })
   }

@@ -66,6 +66,8 @@ export interface Space extends Partial<FairClasses> {
   readonly begin: (sink: Sink) => void
   /** Reports every successor of a state, with one edge per instance of an event. */
   readonly expand: (state: Entry, sink: Sink) => void
+  /** Returns the number of edges of the last expansion that were faults. Each leaves the state, but none is progress. */
+  readonly faultEdges?: () => number
   /** Returns a faster way to search, if there is one. */
   readonly batch?: (course: Course) => Batch | undefined
   /** Converts a vector to a state of the model. */

@@ -58,6 +58,8 @@ export class Successor<P extends Vocabulary, H> {
   readonly inside = new Set<number>()
   sink!: Sink
   edges = 0
+  /** The number of these that are a crash, a drop, a duplicate or a partition. */
+  faultEdges = 0
   watch: Watch<P> | undefined = undefined
   /** Set only if the labels of edges are needed. */
   labels: Labels<P> | undefined = undefined

@@ -99,6 +99,7 @@ export class SystemSpace<P extends Vocabulary, H>
     const { next } = this
     next.sink = sink
     next.edges = 0
+    next.faultEdges = 0
     if (this.model.time.kind === "synchronous") {
       this.expandClients(state)
       this.rounds.expand(state)
@@ -112,8 +113,15 @@ export class SystemSpace<P extends Vocabulary, H>
     if (this.hasWorld) this.expandWorld(state, conditions)
   }
 
+  faultEdges(): number {
+    return this.next.faultEdges
+  }
+
   batch(course: Course): Batch | undefined {
-    const { model: { boundary, time }, moves, next, purity } = this
+    const { model: { boundary, faults, network, time }, moves, next, purity } = this
+    // the kernel takes any edge for a way out of a deadlock
+    const hasFaults = network.lossy || faults.crashes + faults.drops + faults.duplicates + faults.partitions > 0
+    if (hasFaults && course.judge.ended !== undefined) return undefined
     if (purity.isOn || !isSupported || time.kind !== "asynchronous" || boundary !== undefined) return undefined
     if (this.stores().some(({ values }) => values.length > largestPart)) return undefined
     return new Kernel(course, systemPrograms(moves, next))
@@ -141,6 +149,7 @@ export class SystemSpace<P extends Vocabulary, H>
         next.from(state, none)
         next.insert(envelope)
         next.spend("duplicates")
+        next.faultEdges++
         next.end(next.isWatched && { _tag: "Duplicate", envelope: moves.envelopes.values[envelope]! })
       }
     }
@@ -165,6 +174,7 @@ export class SystemSpace<P extends Vocabulary, H>
   /** Drops are counted only if they have a budget. Otherwise the count would make equal states differ. */
   private endDrop(envelope: number): void {
     if (this.model.faults.drops > 0) this.next.spend("drops")
+    this.next.faultEdges++
     this.next.end(this.next.isWatched && { _tag: "Drop", envelope: this.moves.envelopes.values[envelope]! })
   }
 
@@ -192,6 +202,7 @@ export class SystemSpace<P extends Vocabulary, H>
         next.from(state, none)
         next.set(at, next.channels.repeat(vector[at]!))
         next.spend("duplicates")
+        next.faultEdges++
         next.end(next.isWatched && { _tag: "Duplicate", envelope: moves.envelopes.values[envelope]! })
       }
     }
@@ -266,6 +277,7 @@ export class SystemSpace<P extends Vocabulary, H>
     for (const [left, down] of moves.crashOf(node, local).entries()) {
       next.from(state, none)
       next.spend("crashes")
+      next.faultEdges++
       next.crash(slot, down)
       next.end(next.isWatched && { _tag: "Crash", node: node.id, left })
     }
@@ -285,6 +297,7 @@ export class SystemSpace<P extends Vocabulary, H>
         next.from(state, none)
         next.change({ cut: number })
         next.spend("partitions")
+        next.faultEdges++
         if (partitions.blocked === "drop") next.keep((envelope) => !next.isBlocked(number, envelope))
         next.end(next.isWatched && { _tag: "Partition", cut: number })
       }

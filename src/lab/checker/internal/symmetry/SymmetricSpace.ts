@@ -75,6 +75,10 @@ export class SymmetricSpace implements Space, Sink {
     space.expand(from, this)
   }
 
+  faultEdges(): number {
+    return this.space.faultEdges?.() ?? 0
+  }
+
   // the original space uses fingerprints of states, which differ within an orbit
 
   edge(low: number, high: number, event: number, label = 0): boolean {

@@ -23,8 +23,9 @@ export class Offers implements Sink {
   vector = new Int32Array(maxParts)
   /** Number of edges so far, including those that change nothing or leave the boundary. */
   generated = 0
-  /** Whether no step leaves the last state. */
+  /** Whether only faults can leave the last state. */
   isLast = false
+  private outside = 0
   private found: Array<Offer> = []
   private low = 0
   private high = 0
@@ -41,11 +42,11 @@ export class Offers implements Sink {
 
   after(state: Entry): ReadonlyArray<Offer> {
     this.found = []
-    this.isLast = true
+    this.outside = 0
     this.space.expand(state, this)
     const isStep = ({ state: { high, low } }: Offer): boolean => low !== state.low || high !== state.high
     this.found = this.found.filter(isStep)
-    if (this.found.length > 0) this.isLast = false
+    this.isLast = this.found.length + this.outside === (this.space.faultEdges?.() ?? 0)
     return this.sorted()
   }
 
@@ -83,7 +84,7 @@ export class Offers implements Sink {
   }
 
   beyond(): void {
-    this.isLast = false
+    this.outside++
   }
 
   commit(length: number): void {

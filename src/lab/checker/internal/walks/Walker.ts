@@ -80,11 +80,11 @@ export class Walker<S> {
           return { length: step, isFailed: false }
         }
         const offers = this.offers.after(at)
-        if (offers.length === 0) {
-          if (this.offers.isLast) claims.ended?.(at)
+        if (this.offers.isLast) {
+          claims.ended?.(at)
           tell()
-          return { length: step, isFailed: false }
         }
+        if (offers.length === 0) return { length: step, isFailed: false }
         const position = strategy.next(this.menu(offers), step)
         const { event, label, state } = offers[position]!
         const before = at
@@ -153,7 +153,7 @@ export class Walker<S> {
         claims.state(state.vector, state.length, 0)
         if (settled() !== undefined || space.isInside?.(state.vector, state.length) === false) break
         offers = source.after(state)
-        if (offers.length === 0 && source.isLast) claims.ended?.(state)
+        if (source.isLast) claims.ended?.(state)
         if (settled() !== undefined) break
       }
     } catch (error) {
