@@ -7,7 +7,7 @@ import { Audit, Dependence } from "../space/Audit.js"
 import { Claims } from "../space/Claims.js"
 import { Thrown } from "../space/ModelError.js"
 import { Purity } from "../space/Purity.js"
-import type { Occurrences, Readable, Space } from "../space/Space.js"
+import { awaitedReply, type Occurrences, type Readable, type Space } from "../space/Space.js"
 import type { Exploration, Limits, Progress, Settings } from "../types.js"
 import { stepsByKind } from "./coverage.js"
 import type { Visit } from "./Replay.js"
@@ -183,7 +183,9 @@ export class Explored<S, R> implements Exploration<S> {
     if (this.settings.symmetry === true) {
       assumptions.push("the model has the declared symmetry, which was only sampled")
     }
-    const needsProgress = property.kind === "noDeadlock" || isLiveness(property)
+    const concern = property.kind === "noDeadlock" ? "ends" : isLiveness(property) ? "runs" : "states"
+    const needsProgress = concern !== "states"
+    for (const premise of this.states.premises(concern)) assumptions.push(premise)
     if (this.elsewhere.has(needsProgress ? keptIgnored : seesNetwork(property.name))) {
       assumptions.push("a message that its receiver ignores stays in the network and can arrive again")
     }
@@ -192,6 +194,9 @@ export class Explored<S, R> implements Exploration<S> {
     }
     for (const name of [...this.elsewhere.keys()].toSorted()) {
       if (name.startsWith(assuming)) assumptions.push(name.slice(assuming.length))
+      else if (name.startsWith(awaitedReply) && this.elsewhere.get(name) === false) {
+        assumptions.push(`the ${name} is missing on purpose`)
+      }
     }
     return [...assumptions, ...this.states.audit.assumptions()]
   }

@@ -17,6 +17,7 @@ import { boundaryOf } from "./boundary.js"
 import { declaredOnly } from "./DeclaredReads.js"
 import { assertUnchanged, Interner, SlotKeys } from "./Interner.js"
 import { guarded, refuseResult } from "./ModelError.js"
+import { type Concern, premisesOfActions } from "./premises.js"
 import { Purity } from "./Purity.js"
 import type { Batch, Course, Occurrences, Parts, Readable, Reader, Say, Sink, Space, Store } from "./Space.js"
 import { maxParts } from "./Space.js"
@@ -374,6 +375,10 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
 
   kinds(): Iterable<string> {
     return this.model.actions.map((_, action) => this.kindOf(action))
+  }
+
+  premises(concern: Concern): ReadonlyArray<string> {
+    return premisesOfActions(this.model.fairness, concern)
   }
 
   classesOf(action: number): ReadonlyArray<number> {

@@ -36,6 +36,8 @@ export class Stories<P extends Vocabulary, H> {
   readonly sequences: Interner<ReadonlyArray<Note<P>>>
   /** The numbers of the sequences that only name envelopes. */
   private readonly hooks = new Map<string, number>()
+  /** Whether the model has a history, but no hook that could change it. */
+  private readonly isDeaf: boolean
   private readonly site: Site<number>
   private readonly moves = new PairTable()
   /** The messages that a node has ignored, and with how many histories each was tried. */
@@ -61,6 +63,11 @@ export class Stories<P extends Vocabulary, H> {
       run: ([history, hook]) => this.told(history!, hook!)
     })
     this.seesDisks = model.history.onSendFrom !== undefined
+    const { initial, onDeliver, onEmit, onLost, onReply, onRequest, onSend, onSendFrom } = model.history
+    this.isDeaf = initial !== undefined && onEmit === undefined &&
+      [onDeliver, onSend, onSendFrom, onRequest, onReply, onLost].every((hook) =>
+        hook === undefined || isIdentity(hook)
+      )
     this.hook([])
   }
 
@@ -151,6 +158,7 @@ export class Stories<P extends Vocabulary, H> {
           next("onSend", told.onSend(history, envelope))
       }
       case "Emit":
+        if (this.isDeaf) this.audit.assumed.add("the history needs no onEmit, although no other hook changes it")
         return next("onEmit", told.onEmit?.(history, note.node, note.event)) ?? history
       case "Request":
         return next("onRequest", told.onRequest?.(history, note.client, note.request, note.node)) ?? history

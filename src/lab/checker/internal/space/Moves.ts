@@ -69,6 +69,8 @@ interface ClientMemo<P extends Vocabulary> {
   readonly asks: Array<ReadonlyArray<Asking<P>> | undefined>
   readonly answers: PairTable
   readonly lost: Array<Answered | undefined>
+  /** The numbers of the requests that got a reply, from 1. */
+  readonly answered: Set<number>
 }
 
 /** A request of a client: the client's state after it, and what identifies the request to the node. */
@@ -170,7 +172,14 @@ export class Moves<P extends Vocabulary, H> {
     this.clients = model.clients.map((_, client) => {
       const locals = new Interner<ClientLocal<P>>(purity.isOn, audit, true)
       const slot = model.nodes.length + 3 + client
-      return { locals, keys: new SlotKeys(locals, slot), asks: [], answers: new PairTable(), lost: [] }
+      return {
+        locals,
+        keys: new SlotKeys(locals, slot),
+        asks: [],
+        answers: new PairTable(),
+        lost: [],
+        answered: new Set()
+      }
     })
   }
 
@@ -474,6 +483,7 @@ export class Moves<P extends Vocabulary, H> {
     const { reply, state } = this.answers.values[answer]!
     const { asked, state: before } = memo.locals.values[local]!
     const open = memo.locals.values[local]!.open!
+    memo.answered.add(asked)
     const after = this.purity.call(
       () => `onReply of client ${client}`,
       [before, reply],

@@ -7,6 +7,7 @@ import type { Judge } from "../search/SearchOptions.js"
 import type { Trail } from "../search/Trail.js"
 import type { States } from "../tables/StateTable.js"
 import type { Audit, Part } from "./Audit.js"
+import type { Concern } from "./premises.js"
 
 /** Maximum number of parts in one state. */
 export const maxParts = 4_096
@@ -60,6 +61,9 @@ export interface Batch {
 
 /** The actions and faults that a model declares, and whether each has happened. */
 export type Occurrences = ReadonlyMap<string, boolean>
+
+/** The start of the name of a reply that a client or the history waits for. */
+export const awaitedReply = "reply to "
 
 export interface Space extends Partial<FairClasses> {
   /** Reports the initial states. */
@@ -127,6 +131,8 @@ export interface Readable<S, R> {
   /** Returns the components of a state that have values of the model: all, or those in these slots. */
   readonly partsOf: (vector: ReadonlyArray<number>, slots?: ReadonlyArray<number>) => ReadonlyArray<Part>
   readonly occurrences: () => Occurrences
+  /** Returns what a claim assumes of the fairness and the time of the model. */
+  readonly premises: (concern: Concern) => ReadonlyArray<string>
   /** Throws a `Refusal` if a function of the model changed a state in place. */
   readonly assertUnchanged: () => void
   readonly decode: (vector: Int32Array, length: number) => S

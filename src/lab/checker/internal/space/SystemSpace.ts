@@ -8,6 +8,7 @@ import { describe, type Event, nameOf } from "../../../model/Event.js"
 import { ofSystems } from "../../../model/Fairness.js"
 import * as Steps from "../../../model/internal/Steps.js"
 import { type Envelope, noFaults, type System, type SystemModel } from "../../../model/SystemModel.js"
+import type { Ask } from "../../../model/Workload.js"
 import { Kernel, largestPart } from "../kernel/Kernel.js"
 import { systemPrograms } from "../kernel/SystemPrograms.js"
 import type { Entry } from "../search/Frontier.js"
@@ -19,8 +20,10 @@ import type { Interner } from "./Interner.js"
 import { Labels } from "./Labels.js"
 import type { Move } from "./Moves.js"
 import { Moves, none } from "./Moves.js"
+import { type Concern, premisesOfSystem } from "./premises.js"
 import { Purity } from "./Purity.js"
 import { Rounds } from "./Rounds.js"
+import { awaitedReply } from "./Space.js"
 import type { Batch, Course, Occurrences, Readable, Reader, Sink, Space, Store } from "./Space.js"
 import type { Conditions, Fault } from "./Successor.js"
 import { Successor } from "./Successor.js"
@@ -372,6 +375,10 @@ export class SystemSpace<P extends Vocabulary, H>
     return occurrencesOf(this.moves, this.next)
   }
 
+  premises(concern: Concern): ReadonlyArray<string> {
+    return premisesOfSystem(this.model, concern)
+  }
+
   kinds(): Iterable<string> {
     return expectedKinds(this.moves)
   }
@@ -435,7 +442,8 @@ const occurrencesOf = <P extends Vocabulary, H>(moves: Moves<P, H>, next: Succes
   for (const [fault, name] of Object.entries({ ...names, partitions: "partition", heals: "heal" })) {
     const key = fault as Fault // the keys above
     const isImplied = key === "partitions" ? partitions.cuts.length > 0 : key === "restarts" && forgetful.length > 0
-    if (faults[key] > 0 || isImplied) found.set(name, used.some((counts) => counts[key] > 0))
+    if (faults[key] > 0) found.set(name, used.some((counts) => counts[key] > 0))
+    else if (isImplied) found.set(key === "restarts" ? "restart of a forgetful node (no budget)" : name, false)
   }
   if (network.lossy && faults.drops === 0) found.set("drop", moves.isOwn.includes(false))
   for (const [name, most] of typeof faults.timers === "number" ? [] : Object.entries(faults.timers)) {
@@ -443,7 +451,31 @@ const occurrencesOf = <P extends Vocabulary, H>(moves: Moves<P, H>, next: Succes
     found.set(`timer ${name}`, used.some(({ timers }) => typeof timers !== "number" && name in timers))
   }
   for (const [client, { locals }] of moves.clients.entries()) found.set(`request of client ${client}`, locals.size > 1)
+  for (const client of moves.clients.keys()) {
+    for (const [request, isAnswered] of repliesOf(moves, client)) {
+      found.set(`${awaitedReply}request ${request} of client ${client}`, isAnswered)
+    }
+  }
   for (const name of moves.strangers) found.set(`delivery to ${name} (not a node)`, false)
+  return found
+}
+
+/** Returns for the number of each request whether some run answers it, unless nothing waits for the answer. */
+const repliesOf = <P extends Vocabulary, H>(moves: Moves<P, H>, client: number): ReadonlyMap<number, boolean> => {
+  const { clients, history } = moves.model
+  const { answered, locals } = moves.clients[client]!
+  const found = new Map([...answered].map((request) => [request, true]))
+  const goesOn = (state: unknown, ask: Ask<P>): boolean => {
+    try {
+      return clients[client]!.asks(clients[client]!.onLost(state, ask)).length > 0
+    } catch {
+      return true // the client expects only a reply
+    }
+  }
+  for (const { asked, open, state } of locals.values) {
+    if (open === undefined || found.has(asked)) continue
+    if (history.onReply !== undefined || goesOn(state, open)) found.set(asked, false)
+  }
   return found
 }
 
