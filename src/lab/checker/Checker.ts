@@ -21,7 +21,7 @@ import { SystemSpace } from "./internal/space/SystemSpace.js"
 import { reducedActions, reducedSystem } from "./internal/symmetry/reduction.js"
 import type { SymmetricSpace } from "./internal/symmetry/SymmetricSpace.js"
 import type { Exploration, Limits, Settings } from "./internal/types.js"
-import { validateActions, validSystem } from "./internal/validation.js"
+import { validateActions, validateOptions, validSystem } from "./internal/validation.js"
 
 export { Refusal } from "./internal/Refusal.js"
 export type { Coverage } from "./internal/search/coverage.js"
@@ -115,6 +115,7 @@ export const start = <V extends { readonly [name: string]: unknown }>(
   settings: Settings = {}
 ): Exploration<V> => {
   validateActions(model)
+  validateOptions(settings)
   return new Check((audit) => {
     const plain = new ActionSpace(model, new Purity(settings.purity), audit)
     const { name, properties } = model
@@ -145,6 +146,7 @@ export const startSystem = <P extends Vocabulary, H>(
   settings: Settings = {}
 ): Exploration<System<P, H>> => {
   const model = validSystem(given)
+  validateOptions(settings)
   return new Check((audit) => {
     const plain = new SystemSpace(model, new Purity(settings.purity), audit)
     const { name, properties } = model

@@ -123,13 +123,22 @@ export const validateActions = <V extends Fields>(model: ActionModel<V>): void =
     try {
       new Encoder(false).text(state)
     } catch (error) {
-      refuse(`${model.name}.initial[${at}]`, `is not data: ${error instanceof Error ? error.message : String(error)}`)
+      const reason = error instanceof Error ? error.message : String(error)
+      refuse(`${model.name}.initial[${at}]`, `is not data: ${reason}. Use a record, a Data.Class or a Schema.Class`)
     }
     const name = Object.keys(state).find((variable) => !Object.hasOwn(model.initial[0]!, variable))
     if (name === undefined) continue
     refuse(`${model.name}.initial[${at}]`, `has the variable ${name}, which the first initial state must have too`)
   }
 }
+
+const options = record(Object.fromEntries(
+  "order lean exact exhaustive symmetry coverage reduction purity maxStates maxDepth maxBytes isInterrupted".split(" ")
+    .map((name) => [name, anything])
+))
+
+/** Throws a `Refusal` for a field that is almost the name of an option. Other fields belong to the caller. */
+export const validateOptions = (given: object): void => options(given, "options")
 
 const nameOf = (model: unknown): string => {
   record({ name: text })(model, "model")
