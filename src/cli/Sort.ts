@@ -120,19 +120,24 @@ export const sort = Command.make(
             Effect.mapError(({ reason }) => new CheckFailed({ message: `sort: ${nameOf(input)}: ${inWords(reason)}` }))
           )
           yield* elements.finish(file)
-          return { ...report, format: elements.format, type: elements.type, bytes: elements.bytes }
+          const { bytes, format, type, warnings = [] } = elements
+          return { ...report, format, type, bytes, warnings }
         }))).pipe(
           Effect.ensuring(Effect.sync(bar.done))
         )
       const elapsedMillis = Number(process.hrtime.bigint() - begun) / 1e6
       const { system, user } = process.cpuUsage(cpu)
       const maxRssBytes = process.resourceUsage().maxRSS * 1024
-      const { attempts, bytes: size, counts, elements, format, type } = sorted
+      const { attempts, bytes: size, counts, elements, format, type, warnings } = sorted
+      for (const warning of warnings) {
+        printNote(`synod: warning: ${nameOf(input)}: ${warning}`)
+      }
       const report = { input, output, format, type, elements, bytes: size, nodes: count, network, algorithm, attempts }
       const print = isStandardOutput(output) ? printNote : printLine
       if (given.json) {
         const cpuMillis = (user + system) / 1_000
-        return print(JSON.stringify({ ...report, counts, elapsedMillis, cpuMillis, memory, maxRssBytes }))
+        const guesses = warnings.length === 0 ? {} : { warnings }
+        return print(JSON.stringify({ ...report, ...guesses, counts, elapsedMillis, cpuMillis, memory, maxRssBytes }))
       }
       const mib = (bytes: number): string =>
         `${(bytes / 1024 ** 2).toFixed(0)} MiB`

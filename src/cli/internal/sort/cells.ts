@@ -7,6 +7,8 @@ export type CellType = NumberType | "text"
 interface Keys {
   readonly type: CellType
   readonly width: number
+  /** Why the guessed type may give another order than the user expects. */
+  readonly doubt?: string | undefined
   /** Throws an Error if the cell does not have the type. */
   readonly write: (cell: string, line: number, target: Buffer, at: number) => void
 }
@@ -27,6 +29,19 @@ const isTooLong = (cell: string): boolean => {
   return !Number.isSafeInteger(Number(whole)) || (whole + fraction).replace(/^0+/, "").length > 17
 }
 
+/** Returns what two times must have in common to sort by their bytes, or undefined for any other cell. */
+const formOfTime = (cell: string): string | undefined => {
+  const [, separator, clock = "", zone = ""] = /^\d{4}-\d\d-\d\d([T ])([\d:.,]+)(.*)$/.exec(cell) ?? []
+  // Z sorts after a digit, and the other zones before one
+  return separator && `${separator}${clock.indexOf(":")}${zone}${zone === "Z" ? clock.length : ""}`
+}
+
+/** A date, a time or an amount has no order as a text either. */
+const adviceFor = (cell: string): string =>
+  /\d[/:]\d|\d[.-]\d+[.-]\d|[$%\x80-\xff]/.test(cell) && /\d/.test(cell)
+    ? "write dates as 2024-01-31 and amounts as plain numbers; --type text sorts by characters, so 10:30 precedes 9:30"
+    : "--type text sorts by characters"
+
 /** Sees all cells, and then decides their type and their decimal sign. */
 export class ColumnSurvey {
   private longest = 0
@@ -41,13 +56,23 @@ export class ColumnSurvey {
   /** A number whose last digits a float64 would lose. */
   private huge: string | undefined = undefined
 
+  private firstNumber: string | undefined = undefined
+  /** The form of the first time, and a time in another form. */
+  private form: string | undefined = undefined
+  private otherTime: string | undefined = undefined
+
   constructor(private readonly delimiter: string) {}
 
   add(cell: string, line: number): void {
     this.longest = Math.max(this.longest, cell.length)
     if (isMissing(cell)) return
     this.cells++
-    if (/^[-+($.\x80-\xff]{0,4}\d/.test(cell) && !/^\d{4}-\d\d-\d\d/.test(cell)) this.numeric++
+    if (/^[-+($.\x80-\xff]{0,4}\d/.test(cell) && !/^\d{4}-\d\d-\d\d/.test(cell)) {
+      this.numeric++
+      this.firstNumber ??= `line ${line}: ${shown(cell)}`
+    }
+    const form = formOfTime(cell)
+    if (form !== undefined && form !== (this.form ??= form)) this.otherTime ??= `line ${line}: ${shown(cell)}`
     for (const type of this.integers) {
       if (!/^[-+]?\d+$/.test(cell) || !writeKey(cell, type, scratch, 0)) this.integers.delete(type)
     }
@@ -56,6 +81,16 @@ export class ColumnSurvey {
     if (sign === undefined) return
     if (!/^[-+]?[1-9]\d{0,2}[.,]\d{3}$/.test(cell)) this.signs.add(sign)
     else if (!this.unclear.has(sign)) this.unclear.set(sign, `line ${line}: ${shown(cell)}`)
+  }
+
+  private doubtOfText(): string | undefined {
+    if (this.otherTime !== undefined) {
+      return `${this.otherTime} has another zone or form than the times before it, and times are sorted as text; ` +
+        "convert them to one zone and form"
+    }
+    if (this.numeric < 2) return undefined
+    return `${this.firstNumber} and ${this.numeric - 1} more cells begin like numbers, but most do not, so 10 ` +
+      "precedes 9; empty the cells without a number, or confirm with --type text"
   }
 
   keys(asked: CellType | undefined): Keys {
@@ -67,6 +102,7 @@ export class ColumnSurvey {
       return {
         type,
         width,
+        doubt: asked === undefined ? this.doubtOfText() : undefined,
         write: (cell, _, target, at) => target.write(cell === "" ? "\x01" : `\0${cell}`, at, "latin1")
       }
     }
@@ -86,7 +122,7 @@ export class ColumnSurvey {
         if (isMissing(cell)) target[at] = 1
         else if (!writeKey(cell.replace(decimal, "."), type, target, at + 1)) {
           throw new Error(
-            `line ${line}: ${shown(cell)} is not a number of type ${type}; --type text sorts by characters`
+            `line ${line}: ${shown(cell)} is not a number of type ${type}; ${adviceFor(cell)}`
           )
         }
       }

@@ -5,6 +5,7 @@
 import { CsvError, type Info, parse } from "csv-parse"
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
+import { isUtf8 } from "node:buffer"
 import { createReadStream, createWriteStream, readSync } from "node:fs"
 import { join } from "node:path"
 import { pipeline } from "node:stream/promises"
@@ -35,6 +36,10 @@ interface Asked {
 /** The bytes of the start and of the length of a row, in a record. */
 const placeBytes = 12
 
+const splitWarning =
+  "each line is read as two columns; if it is one number with a decimal comma, begin the file with " +
+  "the line sep=;"
+
 export const fromCsv = ({ begin, column, file, folder, name, type }: Asked) =>
   Effect.gen(function*() {
     const attempt = <A>(step: (signal: AbortSignal) => Promise<A>) =>
@@ -55,8 +60,13 @@ export const fromCsv = ({ begin, column, file, folder, name, type }: Asked) =>
       const table = await tableOf(file, text, begin, column, join(folder, "utf8"))
       const survey = new ColumnSurvey(table.delimiter)
       let headerEnd = table.start
-      for await (const { cell, line } of rowsOf(table, column, signal, (end) => headerEnd = end)) survey.add(cell, line)
+      let maySplit = table.delimiter === "," && !column.hasHeader
+      for await (const { cell, line, record } of rowsOf(table, column, signal, (end) => headerEnd = end)) {
+        survey.add(cell, line)
+        maySplit &&= /^[-+]?[\d.]+,\d+$/.test(record.join().trim()) && record.length === 2
+      }
       const keys = survey.keys(type)
+      const warnings = [keys.doubt ?? [], maySplit && headerEnd === table.start ? splitWarning : []].flat()
       const width = keys.width + placeBytes
       const written = async function*() {
         let [bytes, filled] = [Buffer.alloc(width * 1_024), 0]
@@ -71,9 +81,9 @@ export const fromCsv = ({ begin, column, file, folder, name, type }: Asked) =>
         yield bytes.subarray(0, filled)
       }
       await pipeline(written, createWriteStream(records), { signal })
-      return { table, keys, width, headerEnd }
+      return { table, keys, width, headerEnd, warnings }
     })
-    const { headerEnd, keys, table, width } = made
+    const { headerEnd, keys, table, warnings, width } = made
     const finish = (output: string) =>
       withFile(table.file, "r", (read) =>
         withFile(output, "w", (write) => {
@@ -92,7 +102,7 @@ export const fromCsv = ({ begin, column, file, folder, name, type }: Asked) =>
           const header = copy(headerEnd > table.start ? [[table.start, headerEnd - table.start]] : [])
           return Effect.all([write((target) => target.writeFile(text.mark)), header, rows], { discard: true })
         }))
-    return { type: keys.type, kind: `record${width}:${keys.width}` as const, file: records, sorted, finish }
+    return { type: keys.type, kind: `record${width}:${keys.width}` as const, file: records, sorted, finish, warnings }
   })
 
 /** The last row of a file may lack its line end. */
@@ -162,7 +172,8 @@ const rowsOf = async function*(table: Table, column: Column, signal: AbortSignal
     next += record.join().split(/\r\n|\n|\r/).length
     if (record.length === 1 && record[0]!.trim() === "") continue
     if (header === undefined) {
-      const cells = record.map((cell) => Buffer.from(cell, "latin1").toString().trim())
+      const cells = record.map((cell) => Buffer.from(cell, "latin1"))
+        .map((bytes) => bytes.toString(isUtf8(bytes) ? "utf8" : "latin1").trim())
       if (cells.filter(Boolean).length > names.length) names = cells
       const at = placeOf(column, cells, line)
       if (at < 0 && line > maxTitles) break
@@ -176,7 +187,7 @@ const rowsOf = async function*(table: Table, column: Column, signal: AbortSignal
     if (record.length < width || record.slice(width).some((cell) => cell.trim() !== "")) {
       throw new Error(`line ${line} has ${record.length} columns, and the first row has ${width}`)
     }
-    yield { cell: record[at]!.trim(), line, start, end }
+    yield { cell: record[at]!.trim(), line, start, end, record }
   }
   if (header === undefined) {
     throw new Error(
@@ -199,7 +210,9 @@ const placeOf = ({ hasHeader, name }: Column, cells: ReadonlyArray<string>, line
   if (number < 0 || number >= cells.length) return -1
   if (hasHeader && isNumber(cells[number]!)) {
     throw new Error(
-      `line ${line} has a number where the header names the column; for a file without a header, add --header no`
+      `line ${line} has a number where the header names the column; for a file without a header, add --header no${
+        cells.every(isNumber) ? "" : "; if it is a header, give the column a name that is not a number"
+      }`
     )
   }
   return hasHeader && cells.length > 1 && cells.slice(1).every((cell) => cell === "") ? -1 : number

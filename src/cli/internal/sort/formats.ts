@@ -36,6 +36,8 @@ export interface Elements {
   readonly bytes: number
   /** The file for the sorted elements. Absent if they are the output itself. */
   readonly sorted?: string
+  /** What was guessed about the input. */
+  readonly warnings?: ReadonlyArray<string>
   /** Completes the output. */
   readonly finish: (output: string) => Effect.Effect<void, BadInput | CheckFailed>
 }
