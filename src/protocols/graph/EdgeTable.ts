@@ -37,6 +37,8 @@ export interface TableOptions {
   readonly onUnread?: ((columns: ReadonlyArray<string | number>) => void) | undefined
 }
 
+const plainWeight = "a weight without a separator of thousands, and with one decimal sign in all lines"
+
 const space = 32
 const zero = 48
 const point = 46
@@ -53,6 +55,8 @@ export class EdgeTable {
   private comment: { readonly text: string; readonly line: number } | undefined
   /** The decimal separator of the weights. */
   private decimal: "." | "," | undefined
+  /** The first line with a weight such as `1.200` between semicolons, where a point usually separates thousands. */
+  private unclear: number | undefined
   private hasEdges = false
   /** Whether a header names the weights and they are read. */
   private needsWeights = false
@@ -92,6 +96,7 @@ export class EdgeTable {
   /** A header without edges must name its columns. Otherwise it may be an edge that was not read. */
   finish(): void {
     const { hasEdges, header } = this
+    if (this.unclear !== undefined && this.decimal !== ".") throw new MalformedLine(this.unclear, plainWeight)
     if (hasEdges) return this.reportUnread()
     if (header === undefined || columnsOf(header.cells) !== undefined) return
     throw new MalformedLine(header.line, expectedId, header.text)
@@ -132,7 +137,7 @@ export class EdgeTable {
         while (at < end && bytes[at]! >= zero && bytes[at]! < zero + 10) value = value * 10 + (bytes[at++]! - zero)
         fraction = at - whole
         if (fraction > 0 && count === columns.weight) {
-          if (this.decimal === ",") return -1
+          if (this.decimal !== "." && (this.decimal === "," || (this.delimiter === ";" && this.isWeighted))) return -1
           this.decimal = "."
         }
       }
@@ -293,18 +298,17 @@ export class EdgeTable {
 
   /**
    * A decimal comma is read as a point. Commas and points can also separate thousands. So a table has one of them, and
-   * in a table with semicolons `1,000` alone is 1.
+   * in a table with semicolons `1,000` alone is 1, and `1.000` alone is refused.
    */
   private weightOf(cell: string | undefined, line: number): number | undefined {
     if (cell === undefined || cell === "") return undefined
     const sign = /^[-+]?\d*([.,])\d+(?:[eE][-+]?\d+)?$/.exec(cell)?.[1]
-    if (sign === "." || sign === ",") {
+    if (this.delimiter === ";" && this.decimal === undefined && /^[-+]?[1-9]\d{0,2}\.\d{3}$/.test(cell)) {
+      this.unclear ??= line
+    } else if (sign === "." || sign === ",") {
       const isUnclear = this.decimal === undefined && this.delimiter !== ";" && /^[-+]?[1-9]\d{0,2},\d{3}$/.test(cell)
       if (isUnclear || this.decimal !== undefined && this.decimal !== sign) {
-        throw new MalformedLine(
-          line,
-          "a weight without a separator of thousands, and with one decimal sign in all lines"
-        )
+        throw new MalformedLine(line, plainWeight)
       }
       this.decimal = sign
     }

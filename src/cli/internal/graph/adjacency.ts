@@ -56,9 +56,19 @@ export const matrixOf = (all: ReadonlyArray<Row>): Matrix => {
 export const entryOf = (cell: string): number =>
   cell === "" ? 0 : numberOf(/^[1-9]\d{0,2},\d{3}$/.test(cell) ? "" : cell.replace(",", "."))
 
+/** Between semicolons, a point separates thousands unless some entry shows that it does not. */
+const refuseThousands = (rows: ReadonlyArray<Row>): void => {
+  const isUnclear = (cell: string) => /^[1-9]\d{0,2}\.\d{3}$/.test(cell)
+  const row = rows.find(({ cells }) => cells.some(isUnclear))
+  if (row === undefined || rows.some(({ cells }) => cells.some((cell) => cell.includes(".") && !isUnclear(cell)))) {
+    return
+  }
+  throw new MalformedLine(row.line, "weights without a separator of thousands", row.text)
+}
+
 /** Reads a square matrix. An entry other than 0 is an edge from its row to its column, with this weight. */
 export const readAdjacencyMatrix = (text: string, graph: GraphBuilder): void => {
-  const all = rowsOf(text).rows
+  const { delimiter, rows: all } = rowsOf(text)
   const { labels, rows } = matrixOf(all)
   const names = labels ?? rows.map((_, at) => String(at))
   if (rows.length !== names.length) {
@@ -67,6 +77,7 @@ export const readAdjacencyMatrix = (text: string, graph: GraphBuilder): void => 
         "save a list of edges without the numbers of its rows, or add --format edges"
     )
   }
+  if (delimiter === ";" && graph.options.isWeighted) refuseThousands(rows)
   for (const name of names) graph.declare(name, undefined, all[0]!.line)
   const unused = new Set(names)
   rows.forEach(({ cells, label, line, text }, at) => {

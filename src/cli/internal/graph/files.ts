@@ -52,7 +52,8 @@ export const readGraph = (given: Asked): Effect.Effect<NamedGraph, BadInput> =>
       edges,
       afterHead((head, isWhole) => {
         const layout = layoutOf(head, isWhole, { ...asked, file: edges, isListed: list !== undefined })
-        return readerOf(layout, asked, list)
+        const reader = readerOf(layout, asked, list)
+        return layout.numericHeader === undefined ? reader : withoutLine(reader, layout.numericHeader)
       })
     )
     const { graph } = named
@@ -107,6 +108,20 @@ const afterHead = <A>(choose: (head: string, isWhole: boolean) => Reader<A>): Re
       if (head.length > headBytes) chosen = begin(false)
     },
     finish: () => (chosen ?? begin(true)).finish()
+  }
+}
+
+/** Empties a line of the first piece, which has the head of the file. */
+const withoutLine = <A>(reader: Reader<A>, line: number): Reader<A> => {
+  let isFirst = true
+  const emptied = (bytes: Uint8Array) =>
+    Buffer.from(Buffer.from(bytes).toString("latin1").split("\n").with(line - 1, "").join("\n"), "latin1")
+  return {
+    push: (bytes) => {
+      reader.push(isFirst ? emptied(bytes) : bytes)
+      isFirst = false
+    },
+    finish: () => reader.finish()
   }
 }
 
@@ -195,7 +210,8 @@ const unreadWarning = (columns: ReadonlyArray<string | number>): string => {
   const names = columns.slice(0, 8).map((column) => typeof column === "string" ? quoted(column) : column)
   const list = `${names.join(", ")}${columns.length > 8 ? " ..." : ""}`
   const unread = columns.length === 1 ? `column ${list} is not read` : `columns ${list} are not read`
-  return columns.some((column) => typeof column === "string")
+  // only a header can leave one of the first two columns unread
+  return columns.some((column) => typeof column === "string" || column < 3)
     ? unread
     : `${unread}; if each line lists the neighbours of a vertex, add --format adjacency-list`
 }

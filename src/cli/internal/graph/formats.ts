@@ -45,6 +45,8 @@ export interface Layout {
   readonly names?: Omit<Names, "read"> | undefined
   /** Whether the user or the name of the file says that it is a table of edges. */
   readonly isKnown?: boolean
+  /** The number of a line that is a header of numbers, which a reader would take for an edge. */
+  readonly numericHeader?: number
 }
 
 /** `head` has the first lines of the file, or all of them if `isWhole`. Throws a `RangeError` or a `MalformedLine`. */
@@ -58,11 +60,22 @@ export const layoutOf = (head: string, isWhole: boolean, choices: Choices): Layo
   if (said !== undefined && said !== "edges") return { format: said, description }
 
   const isKnown = said === "edges" || description.isKonect === true
-  if (!isKnown && content.length > 0 && content.every((line) => isComment(line) || listStart.test(line))) {
+  if (!isKnown) refuseTgf(content, choices.file)
+  const isList = (line: string) => listStart.test(line) && !/\s\{'.*\}$/.test(line) // not the attributes of NetworkX
+  if (!isKnown && content.length > 0 && content.every((line) => isComment(line) || isList(line))) {
     return { format: "adjacency-list", description }
   }
   const { delimiter, rows } = rowsOf(head)
   if (!isKnown && isMatrix(rows, isWhole, choices)) return { format: "adjacency-matrix", description }
+  const [first] = rows
+  if (first !== undefined && first.cells.every(isId)) {
+    if (choices.hasHeader === true) {
+      const rest = head.split("\n").with(first.line - 1, "").join("\n")
+      return { ...layoutOf(rest, isWhole, { ...choices, hasHeader: false }), numericHeader: first.line }
+    }
+    const other = choices.hasHeader === undefined && !isKnown ? otherMeaning(rows, isWhole, delimiter) : undefined
+    if (other !== undefined) choices.warn(`line ${first.line} is read as an edge; if it ${other}, add --header yes`)
+  }
   const header = headerOf(rows, choices)
   const body = rows.slice(header.rows)
   if (!isKnown && !header.isNamed) refuseLists(body)
@@ -73,6 +86,34 @@ export const layoutOf = (head: string, isWhole: boolean, choices: Choices): Layo
   }
   if (header.doubt !== undefined) choices.warn(header.doubt)
   return { format: "edges", description, isKnown, names: { delimiter, headerLines: rows[header.rows - 1]?.line ?? 0 } }
+}
+
+/** The Trivial Graph Format has the vertices, a line with `#`, and the edges. */
+const refuseTgf = (content: ReadonlyArray<string>, file: string): void => {
+  const at = content.indexOf("#")
+  const ids = new Set(content.slice(0, Math.max(0, at)).map((line) => line.split(/\s+/)[0]))
+  const edges = content.slice(at + 1)
+  const isAlike = ids.size === at && edges.length > 0 &&
+    edges.every((line) => line.split(/\s+/, 2).every((id) => ids.has(id)))
+  if (!isAlike && !/\.tgf$/i.test(file)) return
+  throw new RangeError(
+    "looks like the Trivial Graph Format; keep only the lines after #, or add --format edges if all lines are edges"
+  )
+}
+
+/** Returns what else a first row of integers may be. */
+const otherMeaning = ([first, ...others]: ReadonlyArray<Row>, isWhole: boolean, delimiter: string) => {
+  const { cells } = first!
+  const ends = others.flatMap((row) => row.cells.slice(0, 2).map(Number))
+  if (ends.length === 0) return undefined
+  if (delimiter !== " " && cells.every((cell, at) => cell === String(at)) && !ends.some((end) => end <= 1)) {
+    return "numbers the columns"
+  }
+  const [vertices = 0, edges = 0] = cells.map(Number)
+  const isCount = isWhole ? edges === others.length : edges > Math.max(vertices, others.length)
+  return cells.length === 2 && isCount && ends.every((end) => end <= vertices)
+    ? "counts the vertices and the edges"
+    : undefined
 }
 
 const byContent = (first: string, content: ReadonlyArray<string>): Format | undefined => {

@@ -129,6 +129,10 @@ export class GraphBuilder {
     if (twin !== undefined) {
       options.warn(`two vertices look like ${quoted(twin)}, but differ in their Unicode characters`)
     }
+    const missing = names.find((name) => /^(?:#?N\/?A|<NA>|NULL|null|NaN|nan|None|\\N|-|\?)$/.test(name))
+    if (missing !== undefined) {
+      options.warn(`${quoted(missing)} is read as a vertex; if it stands for a missing value, remove its edges`)
+    }
     const order = ascending(names)
     const places = new Uint32Array(order.length)
     order.forEach((number, place) => places[number] = place)
