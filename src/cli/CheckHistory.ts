@@ -209,16 +209,22 @@ const noteOn = (
 ): string | undefined => {
   if (result.verdict === "unknown") return reasonOf(result, given)
   if (result.isVacuous === true) return "no operation completed, so the history is no evidence"
-  const { earlier, unwritten } = result
+  const { earlier, unread, unwritten } = result
+  const notes: Array<string> = []
+  if (unread !== undefined) notes.push(`the field ${JSON.stringify(unread.field)} of line ${unread.line} is not read`)
   if (earlier !== undefined) {
-    return `line ${earlier} has an earlier time than the entry before it; the order of the entries counts, ` +
-      "so sort them by time if the clients were recorded separately"
+    notes.push(
+      `line ${earlier} has an earlier time or index than the entry before it; the order of the entries counts, ` +
+        "so sort them by time if the clients were recorded separately"
+    )
+  } else if (unwritten !== undefined) {
+    const { operation, value } = unwritten
+    const text = typeof value === "string" ? JSON.stringify(value) : String(value)
+    notes.push(
+      `operation ${operation} read ${text}, which no operation wrote; if that is the initial value, add --initial ${text}`
+    )
   }
-  if (unwritten === undefined) return undefined
-  const { operation, value } = unwritten
-  const text = typeof value === "string" ? JSON.stringify(value) : String(value)
-  return `operation ${operation} read ${text}, which no operation wrote; if that is the initial value, add ` +
-    `--initial ${text}`
+  return notes.length === 0 ? undefined : notes.join("; ")
 }
 
 const reasonOf = (

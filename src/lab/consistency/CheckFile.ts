@@ -100,6 +100,7 @@ export type Over = "operations" | "transactions"
  *   initial value was given.
  * - `earlier`: the first line whose time is earlier than that of a previous line. Only set at levels where the order of
  *   the lines stands for real time.
+ * - `unread`: the first field of an invocation that the format does not have, such as a mistyped `key`.
  * - `isVacuous`: no operation completed, so the history proves nothing.
  * - `keys`, `lines`: the keys and the lines of the operations that show a violation.
  *
@@ -110,6 +111,7 @@ export type FileResult = (Result | Verdict | Eventual) & Partial<ListFindings> &
   readonly over: Over
   readonly unwritten?: { readonly operation: number; readonly value: Value }
   readonly earlier?: number
+  readonly unread?: Imported["unread"]
   readonly isVacuous?: true
   readonly keys?: ReadonlyArray<string>
   readonly lines?: ReadonlyArray<number>
@@ -146,8 +148,9 @@ export const checkFile = (text: string, options: CheckFileOptions): FileResult |
     if (judged instanceof ImportError) return judged
     const result = judged.verdict === "inconsistent" ? { ...judged, ...placeOf(judged, imported) } : judged
     if (operations.some(({ outcome }) => outcome === "ok")) {
-      const earlier = needsTime(options) ? earlierLine(imported) : undefined
-      return earlier === undefined ? result : { ...result, earlier }
+      const earlier = needsTime(options) ? imported.earlier ?? earlierLine(imported) : undefined
+      const { unread } = imported
+      return { ...result, ...(earlier === undefined ? {} : { earlier }), ...(unread === undefined ? {} : { unread }) }
     }
     if (operations.length > 0 || imported.ignored !== undefined) return { ...result, isVacuous: true }
     return { verdict: "unknown", operations: 0, steps: 0, reason: "empty", over, isVacuous: true }

@@ -60,6 +60,10 @@ export interface Imported<I extends Input = Input> {
   readonly transactions?: Transactions
   /** Number of entries that do not belong to clients. Absent if all entries belong to clients. */
   readonly ignored?: number
+  /** The first line whose `:time` or `:index` goes back, in a format whose events have no times. */
+  readonly earlier?: number
+  /** The first field of an invocation that the format does not have. */
+  readonly unread?: { readonly field: string; readonly line: number }
 }
 
 /** Quotes a text for an error message, shortened to 80 characters. */

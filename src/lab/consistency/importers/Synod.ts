@@ -62,11 +62,14 @@ import { collect, excerpt, type Imported, ImportError, type Input, type Poll } f
  * @since 0.1.0
  * @category importing
  */
-export const parse = (text: string, poll: Poll = () => {}): Imported | ImportError =>
-  collect(null, (emit) => {
-    const events = new Events()
+export const parse = (text: string, poll: Poll = () => {}): Imported | ImportError => {
+  const events = new Events()
+  const imported = collect(null, (emit) => {
     forEachObject(text, poll, (source, line) => emit(line, events.parse(new Fields(source, line))))
   }, poll)
+  const { unread } = events
+  return imported instanceof ImportError || unread === undefined ? imported : { ...imported, unread }
+}
 
 /**
  * Formats a history as text that `parse` accepts. The text ends with a newline, unless it is empty. Throws a RangeError
@@ -114,6 +117,8 @@ const formatEvent = (event: Event<Input, Value>, open: Input | undefined): objec
   return { type, process, f: _tag.toLowerCase(), ...fields, ...time }
 }
 
+const common = new Set(["type", "process", "f", "value", "time"])
+
 /** One JSON object, whose fields are checked when they are read. */
 class Fields {
   private readonly record: object
@@ -124,6 +129,11 @@ class Fields {
   }
   wrong(expected: string): ImportError {
     return new ImportError(this.line, expected, excerpt(this.source))
+  }
+  /** Returns a field that is neither common to all events nor a part of this input. */
+  unread(input: Input): Imported["unread"] {
+    const field = Object.keys(this.record).find((name) => !common.has(name) && !(name in input))
+    return field === undefined ? undefined : { field, line: this.line }
   }
   has(name: string): boolean {
     return Object.hasOwn(this.record, name)
@@ -177,6 +187,7 @@ const stepsOnly = "steps [\"r\", KEY, VALUE], [\"w\", KEY, VALUE] or [\"append\"
 
 /** Parses events. The meaning of their fields depends on what their process invoked. */
 class Events {
+  unread: Imported["unread"]
   private readonly open = new Map<ProcessId, Input>()
   /** Sum over all counters. A sum above 2^53 would be rounded and judged wrong. */
   private incremented = 0
@@ -203,6 +214,7 @@ class Events {
         if (input._tag === "Increment" && (this.incremented += Math.abs(input.by)) > Number.MAX_SAFE_INTEGER) {
           throw fields.wrong("increments with a sum below 2^53")
         }
+        this.unread ??= fields.unread(input)
         this.open.set(process, input)
         return { type, process, input }
       }
@@ -281,6 +293,7 @@ const parseInput = (fields: Fields): Input => {
   const name = typeof f === "string" ? f : ""
   if (!fields.has("key")) {
     if (Object.hasOwn(keyless, name)) return keyless[name]!(fields)
+    if (Object.hasOwn(keyed, name)) throw fields.wrong(`"key": the name of the object on which ${name} works`)
     throw fields.wrong(`"f": ${Object.keys(keyless).join(", ")} (or add a "key")`)
   }
   const key = fields.key()

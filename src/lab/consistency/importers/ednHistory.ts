@@ -25,6 +25,8 @@ export const parseEdn = <I extends Input>(
   entries: typeof forEachEntry = forEachEntry
 ): Imported<I> | ImportError => {
   let ignored = 0
+  let earlier: number | undefined
+  const latest = { time: -Infinity, index: -Infinity }
   const imported = collect<I>(format.initial, (emit) => {
     const open = new OpenInputs<I>()
     entries(text, poll, (map) => {
@@ -34,6 +36,12 @@ export const parseEdn = <I extends Input>(
         return
       }
       const { line } = map
+      for (const field of ["time", "index"] as const) {
+        const given = map.get(field)
+        if (typeof given !== "number" && typeof given !== "bigint") continue
+        if (Number(given) < latest[field]) earlier ??= line
+        latest[field] = Number(given)
+      }
       const { f, process, type } = entry
       if (type === "invoke") {
         const input = format.inputOf(f, map)
@@ -47,5 +55,6 @@ export const parseEdn = <I extends Input>(
       else emit(line, { type, process })
     })
   }, poll)
-  return imported instanceof ImportError || ignored === 0 ? imported : { ...imported, ignored }
+  if (imported instanceof ImportError) return imported
+  return { ...imported, ...(ignored === 0 ? {} : { ignored }), ...(earlier === undefined ? {} : { earlier }) }
 }
