@@ -214,7 +214,7 @@ const noteOn = (
   if (unread !== undefined) notes.push(`the field ${JSON.stringify(unread.field)} of line ${unread.line} is not read`)
   if (earlier !== undefined) {
     notes.push(
-      `line ${earlier} has an earlier time or index than the entry before it; the order of the entries counts, ` +
+      `line ${earlier} has an earlier time than the entry before it; the order of the entries counts, ` +
         "so sort them by time if the clients were recorded separately"
     )
   } else if (unwritten !== undefined) {

@@ -49,7 +49,7 @@ const options = {
   ),
   header: choice("header", ["auto", "yes", "no"]).pipe(
     Options.withDefault("auto" as const),
-    Options.withDescription("whether the first line of a table with names is a header; defaults to auto")
+    Options.withDescription("whether the first line of a table is a header; defaults to auto")
   ),
   weight: Options.text("weight").pipe(
     Options.withValue("name"),

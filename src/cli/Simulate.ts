@@ -129,6 +129,7 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
           (found) => found.flat()
         )
         const isInterrupted = summary.seeds < requested
+        const unjudged = scenario.unjudged ?? []
         const report = {
           protocol: given.protocol,
           nodes: parameters.nodes,
@@ -141,6 +142,7 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
           virtualMillis: summary.virtualMillis,
           failedSeeds: summary.failed,
           violations,
+          ...(unjudged.length === 0 ? {} : { unjudged }),
           traceHash: summary.traceHash,
           eventsPerCpuSecond: Math.round(summary.events / Math.max(seconds, 0.001)),
           cpuMillis: Math.round(seconds * 1000),
@@ -148,8 +150,10 @@ export const simulateOf = ({ entries, own }: Scenarios) =>
         }
         if (given.json) printJson(report)
         else human(summary, violations, report.eventsPerCpuSecond)
-        const unjudged = scenario.unjudged ?? []
         if (unjudged.length > 0) printNote(`synod: only synod check can check these properties: ${unjudged.join(", ")}`)
+        if (scenario.judgesNothing === true) {
+          printNote("synod: warning: the simulation checked no property of the model")
+        }
         const untold = isInterrupted ? `interrupted after ${summary.seeds} of ${requested} seeds` : undefined
         if (summary.failed > 0) {
           const failed = `${summary.failed} of ${summary.seeds} seeds failed; again: ${violations[0]?.replay}`

@@ -220,7 +220,8 @@ const people = (table: Table, cpuMillis: number): void => {
     )
     if (first !== undefined) printTrace(first)
   }
-  printLine(isAsDocumented(table) ? "every cell is as documented" : "not every cell is as documented")
+  if (properties.length === 0) printLine("the model has no properties, so no claim was checked")
+  else printLine(isAsDocumented(table) ? "every cell is as documented" : "not every cell is as documented")
 }
 
 const counted = (count: number, what: string): string => `${count} ${what}${count === 1 ? "" : "s"}`

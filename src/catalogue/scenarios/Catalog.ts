@@ -41,6 +41,8 @@ export interface Opened {
   readonly liars: number
   /** Names of claims that the simulator cannot judge. */
   readonly unjudged?: ReadonlyArray<string>
+  /** Whether the simulator can judge no claim of a model. */
+  readonly judgesNothing?: boolean
   readonly use: <A>(run: <P extends Vocabulary>(scenario: Scenario<P>) => A) => A
 }
 

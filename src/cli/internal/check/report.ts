@@ -164,6 +164,7 @@ export const people = (
     )
   }
   if (coverage !== undefined) { for (const line of CheckWalks.lines(coverage)) printLine(line) }
+  if (report.properties.length === 0) printLine("The model has no properties, so no claim was checked")
   for (const [at, property] of report.properties.entries()) {
     const trace = property.verdict === "violated" ? subject.view(at) : undefined
     if (trace === undefined) printLine(sentence(property))

@@ -31,7 +31,7 @@ export interface Choices {
   readonly format: (typeof formats)[number]
   /** Whether all vertices are names, even those that look like numbers. */
   readonly hasNames: boolean
-  /** Whether the first line of a table with names is a header. */
+  /** Whether the first line of a table is a header. */
   readonly hasHeader: boolean | undefined
   /** Whether a file lists the vertices. */
   readonly isListed: boolean

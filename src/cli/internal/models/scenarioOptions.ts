@@ -72,7 +72,8 @@ const reader: Models.Reader<Opened | string> = {
   actions: (model) => `${model.name} has no nodes to simulate; synod check FILE --walks 1000 takes random walks`,
   system: <P extends Vocabulary, H>(model: SystemModel<P, H>) => {
     const scenario = ofSystem(model)
-    return { ...opened(scenario), unjudged: scenario.unjudged }
+    const { unjudged } = scenario
+    return { ...opened(scenario), unjudged, judgesNothing: unjudged.length === model.properties.length }
   }
 }
 

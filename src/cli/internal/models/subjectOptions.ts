@@ -75,14 +75,19 @@ const growing = (faults: Used): ReadonlyArray<Used> => {
 const rows: Reader<ReadonlyArray<Row>> = {
   actions: (model) => [{ build: (reader) => reader.actions(model) }],
   system: <P extends Vocabulary, H>(model: SystemModel<P, H>) =>
-    growing(model.faults).map((faults): Row => {
+    growing(model.faults).flatMap((faults, at): ReadonlyArray<Row> => {
       // a row has only its own faults: a lossy network without a budget would lose any number of messages
-      const network = faults.drops < model.faults.drops ? { ...model.network, lossy: false } : model.network
+      const reliable = { ...model.network, lossy: false }
+      const network = faults.drops < model.faults.drops ? reliable : model.network
       const partitions = faults.partitions < model.faults.partitions
         ? { ...model.partitions, cuts: [] }
         : model.partitions
       const forgetful = faults.restarts < model.faults.restarts ? [] : model.forgetful
-      return { build: (reader) => reader.system({ ...model, faults, forgetful, network, partitions }) }
+      const on = (network: SystemModel<P, H>["network"]): Row => ({
+        ...(network.lossy && faults.drops === 0 ? { setting: "lossy network" } : {}),
+        build: (reader) => reader.system({ ...model, faults, forgetful, network, partitions })
+      })
+      return at === 0 && network.lossy ? [on(reliable), on(network)] : [on(network)]
     })
 }
 
