@@ -31,6 +31,11 @@ const verdictOf = (protocol, more = {}) => Checker.checkSystem(system(protocol, 
 
 const assuming = (text: RegExp) => ({ verdict: "holds", assumptions: [expect.stringMatching(text)] })
 
+const alsoAssuming = (text: RegExp) => ({
+  verdict: "holds",
+  assumptions: expect.arrayContaining([expect.stringMatching(text)])
+})
+
 const actions = (step, more = {}) =>
   Checker.check({
     name: "model",
@@ -49,15 +54,15 @@ describe("a message that its receiver ignores", () => {
     for (const claim of [{ kind: "eventually", holds: got }, { kind: "noDeadlock", done: got }]) {
       const properties = [{ name: "got", ...claim }]
       expect(verdictOf(early, { network: NetworkModel.ordered(), properties }).verdict).toBe("violated")
-      expect(verdictOf(early, { properties })).toMatchObject(assuming(/can arrive again/))
-      expect(verdictOf({}, { properties }).assumptions).toBeUndefined()
+      expect(verdictOf(early, { properties })).toMatchObject(alsoAssuming(/can arrive again/))
+      expect(verdictOf({}, { properties })).not.toMatchObject(alsoAssuming(/can arrive again/))
     }
   })
 
   it("comes again on a set network, which is an assumption about progress only", () => {
     const network = NetworkModel.set()
     expect(verdictOf(early, { network, properties: [{ name: "got", kind: "eventually", holds: got }] }))
-      .toMatchObject(assuming(/repeats each message/))
+      .toMatchObject(alsoAssuming(/repeats each message/))
     expect(verdictOf(early, { network }).assumptions).toBeUndefined()
   })
 

@@ -168,7 +168,10 @@ describe("a verdict of the checker", () => {
   it("names a boundary and a symmetry as assumptions", () => {
     const assumed = (more, settings) => Checker.check(counter(Number, Number, more), settings).properties[0].assumptions
     const never = { name: "never", kind: "eventually", holds: () => false }
-    expect(assumed({ boundary: ({ n }) => n < 3, properties: [never] })).toEqual([expect.stringMatching(/boundary/)])
+    expect(assumed({ boundary: ({ n }) => n < 3, properties: [never] })).toEqual([
+      expect.stringMatching(/boundary/),
+      expect.stringMatching(/fairness/)
+    ])
     expect(assumed({ symmetry: [["p", "q"]], properties: [{ ...never, kind: "always", holds: () => true }] }, {
       symmetry: true
     })).toEqual([expect.stringMatching(/symmetry/)])
