@@ -11,6 +11,7 @@
  * remove  message and the largest number of copies, change for each (2)
  * end                                 reports the successor
  * beyond                              reports an edge that leaves the boundary
+ * fault                               counts an edge that is no way out of a deadlock
  * ```
  */
 import type { SlotKeys } from "../space/Interner.js"
@@ -33,6 +34,7 @@ const insert = 5
 const remove = 6
 export const end = 7
 export const beyond = 8
+export const fault = 9
 
 /** The key of a part is its product with 16 times an odd number. This is the inverse of the odd number. */
 const inverse = 0x2f51

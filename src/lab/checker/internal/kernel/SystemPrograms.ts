@@ -13,12 +13,12 @@ import { maxParts } from "../space/Space.js"
 import type { Fault, Successor } from "../space/Successor.js"
 import type { Setup } from "./Kernel.js"
 import type { Program, Question } from "./Programs.js"
-import { ask, begin, beyond, each, end, Programs } from "./Programs.js"
+import { ask, begin, beyond, each, end, fault, Programs } from "./Programs.js"
 
 export const systemPrograms =
-  <P extends Vocabulary, H>(moves: Moves<P, H>, next: Successor<P, H>): Setup => (kernel) => {
+  <P extends Vocabulary, H>(moves: Moves<P, H>, next: Successor<P, H>, judgesEnds: boolean): Setup => (kernel) => {
     const programs = new Programs(kernel)
-    const events = new SystemPrograms(moves, next, programs)
+    const events = new SystemPrograms(moves, next, programs, judgesEnds)
     const root = programs.question(next.conditionsAt, (program, conditions) => events.all(program, conditions))
     programs.start(next.head, moves.model.network.kind === "set", [ask, root])
     return undefined
@@ -42,7 +42,8 @@ class SystemPrograms<P extends Vocabulary, H> {
   constructor(
     private readonly moves: Moves<P, H>,
     private readonly next: Successor<P, H>,
-    private readonly programs: Programs
+    private readonly programs: Programs,
+    private readonly judgesEnds: boolean
   ) {
     const { network, partitions } = moves.model
     this.isOrdered = network.kind === "ordered"
@@ -77,13 +78,13 @@ class SystemPrograms<P extends Vocabulary, H> {
     }
     if (moves.isOwn[envelope]!) return
     if (next.mayDrop(now)) {
-      program.push(begin)
+      this.beginFault(program)
       this.take(program, envelope)
       if (moves.model.faults.drops > 0) this.spend(program, conditions, "drops")
       program.push(end)
     }
     if (!next.mayRepeat(now)) return
-    program.push(begin)
+    this.beginFault(program)
     if (isOrdered) this.write(program, this.channelOf(envelope), part, next.channels.repeat(part))
     else programs.insert(program, next.envelopeKeys, envelope)
     this.spend(program, conditions, "duplicates")
@@ -151,7 +152,7 @@ class SystemPrograms<P extends Vocabulary, H> {
     if (durability === "delayed") { for (const flush of moves.flushesOf(node, local)) take(flush.moves, conditions) }
     if (used.crashes >= faults.crashes) return
     for (const down of moves.crashOf(node, local)) {
-      program.push(begin)
+      this.beginFault(program)
       this.spend(program, conditions, "crashes")
       this.write(program, slot, local, down)
       for (const word of this.crashes[slot] ??= this.crash(slot)) program.push(word)
@@ -178,9 +179,10 @@ class SystemPrograms<P extends Vocabulary, H> {
   private world(program: Program, conditions: number): void {
     const { moves: { model: { faults, partitions } }, next } = this
     const now = next.conditions.values[conditions]!
-    const change = (cut: number, fault: Fault): void => {
-      const after = next.afterFault(next.conditions.intern({ ...now, cut }), fault)
-      program.push(begin)
+    const change = (cut: number, kind: Fault): void => {
+      const after = next.afterFault(next.conditions.intern({ ...now, cut }), kind)
+      if (kind === "heals") program.push(begin)
+      else this.beginFault(program)
       this.write(program, next.conditionsAt, conditions, after)
       if (cut !== none && partitions.blocked === "drop") {
         this.keep(program, (envelope) => !next.isBlocked(cut, envelope))
@@ -193,6 +195,11 @@ class SystemPrograms<P extends Vocabulary, H> {
   }
 
   // ---- their effects
+
+  private beginFault(program: Program): void {
+    if (this.judgesEnds) program.push(fault)
+    program.push(begin)
+  }
 
   /** Applies the outcome of an event to a node, and reports the edge. */
   private finish(program: Program, cut: number, slot: number, before: number, move: Move): void {
@@ -258,8 +265,8 @@ class SystemPrograms<P extends Vocabulary, H> {
     program.push(each, programs.question(head, filter))
   }
 
-  private spend(program: Program, conditions: number, fault: Fault): void {
-    this.write(program, this.next.conditionsAt, conditions, this.next.afterFault(conditions, fault))
+  private spend(program: Program, conditions: number, kind: Fault): void {
+    this.write(program, this.next.conditionsAt, conditions, this.next.afterFault(conditions, kind))
   }
 
   /** Returns a question that replaces a part. */

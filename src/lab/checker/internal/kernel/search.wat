@@ -15,9 +15,10 @@
 (global $nothing i32 (i32.const 8))
 
 (global $isSystem (export "isSystem") (mut i32) (i32.const 0))
-;; whether the judge wants to see the states that no step leaves, and whether a step of this state leaves the boundary
+;; whether the judge wants to see the states that no step leaves
 (global $judgesEnds (export "judgesEnds") (mut i32) (i32.const 0))
-(global $isBeyond (mut i32) (i32.const 0))
+;; of the current state: the edges that leave the boundary, minus the faults
+(global $exits (mut i32) (i32.const 0))
 ;; the waiting states of one chunk, and how many of them may be expanded
 (global $state (export "state") (mut i32) (i32.const 0))
 (global $end (export "end") (mut i32) (i32.const 0))
@@ -68,15 +69,18 @@
       (i32.and (i32.lt_u (global.get $state) (global.get $end)) (i32.ne (global.get $left) (i32.const 0)))))
   (i32.const 0))
 
-;; Calls $ended if all successors from $at on are the state itself.
+;; Calls $ended if all successors from $at on are the state itself or faults.
 (func $judgeEnd (param $at i32)
-  (if (global.get $isBeyond) (then (return)))
+  (local $exits i32)
+  (local.set $exits (global.get $exits))
   (loop $nextSuccessor
     (if (i32.lt_u (local.get $at) (global.get $out)) (then
-      (if (i64.ne (i64.load (local.get $at)) (i64.load offset=4 (global.get $state))) (then (return)))
+      (local.set $exits
+        (i32.add (local.get $exits) (i64.ne (i64.load (local.get $at)) (i64.load offset=4 (global.get $state)))))
+      (if (i32.gt_s (local.get $exits) (i32.const 0)) (then (return)))
       (local.set $at (i32.add (local.get $at) (i32.const 24)))
       (br $nextSuccessor))))
-  (call $ended (global.get $state)))
+  (if (i32.eqz (local.get $exits)) (then (call $ended (global.get $state)))))
 
 ;; Leaves out the successors that were found a short time ago.
 (func $thin

@@ -18,7 +18,7 @@
 (func $expandSystem (param $state i32)
   (global.set $event (i32.const 0))
   (global.set $taken (i32.const 0))
-  (global.set $isBeyond (i32.const 0))
+  (global.set $exits (i32.const 0))
   (global.set $last (global.get $out))
   (call $run (global.get $root) (local.get $state))
   (global.set $out (global.get $last))
@@ -50,9 +50,14 @@
   (loop $next
     (local.set $operand (i32.load offset=4 (local.get $at)))
     (block $changed (block $beyond (block $end (block $remove (block $insert (block $write (block $begin
-    (block $each (block $ask (block $stop
-      (br_table $stop $ask $each $begin $write $insert $remove $end $beyond (i32.load (local.get $at))))
+    (block $each (block $ask (block $fault (block $stop
+      (br_table $stop $ask $each $begin $write $insert $remove $end $beyond $fault (i32.load (local.get $at))))
       (return))
+
+      ;; fault
+      (global.set $exits (i32.sub (global.get $exits) (i32.const 1)))
+      (local.set $at (i32.add (local.get $at) (i32.const 4)))
+      (br $next))
 
       ;; ask
       (local.set $found (call $answer (local.get $operand)
@@ -162,7 +167,7 @@
 
       ;; beyond
       (global.set $isCut (i32.const 1))
-      (global.set $isBeyond (i32.const 1))
+      (global.set $exits (i32.add (global.get $exits) (i32.const 1)))
       (global.set $event (i32.add (global.get $event) (i32.const 1)))
       (local.set $vector (global.get $state))
       (local.set $at (i32.add (local.get $at) (i32.const 4)))

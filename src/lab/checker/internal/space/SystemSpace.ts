@@ -121,13 +121,10 @@ export class SystemSpace<P extends Vocabulary, H>
   }
 
   batch(course: Course): Batch | undefined {
-    const { model: { boundary, faults, network, time }, moves, next, purity } = this
-    // the kernel takes any edge for a way out of a deadlock
-    const hasFaults = network.lossy || faults.crashes + faults.drops + faults.duplicates + faults.partitions > 0
-    if (hasFaults && course.judge.ended !== undefined) return undefined
+    const { model: { boundary, time }, moves, next, purity } = this
     if (purity.isOn || !isSupported || time.kind !== "asynchronous" || boundary !== undefined) return undefined
     if (this.stores().some(({ values }) => values.length > largestPart)) return undefined
-    return new Kernel(course, systemPrograms(moves, next))
+    return new Kernel(course, systemPrograms(moves, next, course.judge.ended !== undefined))
   }
 
   private expandMessages(state: Entry, conditions: Conditions): void {
