@@ -159,7 +159,12 @@ describe("a search of a system with the kernel", () => {
   it("law: shows `noDeadlock` the same states, and none that a step leaves through the boundary", () => {
     const variants = [
       counting(NetworkModel.unordered(), { nodeBoundary: ({ state }) => state !== 5 }),
-      counting(NetworkModel.unordered(), { protocol: echoing })
+      counting(NetworkModel.unordered(), { protocol: echoing }),
+      {
+        ...counting(NetworkModel.unordered({ lossy: true }), { clients: [Workload.script([a], ["add"])] }),
+        faults: { ...SystemModel.noFaults, crashes: 1, duplicates: 1, partitions: 1, heals: 1 },
+        partitions: { cuts: Partition.halves([a, b]), blocked: "delay" as const }
+      }
     ]
     for (const model of variants) {
       const ends: Array<unknown> = []
