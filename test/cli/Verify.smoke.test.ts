@@ -12,6 +12,7 @@ describe.sequential("synod verify", () => {
       property: "agreement",
       faults: "rounds, 1 crash (f = 1)",
       verdict: "holds",
+      assumptions: ["nodes run in synchronous rounds, and each timer lasts one round"],
       expected: true
     })
     const [lost] = results.filter((one: { readonly faults: string; readonly verdict: string }) =>
