@@ -55,6 +55,9 @@ const readLeading = Schema.decode(Schema.parseJson(Leading))
 /** The pause of a candidate that the cluster could not serve. */
 const pauseMillis = 500
 
+/** A full store may drain. A member that has not connected since a start counts as one of 0.1.0, which has no leases. */
+const passing: ReadonlySet<unknown> = new Set(["Full", "Unsupported"])
+
 /** Acquires the lock of an election. Only its timeout and a refusal that lasts end the candidacy. */
 const campaign = ({ acquire }: Locks, key: string, value: string, options: CampaignOptions = {}) =>
   Effect.gen(function*() {
@@ -64,7 +67,7 @@ const campaign = ({ acquire }: Locks, key: string, value: string, options: Campa
       const outcome = yield* Effect.either(acquire(key, { ...options, value, timeout: Math.max(0, limit - now()) }))
       if (Either.isRight(outcome)) return Sides.right(outcome)
       const error = Sides.left(outcome)
-      const mayPass = isRetryable(error, true) || (error instanceof Unavailable && error.reason === "Full")
+      const mayPass = isRetryable(error, true) || (error instanceof Unavailable && passing.has(error.reason))
       if (!mayPass || now() >= limit) return yield* error
       if (failures === 0) yield* Effect.logWarning(`the candidate for ${JSON.stringify(key)} waits: ${error.message}`)
       yield* Effect.sleep(Math.min(pauseMillis, limit - now()))
