@@ -7,7 +7,7 @@ import { seedsTo } from "../scale.js"
 
 /** A member that grants each lock at once, and renews each lease. */
 const connect = Effect.gen(function*() {
-  const member = { isDown: false, revision: 0, claims: new Map<string, number>() }
+  const member = { isDown: false, refusal: "", revision: 0, claims: new Map<string, number>() }
   const answer = (path: string, body: { lease: number; operations: ReadonlyArray<{ key: string }> }) => {
     if (path.startsWith("/leases")) return { lease: ++member.revision, ttl: 60, ended: [] }
     if (path.startsWith("/locks")) {
@@ -24,6 +24,10 @@ const connect = Effect.gen(function*() {
   const http = HttpClient.make((request, url) => {
     const cause = { cause: { code: "ECONNREFUSED" } }
     if (member.isDown) return Effect.fail(new HttpClientError.RequestError({ request, reason: "Transport", cause }))
+    if (member.refusal !== "") {
+      const refusal = { _tag: "Unavailable", executed: false, reason: member.refusal, message: "refused" }
+      return Effect.succeed(HttpClientResponse.fromWeb(request, Response.json(refusal, { status: 503 })))
+    }
     const body = JSON.parse(request.body._tag === "Uint8Array" ? new TextDecoder().decode(request.body.body) : "{}")
     return Effect.succeed(HttpClientResponse.fromWeb(request, Response.json(answer(url.pathname, body))))
   })
@@ -66,6 +70,20 @@ describe("a candidate", () => {
       yield* Fiber.interruptFork(candidate)
       yield* pass(2)
     })))
+
+  it.scoped.each(["Full", "Unsupported"])(
+    "waits while the cluster refuses its lease as %s",
+    (reason) =>
+      quiet(Effect.gen(function*() {
+        const { client, member } = yield* connect
+        member.refusal = reason
+        const candidate = yield* Effect.fork(client.elections.whileLeading("boss", "me", Effect.succeed("led")))
+        yield* pass(3)
+        member.refusal = ""
+        yield* pass(2)
+        assert.strictEqual(yield* Fiber.join(candidate), "led")
+      }))
+  )
 
   it.scoped("gives up after its own timeout", () =>
     quiet(Effect.gen(function*() {
