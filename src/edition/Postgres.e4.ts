@@ -99,11 +99,15 @@ export const executeAtomically: typeof executeAll = (connection, statements) =>
     Effect.tapError(() => Effect.ignore(execute(connection, "ROLLBACK")))
   )
 
+/** `client.listen` would keep a connection of the pool, which may be its only one. */
 export const listen = (
   client: PgClient,
   channel: string,
   hear: (payload: string) => void
 ): Effect.Effect<void, SqlError> =>
-  Effect.scoped(Effect.flatMap(client.listen(channel), (queue) =>
+  Effect.scoped(Effect.gen(function*() {
+    const { make } = yield* Effect.promise(() => import("@effect/sql-pg/PgConnection")) // a participant may lack it
+    const queue = yield* (yield* make(client.config)).listen(channel)
     // the queue fails when the connection is lost
-    Effect.ignore(Effect.forever(Effect.map(Queue.take(queue), ({ payload }) => hear(payload))))))
+    yield* Effect.ignore(Effect.forever(Effect.map(Queue.take(queue), ({ payload }) => hear(payload))))
+  }))

@@ -1,9 +1,8 @@
 /**
  * Receives the notifications of a PostgreSQL channel on a connection of its own.
  *
- * `PgClient.listen` is only the substitute for a driver. In Effect 3 it has no error handler while its connection opens,
- * so an error at that moment ends the process, and it does not report a lost connection. In Effect 4 it occupies a
- * connection of the pool.
+ * Effect's client is only the substitute for a driver. In Effect 3 it has no error handler while its connection opens,
+ * so an error at that moment ends the process. It also does not report a lost connection.
  *
  * @internal
  */
