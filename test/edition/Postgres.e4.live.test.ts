@@ -32,7 +32,7 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
   afterAll(() => server?.stop())
 
   const given = (kind: typeof kinds[number]) =>
-    Layer.effect(PgClient.PgClient, Effect.suspend(() => clientOf(kind, server.port)))
+    Layer.effect(PgClient.PgClient, Effect.suspend(() => clientOf(kind, server.port, { max: 1 })))
 
   // the clients of each law take turns with connections of their own and those of the application
   let clients = 0

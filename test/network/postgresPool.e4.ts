@@ -2,18 +2,15 @@ import * as PgClient from "@effect/sql-pg/PgClient"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Redacted from "effect/Redacted"
 
-/** The configuration that a shared client shows does not lead to its database. */
+/** A shared client prefers TLS. The server has no certificate, and only the client can go on without it. */
 export const clientOf = (
   kind: "own" | "shared",
   port: number,
   { database = "postgres", max = 10, username = "synod" } = {}
-) =>
-  Effect.map(
-    Layer.build(PgClient.layer({ host: "127.0.0.1", port, database, username, maxConnections: max })),
-    (services) =>
-      Object.assign(
-        Context.get(services, PgClient.PgClient),
-        kind === "shared" && { config: { host: "127.0.0.1", port, username, database: "missing" } }
-      )
-  )
+) => {
+  const url = Redacted.make(`postgres://127.0.0.1:${port}?sslmode=${kind === "own" ? "disable" : "prefer"}`)
+  const layer = PgClient.layer({ url, database, username, maxConnections: max })
+  return Effect.map(Layer.build(layer), Context.get(PgClient.PgClient))
+}

@@ -1,4 +1,5 @@
 /** Nodes and TCP networks for tests. */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
@@ -28,8 +29,7 @@ export const freePort: Effect.Effect<number> = Effect.promise(Ports.freePort)
 
 export const serviceOf = <E>(
   layer: Layer.Layer<Network.Network, E>
-): Effect.Effect<Network.NetworkService, E, Scope.Scope> =>
-  Effect.map(Layer.build(layer), (context) => context.unsafeMap.get(Network.Network.key) as Network.NetworkService)
+): Effect.Effect<Network.NetworkService, E, Scope.Scope> => Effect.map(Layer.build(layer), Context.get(Network.Network))
 
 export const at = (port: number): Network.Address => ({ host: "127.0.0.1", port })
 

@@ -259,7 +259,7 @@ describe.skipIf(!isInstalled)(`EtcdLog${isInstalled ? "" : " (etcd is not instal
             const data = `${name}${i}`
             const answer = yield* Effect.either(log.append([bytes(data)]))
             if (Either.isRight(answer)) confirmed.push(data)
-            else if (answer.left._tag === "LogOutcomeUnknown") possible.add(data)
+            else if (Either.merge(answer)._tag === "LogOutcomeUnknown") possible.add(data)
             else yield* Effect.sleep(20)
           }
         })

@@ -70,8 +70,8 @@ const use = (
     const append = (data: string): Effect.Effect<void, LogError> =>
       Effect.flatMap(Effect.either(log.append([bytes(data)])), (answer) => {
         if (Either.isRight(answer)) confirmed.push(data)
-        else if (answer.left._tag === "LogOutcomeUnknown") possible.push(data)
-        else return answer.left._tag === "LogUnavailable" ? append(data) : answer.left
+        else if (Either.merge(answer)._tag === "LogOutcomeUnknown") possible.push(data)
+        else return Either.merge(answer)._tag === "LogUnavailable" ? append(data) : Either.merge(answer)
         return Effect.void
       })
     yield* append("1")
