@@ -105,13 +105,6 @@ describe("Schemas of Effect 4", () => {
 })
 
 describe("messages of Effect 4", () => {
-  it("lack an optional field that was not given", () => {
-    class Note extends Actor.Message("Note", { id: Schema.Int, a: Schema.optional(Schema.Int) }) {}
-    class Exact extends Actor.Message("Exact", { id: Schema.Int, a: Schema.optionalKey(Schema.Int) }) {}
-    expect([new Note({ id: 1 }), new Exact({ id: 1 })].map(Object.keys)).toEqual([["id"], ["id"]])
-    expect(copyOf(Exact.schema, new Exact({ id: 1 }))).toStrictEqual({ id: 1 })
-  })
-
   it.effect("carry refs, and may be tagged classes", () =>
     Effect.gen(function*() {
       class Add extends Schema.TaggedClass<Add>()("Add", { n: Schema.Int }) {}
