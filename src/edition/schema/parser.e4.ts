@@ -13,7 +13,7 @@ export const decoderOf = (ast: AST.AST): AST.Parse => resultOf(decoding(ast))
 export const encoderOf = (ast: AST.AST): AST.Parse => resultOf(encoding(ast))
 
 export const guardOf = (ast: AST.AST): (value: unknown) => boolean => {
-  const parse = decoding(AST.typeAST(ast))
+  const parse = guarding(AST.typeAST(ast))
   return (value) => parse(value) !== invalid
 }
 
@@ -56,6 +56,8 @@ const direction = (isDecoding: boolean): Go => {
 
 const decoding = direction(true)
 const encoding = direction(false)
+/** As in Effect 3, only a guard requires that a value has each required field as its own. */
+const guarding = direction(true)
 
 const when = (is: (input: unknown) => boolean): Step => (input) => is(input) ? input : invalid
 
@@ -178,9 +180,9 @@ const struct = ({ indexSignatures, propertySignatures }: AST.TypeLiteral, go: Go
     for (const [name, tag] of tags) if (record[name] !== tag) return invalid
     const output: Fields = {}
     for (const { isOptional, name, step } of fields) {
-      const isPresent = Object.hasOwn(record, name) || (name in record && !(name in Object.prototype))
+      const isPresent = Object.hasOwn(record, name)
       if (!isPresent && isOptional) continue
-      const value = isPresent ? step(record[name]) : invalid
+      const value = isPresent || go !== guarding ? step(record[name]) : invalid
       if (value === invalid) return invalid
       put(output, name, value)
     }

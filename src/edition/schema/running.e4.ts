@@ -5,9 +5,10 @@ import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Schema from "effect/Schema"
-import type * as Source from "effect/SchemaAST"
+import * as Source from "effect/SchemaAST"
 import * as SchemaGetter from "effect/SchemaGetter"
 import * as SchemaIssue from "effect/SchemaIssue"
+import * as SchemaParser from "effect/SchemaParser"
 import * as AST from "../effect/SchemaAST.js"
 import { decoderOf, encoderOf, refusal } from "./parser.js"
 
@@ -44,9 +45,10 @@ const known = new WeakMap<object, Parsers>()
 /** The parsers of a declaration. The codec compares them by their identity. */
 export const parsersOf = (ast: Source.Declaration): Parsers => {
   const by = (parserOf: typeof decoderOf) => (...parameters: ReadonlyArray<AST.AST>): AST.Parse => {
-    const parse = ast.run(parameters.map((parameter) => declared(parserOf(parameter))))
+    const own = new Source.Declaration(parameters.map((parameter) => declared(parserOf(parameter))), ast.run)
+    const parse = SchemaParser.decodeUnknownEffect(Schema.make<Schema.Codec<unknown>>(own))
     return (input) => {
-      const exit = run(parse(input, ast, {}))
+      const exit = run(parse(input))
       if (Exit.isSuccess(exit)) return Result.succeed(exit.value)
       if (Cause.hasDies(exit.cause)) throw Cause.squash(exit.cause)
       return refusal
