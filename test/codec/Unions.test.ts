@@ -2,7 +2,7 @@ import { expect, it } from "@effect/vitest"
 import * as Schema from "effect/Schema"
 import { quickGuardOf } from "synod/codec/schema/unionCodec"
 import * as Codec from "synod/network/Codec"
-import { astOf } from "../../src/edition/Schemas.js"
+import { astOf, guardOf } from "../../src/edition/Schemas.js"
 
 const { Array, Int, Literal, NullOr, Number, String, Struct, TaggedStruct, Union, optional, optionalWith } = Schema
 
@@ -18,7 +18,7 @@ const values = [...atoms, ...records, Object.create({ a: "" })].flatMap((value) 
 
 it("law: the quick guard of a member accepts exactly the values of its Schema", () => {
   for (const schema of plain) {
-    const [quick, is] = [quickGuardOf(astOf(schema))!, Schema.is(schema as Schema.Schema.AnyNoContext)]
+    const [quick, is] = [quickGuardOf(astOf(schema))!, guardOf(astOf(schema))]
     expect(values.filter((value) => quick(value) !== is(value)), globalThis.String(schema)).toEqual([])
     expect(values.some((value) => quick(value))).toBe(true)
   }
