@@ -338,7 +338,7 @@ describe("SchemaChange: descriptions", () => {
       const [broken, fault] of [
         [text.slice(0, -9), "not JSON"],
         [text.replace("\"amount\"", "\"count\""), "its fingerprint does not match its content"],
-        ["{}", "is missing"]
+        ["{}", "[\"synod\"]"]
       ] as const
     ) assert.throws(() => SchemaChange.check(broken, Struct(amount)), fault)
   })

@@ -1,6 +1,7 @@
 /** The constructors of Effect 3 that only tests use. */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
+import { omit as omitKeys } from "effect/Struct"
 import * as Adapter from "../../../src/edition/effect/Schema.js"
 
 export {
@@ -43,8 +44,11 @@ export const Struct = (fields, ...records) =>
   records.length === 0 ? Schema.Struct(fields) : Schema.StructWithRest(Schema.Struct(fields), records)
 
 export const NonNegative = Schema.Number.check(Schema.isGreaterThanOrEqualTo(0))
+export const Negative = Schema.Number.check(Schema.isLessThan(0))
 export const positive = () => Schema.check(Schema.isGreaterThan(0))
 export const lessThanDate = (date: Date) => Schema.check(Schema.isLessThanDate(date))
+
+export const omit = (...names) => (struct) => struct.mapFields(omitKeys(names))
 
 export const compose = (from, to) => from.pipe(Schema.decodeTo(to))
 

@@ -1,0 +1,7 @@
+import * as Result from "effect/Result"
+
+export * from "../../../src/edition/effect/Either.js"
+
+export const match = (self, { onLeft, onRight }) => Result.match(self, { onFailure: onLeft, onSuccess: onRight })
+
+export const mapBoth = (self, { onLeft, onRight }) => Result.mapBoth(self, { onFailure: onLeft, onSuccess: onRight })
