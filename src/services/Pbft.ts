@@ -39,7 +39,7 @@ import type { Storage } from "../storage/Storage.js"
 import type { Settings } from "./internal/replica/algorithm.js"
 import { identify } from "./internal/replica/algorithms/identity.js"
 import type { PbftSettings } from "./internal/replica/algorithms/pbftReplica.js"
-import { pbft, withLongViewChanges } from "./internal/replica/algorithms/pbftReplica.js"
+import { pbft, withLongMessages } from "./internal/replica/algorithms/pbftReplica.js"
 import { replicate } from "./internal/replica/replica.js"
 import type { ReplicaOptions } from "./ReplicaOptions.js"
 import { decide } from "./ReplicaOptions.js"
@@ -138,7 +138,7 @@ export const layer = (options: Options): Layer.Layer<Consensus | Evidence, never
               settings,
               machine,
               (capacity) => pbft(settings, machine, (evidence) => publish(found, evidence), capacity)
-            ).pipe(Effect.updateService(Network, (network) => withLongViewChanges(network, settings))),
+            ).pipe(Effect.updateService(Network, (network) => withLongMessages(network, settings))),
             (scope) => Context.merge(context, scope)
           )
       }).pipe(Context.add(Evidence, Stream.fromPubSub(found)))

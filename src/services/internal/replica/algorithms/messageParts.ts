@@ -1,6 +1,7 @@
 /**
  * Sends a message in parts if the network cannot carry it whole. The size of a view change of PBFT depends on the
- * number of replicas and on the distance of checkpoints, so no limit on commands can bound it.
+ * number of replicas and on the distance of checkpoints, so no limit on commands can bound it. Nor does such a limit
+ * bound the signatures in a batch.
  *
  * The receiver collects parts by the digest of their message. So the repetitions of a message complete each other on
  * a lossy link. Synod 0.2.0 drops the parts, as its network dropped the whole message.

@@ -48,16 +48,22 @@ const needsSeal = ({ _tag }: Message<unknown>): boolean =>
 /** More than a signature with its signer needs, or a proposal. */
 const statementBytes = 1_024
 
+/** The limit of a batch counts only its commands. In a smaller message the signatures of its orders may not fit. */
+const roomyBytes = 524_288
+
 /** A new view has the view changes of a quorum, each with a certificate for each batch of the window. */
-export const withLongViewChanges = (network: NetworkService, { nodes, snapshotEvery }: PbftSettings): NetworkService =>
-  inParts(network, {
+export const withLongMessages = (network: NetworkService, { nodes, snapshotEvery }: PbftSettings): NetworkService => {
+  const isTight = (network.maxMessageBytes ?? Infinity) < roomyBytes
+  const tags = new Set(["ViewChange", "NewView", ...isTight ? ["PrePrepare", "Fetched"] : []])
+  return inParts(network, {
     nodes,
-    maxBytes: (2 * snapshotEvery + 1) * (nodes.length + 1) ** 2 * statementBytes,
+    maxBytes: Math.max(2 * roomyBytes, (2 * snapshotEvery + 1) * (nodes.length + 1) ** 2 * statementBytes),
     mayBeLong: (message) => {
       const sent = message as Sealed<Message<unknown>> // the other messages of a replica have no tag
-      return sent._tag === "Open" && (sent.message._tag === "ViewChange" || sent.message._tag === "NewView")
+      return sent._tag === "Open" && tags.has(sent.message._tag)
     }
   })
+}
 
 export const pbft = <S, C, R>(
   { cluster, faults, keys, loadedStateBytes, node, nodes, pagedImageBytes, patience, snapshotEvery }: PbftSettings,
