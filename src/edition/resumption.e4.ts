@@ -6,6 +6,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import * as Scheduler from "effect/Scheduler"
+import { hooks } from "./hooks.js"
 
 type AnyFiber = Fiber.Fiber<unknown, unknown>
 type AnyEffect = Effect.Effect<unknown, unknown, unknown>
@@ -45,6 +46,7 @@ class Microtasks implements Scheduler.SchedulerDispatcher {
   private readonly resolved = Promise.resolve()
 
   scheduleTask(task: () => void): void {
+    if (hooks.takeTask?.(task) === true) return
     this.tasks.push(task)
     if (this.isScheduled) return
     this.isScheduled = true

@@ -9,6 +9,7 @@ import { dual } from "effect/Function"
 import * as PlainLatch from "effect/Latch"
 import type * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
+import { hooks } from "../hooks.js"
 import { interrupt, later, schedule, waitFor } from "../resumption.js"
 
 export { into as intoDeferred } from "effect/Deferred"
@@ -103,6 +104,17 @@ export const catchSomeDefect = <A, E, R, B, E2, R2>(
     const recovery = died && recover(died.defect)
     return recovery?._tag === "Some" ? recovery.value : Base.failCause(cause)
   })
+
+const observed = (log: typeof Base.logError) => (...message: ReadonlyArray<unknown>): Plain<void> =>
+  Base.withFiber((fiber) => {
+    const cause = message.find(Cause.isCause)
+    if (cause !== undefined) hooks.onLog?.(fiber, cause, message.filter((part) => part !== cause))
+    return log(...message)
+  })
+
+export const logWarning = observed(Base.logWarning)
+
+export const logError = observed(Base.logError)
 
 // ---- services
 

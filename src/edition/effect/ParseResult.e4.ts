@@ -8,10 +8,16 @@ export const TreeFormatter = { formatIssueSync: SchemaIssue.makeFormatterDefault
 
 const standard = SchemaIssue.makeFormatterStandardSchemaV1()
 
+/** These follow the name of a field. */
+const wording: Readonly<Record<string, string>> = {
+  "Missing key": "is missing",
+  "Expected no excess property": "is unexpected"
+}
+
 export const ArrayFormatter = {
   formatIssueSync: (issue: SchemaIssue.Issue) =>
     standard(issue).issues.map(({ message, path = [] }) => ({
-      message,
+      message: wording[message] ?? message,
       path: path.map((part) => typeof part === "object" ? part.key : part)
     }))
 }

@@ -7,6 +7,7 @@ import type { References } from "../../../actor/internal/fiber.js"
 import type { Ring } from "../../../actor/internal/Ring.js"
 import type { Choice } from "../../../core/Choice.js"
 import type { Process } from "./Process.js"
+import { paces } from "./scheduling.js"
 import type { Entry, Transcript } from "./Transcript.js"
 
 /** A ready task: a fiber, or the dispatcher of an actor system. */
@@ -54,12 +55,6 @@ export interface Stage {
 /** The number of operations after which Effect makes a fiber yield. */
 export const stock = 2_048
 
-/**
- * The maximum number of operations in a shortened turn. One value is drawn for each run, and 0 means that no turn is
- * shortened. A branch of `Effect.all` needs 21 operations before it reaches its own code.
- */
-const paces = [0, 8, 16, 32, 64]
-
 const operations = (cut: number): number => cut === 0 ? stock : cut + 1
 
 /** The next task is one of this number of tasks that have waited longest. */
@@ -76,7 +71,7 @@ export const random = (choice: Choice): Order => {
       return i === 0 ? ready.shift() : ready.take(() => i-- === 0)
     },
     quota,
-    nestedQuota: () => pace > 0 && order.below(2, "defer") === 1 ? 0 : quota()
+    nestedQuota: () => order.below(2, "defer") === 1 ? 0 : quota()
   }
 }
 

@@ -8,7 +8,7 @@ import { BUSY } from "../../../actor/internal/Status.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import { release } from "./effectGlobals.js"
 import { currentProcess } from "./Process.js"
-import { blockedBy, blockersOf } from "./scheduling.js"
+import { blockersOf, obstacleOf } from "./scheduling.js"
 
 type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
 
@@ -68,9 +68,7 @@ export class Roster {
     const others = [...this.numbers.keys()].filter((other) => ids.has(Fibers.idOf(other))).map((other) =>
       this.nameOf(other)
     )
-    return others.length === 0
-      ? "something that no fiber provides, such as a value of a queue, a permit, a Deferred or a callback"
-      : `${others.join(", ")}${blockedBy}`
+    return obstacleOf(fiber, others)
   }
 }
 

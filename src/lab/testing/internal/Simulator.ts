@@ -27,7 +27,7 @@ import type { Order, Search, Stage, Task } from "./Order.js"
 import { currentProcess, type MachineClock, Process } from "./Process.js"
 import { collectRejections } from "./rejections.js"
 import { Roster } from "./Roster.js"
-import { type Driver, refIn, start, watchFibers } from "./scheduling.js"
+import { type Driver, isYield, refIn, start, watchFibers } from "./scheduling.js"
 import { type Cancellable, Timers } from "./Timers.js"
 import { type Entry, Transcript } from "./Transcript.js"
 
@@ -539,11 +539,15 @@ const opened = (before: ReadonlyArray<string>): ReadonlyArray<string> => {
 // Effect's default services and the dispatcher settings of actors inside a simulation.
 
 const clock = ({ after, monotonic, now }: Globals.World): Clock.Clock =>
-  Clocks.make(now, () => BigInt(monotonic()) * 1_000_000n, (duration) =>
-    Effect.async<void>((resume) => {
-      const timer = after(Duration.toMillis(duration), () => resume(Effect.void), Fibers.current())
-      return Effect.sync(() => void timer.cancel())
-    }))
+  Clocks.make(
+    now,
+    () => BigInt(monotonic()) * 1_000_000n,
+    (duration) =>
+      isYield(Duration.toMillis(duration)) ? Effect.yieldNow() : Effect.async<void>((resume) => {
+        const timer = after(Duration.toMillis(duration), () => resume(Effect.void), Fibers.current())
+        return Effect.sync(() => void timer.cancel())
+      })
+  )
 
 /** The possible numbers of messages in one turn of the dispatcher. The first one is the number in production. */
 const slices = [eventLoop.slice, 1, 1, 1, 2, 8]

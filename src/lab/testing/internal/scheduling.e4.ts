@@ -2,16 +2,21 @@
  * A task of Effect 4 does not name its fiber, and fibers start and resume each other without any task. So the
  * simulation watches two methods of all fibers.
  */
+import type * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Fiber from "effect/Fiber"
 import * as Logger from "effect/Logger"
 import * as Predicate from "effect/Predicate"
+import * as Queue from "effect/Queue"
 import * as Random from "effect/Random"
 import * as References from "effect/References"
 import type * as Scheduler from "effect/Scheduler"
+import * as Semaphore from "effect/Semaphore"
 import * as Supervisor from "effect/Supervisor"
+import { hooks } from "../../../edition/hooks.js"
 import { later } from "../../../edition/resumption.js"
 import * as Globals from "./Globals.js"
 
@@ -24,6 +29,9 @@ export interface Driver {
   readonly scheduleWakeUp: (run: () => void) => void
   readonly runFiber: <A>(fiber: AnyFiber, run: () => A) => A
 }
+
+/** Effect 4 needs fewer operations for the same program. */
+export const paces = [0, 4, 8, 16, 64]
 
 /** The fiber whose continuation is being scheduled. */
 let yielding: AnyFiber | undefined
@@ -70,6 +78,10 @@ class Control implements Scheduler.Scheduler, Scheduler.SchedulerDispatcher, Sup
   }
 }
 
+const onLog = (fiber: AnyFiber, cause: Cause.Cause<unknown>, message: unknown): void => {
+  if (cause.reasons.length > 0) Globals.current()?.onCause(fiber, cause, message ?? "")
+}
+
 const prototype = Object.getPrototypeOf(Effect.runFork(Effect.void)) as object // Effect does not export the class
 let areFibersWatched = false
 
@@ -77,6 +89,12 @@ let areFibersWatched = false
 export const watchFibers = (): void => {
   if (areFibersWatched) return
   areFibersWatched = true
+  hooks.onLog = onLog
+  hooks.takeTask = (task) => {
+    if (Globals.current() === undefined) return false
+    queueMicrotask(task) // the simulation has replaced it
+    return true
+  }
   Globals.replace<Method>(prototype, "runLoop", (real) =>
     function(effect) {
       const { scheduler } = this.cache
@@ -98,9 +116,7 @@ export const watchFibers = (): void => {
     })
 }
 
-const defects = Logger.make<unknown, void>(({ cause, fiber, message }) => {
-  if (cause.reasons.length > 0) Globals.current()?.onCause(fiber, cause, message ?? "")
-})
+const defects = Logger.make<unknown, void>(({ cause, fiber, message }) => onLog(fiber, cause, message))
 
 export const start = <A, E>(
   driver: Driver,
@@ -117,6 +133,9 @@ export const start = <A, E>(
   return Effect.runForkWith(settings)(later(Random.withSeed(program, seed)), { scheduler: control })
 }
 
+/** `repeat` and `retry` sleep for no time between two runs. As timers, they would keep all later timers from firing. */
+export const isYield = (millis: number): boolean => millis <= 0
+
 export const refIn = <A>(references: Context.Context<never>, ref: Context.Reference<A>): A =>
   Context.get(references, ref)
 
@@ -126,4 +145,14 @@ export const blockersOf = (fiber: AnyFiber): Iterable<number> => {
   return [...Predicate.isIterable(blockedOn) ? blockedOn : [blockedOn]].filter(Fiber.isFiber).map(({ id }) => id)
 }
 
-export const blockedBy = " to end"
+const obstacles: ReadonlyArray<readonly [is: (blockedOn: unknown) => boolean, text: string]> = [
+  [Deferred.isDeferred, "a Deferred that no fiber completes"],
+  [Queue.isQueue, "a value of a queue, or for room in it"],
+  [Semaphore.isSemaphore, "a permit of a semaphore"]
+]
+
+export const obstacleOf = (fiber: AnyFiber, others: ReadonlyArray<string>): string =>
+  others.length > 0
+    ? `the end of ${others.join(", ")}`
+    : obstacles.find(([is]) => is(blockers.get(fiber)))?.[1] ??
+      "something that no fiber provides, such as a latch, a callback or the end of other fibers"

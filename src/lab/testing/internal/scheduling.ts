@@ -22,6 +22,12 @@ type Log = (this: AnyFiber, message: unknown, cause: Cause.Cause<unknown>, level
 /** What Effect calls. */
 export type Driver = Scheduler.Scheduler
 
+/**
+ * The maximum number of operations in a shortened turn. One value is drawn for each run, and 0 means that no turn is
+ * shortened. A branch of `Effect.all` needs 21 operations before it reaches its own code.
+ */
+export const paces = [0, 8, 16, 32, 64]
+
 /** Starts the main fiber of a run, in a task of the driver. */
 export const start = <A, E>(
   driver: Driver,
@@ -38,6 +44,9 @@ export const start = <A, E>(
     { scheduler: driver, immediate: false }
   )
 
+/** Whether the live Clock only yields for a sleep of this length. In Effect 3 it always sets a timer. */
+export const isYield = (_millis: number): boolean => false
+
 /** Returns the value of a FiberRef for the fibers that start with these references. */
 export const refIn = FiberRefs.getOrDefault
 
@@ -46,8 +55,11 @@ export const blockersOf = (fiber: AnyFiber): Iterable<number> =>
   // every fiber of effect 3.22 has it
   FiberId.ids((fiber as { readonly _asyncBlockingOn?: FiberId.FiberId | null })._asyncBlockingOn ?? FiberId.none)
 
-/** Follows the names of these fibers in a report. */
-export const blockedBy = ", either its end or a Deferred that it created"
+/** Says what a fiber waits for. `others` has the names of its blockers. */
+export const obstacleOf = (_fiber: AnyFiber, others: ReadonlyArray<string>): string =>
+  others.length === 0
+    ? "something that no fiber provides, such as a value of a queue, a permit, a Deferred or a callback"
+    : `${others.join(", ")}, either its end or a Deferred that it created`
 
 const prototype = Object.getPrototypeOf(Effect.runFork(Effect.void)) as object // Effect does not export the class
 let areFibersWatched = false

@@ -10,7 +10,7 @@ import * as Sides from "../../../../edition/Sides.js"
 const { optional, Struct, TaggedStruct } = Schema
 
 const satisfying = (description: string, test: (value: unknown) => boolean) =>
-  Schema.declare((value): value is unknown => test(value), { description })
+  Schema.declare((value): value is unknown => test(value), { description, expected: description }) // Effect 4 reads the second
 
 const oneOf = (...values: ReadonlyArray<unknown>) =>
   satisfying(`one of ${values.join(", ")}`, (value) => values.includes(value))
