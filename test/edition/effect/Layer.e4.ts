@@ -11,3 +11,5 @@ export const map = dual(
   2,
   (self, f) => Layer.flatMap(self, (context) => Layer.effectContext(Effect.succeed(f(context))))
 )
+
+export const fail = (error) => Layer.effectDiscard(Effect.fail(error))

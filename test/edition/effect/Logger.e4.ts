@@ -1,5 +1,6 @@
 import * as Effect from "effect/Effect"
 import { dual } from "effect/Function"
+import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as References from "effect/References"
 
@@ -20,3 +21,5 @@ export const replace = (_replaced, logger) => Logger.layer([logger])
 export const remove = () => Logger.layer([])
 
 export const add = (logger) => Logger.layer([logger], { mergeWithExisting: true })
+
+export const minimumLogLevel = (level) => Layer.succeed(References.MinimumLogLevel, level)
