@@ -167,7 +167,9 @@ class Roles<K> {
       return state
     }
     const isKnown = duty?.order.job === order.job && duty.order.attempt === order.attempt
-    if (!isKnown && order.task._tag !== "Sample") {
+    // a delayed order can make the attempt known to a worker that has lost its partitions in a restart
+    const isReady = order.task._tag === "Write" ? isKnown && duty.result?._tag === "Sorted" : isKnown
+    if (!isReady && order.task._tag !== "Sample") {
       report({ _tag: "Forgotten" })
       return state
     }
