@@ -13,7 +13,7 @@ export const turn: Effect.Effect<void> = Effect.async((resume) => {
 /** Lets everything that is ready run to its end: some turns of the event loop, no time. */
 export const settle: Effect.Effect<void> = Effect.async((resume) => {
   const next = (left: number) => left === 0 ? resume(Effect.void) : void setImmediate(next, left - 1)
-  next(8)
+  next("forkChild" in Effect ? 48 : 8) // under the TestClock of Effect 4 each task takes a turn
 })
 
 /**

@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import { dual } from "effect/Function"
 import * as Layer from "effect/Layer"
 import * as Random from "effect/Random"
+import * as Clocks from "../../../src/edition/Clocks.js"
 import * as Adapter from "../../../src/edition/effect/Effect.js"
 
 export * from "../../../src/edition/effect/Effect.js"
@@ -33,3 +34,14 @@ export const orDieWith = dual(2, (self, f) => Effect.orDie(Effect.mapError(self,
 export const cause = (self) => Effect.matchCause(self, { onFailure: (found) => found, onSuccess: () => Cause.empty })
 
 export const forkAll = (all) => Adapter.fork(Effect.all(all, { concurrency: "unbounded" }))
+
+/** Also takes a Clock with the members of Effect 3. */
+export const withClock = dual(2, (self, clock) =>
+  Adapter.withClock(
+    self,
+    "unsafeCurrentTimeNanos" in clock
+      ? Clocks.make(() => clock.unsafeCurrentTimeMillis(), () =>
+        clock.unsafeCurrentTimeNanos(), (duration) =>
+        clock.sleep(duration))
+      : clock
+  ))

@@ -1,4 +1,5 @@
 /** Gives the values of Effect 4 the members that tests read. The compiler keeps the source from using them. */
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import * as Result from "effect/Result"
 import * as Fibers from "../../../src/edition/Fibers.js"
@@ -31,5 +32,17 @@ add(Result.succeed(0), {
 add(Result.fail(0), {
   get left() {
     return this.failure
+  }
+})
+
+add(Cause.empty, {
+  get _tag() {
+    return this.reasons.length === 1 ? this.reasons[0]._tag : this.reasons.length === 0 ? "Empty" : "Sequential"
+  },
+  get error() {
+    return this.reasons[0]?.error
+  },
+  get defect() {
+    return this.reasons[0]?.defect
   }
 })
