@@ -60,5 +60,22 @@ const sentences: Record<Finding["change"], (path: string, before: string, after:
       ? `${path} cannot be matched: its name and its encoded name now belong to different fields.`
       : before === "nothing"
       ? `${path} is new and required: old values do not have it. Make it optional, or give it a default.`
-      : notEvery(path, before, after)
+      : notEvery(path, before, after) + (isOtherForm(before, after) ? otherForm : "")
 }
+
+/** How messages name the encoded form of a type, and its bare form. */
+const forms = [
+  ["BigInt", "bigint"],
+  ["Uint8Array", "bytes"],
+  ["DateFromString", "date"],
+  ["Option", "option"],
+  ["Either", "either"],
+  ["ReadonlyMap", "map"],
+  ["ReadonlySet", "set"]
+]
+
+const isOtherForm = (before: string, after: string): boolean =>
+  before !== after && forms.some((names) => names.includes(before) && names.includes(after))
+
+const otherForm = " Within a collection of Effect, a Schema and its FromSelf form have other bytes. " +
+  "Use the form that wrote the values, or its equivalent in Effect 4."
