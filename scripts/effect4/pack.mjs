@@ -11,6 +11,7 @@ import { writeDeclarations } from "../package/declarations.mjs"
 import { forward } from "../package/forward.mjs"
 import { writeLibrary } from "../package/library.mjs"
 import { manifest, root } from "../package/manifest.mjs"
+import { writeExamples } from "./examples.mjs"
 import { edition, modules } from "./manifest.mjs"
 import { withPlainTypes } from "./plainTypes.mjs"
 import { staged, write, writeManifest } from "./stage.mjs"
@@ -60,6 +61,7 @@ export const pack = async () => {
     rmSync(join(staged, name), { recursive: true, force: true })
     cpSync(join(root, name), join(staged, name), { recursive: true })
   }
+  writeExamples()
   writeManifest({ ...edition, name: manifest.name, private: true })
   const { status } = spawnSync("npm", ["pack", "--ignore-scripts", "--loglevel=error"], {
     cwd: staged,
