@@ -42,7 +42,7 @@ const filesIn = (top, folder) =>
 const twin = /\.e4(?=\.(\w+\.)*ts$)/
 
 /** Returns the file of the repository for each file of the copy. */
-export const origins = () => {
+const origins = () => {
   const all = [...files, ...folders.flatMap((folder) => filesIn(root, folder))]
   return new Map([
     ...all.filter((file) => !twin.test(file)).map((file) => [file, file]),

@@ -1,4 +1,4 @@
-import { Effect, Layer } from "effect"
+import { Effect, Either, Layer } from "effect"
 import { ActorStore, DurableActors } from "synod"
 import { it, Nodes } from "synod/testing"
 import { describe, expect } from "vitest"
@@ -36,7 +36,7 @@ describe("a node with too many unfinished", () => {
         const results = yield* Effect.forEach([..."abcdefghijkl"], (id) => Effect.either(perform(what, id)), {
           concurrency: 12
         })
-        const accepted = results.filter(({ _tag }) => _tag === "Right").length
+        const accepted = results.filter(Either.isRight).length
         expect(accepted).toBeGreaterThan(2)
         expect(accepted).toBeLessThan(7)
         yield* Effect.zipRight(node.stop, node.restart())

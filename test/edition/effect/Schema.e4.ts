@@ -2,6 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import { omit as omitKeys } from "effect/Struct"
+import * as Actor from "synod/actor/Actor"
 import * as Adapter from "../../../src/edition/effect/Schema.js"
 
 export {
@@ -60,3 +61,6 @@ export const optionalWith = (schema, options) => {
   // a class of Effect 3 also fills the field in its constructor
   return options.default === undefined ? field : field.pipe(Schema.withConstructorDefault(Effect.sync(options.default)))
 }
+
+/** Effect 4 has no such class, so tests get a request of Synod. */
+export const TaggedRequest = () => Actor.Request
