@@ -4,7 +4,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs"
 
 const source = (path: string) => new URL(`../src/${path}`, import.meta.url)
 const page = readFileSync(new URL("../docs/architecture.md", import.meta.url), "utf8")
-const named = [...page.matchAll(/`(?!synod\/|dist\/)([\w/-]+)`/g)].map(([, path]) => path!)
+const named = [...page.matchAll(/`(?!(?:synod|dist|effect4?|house)\/)([\w/-]+)`/g)].map(([, path]) => path!)
 
 const foldersIn = (parent: string) =>
   readdirSync(source(parent), { withFileTypes: true }).filter((entry) => entry.isDirectory())

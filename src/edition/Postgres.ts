@@ -45,7 +45,7 @@ export const executeAll = (
 ): Effect.Effect<ReadonlyArray<Rows>, SqlError> => connection.executeUnprepared(statements.join(";\n"), [], undefined)
 
 /** The same as one transaction, on a connection that has no open one. */
-export const executeAtomically = executeAll
+export const executeAtomically: typeof executeAll = (...args) => executeAll(...args)
 
 /** Calls `hear` with each payload of a channel, through the client. */
 export const listen = (
