@@ -66,14 +66,14 @@ export const queueDeferred = async (): Promise<Started> => {
   )
 }
 
-class MachineAdd extends Schema.TaggedRequest<MachineAdd>()("Add", {
-  payload: { n: Schema.Int },
-  success: Schema.Int,
-  failure: Schema.Never
-}) {}
-
-const bootMachine = () =>
-  Effect.runPromise(
+export const machine = async (): Promise<Started> => {
+  // declared here, because Effect 4 also loads this module and has no TaggedRequest
+  class MachineAdd extends Schema.TaggedRequest<MachineAdd>()("Add", {
+    payload: { n: Schema.Int },
+    success: Schema.Int,
+    failure: Schema.Never
+  }) {}
+  const actor = await Effect.runPromise(
     Machine.boot(Machine.make(Effect.succeed(
       Machine.procedures.make(0).pipe(
         Machine.procedures.add<MachineAdd>()("Add", ({ request, state }) => {
@@ -83,9 +83,6 @@ const bootMachine = () =>
       )
     ))).pipe(Effect.provideService(Scope.Scope, Effect.runSync(Scope.make())))
   )
-
-export const machine = async (): Promise<Started> => {
-  const actor = await bootMachine()
   return inFiber((n) => actor.send(new MachineAdd({ n })))
 }
 

@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
-import * as EffectMailbox from "effect/Mailbox"
+import type * as EffectMailbox from "effect/Mailbox"
 import * as Queue from "effect/Queue"
 import * as Schema from "effect/Schema"
 import { dispatch, spawn, start, stop } from "nact"
@@ -202,12 +202,13 @@ export const weighQueue = async (): Promise<Started> =>
     }
   })
 
-export const weighMailbox = async (): Promise<Started> =>
-  weigh(async (n) => {
+export const weighMailbox = async (): Promise<Started> => {
+  const { make } = await import("effect/Mailbox") // Effect 4 also loads this module, and has no Mailbox
+  return weigh(async (n) => {
     const mailboxes: Array<EffectMailbox.Mailbox<number>> = []
     const fibers: Array<Fiber.RuntimeFiber<void>> = []
     for (let i = 0; i < n; i++) {
-      const mailbox = Effect.runSync(EffectMailbox.make<number>())
+      const mailbox = Effect.runSync(make<number>())
       mailboxes.push(mailbox)
       fibers.push(Effect.runFork(Effect.map(Effect.orDie(mailbox.take), add)))
     }
@@ -219,6 +220,7 @@ export const weighMailbox = async (): Promise<Started> =>
       }
     }
   })
+}
 
 export const weighXstate = async (): Promise<Started> =>
   weigh(async (n) => {

@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as ManagedRuntime from "effect/ManagedRuntime"
 import * as Schema from "effect/Schema"
+import * as Scope from "effect/Scope"
 import { once } from "node:events"
 import { Worker } from "node:worker_threads"
 import { Actor, ActorRef, ActorSystem, ActorThread, Router } from "synod"
@@ -24,7 +25,7 @@ const round = (results: ReadonlyArray<number>): Round => ({
 })
 
 export const actors = async (size: number): Promise<Started> => {
-  const runtime = ManagedRuntime.make(Layer.merge(ActorSystem.layerLocal(), Layer.scope))
+  const runtime = ManagedRuntime.make(Layer.merge(ActorSystem.layerLocal(), Layer.scoped(Scope.Scope, Effect.scope)))
   const pool = await runtime.runPromise(Router.pool(Computer, { size, strategy: "round-robin" }))
   const ask = (n: number) => ActorRef.ask(pool, new Compute({ n }), { timeout: "1 minute" })
   return {

@@ -1,6 +1,7 @@
 /** Asks and tells to an actor in another process, over TCP on loopback, with the default mailbox. */
 import * as Effect from "effect/Effect"
 import * as ManagedRuntime from "effect/ManagedRuntime"
+import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { fork } from "node:child_process"
 import { fileURLToPath } from "node:url"
@@ -19,7 +20,11 @@ const start = async (round: (ref: Ref, n: number) => Effect.Effect<number, unkno
   const child = fork(program, ports.map(String), { stdio: ["ignore", 2, 2, "ipc"] })
   const runtime = ManagedRuntime.make(nodeLayer("client", ports))
   const ref = await runtime.runPromise(
-    Effect.flatten(Stream.runHead(Stream.flattenIterables(Receptionist.changes(servers))))
+    Receptionist.changes(servers).pipe(
+      Stream.flatMap((refs) => Stream.fromIterable(refs)),
+      Stream.runHead,
+      Effect.map(Option.getOrThrow)
+    )
   )
   return {
     run: async (n) => ({ operations: n, checksum: String(await Effect.runPromise(round(ref, n))) }),

@@ -1,0 +1,54 @@
+// Runs Synod's own cases of the benchmarks on the package in effect4/build. Run `npm run pack:effect4` first.
+// usage: node scripts/effect4/bench.mjs actor|durable [--case TEXT] [--rounds 5] [--quick] [--json]
+// The results go to effect4/build/build/bench/benchmarks/results.
+import { buildSync } from "esbuild"
+import { existsSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
+import { writeFile } from "node:fs/promises"
+import { join } from "node:path"
+import { pathToFileURL } from "node:url"
+import { parseArgs } from "node:util"
+import { edition } from "./manifest.mjs"
+import { stage, staged } from "./stage.mjs"
+
+const { positionals, values } = parseArgs({
+  options: {
+    case: { type: "string", multiple: true, default: [] },
+    rounds: { type: "string", default: "5" },
+    quick: { type: "boolean", default: false },
+    json: { type: "boolean", default: false }
+  },
+  allowPositionals: true
+})
+if (!existsSync(join(staged, "dist", "index.js"))) throw new Error("run npm run pack:effect4 first")
+
+// A package named synod, so that the benchmarks import the built one. Their own calls of Effect use the adapters.
+const out = join(staged, "build", "bench")
+stage()
+rmSync(out, { recursive: true, force: true })
+buildSync({
+  absWorkingDir: staged,
+  entryPoints: ["benchmarks/**/*.ts", "src/**/*.ts", "test/edition/effect/**/*.ts"],
+  outbase: ".",
+  outdir: out,
+  target: "node22",
+  tsconfig: "tsconfig.base.json",
+  logLevel: "error"
+})
+symlinkSync(join(staged, "dist"), join(out, "dist"), "dir")
+writeFileSync(join(out, "package.json"), JSON.stringify({ ...edition, name: "synod" }))
+writeFileSync(join(out, "benchmarks", "README.md"), "")
+
+const load = (file) => import(pathToFileURL(join(out, "benchmarks", file)).href)
+const [{ main }, { suites }] = await Promise.all([load("main.js"), load("suites/index.js")])
+// several peers exist only for Effect 3
+for (const group of suites.flatMap(({ groups }) => groups)) {
+  group.implementations = group.implementations.filter(({ role }) => role === "ours")
+}
+await main({
+  ...values,
+  suites: positionals.length > 0 ? positionals : ["actor", "durable"],
+  against: [],
+  cases: values.case,
+  rounds: Number(values.rounds),
+  write: writeFile
+})
