@@ -1,0 +1,150 @@
+// Runs every check of the edition for Effect 4. All parts run even when one fails.
+// usage: node scripts/effect4/verify.mjs [--tarball FILE] [--released FOLDER] [PART...]
+// --tarball   a package that is already built
+// --released  the released versions, as for scripts/released.mjs
+// The exit status is 77 if Node.js 22 is not available.
+import { build } from "esbuild"
+import { spawnSync } from "node:child_process"
+import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { delimiter, dirname, join, resolve } from "node:path"
+import process from "node:process"
+import { parseArgs } from "node:util"
+import { root } from "../package/manifest.mjs"
+import { install, stage, staged } from "./stage.mjs"
+import { installed, linked } from "./verify/applications.mjs"
+import { mixedCluster } from "./verify/cluster.mjs"
+import { examples, firstPages } from "./verify/manual.mjs"
+import { node, stopAll } from "./verify/processes.mjs"
+import { releasedData } from "./verify/released.mjs"
+
+/** Runs this script again with Node.js 22 from conda-forge. Returns its exit status. */
+const withNewerNode = () => {
+  const prefix = join(root, "build", "node-22")
+  const program = join(prefix, "bin", "node")
+  if (!existsSync(program)) {
+    const args = ["create", "-q", "-y", "-p", prefix, "-c", "conda-forge", "nodejs>=22.19,<23"]
+    const { error, status } = spawnSync("micromamba", args, { stdio: "inherit" })
+    if (error?.code === "ENOENT") {
+      console.log(`needs Node.js 22.19 or micromamba, and this is Node.js ${process.versions.node}`)
+      return 77
+    }
+    if (status !== 0) return 1
+  }
+  const env = { ...process.env, PATH: `${dirname(program)}${delimiter}${process.env.PATH}` }
+  return spawnSync(program, process.argv.slice(1), { stdio: "inherit", env }).status ?? 1
+}
+
+const [major, minor] = process.versions.node.split(".").map(Number)
+if (major < 22 || (major === 22 && minor < 19)) process.exit(withNewerNode())
+
+const { positionals, values } = parseArgs({
+  options: {
+    tarball: { type: "string" },
+    released: { type: "string", default: join(root, "..", "shared", "released") }
+  },
+  allowPositionals: true
+})
+const temporary = mkdtempSync(join(tmpdir(), "synod-effect4-"))
+process.on("exit", () => {
+  stopAll()
+  rmSync(temporary, { recursive: true, force: true, maxRetries: 3 })
+})
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130))
+
+const edition = (...args) => node([join(root, "scripts", "effect4.mjs"), ...args], root)
+
+/** Returns the totals of vitest. */
+const vitest = async (...filters) => (await edition("test", "--reporter=dot", ...filters)).match(/Tests .*/)[0]
+
+/** The quick tests that need no more of Effect 3 than the adapters have. */
+const quick = {
+  "actor": "Backoff Durations Group Lifecycle Router Stop Supported",
+  "client": "Arguments",
+  "codec": "Combination Condensing FieldNames LongValues MergedMembers Unions",
+  "lab/testing": "ActorTest Globals Interruption NodeDefects NodeOptions Nodes Repetition",
+  "node": "ProtocolNode SlowClose"
+}
+
+const editionTests = (isLive) =>
+  readdirSync(join(staged, "test", "edition"))
+    .filter((file) => file.endsWith(".test.ts") && file.includes(".live.") === isLive)
+    .map((file) => `test/edition/${file}`)
+
+const runtimeTests = async () => {
+  const files = Object.entries(quick)
+    .flatMap(([folder, names]) => names.split(" ").map((name) => `test/${folder}/${name}.test.ts`))
+  const absent = files.find((file) => !existsSync(join(staged, file)))
+  if (absent !== undefined) throw new Error(`${absent} does not exist`)
+  return vitest(...editionTests(false), ...files)
+}
+
+/** Leaves out the workload that runs the server of the command, which stays on Effect 3. */
+const withoutServer = {
+  name: "without the server",
+  setup: (bundler) => bundler.onLoad({ filter: /workloads.http.http\.ts$/ }, () => ({ contents: "export let http" }))
+}
+
+const swarm = async (seeds) => {
+  const contents = `
+    import { runPromise } from "effect/Effect"
+    import { workloads } from "./src/swarm/parts.js"
+    import { runRange } from "./src/swarm/run.js"
+    const outcomes = await runPromise(runRange({ from: 1, to: ${seeds} }, { workloads: workloads.filter(Boolean) }))
+    const failures = outcomes.filter(({ violations }) => violations.length > 0)
+    for (const { seed, violations } of failures) console.log("seed", seed, violations[0])
+    process.exit(outcomes.length === ${seeds} && failures.length === 0 ? 0 : 1)`
+  const options = { bundle: true, platform: "node", format: "esm", packages: "external", plugins: [withoutServer] }
+  const [outfile, tsconfig] = [join(staged, "build", "swarm.mjs"), join(staged, "tsconfig.base.json")]
+  await build({ stdin: { contents, resolveDir: staged }, outfile, tsconfig, ...options })
+  await node([outfile], staged)
+  return `${seeds} seeds`
+}
+
+const once = (make) => {
+  let made
+  return () => made ??= make()
+}
+
+const tarball = once(async () => resolve(values.tarball ?? (await edition("pack")).trim().split("\n").at(-1)))
+
+/** These tests use the built packages of both editions. */
+const liveTests = async () => {
+  await applications()
+  return vitest(...editionTests(true))
+}
+
+/** The folder of an application for each major version of Effect. */
+const applications = once(async () => ({
+  3: linked(join(temporary, "effect3")),
+  4: await installed(join(temporary, "effect4"), await tarball())
+}))
+
+const parts = {
+  types: () => edition("check"),
+  runtime: runtimeTests,
+  live: liveTests,
+  swarm: () => swarm(10),
+  pages: async () => firstPages(await applications()),
+  examples: async () => examples((await applications())[4]),
+  cluster: async () => mixedCluster(await applications(), join(temporary, "cluster")),
+  released: async () => releasedData((await applications())[4], join(temporary, "reader"), resolve(values.released))
+}
+
+const unknown = positionals.filter((name) => !Object.hasOwn(parts, name))
+if (unknown.length > 0) {
+  console.error(`there is no part ${unknown[0]}. The parts are: ${Object.keys(parts).join(", ")}`)
+  process.exit(2)
+}
+
+install()
+stage()
+for (const name of positionals.length > 0 ? positionals : Object.keys(parts)) {
+  const begin = performance.now()
+  const verdict = await parts[name]().then((result) => result.trim() || "ok", (error) => {
+    process.exitCode = 1
+    return `FAILED\n${error.message}`
+  })
+  stopAll()
+  console.log(`${name}, ${Math.round((performance.now() - begin) / 1000)} s: ${verdict}`)
+}

@@ -1,0 +1,95 @@
+// Compiles and runs the code of the first pages as it stands there, and the examples that the package has.
+import assert from "node:assert/strict"
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import process from "node:process"
+import { root } from "../../package/manifest.mjs"
+import { needsEffect3 } from "../examples.mjs"
+import { freePorts, kill, node, start, until } from "./processes.mjs"
+
+const blocksOf = (page, info = "ts") =>
+  Array.from(
+    readFileSync(join(root, page), "utf8").matchAll(new RegExp(`^\`\`\`${info}\n(.*?)^\`\`\``, "gms")),
+    ([, code]) => code
+  )
+
+const checkTypes = (application, files) =>
+  node([
+    join(root, "node_modules", "@typescript", "native", "bin", "tsc"),
+    ..."--noEmit --strict --exactOptionalPropertyTypes --skipLibCheck --module NodeNext --types node".split(" "),
+    ...files
+  ], application)
+
+/** Runs the bank on three processes, and kills one. Returns the lowest and the highest balance that they logged. */
+const runBank = async (application, data) => {
+  const members = ["a", "b", "c"].map((name) => start(process.execPath, [join(application, "bank.ts"), name], data))
+  const balances = (some) =>
+    some.flatMap(({ output }) => Array.from(output.matchAll(/ann has (\d+)/g), ([, n]) => Number(n)))
+  await until("a balance from each process", members, () => members.every((one) => balances([one]).length > 0))
+  await kill(members[0])
+  const [others, before] = [members.slice(1), Math.max(...balances(members))]
+  await until("deposits after a kill", others, () => Math.max(...balances(others)) > before + 2)
+  await Promise.all(others.map(kill))
+  const all = balances(members)
+  assert.equal(new Set(all).size, all.length, `two deposits had the same balance: ${all}`)
+  return [Math.min(...all), Math.max(...all)]
+}
+
+export const firstPages = async (applications) => {
+  const [[readme], first] = [blocksOf("README.md"), blocksOf("docs/getting-started.md")]
+  assert.equal(first.length, 3, "the getting-started page has a block that this check does not run")
+  const ports = await freePorts(3)
+  const programs = {
+    "readme.ts": readme,
+    "actor.ts": first[0],
+    "bank.ts": first[1].replaceAll(/\b700(\d)\b/g, (_, n) => ports[n - 1]),
+    "bank.test.ts": first[2]
+  }
+  const only4 = blocksOf("docs/effect-4.md", "ts effect4").map((code, at) => [`block${at}.ts`, code])
+  for (const [name, code] of only4) writeFileSync(join(applications[4], name), code)
+  for (const application of Object.values(applications)) {
+    for (const [name, code] of Object.entries(programs)) writeFileSync(join(application, name), code)
+  }
+  // `npm run docs:check` does this for Effect 3
+  await checkTypes(applications[4], [...Object.keys(programs), ...only4.map(([name]) => name)])
+
+  // each edition continues with the data of the one before
+  const data = join(applications[4], "run")
+  mkdirSync(data)
+  let [wallet, bank] = [0, 0]
+  for (const application of [applications[4], applications[3]]) {
+    const lastLine = async (name) => (await node([join(application, name)], data)).trim().split("\n").at(-1)
+    assert.equal(await lastLine("actor.ts"), "5")
+    assert.equal(await lastLine("readme.ts"), String(wallet += 5))
+    const [lowest, highest] = await runBank(application, data)
+    assert.ok(lowest > bank, `the balance was ${bank}, and is ${lowest} after a restart`)
+    bank = highest
+    assert.match(await node(["node_modules/vitest/vitest.mjs", "run", "bank.test.ts"], application), /Tests +1 passed/)
+  }
+  return "ok"
+}
+
+/** A seed gives another run in each edition, so the seed and the schedule of a failure are left out. */
+const withoutSeeds = (text) => text.replaceAll(/^ +\d+ ms .*\n/gm, "").replaceAll(/(?<=seed )\d+(, after.*)?/g, "N")
+
+export const examples = async (application) => {
+  // Node.js does not run TypeScript files in node_modules
+  const folder = join(application, "examples")
+  cpSync(join(application, "node_modules", "synod", "examples"), folder, { recursive: true })
+  const programs = readdirSync(folder).filter((name) => name.endsWith(".ts"))
+    .map((name) => [join(folder, name), readFileSync(join(folder, name), "utf8")])
+    .filter(([, text]) => !needsEffect3(text))
+  assert.ok(programs.length > 0, "the package has no examples")
+  const failures = []
+  const record = (error) => failures.push(error.message)
+  const models = readdirSync(join(folder, "models")).map((name) => join(folder, "models", name))
+  await checkTypes(application, [...programs.map(([file]) => file), ...models]).catch(record)
+  for (const [file, text] of programs) {
+    const expected = /\/\* prints\n(.*)\*\/\n$/s.exec(text)[1]
+    await node([file], application).then((printed) => {
+      if (withoutSeeds(printed) !== withoutSeeds(expected)) failures.push(`${file} printed\n${printed}`)
+    }, record)
+  }
+  if (failures.length > 0) throw new Error(failures.join("\n"))
+  return `${programs.length} programs`
+}
