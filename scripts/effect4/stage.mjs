@@ -2,7 +2,7 @@
 // - A file `name.e4.ts` replaces `name.ts`. Its imports of Effect stay as they are.
 // - In other files, an import of `effect/X` goes to the adapter `src/edition/effect/X.e4.ts` if that exists, and an
 //   import of `@effect/package/X` to `src/edition/effect/package/X.e4.ts`.
-// - Tests prefer the adapters in `test/edition/effect`, which add the names that only tests use.
+// - Tests and the swarm prefer the adapters in `test/edition/effect`, which add the names that only they use.
 import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join, posix, relative, sep } from "node:path"
@@ -55,7 +55,7 @@ const imports = /(?<=(?:^(?:import|export|\})[^"\n]*|\bimport\()")(?:effect|@?ef
 const redirected = (text, file, sources) =>
   text.replaceAll(imports, (module) => {
     const name = module === "effect" ? "index" : module.slice(module.indexOf("/") + 1)
-    const adapter = (file.startsWith("src/") ? ["src"] : ["test", "src"])
+    const adapter = (/^src\/(?!swarm\/)/.test(file) ? ["src"] : ["test", "src"])
       .map((folder) => `${folder}/edition/effect/${name}`).find((path) => sources.has(`${path}.ts`))
     if (adapter === undefined) return module
     const path = posix.relative(posix.dirname(file), adapter)

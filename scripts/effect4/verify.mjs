@@ -88,15 +88,29 @@ const withoutServer = {
 const swarm = async (seeds) => {
   const contents = `
     import { runPromise } from "effect/Effect"
+    import "./test/edition/effect/members.js"
     import { workloads } from "./src/swarm/parts.js"
     import { runRange } from "./src/swarm/run.js"
     const outcomes = await runPromise(runRange({ from: 1, to: ${seeds} }, { workloads: workloads.filter(Boolean) }))
     const failures = outcomes.filter(({ violations }) => violations.length > 0)
     for (const { seed, violations } of failures) console.log("seed", seed, violations[0])
     process.exit(outcomes.length === ${seeds} && failures.length === 0 ? 0 : 1)`
-  const options = { bundle: true, platform: "node", format: "esm", packages: "external", plugins: [withoutServer] }
+  const options = {
+    bundle: true,
+    platform: "node",
+    format: "esm",
+    packages: "external",
+    ignoreAnnotations: true,
+    plugins: [withoutServer]
+  }
   const [outfile, tsconfig] = [join(staged, "build", "swarm.mjs"), join(staged, "tsconfig.base.json")]
-  await build({ stdin: { contents, resolveDir: staged }, outfile, tsconfig, ...options })
+  await build({
+    stdin: { contents, resolveDir: staged },
+    outfile,
+    tsconfig,
+    alias: { synod: join(staged, "src") },
+    ...options
+  })
   await node([outfile], staged)
   return `${seeds} seeds`
 }

@@ -5,7 +5,6 @@ import * as Effect from "effect/Effect"
 import * as HashMap from "effect/HashMap"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
-import * as LogLevel from "effect/LogLevel"
 import * as Option from "effect/Option"
 import type { Cluster, Node } from "../lab/testing/Nodes.js"
 import { Network } from "../network/Network.js"
@@ -171,7 +170,7 @@ export class Deployment {
         ? Cause.isDie(cause)
         : host.replicas.length > 0 && /protocol|node/.test(`${actor}`)
       this.run.tell(`${host.start.node} logs ${logLevel.label}: ${text} ${actor}`)
-      if (hasCrashed || (logLevel === LogLevel.Error && HashMap.has(annotations, "machine"))) {
+      if (hasCrashed || (logLevel._tag === "Error" && HashMap.has(annotations, "machine"))) {
         this.listener?.onAlarm(host, text)
       }
     })

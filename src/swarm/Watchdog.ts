@@ -114,7 +114,7 @@ export class Watchdog implements Listener {
       if (isNow && rareEvents.includes(`${moment} during ${phase}`)) run.count(`${moment} during ${phase}`)
     }
     if (moment !== this.target || run.isHealed() || !run.draws.chance(0.3)) return
-    this.ambushes.unsafeOffer(peer !== undefined && run.draws.chance(0.5) ? deployment.hostOf(peer) : host)
+    Queue.unsafeOffer(this.ambushes, peer !== undefined && run.draws.chance(0.5) ? deployment.hostOf(peer) : host)
   }
 
   readonly start: Effect.Effect<void, never, Scope.Scope> = Effect.gen(this, function*() {
@@ -122,8 +122,8 @@ export class Watchdog implements Listener {
       Effect.forEach(this.deployment.active, (host) => this.look(host), { discard: true })
     )
     yield* Effect.forkScoped(Effect.forever(Effect.delay(look, this.run.configuration.tempo)))
-    yield* Effect.forkScoped(Effect.forever(Effect.flatMap(this.ambushes.take, (host) => this.ambush(host))))
-    yield* Effect.forkScoped(Effect.forever(Effect.flatten(this.strikes.take)))
+    yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Queue.take(this.ambushes), (host) => this.ambush(host))))
+    yield* Effect.forkScoped(Effect.forever(Effect.flatten(Queue.take(this.strikes))))
   })
 
   /** Ends the present strike. */
@@ -131,16 +131,19 @@ export class Watchdog implements Listener {
 
   strike(name: string, fault: "pause" | "isolation", millis: number): void {
     const { deployment: { cluster, hosts }, run } = this
-    this.strikes.unsafeOffer(Effect.gen(this, function*() {
-      const node = hosts.get(name)?.node
-      if (node === undefined || run.isHealed() || (yield* node.status) !== "running") return
-      const others = [...hosts.values()].flatMap((host) => host.node === node ? [] : host.node ?? [])
-      run.count(`long ${fault}`)
-      run.used("long faults")
-      yield* fault === "pause" ? node.pause : cluster.cut(node, others)
-      yield* Effect.timeoutOption(this.healed.await, millis)
-      yield* fault === "pause" ? node.resume : cluster.heal
-    }))
+    Queue.unsafeOffer(
+      this.strikes,
+      Effect.gen(this, function*() {
+        const node = hosts.get(name)?.node
+        if (node === undefined || run.isHealed() || (yield* node.status) !== "running") return
+        const others = [...hosts.values()].flatMap((host) => host.node === node ? [] : host.node ?? [])
+        run.count(`long ${fault}`)
+        run.used("long faults")
+        yield* fault === "pause" ? node.pause : cluster.cut(node, others)
+        yield* Effect.timeoutOption(this.healed.await, millis)
+        yield* fault === "pause" ? node.resume : cluster.heal
+      })
+    )
   }
 
   private ambush(host: Host): Effect.Effect<void> {

@@ -1,5 +1,6 @@
 import * as Effect from "effect/Effect"
 import { dual } from "effect/Function"
+import * as HashMap from "effect/HashMap"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as References from "effect/References"
@@ -11,8 +12,12 @@ export const withMinimumLogLevel = dual(
   (self, level) => Effect.provideService(self, References.MinimumLogLevel, level)
 )
 
-/** A level is an object in Effect 3. */
-export const make = (log) => Logger.make((entry) => log({ ...entry, logLevel: levelOf(entry.logLevel) }))
+/** In Effect 3 a level is an object, and an entry has the annotations. */
+export const make = (log) =>
+  Logger.make((entry) => {
+    const annotations = HashMap.fromIterable(Object.entries(entry.fiber.getRef(References.CurrentLogAnnotations)))
+    return log({ ...entry, annotations, logLevel: levelOf(entry.logLevel) })
+  })
 
 const levelOf = (level: string) => ({ _tag: level === "Warn" ? "Warning" : level, label: level.toUpperCase() })
 

@@ -1,0 +1,2 @@
+export * from "effect/HashMap"
+export { getUnsafe as unsafeGet } from "effect/HashMap"
