@@ -104,7 +104,7 @@ export const whilePermitted = (tokens: Tokens | undefined) => (app: HttpApp.Defa
     })
     if (isClaim(method, url)) {
       const refused = Effect.map(revoked, ({ body, ...head }) => HttpServerResponse.unsafeJson(body, head))
-      return Effect.raceFirst(Effect.interruptible(app), Effect.interruptible(refused))
+      return Effect.interruptible(Effect.raceFirst(app, refused))
     }
     return Effect.map(app, (response) => {
       const { body } = response
