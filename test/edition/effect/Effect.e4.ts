@@ -45,3 +45,5 @@ export const withClock = dual(2, (self, clock) =>
         clock.sleep(duration))
       : clock
   ))
+
+export const reduce = (all, zero, step) => Effect.reduce(all, () => zero, step)

@@ -1,6 +1,7 @@
 /** Gives the values of Effect 4 the members that tests read. The compiler keeps the source from using them. */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import * as Result from "effect/Result"
 import * as Fibers from "../../../src/edition/Fibers.js"
 
@@ -17,6 +18,9 @@ add(Effect.runFork(Effect.void), {
   },
   unsafeInterruptAsFork() {
     Fibers.interrupt(this)
+  },
+  get poll() {
+    return Effect.sync(() => Option.fromNullishOr(Fibers.poll(this)))
   },
   get await() {
     return Fibers.exitOf(this)

@@ -203,7 +203,7 @@ class Office {
       const worker = yield* ActorRef.ask(employer, new Hire(), { timeout: this.patience(draws) })
       this.workers.push(worker.address)
       const quit = ActorRef.tell(worker, new Quit({ crashes: draws.chance(0.3) }))
-      const { reason } = yield* Effect.zipLeft(ActorSystem.await(worker), quit, { concurrent: true })
+      const { reason } = yield* Effect.zipWith(ActorSystem.await(worker), quit, (end) => end, { concurrent: true })
       const [node] = (yield* ActorSystem.ActorSystem).node.split("~") // a thread's name begins with that of its node
       witness.onTerminated(witness.onWatch(node!, worker.address), reason._tag)
     }))

@@ -21,12 +21,13 @@ const events = {
   LockTimeout: "lock: a request times out",
   LockDeadlock: "lock: a deadlock is refused",
   LockUnavailable: "lock: no majority answers",
-  TimeoutException: "lock: a caller is interrupted"
+  TimeoutException: "lock: a caller is interrupted",
+  TimeoutError: "lock: a caller is interrupted" // its name in Effect 4
 }
 
 export const locks: Workload = {
   name: "locks",
-  rareEvents: [...rareEvents, ...Object.values(events)],
+  rareEvents: [...rareEvents, ...new Set(Object.values(events))],
   fits: () => true,
   draw: (run, use) =>
     Effect.sync(() => {
