@@ -153,6 +153,12 @@ export class Arrivals {
   lose(): void {
     this.session++
     this.last = undefined
+    if (this.link.host.isThreadLink) this.flush()
+  }
+
+  /** Adds the waiting messages to their mailboxes. When the actor of a thread has ended, nothing may overtake them. */
+  flush(): void {
+    for (const backlog of this.backlogs.values()) backlog.flush()
   }
 
   /** Returns a running actor of this node, or the ref of an actor to which this node passes messages on. */

@@ -78,7 +78,7 @@ export class Peer implements Link, RemoteNode {
   private looksLeft = 0
   private readonly burst = new Burst(this)
   private readonly tells: Tells
-  private readonly arrivals = new Arrivals(this)
+  readonly arrivals = new Arrivals(this)
   private readonly asks = new Asks(this, this.arrivals)
   private readonly watchers = new Watchers(this, this.arrivals)
   private readonly receipts = new Receipts(this, () => this.send({ _tag: "Receipt", heard: this.heard }))

@@ -12,6 +12,7 @@ import type { Cell, List } from "../Cell.js"
 import { Note } from "../Envelope.js"
 import { fork } from "../fiber.js"
 import { subscribe } from "../Relays.js"
+import type { Peer } from "../remote/Peer.js"
 import { connect, type Remote } from "../remote/Remote.js"
 import { prefixOf, threadToward } from "../remote/threadNames.js"
 import { type SystemImpl, systemOf } from "../SystemImpl.js"
@@ -60,7 +61,7 @@ export class Thread {
     private readonly worker: ThreadHandle,
     private readonly proxy: Cell,
     private readonly scope: Scope.Scope,
-    private readonly announced: () => number,
+    private readonly peer: () => Peer | undefined,
     readonly ready: Deferred.Deferred<Cell>
   ) {}
 
@@ -102,8 +103,7 @@ export class Thread {
         Effect.sync(() => platform.start(assignment)),
         () => disconnect
       )
-      const announced = () => remote.peer(node)?.directory.announced ?? 0
-      const thread = new Thread(worker, proxy, yield* Effect.scope, announced, ready)
+      const thread = new Thread(worker, proxy, yield* Effect.scope, () => remote.peer(node), ready)
       worker.on("message", (report: Report) => thread.onReport(report, what.module, onChange))
       worker.on("error", (error) => thread.error ??= error)
       const exit = new Promise<number>((resolve) => worker.once("exit", resolve))
@@ -135,6 +135,7 @@ export class Thread {
       case "Changed":
         return onChange()
       case "Forwarding":
+        this.peer()?.arrivals.flush()
         return this.released.unsafeOpen()
       case "Enlist":
         return void fork(this.proxy.inherited, this.enlist(report.number, report.list))
@@ -161,7 +162,7 @@ export class Thread {
       this.enlistments.set(number, scope)
       return Effect.map(
         Scope.extend(add, scope),
-        () => this.send({ _tag: "Done", number, changes: this.announced() })
+        () => this.send({ _tag: "Done", number, changes: this.peer()?.directory.announced ?? 0 })
       )
     })
   }
@@ -195,6 +196,7 @@ export class Thread {
   /** Lets the actor stop and run its finalizers. A thread in a handler or past the deadline is terminated instead. */
   private close(disconnect: Effect.Effect<void>): Effect.Effect<void> {
     this.isClosing = true
+    this.peer()?.arrivals.flush() // after its deadline, the proxy terminates without waiting for the disconnection
     this.send({ _tag: "Close", why: this.why })
     const system = systemOf(this.proxy)
     const terminate = Effect.sync(() => void this.worker.terminate())

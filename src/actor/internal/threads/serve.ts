@@ -73,7 +73,9 @@ const serve = (parent: MessagePort, { drains, node, port, proxy, shutdownMillis 
     const remote = yield* Effect.provide(connect(system, { ...link, nodes: [proxy.node] }), network)
     // all other nodes are behind that of the proxy; a thread that this one starts adds its own connection
     system.remote = { peer: () => remote.peer(proxy.node) }
-    const forwards = new Forwards(report)
+    // a report takes another port than the messages, so a watch on no actor first shows that they have arrived
+    const arrived = Effect.suspend(() => system.await(system.refAt({ node: proxy.node, path: "/", incarnation: 0 })))
+    const forwards = new Forwards(Effect.map(arrived, () => report({ _tag: "Forwarding" })))
     yield* Effect.addFinalizer(() => forwards.finish)
     yield* Effect.addFinalizer(() => system.close(undefined, undefined)) // before the connection closes
     const actor = new Actor(behavior.definition, drains, report)
@@ -113,7 +115,8 @@ class Forwards {
   private readonly open = new Set<Ask>()
   private readonly isEmpty = Effect.unsafeMakeLatch(true)
 
-  constructor(private readonly report: (report: Report) => void) {}
+  /** `release` lets the proxy terminate. */
+  constructor(private readonly release: Effect.Effect<void>) {}
 
   readonly add = (ask: Ask): void => {
     this.open.add(ask)
@@ -126,8 +129,7 @@ class Forwards {
   /** Waits until each has ended, and its answer has left. */
   readonly finish = Effect.suspend(() => {
     if (this.open.size === 0) return Effect.void
-    this.report({ _tag: "Forwarding" })
-    return Effect.zipRight(this.isEmpty.await, Effect.yieldNow())
+    return this.release.pipe(Effect.zipRight(this.isEmpty.await), Effect.zipRight(Effect.yieldNow()))
   })
 }
 
