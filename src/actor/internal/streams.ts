@@ -8,7 +8,8 @@
  * ```
  *
  * The reader has an actor without messages, which the source watches. So the source ends when the reader leaves or its
- * node is lost.
+ * node is lost. The reader also watches a source on another node: a later Pull only shows that the source is gone, and
+ * not whether its actor or the session ended first.
  */
 import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
@@ -20,6 +21,7 @@ import { untyped } from "../../edition/Schemas.js"
 import * as Codec from "../../network/Codec.js"
 import { sleep } from "../../time/Durations.js"
 import { ActorTerminated, AskTimeout } from "../ActorError.js"
+import type { Reason, Terminated } from "../DeathWatch.js"
 import * as Mailbox from "../Mailbox.js"
 import { askFromFiber } from "./actorFiber.js"
 import { behaviorOf } from "./behavior.js"
@@ -191,27 +193,29 @@ export const read = (actor: Cell, request: Tagged, source: Cell): Stream.Stream<
     system.spawn(undefined, reader),
     () => new ActorTerminated({ address, reason: { _tag: "Stopped" } })
   )
+  let ended: Reason | undefined
+  const watcher = ({ reason }: Terminated): void => void (ended = reason)
+  const watch = Effect.sync(() => source instanceof RemoteRef && source.watchers.add(watcher))
+  const unwatch = Effect.sync(() => ended === undefined && source.watchers?.delete(watcher))
+  const errorOf = (reason: Reason) =>
+    new ActorTerminated({ address, reason: reason._tag === "NotFound" ? { _tag: "Stopped" } : reason })
   const pull = (reader: ActorRef<never>, batch: number): Effect.Effect<Batch, unknown> =>
-    Effect.suspend(() =>
-      source instanceof RemoteRef && source.isInterrupted
+    Effect.suspend(() => {
+      if (ended !== undefined) return Effect.fail(errorOf(ended))
+      return source instanceof RemoteRef && source.isInterrupted
         ? Effect.zipRight(sleep(interruptedMillis), pull(reader, batch))
         : askForBatch(reader, batch)
-    )
+    })
   const askForBatch = (reader: ActorRef<never>, batch: number): Effect.Effect<Batch, unknown> =>
     askFromFiber(source, new Pull({ reader, batch }), pullMillis).pipe(
       Effect.catchIf((error) => error instanceof AskTimeout && isSource(error), () => pull(reader, batch)),
       Effect.mapError((error) =>
-        error instanceof ActorTerminated && isSource(error)
-          ? new ActorTerminated({
-            address,
-            reason: error.reason._tag === "NotFound" ? { _tag: "Stopped" } : error.reason
-          })
-          : error
+        error instanceof ActorTerminated && isSource(error) ? errorOf(ended ?? error.reason) : error
       )
     ) as Effect.Effect<Batch, unknown> // the answer of a Pull
   const isSource = (error: AskTimeout | ActorTerminated) => error.address.incarnation === source.address.incarnation
   return Stream.flatMap(
-    Stream.acquireRelease(start, (ref) => Effect.sync(() => stop(ref as Cell, 0))),
+    Stream.acquireRelease(Effect.zipLeft(start, watch), (ref) => Effect.map(unwatch, () => stop(ref as Cell, 0))),
     (ref) =>
       Stream.paginateChunkEffect(
         0,

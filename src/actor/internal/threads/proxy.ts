@@ -4,6 +4,7 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
 import * as Causes from "../../../edition/Causes.js"
 import { tagOf } from "../../../edition/Schemas.js"
 import { ActorTerminated } from "../../ActorError.js"
@@ -152,7 +153,8 @@ class Proxy {
   /** Ends an ask as if the proxy had handled it. A stream passes through the proxy, which other nodes can reach. */
   private readonly onOutcome = (ask: Ask, exit: Exit.Exit<unknown, unknown>): void => {
     if (exit._tag === "Success" && streamMark in ask.message) {
-      return answer(this.cell, ask, Exit.succeed(read(this.cell, ask.message, exit.value as Cell)))
+      const stream = Stream.mapError(read(this.cell, ask.message, exit.value as Cell), this.endOfStream)
+      return answer(this.cell, ask, Exit.succeed(stream))
     }
     const error = exit._tag === "Failure" ? Causes.onlyError(exit.cause) : undefined
     if (!(error instanceof ActorTerminated) || !this.isOwn(error.address)) return void ask.end(exit)
@@ -160,6 +162,12 @@ class Proxy {
     if (this.current?.ask === ask) this.current.reason = reason
     else endAsk(ask, reason)
   }
+
+  /** The death of the thread is a crash of the actor, which stops its streams. No node is lost. */
+  private readonly endOfStream = (error: unknown): unknown =>
+    error instanceof ActorTerminated && this.isOwn(error.address) && error.reason._tag === "NodeLost"
+      ? new ActorTerminated({ address: error.address, reason: { _tag: "Stopped" } })
+      : error
 
   private get death(): Reason {
     const { error } = this.thread
