@@ -205,7 +205,7 @@ export class Peer implements Link, RemoteNode {
     this.burst.takeAll((request) => this.step(request))
   }
 
-  /** Repeats what may have been lost, or says hello. */
+  /** Repeats what may have been lost, or says hello. Without a session, no message waits for a connection. */
   repeat(): void {
     if (this.isLinked) {
       this.directory.release()
@@ -213,7 +213,7 @@ export class Peer implements Link, RemoteNode {
       if (!this.isOpen || !this.burst.isWaiting) this.request({ _tag: "Repeat" })
       this.directory.repeat()
       this.receipts.repeat()
-    }
+    } else if (!this.isOpen && this.queuedBytes > 0) this.request({ _tag: "Lose" })
     this.onDrain()
   }
 
