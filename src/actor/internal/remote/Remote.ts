@@ -20,7 +20,7 @@ import { codec } from "./frames.js"
 import { obstacleOf } from "./Obstacle.js"
 import { type Outgoing, Peer, type PeerHost } from "./Peer.js"
 import type { RemoteNodes } from "./RemoteRef.js"
-import { hostOf } from "./threadNames.js"
+import { hostOf, stemOf } from "./threadNames.js"
 
 /** The maximum number of warnings that are logged. */
 const maxWarnings = 256
@@ -54,6 +54,8 @@ export class Remote implements PeerHost, RemoteNodes {
   readonly detector: Detector
   readonly isThreadLink: boolean
   private readonly peers = new Map<NodeId, Peer>()
+  /** The peers with long names, by their abbreviations in the names of their threads. */
+  private readonly abbreviated = new Map<string, NodeId>()
   private readonly configured: ReadonlySet<NodeId>
   /** The longest absence comes first. */
   private readonly absences = new Map<Peer, Absence>()
@@ -100,7 +102,12 @@ export class Remote implements PeerHost, RemoteNodes {
 
   /** Returns undefined after the connection has closed. The thread of another node is behind that node. */
   peer(node: NodeId): Peer | undefined {
-    return this.peers.get(node) ?? this.neighbour(this.isThreadLink ? node : hostOf(node))
+    return this.peers.get(node) ?? this.neighbour(this.isThreadLink ? node : this.hostOf(node))
+  }
+
+  private hostOf(node: NodeId): NodeId {
+    const stem = hostOf(node)
+    return this.abbreviated.get(stem) ?? stem
   }
 
   private neighbour(node: NodeId): Peer | undefined {
@@ -168,6 +175,7 @@ export class Remote implements PeerHost, RemoteNodes {
   private add(node: NodeId): Peer {
     const peer = new Peer(this, node)
     this.peers.set(node, peer)
+    if (stemOf(node) !== node) this.abbreviated.set(stemOf(node), node)
     if (!this.configured.has(node)) this.miss(peer, Number.POSITIVE_INFINITY)
     return peer
   }
@@ -180,6 +188,7 @@ export class Remote implements PeerHost, RemoteNodes {
   private forget(peer: Peer): void {
     this.absences.delete(peer)
     this.peers.delete(peer.node)
+    this.abbreviated.delete(stemOf(peer.node))
   }
 
   private beat(): void {
