@@ -20,7 +20,10 @@ import { Worker } from "node:worker_threads"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
+import * as Mailbox from "synod/actor/Mailbox"
 import * as Receptionist from "synod/actor/Receptionist"
+import * as Router from "synod/actor/Router"
+import * as Supervision from "synod/actor/Supervision"
 import * as Topic from "synod/actor/Topic"
 import * as Network from "synod/network/Network"
 import { a, b, freePort, tcp } from "../network/support.js"
@@ -28,7 +31,7 @@ import { quick } from "../network/tcpSupport.js"
 import { isDone } from "./instances.js"
 import { reasonOf, told } from "./remoteSupport.js"
 import * as S from "./subject.fixture.mjs"
-import { threadOf } from "./threadSupport.js"
+import { onThread, threadOf } from "./threadSupport.js"
 
 const { await: end, stop } = ActorSystem
 const { tell } = ActorRef
@@ -109,6 +112,35 @@ const makeStage = Effect.gen(function*() {
   }
 })
 type Stage = Effect.Effect.Success<typeof makeStage> & { readonly isLocal: boolean }
+
+/** More results than a mailbox and a window hold. */
+const results = 300
+const produce = (to: Ref, first = 1) => new S.Produce({ to, first, last: first + results - 1 })
+const draining = { drain: "process", shutdown: "2 minutes" } as const
+
+/** Each makes a producer send its results, and then terminate. */
+const endings = {
+  stop: (producer: Ref, to: Ref) => Effect.zipRight(ask(producer, produce(to)), stop(producer)),
+  halt: (producer: Ref, to: Ref) => Effect.zipRight(tell(producer, produce(to)), tell(producer, new S.Halt())),
+  crash: (producer: Ref, to: Ref) => Effect.zipRight(tell(producer, produce(to)), tell(producer, new S.Boom())),
+  drain: (producer: Ref, to: Ref) => Effect.zipRight(tell(producer, produce(to)), stop(producer))
+}
+
+/** Expects that a slow watcher handles all results of a producer in order, and then the notification. */
+const collects = (
+  spawnCollector: Effect.Effect<Ref, unknown>,
+  producer: Ref,
+  ending: (producer: Ref, to: Ref) => Effect.Effect<unknown, unknown>,
+  count = results
+) =>
+  Effect.gen(function*() {
+    const collector = yield* spawnCollector
+    yield* ask(collector, new S.Follow({ ref: producer }))
+    yield* Effect.zipRight(ending(producer, collector), end(producer))
+    const all = Effect.delay(Effect.orElseSucceed(list(collector), () => []), 50)
+    yield* eventually(Effect.map(all, ({ length }) => length), count + 1)
+    expect(yield* all).toEqual([...range(count), 0])
+  })
 
 const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
   *"laws 1 to 5, 8: more messages than a mailbox holds are handled once each, in the order of each sender"({ spawn }) {
@@ -337,6 +369,43 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
     }
     yield* eventually(Effect.map(Effect.orElseSucceed(list(ref), () => []), ({ length }) => length), 400)
     expect(yield* list(ref)).toEqual(range(400))
+  },
+  *"law 71: a watcher handles the last messages of an actor or a pool before the notification"({ spawn, test }) {
+    const collector = ActorSystem.spawn(S.subject(test), { mailbox: Mailbox.bounded(4) })
+    const cases = [
+      [{}, endings.stop],
+      [{}, endings.halt],
+      [{}, endings.crash],
+      [{ drain: "process" }, endings.drain],
+      [{ drain: "process", pool: 2 }, endings.drain]
+    ] as const
+    yield* Effect.forEach(cases, ([options, ending]) =>
+      Effect.flatMap(
+        spawn({ ...options, isProducer: true }),
+        (producer) => collects(collector, producer, ending)
+      ), { concurrency: "unbounded" })
+  },
+  *"law 71: so it does if the actor has a thread, also after a restart or the death of the thread"({ spawn }) {
+    const pool = (behavior: never) => Router.pool(behavior, { size: 2, strategy: "round-robin", ...draining })
+    const restart = { supervision: Supervision.restart({ intensity: 1, period: "1 hour" }) }
+    const collector = spawn({ capacity: 4 })
+    const cases = [
+      ...Object.values(endings).map((ending) =>
+        Effect.flatMap(onThread(S.Producer, draining), ({ ref }) => collects(collector, ref, ending))
+      ),
+      Effect.flatMap(onThread(S.Producer, {}, pool), ({ ref }) => collects(collector, ref, endings.drain)),
+      Effect.flatMap(
+        onThread(S.Producer),
+        ({ kill, ref }) => collects(collector, ref, (_, to) => Effect.zipRight(ask(ref, produce(to)), kill))
+      ),
+      Effect.flatMap(onThread(S.Producer, restart), ({ ref }) => {
+        const twice = (_: Ref, to: Ref) =>
+          Effect.all([endings.crash(ref, to), ask(ref, produce(to, results + 1)), stop(ref)])
+        return collects(collector, ref, twice, 2 * results)
+      })
+    ]
+    const exits = yield* Effect.forEach(cases, Effect.exit, { concurrency: "unbounded" })
+    expect(exits.map((exit) => told(exit).slice(0, 60))).toEqual(cases.map(() => "= undefined"))
   }
 }
 

@@ -56,13 +56,17 @@ export const Numbers = Actor.StreamRequest("Numbers", {
   failure: Refused
 })
 export const Blobs = Actor.StreamRequest("Blobs", { payload: { count: Schema.Int }, success: Schema.Uint8ArrayFromSelf })
+/** Like `Add`, but the later numbers take time. So a window of them waits when their sender is done. */
+export const Result = Actor.Message("Result", { n: Schema.Int })
+/** Watches an actor. Its termination adds a 0. */
+export const Follow = request("Follow", Schema.Void, { ref })
 const Private = Actor.Message("Private", { text: Schema.String })
 
-const told = [Add, Boom, Halt, Block, Open, Toggle, Watch, Unwatch, Arm]
+const told = [Add, Boom, Halt, Block, Open, Toggle, Watch, Unwatch, Arm, Result]
 const asked = [List, Refs, Who, Refuse, Break, Later, Stashed, Endless, Via, Call, Subscribe, Register, Produced]
-export const messages = [...told, ...asked, Numbers, Blobs]
+export const messages = [...told, ...asked, Follow, Numbers, Blobs]
 
-const subject = (test) => {
+export const subject = (test) => {
   const say = (text) => ActorRef.tell(test, new Event({ text }))
   const initial = () => ({ list: [], refs: new Set(), owed: [], isOpen: false, produced: 0 })
   return Actor.make("subject", {
@@ -74,6 +78,8 @@ const subject = (test) => {
     const does = (act) => (state, message) => (act(state, message), state)
     return {
       Add: does(({ list }, { n }) => list.push(n)),
+      Result: (state, { n }) => (state.list.push(n), n > 150 ? Effect.as(Effect.sleep(1), state) : state),
+      Follow: (state, { ref }) => (self.watch(ref, () => new Add({ n: 0 })), Actor.reply(undefined, state)),
       Boom: () => Effect.die(new Error("boom")),
       Halt: does(() => self.stop()),
       Block: (state) => Effect.as(Effect.orDie(ActorRef.ask(test, new Pass(), { timeout: Infinity })), state),
@@ -124,6 +130,17 @@ const subject = (test) => {
   })
 }
 
+export const Produce = request("Produce", Schema.Void, { to: ref, first: Schema.Int, last: Schema.Int })
+export const Producer = Actor.make("producer", { messages: [Produce, Boom, Halt], initial: () => undefined }).on((self) => ({
+  Produce: (_, { first, last, to }) =>
+    Effect.gen(function*() {
+      for (let n = first; n <= last; n++) yield* ActorRef.tell(to, new Result({ n }))
+      return Actor.reply(undefined, to)
+    }),
+  Boom: () => Effect.die(new Error("boom")),
+  Halt: (to) => (self.stop(), to)
+}))
+
 export const Spawn = request("Spawn", ref, {
   test: ref,
   restarts: Schema.optional(Schema.Int),
@@ -131,7 +148,8 @@ export const Spawn = request("Spawn", ref, {
   capacity: Schema.optional(Schema.Int),
   overflow: Schema.optional(Schema.String),
   drain: Schema.optional(Schema.String),
-  pool: Schema.optional(Schema.Int)
+  pool: Schema.optional(Schema.Int),
+  isProducer: Schema.optional(Schema.Boolean)
 })
 /** Returns the dead letters of this node for an actor. */
 export const Letters = request("Letters", Schema.Array(Schema.String), { ref })
@@ -146,13 +164,15 @@ const Host = Actor.make("host", {
       return letters
     })
 }).on({
-  Spawn: (letters, { backoff, capacity = 1_024, drain, overflow, pool, restarts, test }) => {
+  Spawn: (letters, { backoff, capacity = 1_024, drain, isProducer, overflow, pool, restarts, test }) => {
+    const behavior = isProducer ? Producer : subject(test)
+    const shutdown = isProducer ? "2 minutes" : undefined
     const mailbox = Mailbox.bounded(capacity, overflow)
     const supervision = restarts &&
       Supervision.restart({ intensity: restarts, period: "1 hour", backoff: backoff && Schedule.spaced(backoff) })
     const spawn = pool === undefined
-      ? ActorSystem.spawn(subject(test), { drain, mailbox, supervision })
-      : Router.pool(subject(test), { size: pool, strategy: "round-robin", mailbox })
+      ? ActorSystem.spawn(behavior, { drain, mailbox, supervision, shutdown })
+      : Router.pool(behavior, { size: pool, strategy: "round-robin", mailbox, drain, shutdown })
     return Effect.map(Effect.orDie(spawn), (ref) => Actor.reply(ref, letters))
   },
   Letters: (letters, { ref }) =>

@@ -11,11 +11,16 @@ import * as ActorThread from "synod/actor/ActorThread"
 import { type Platform, ThreadPlatform } from "synod/actor/internal/threads/platform"
 import { serveOn } from "synod/actor/internal/threads/serve"
 
-/** Spawns an actor on a thread. Returns its ref, and the system of the thread. */
-export const onThread = (given: Actor.Behavior<never>, options?: ActorSystem.SpawnOptions) =>
+/** Spawns an actor on a thread. Returns its ref, the system of the thread, and an Effect that kills the thread. */
+export const onThread = (
+  given: Actor.Behavior<never>,
+  options?: ActorSystem.SpawnOptions,
+  spawnWith = ActorSystem.spawn
+) =>
   Effect.gen(function*() {
     const fork = Runtime.runFork(Runtime.updateContext(yield* Effect.runtime<never>(), () => Context.empty()))
     let system: ActorSystem.ActorSystemService
+    let terminate: () => void
     const initial = (self: never) =>
       Effect.map(ActorSystem.ActorSystem, (own) => (system = own, given.definition.initial(self)))
     const behavior = { ...given, definition: { ...given.definition, initial } }
@@ -24,14 +29,12 @@ export const onThread = (given: Actor.Behavior<never>, options?: ActorSystem.Spa
       port1.on("message", (report) => handle.emit("message", report))
       const fiber = fork(serveOn(port2, assignment, behavior))
       fiber.addObserver(() => (port1.close(), handle.emit("exit", 0)))
-      return Object.assign(handle, {
-        postMessage: port1.postMessage.bind(port1),
-        terminate: () => (assignment.port.close(), fork(Fiber.interrupt(fiber)))
-      }) as never
+      terminate = () => (assignment.port.close(), fork(Fiber.interrupt(fiber)))
+      return Object.assign(handle, { postMessage: port1.postMessage.bind(port1), terminate }) as never
     }
-    const spawn = ActorSystem.spawn(ActorThread.make("file:///guest", behavior), options)
+    const spawn = spawnWith(ActorThread.make("file:///guest", behavior), options)
     const ref = yield* Effect.provideService(spawn, ThreadPlatform, { channel: () => new MessageChannel(), start })
-    return { ref, system: system! }
+    return { ref, system: system!, kill: Effect.sync(() => terminate()) }
   })
 
 export const spawnThread = onThread(Actor.make("guest", { messages: [], initial: () => 0 }).on({}))
