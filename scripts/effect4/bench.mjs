@@ -38,15 +38,21 @@ symlinkSync(join(staged, "dist"), join(out, "dist"), "dir")
 writeFileSync(join(out, "package.json"), JSON.stringify({ ...edition, name: "synod" }))
 writeFileSync(join(out, "benchmarks", "README.md"), "")
 
-const load = (file) => import(pathToFileURL(join(out, "benchmarks", file)).href)
-const [{ main }, { suites }] = await Promise.all([load("main.js"), load("suites/index.js")])
-// several peers exist only for Effect 3
-for (const group of suites.flatMap(({ groups }) => groups)) {
-  group.implementations = group.implementations.filter(({ role }) => role === "ours")
-}
+// the other suites, and several peers, need Effect 3
+writeFileSync(
+  join(out, "benchmarks", "suites", "index.js"),
+  `import { actor } from "./actor/index.js"
+  import { durable } from "./durable/index.js"
+  export const suites = [actor, durable]
+  for (const group of suites.flatMap(({ groups }) => groups)) {
+    group.implementations = group.implementations.filter(({ role }) => role === "ours")
+  }`
+)
+
+const { main } = await import(pathToFileURL(join(out, "benchmarks", "main.js")).href)
 await main({
   ...values,
-  suites: positionals.length > 0 ? positionals : ["actor", "durable"],
+  suites: positionals,
   against: [],
   cases: values.case,
   rounds: Number(values.rounds),
