@@ -116,7 +116,7 @@ export const start = <V extends { readonly [name: string]: unknown }>(
 ): Exploration<V> => {
   validateActions(model)
   validateOptions(settings)
-  return new Check((audit) => {
+  return new Check(model, (audit) => {
     const plain = new ActionSpace(model, new Purity(settings.purity), audit)
     const { name, properties } = model
     return settings.symmetry === true
@@ -147,7 +147,7 @@ export const startSystem = <P extends Vocabulary, H>(
 ): Exploration<System<P, H>> => {
   const model = validSystem(given)
   validateOptions(settings)
-  return new Check((audit) => {
+  return new Check(model, (audit) => {
     const plain = new SystemSpace(model, new Purity(settings.purity), audit)
     const { name, properties } = model
     return settings.symmetry === true

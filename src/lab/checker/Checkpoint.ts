@@ -11,6 +11,7 @@
 import type { Exploration } from "./Checker.js"
 import { Refusal } from "./internal/Refusal.js"
 import { checkOf, complete, insideOf } from "./internal/search/exploration.js"
+import { differenceOf, outlineOf } from "./internal/search/outline.js"
 import type { Saved } from "./internal/search/SavedSearch.js"
 import * as Fields from "./internal/search/SavedSearch.js"
 import type { SavedCalls } from "./internal/space/Audit.js"
@@ -29,6 +30,8 @@ export interface Checkpoint {
   readonly search: Saved
   readonly claims: Saved
   readonly covered: number
+  /** @since 0.3.0 */
+  readonly outline?: ReadonlyMap<string, string> | undefined
   /** @since 0.3.0 */
   readonly occurrences?: ReadonlyMap<string, boolean> | undefined
   /** @since 0.3.0 */
@@ -73,13 +76,15 @@ export const save = <S>(exploration: Exploration<S>): Checkpoint => {
   const { callsRandom, encoder, isSampled, orderSeenBy } = audit
   if (encoder.hidden !== undefined) refuseSaving(`the content of a ${encoder.hidden}`)
   search.gather()
+  const calls = audit.save() // before the stores, to which it may add values
   const classes = new Set<string>()
   const plain = (value: unknown) => toPlain(value, encoder, (name) => classes.add(name))
   const stores = (space.stores?.() ?? []).map(({ values }) => values.map(plain))
   const variants = audit.stores.map((store) => [...store.variants.values()].flat().map(({ value }) => plain(value)))
   return {
     stores,
-    audit: { orderSeenBy, classes: [...classes], variants, calls: audit.save(), isSampled, callsRandom },
+    outline: outlineOf(checkOf(exploration).model, insideOf(exploration).settings),
+    audit: { orderSeenBy, classes: [...classes], variants, calls, isSampled, callsRandom },
     search: Fields.save(search, notSaved),
     claims: claims.save(),
     occurrences: insideOf(exploration).occurrences(),
@@ -88,7 +93,8 @@ export const save = <S>(exploration: Exploration<S>): Checkpoint => {
 }
 
 /**
- * Gives a new exploration of the same model, with the same settings, the state of an earlier one.
+ * Gives a new exploration of the same model, with the same settings, the state of an earlier one. Throws a `Refusal`
+ * if the data of the model differ, or if a call that the checkpoint has kept returns another result.
  *
  * @example
  * ```ts
@@ -109,6 +115,9 @@ export const save = <S>(exploration: Exploration<S>): Checkpoint => {
 export const load = <S>(exploration: Exploration<S>, checkpoint: Checkpoint): void => {
   const { claims, covered, occurrences = new Map(), search, stores } = checkpoint
   const saved = checkpoint.audit
+  const outline = outlineOf(checkOf(exploration).model, insideOf(exploration).settings)
+  const field = differenceOf(checkpoint.outline ?? outline, outline)
+  if (field !== undefined) refuseChange(`\`${field}\` differs`)
   if (saved?.orderSeenBy !== undefined) checkOf(exploration).keepOrder(saved.orderSeenBy)
   const inside = insideOf(exploration)
   const { audit } = inside.states
@@ -120,13 +129,19 @@ export const load = <S>(exploration: Exploration<S>, checkpoint: Checkpoint): vo
   for (const [at, variants] of saved?.variants.entries() ?? []) {
     for (const value of variants) audit.stores[at]!.intern(fromPlain(value, prototypes))
   }
-  audit.load(saved?.calls ?? [])
+  const place = audit.load(saved?.calls ?? [])
+  if (place !== undefined) refuseChange(`${place} returns another result`)
   audit.isSampled = saved?.isSampled ?? true
   audit.callsRandom = saved?.callsRandom ?? false
   Fields.load(inside.search, search)
   inside.claims.load(claims)
   inside.include(occurrences)
   if (inside.space instanceof SymmetricSpace) inside.space.resume(inside.search, covered)
+}
+
+const refuseChange = (change: string): never => {
+  const advice = "restore its inputs, such as environment variables and files, or start without this checkpoint"
+  throw new Refusal("invalid", "checkpoint", `the model has changed since the checkpoint: ${change}; ${advice}`)
 }
 
 /** Only the model has its classes. So a second search runs until it has met all of them, which is mostly at once. */

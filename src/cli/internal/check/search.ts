@@ -5,6 +5,7 @@ import { Refusal } from "../../../lab/checker/Checker.js"
 import * as Durations from "../../../time/Durations.js"
 import type { CheckFailed } from "../../Errors.js"
 import { BadInput } from "../../Errors.js"
+import { printNote } from "../../Output.js"
 import type { Output } from "../output/outputs.js"
 import { stopSignal } from "../process/signals.js"
 import { watching } from "./progress.js"
@@ -70,9 +71,14 @@ export const explore = (
     })
     if (keeper !== undefined) {
       const kept = yield* (yield* files).read(keeper.output, keeper.check)
-      if (kept !== undefined) yield* refusing(() => subject.load(kept))
-      // refuses a state that cannot be kept, before the search
-      else if (stops.has((yield* refusing(() => subject.run({ maxStates: 1 }))).end)) yield* refusing(subject.save)
+      if (kept !== undefined) {
+        yield* refusing(() => subject.load(kept))
+        if (!isQuiet) {
+          printNote(`continues from ${keeper.output.file}, after ${subject.progress().distinctStates} states`)
+        }
+      } else if (stops.has((yield* refusing(() => subject.run({ maxStates: 1 }))).end)) {
+        yield* refusing(subject.save) // refuses a state that cannot be kept, before the search
+      }
     }
     yield* Effect.forkScoped(Effect.map(stopSignal, () => isStopped = true))
     for (let turn = firstTurnMillis;; turn = Math.min(2 * turn, longestTurnMillis)) {

@@ -249,7 +249,7 @@ export class Explored<S, R> implements Exploration<S> {
 export class Check<S, R> implements Exploration<S> {
   inside: Explored<S, R>
 
-  constructor(readonly make: (audit: Audit) => Explored<S, R>) {
+  constructor(readonly model: object, readonly make: (audit: Audit) => Explored<S, R>) {
     this.inside = make(new Audit())
   }
 

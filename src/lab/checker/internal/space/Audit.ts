@@ -65,8 +65,10 @@ const budget = 5_000
 /** Number of calls that an audit repeats without variants. */
 const repeats = 128
 
-/** Stands for a result that a checkpoint has not kept. */
-const lost = Symbol("lost")
+/** A result of which a checkpoint has kept the text. */
+class SavedResult {
+  constructor(readonly text: string) {}
+}
 
 /** The calls of one function: all, or one in `stride`. */
 export class Site<A> {
@@ -87,7 +89,7 @@ export class Site<A> {
     return !this.audit.isRunning && this.skipped++ % this.stride === 0
   }
 
-  keep(args: ReadonlyArray<number>, result: A | typeof lost): void {
+  keep(args: ReadonlyArray<number>, result: A): void {
     if (this.calls.length >= Math.max(fewCalls, mostCalls / this.audit.sites.length)) {
       this.calls = this.calls.filter((_, at) => at % 2 === 0)
       this.stride *= 2
@@ -96,8 +98,10 @@ export class Site<A> {
   }
 }
 
-/** The calls of each function, and its stride. */
-export type SavedCalls = ReadonlyArray<readonly [stride: number, calls: ReadonlyArray<ReadonlyArray<number>>]>
+/** The stride of each function, and its calls with the texts of their results. */
+export type SavedCalls = ReadonlyArray<
+  readonly [stride: number, calls: ReadonlyArray<readonly [args: ReadonlyArray<number>, result: string]>]
+>
 
 export class Audit {
   readonly encoder: Encoder
@@ -233,8 +237,8 @@ export class Audit {
     }
   }
 
-  private expected(definition: Definition<unknown>, { args, result }: Call): string {
-    return result === lost ? this.resultOf(definition, args) : textOf(definition, result)
+  private expected(definition: Definition<unknown>, { result }: Call): string {
+    return result instanceof SavedResult ? result.text : textOf(definition, result)
   }
 
   private resultOf(definition: Definition<unknown>, args: ReadonlyArray<number>): string {
@@ -247,14 +251,29 @@ export class Audit {
   }
 
   save(): SavedCalls {
-    return this.sites.map(({ calls, stride }) => [stride, calls.map(({ args }) => args)])
+    return this.sites.map((
+      { calls, definition, stride }
+    ) => [stride, calls.map((call) => [call.args, this.expected(definition, call)])])
   }
 
-  load(saved: SavedCalls): void {
-    for (const [at, [stride, calls]] of saved.entries()) {
-      const site = this.sites[at]!
-      site.stride = stride
-      for (const args of calls) site.keep(args, lost)
+  /** Repeats the calls of a checkpoint. Returns the place of the first function that has another result now. */
+  load(saved: SavedCalls): string | undefined {
+    if (saved.length === 0 || saved.some(([stride]) => stride > 1)) {
+      this.assumed.add("the model has not changed since the checkpoint")
+    }
+    this.isRunning = true
+    try {
+      for (const [at, site] of this.sites.entries()) {
+        const [stride, calls] = saved[at] ?? [1, []]
+        site.stride = stride
+        for (const [args, text] of calls) {
+          if (this.resultOf(site.definition, args) !== text) return site.definition.place(args)
+          site.calls.push({ args, result: new SavedResult(text), isRepeated: false, total: 1, left: 0 })
+        }
+      }
+      return undefined
+    } finally {
+      this.isRunning = false
     }
   }
 }
