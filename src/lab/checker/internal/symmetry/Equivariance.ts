@@ -36,10 +36,21 @@ export const claimsOf = <S, R>(
 })
 
 /**
- * All of the first states are checked. After that, one is checked each time the number of states has grown by a
- * quarter: 31 of 1,000 states, 62 of a million.
+ * The first states are checked with their whole orbits, until this many states are renamed. Then only their claims
+ * are, for as many more.
+ */
+const budget = 1_000
+
+/**
+ * Besides, all of the first states are sampled, and then one each time the number of states has grown by a quarter: 31
+ * of 1,000 states, 62 of a million.
  */
 const first = 12
+
+/** Number of renamings on which the claims of a sampled state are checked. */
+const perSample = 48
+
+type Exchange = readonly [a: string, b: string]
 
 /**
  * Returns a function that must be called with each new state. It throws a `Refusal` that names the state and the two
@@ -50,17 +61,50 @@ export const sampled = <S>(
   classes: ReadonlyArray<ReadonlyArray<string>>
 ): (state: () => S) => void => {
   // exchanges of neighbours generate all permutations of a class
-  const exchanges = classes.flatMap((atoms) => atoms.slice(1).map((atom, i) => [atoms[i]!, atom] as const))
-  begins(model, exchanges)
+  begins(model, classes.flatMap((atoms) => atoms.slice(1).map((atom, i) => [atoms[i]!, atom] as const)))
+  const exchanges = classes.flatMap((atoms) => atoms.flatMap((a, i) => atoms.slice(i + 1).map((b) => [a, b] as const)))
+  const claimsOnly = { ...model, successors: () => [] }
   let seen = 0
   let next = 1
   let checked = 0
-  return (state) => {
+  let spent = 0
+  return (decode) => {
     seen++
-    if (seen < next || exchanges.length === 0) return
+    if ((seen < next && spent >= 2 * budget) || exchanges.length === 0) return
+    const state = decode()
+    if (spent < budget) spent += compareOrbit(model, state, exchanges, budget - spent)
+    else spent += compareOrbit(claimsOnly, state, exchanges, perSample)
+    if (seen < next) return
     next = seen < first ? seen + 1 : Math.ceil(seen * 5 / 4)
     const [a, b] = exchanges[checked++ % exchanges.length]!
-    compare(model, state(), a, b)
+    compare(model, state, a, b)
+  }
+}
+
+/** Compares a state with the others of its orbit, the nearest first. Returns the number of renamings, about `most`. */
+const compareOrbit = <S>(model: Renamable<S>, state: S, exchanges: ReadonlyArray<Exchange>, most: number): number => {
+  const orbit = new Map([[model.textOf(state), state]])
+  let spent = 0
+  for (const member of orbit.values()) {
+    for (const [a, b] of exchanges) {
+      if (spent++ >= most) return spent
+      const renamed = model.rename(member, exchangeOf(a, b))
+      const text = model.textOf(renamed)
+      if (orbit.has(text) && member !== state) continue
+      if (!orbit.has(text)) orbit.set(text, renamed)
+      spent += compare(model, member, a, b, renamed)
+    }
+  }
+  return spent
+}
+
+/** Returns undefined if a function of the model throws. The search reports that with its place. */
+const attempt = <A>(run: () => A): A | undefined => {
+  try {
+    return run()
+  } catch (error) {
+    if (error instanceof Refusal) throw error
+    return undefined
   }
 }
 
@@ -70,7 +114,7 @@ export const sampled = <S>(
  */
 const begins = <S>(
   { initial, name, rename, textOf }: Renamable<S>,
-  exchanges: ReadonlyArray<readonly [a: string, b: string]>
+  exchanges: ReadonlyArray<Exchange>
 ): void => {
   const known = new Set(initial.map(textOf))
   for (const state of initial) {
@@ -94,12 +138,19 @@ const refuse = (name: string, a: string, b: string, what: string, state: unknown
   )
 }
 
-const compare = <S>(model: Renamable<S>, state: S, a: string, b: string): void => {
+/** Returns the number of successors that it has renamed. */
+const compare = <S>(
+  model: Renamable<S>,
+  state: S,
+  a: string,
+  b: string,
+  renamed = model.rename(state, exchangeOf(a, b))
+): number => {
   const { claims, name, rename, stepClaims, successors, textOf } = model
   const exchange = exchangeOf(a, b)
   const differ = (what: string) => refuse(name, a, b, what, state)
-  const renamed = rename(state, exchange)
-  const steps = successors(state)
+  const steps = attempt(() => successors(state))
+  if (steps === undefined) return 0
   const images = steps.map(({ after }) => rename(after, exchange))
   const expected = images.map(textOf)
   const found = successors(renamed).map(({ after }) => textOf(after))
@@ -108,14 +159,15 @@ const compare = <S>(model: Renamable<S>, state: S, a: string, b: string): void =
     differ(`its successors differ${missing === undefined ? "" : ` by ${missing.event}`} in`)
   }
   for (const claim of claims) {
-    if (claim.holds(state) !== claim.holds(renamed)) differ(`${claim.name} differs in`)
+    if (attempt(() => claim.holds(state)) !== attempt(() => claim.holds(renamed))) differ(`${claim.name} differs in`)
   }
   for (const claim of stepClaims) {
     for (const [i, { after, event }] of steps.entries()) {
       if (textOf(after) === textOf(state)) continue // a step that changes nothing does not count
-      const holds = claim.holds({ before: state, event, after })
+      const holds = attempt(() => claim.holds({ before: state, event, after }))
       const image = { before: renamed, event: permuteWords(event, exchange), after: images[i]! }
-      if (claim.holds(image) !== holds) differ(`${claim.name} differs, of ${event}, in`)
+      if (attempt(() => claim.holds(image)) !== holds) differ(`${claim.name} differs, of ${event}, in`)
     }
   }
+  return steps.length
 }

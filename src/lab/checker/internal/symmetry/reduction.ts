@@ -23,8 +23,9 @@ export const reducedActions = <V extends { readonly [name: string]: unknown }>(
   model: ActionModel<V>,
   settings: Settings
 ): SymmetricSpace => {
-  const { actions, name, properties, symmetry = [] } = model
+  const { actions, boundary, name, properties, symmetry = [] } = model
   refuseUnsound(name, properties, symmetry, settings)
+  const { claims, stepClaims } = claimsOf(properties)
   const guard = sampled<V>({
     name,
     initial: model.initial,
@@ -34,7 +35,8 @@ export const reducedActions = <V extends { readonly [name: string]: unknown }>(
       ),
     rename: (state, permutation) => renaming(name, () => permuteState(state, permutation)),
     textOf: encode,
-    ...claimsOf(properties)
+    claims: boundary === undefined ? claims : [...claims, { name: "the boundary", holds: boundary }],
+    stepClaims
   }, symmetry)
   // the space decodes states of its own model
   return new SymmetricSpace(space, space, symmetry, (state) => guard(state as () => V))
