@@ -16,7 +16,7 @@ import type { System, SystemModel } from "../model/SystemModel.js"
 import { Check, Explored } from "./internal/search/exploration.js"
 import { ActionSpace } from "./internal/space/ActionSpace.js"
 import { Purity } from "./internal/space/Purity.js"
-import type { Readable } from "./internal/space/Space.js"
+import type { Occurrences, Readable } from "./internal/space/Space.js"
 import { SystemSpace } from "./internal/space/SystemSpace.js"
 import { reducedActions, reducedSystem } from "./internal/symmetry/reduction.js"
 import type { SymmetricSpace } from "./internal/symmetry/SymmetricSpace.js"
@@ -166,6 +166,11 @@ class Reduced<S, R> extends Explored<S, R> {
     settings: Settings
   ) {
     super(orbits, states, model, properties, settings)
+  }
+
+  override occurrences(): Occurrences {
+    this.include(this.orbits.occurrences())
+    return super.occurrences()
   }
 
   override run(limits: Limits = {}): Report<S> {

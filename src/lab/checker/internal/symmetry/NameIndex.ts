@@ -36,6 +36,8 @@ export class Lexicon {
   /** The words of each key's digest. */
   readonly lows: Array<number> = []
   readonly highs: Array<number> = []
+  /** The numbers of the classes of which some part has a name. */
+  readonly usedClasses = new Set<number>()
   private readonly numbers: ReadonlyMap<string, number>
   private readonly firstOf: ReadonlyArray<number>
   private readonly sizeOf: ReadonlyArray<number>
@@ -100,6 +102,7 @@ export class Lexicon {
     const occurring = new Set<number>()
     const plain = text(this.saying((atom) => {
       occurring.add(atom)
+      this.usedClasses.add(this.classOf[atom]!)
       return `${atom}`
     }))
     const atoms = Int32Array.from(occurring).toSorted()

@@ -55,6 +55,11 @@ export class Orbits {
     this.sorted = this.identity.slice()
   }
 
+  /** Whether some state so far has a name of the class with this number. */
+  isUsed(at: number): boolean {
+    return this.lexicon.usedClasses.has(at)
+  }
+
   /** Sets `low` and `high` to the fingerprint of the state's orbit. */
   canonical(vector: Int32Array, length: number): void {
     if (this.collect(vector, length)) this.sum()

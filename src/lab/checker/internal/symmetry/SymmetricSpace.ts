@@ -3,7 +3,7 @@
  * orbit, so traces are runs of the model and need no renaming. Only the fingerprint is that of the orbit.
  */
 import { Entry } from "../search/Frontier.js"
-import type { Parts, Sink, Space, Store } from "../space/Space.js"
+import type { Occurrences, Parts, Sink, Space, Store } from "../space/Space.js"
 import { maxParts } from "../space/Space.js"
 import { Orbits } from "./Orbits.js"
 
@@ -36,12 +36,19 @@ export class SymmetricSpace implements Space, Sink {
     private readonly space: Space,
     /** Describes the parts of the original space's states. */
     private readonly parts: Parts,
-    classes: ReadonlyArray<ReadonlyArray<string>>,
+    private readonly classes: ReadonlyArray<ReadonlyArray<string>>,
     /** Receives the expanded states, and throws if the model is not symmetric. */
     private readonly guard: (state: () => unknown) => void
   ) {
     this.orbits = new Orbits(parts, classes)
     this.isInside = space.isInside
+  }
+
+  /** Returns whether the names of each class have occurred. Those that never do are probably mistyped. */
+  occurrences(): Occurrences {
+    return new Map(
+      this.classes.map((atoms, at) => [`${atoms.join("/")} of the symmetry in a state`, this.orbits.isUsed(at)])
+    )
   }
 
   /** Continues a search that has expanded orbits with this number of states. */
