@@ -373,7 +373,8 @@ export class SystemSpace<P extends Vocabulary, H>
   }
 
   premises(concern: Concern): ReadonlyArray<string> {
-    return premisesOfSystem(this.model, concern)
+    const hasDisks = this.nodes.some(({ stepping }) => stepping.protocol.durable !== undefined)
+    return premisesOfSystem(this.model, concern, hasDisks)
   }
 
   kinds(): Iterable<string> {

@@ -1,4 +1,4 @@
-/** What verdicts assume of the fairness and the time of a model. Each text continues "assuming that". */
+/** What verdicts assume of the fairness, the time and the disks of a model. Each text continues "assuming that". */
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import { type FairActions, ofSystems } from "../../../model/Fairness.js"
 import type { SystemModel } from "../../../model/SystemModel.js"
@@ -19,11 +19,15 @@ export const premisesOfActions = (
 }
 
 export const premisesOfSystem = <P extends Vocabulary, H>(
-  { fairness, faults, time }: SystemModel<P, H>,
-  concern: Concern
+  { durability, fairness, faults, time }: SystemModel<P, H>,
+  concern: Concern,
+  hasDisks: boolean
 ): ReadonlyArray<string> => {
   const found: Array<string> = []
   if (time.kind === "synchronous") found.push("nodes run in synchronous rounds, and each timer lasts one round")
+  if (hasDisks && durability === "atomic" && faults.crashes > 0) {
+    found.push("no crash interrupts a write (atomic durability)")
+  }
   if (concern === "states") return found
   if (time.kind === "partiallySynchronous") {
     found.push(`from some time on, each message arrives within ${time.delta * time.tick} ms`)
