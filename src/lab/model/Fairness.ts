@@ -8,6 +8,7 @@
  *
  * @since 0.1.0
  */
+import { exactly } from "./internal/arity.js"
 
 /**
  * @since 0.1.0
@@ -41,8 +42,11 @@ export interface FairActions {
  * @since 0.1.0
  * @category constructors
  */
-export const each = (kind: Strength, actions: ReadonlyArray<string>): ReadonlyArray<FairActions> =>
-  actions.map((action) => ({ kind, actions: [action] }))
+export const each = exactly(
+  "Fairness.each",
+  (kind: Strength, actions: ReadonlyArray<string>): ReadonlyArray<FairActions> =>
+    actions.map((action) => ({ kind, actions: [action] }))
+)
 
 /**
  * Returns one fairness class for all these actions, so that any of them satisfies it.
@@ -58,9 +62,12 @@ export const each = (kind: Strength, actions: ReadonlyArray<string>): ReadonlyAr
  * @since 0.1.0
  * @category constructors
  */
-export const together = (kind: Strength, actions: ReadonlyArray<string>): ReadonlyArray<FairActions> => [
-  { kind, actions }
-]
+export const together = exactly(
+  "Fairness.together",
+  (kind: Strength, actions: ReadonlyArray<string>): ReadonlyArray<FairActions> => [
+    { kind, actions }
+  ]
+)
 
 /**
  * The fairness of a system of nodes. There is a class for each message (or each channel of an ordered network), each

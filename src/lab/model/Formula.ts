@@ -18,6 +18,7 @@
  *
  * @since 0.1.0
  */
+import { exactly, surplusOf } from "./internal/arity.js"
 
 /**
  * A step as claims see it. It changes the state. `event` is the name of the action, delivery or fault.
@@ -43,6 +44,15 @@ export type Formula<S> =
   | { readonly _tag: "And" | "Or" | "Until" | "Release"; readonly left: Formula<S>; readonly right: Formula<S> }
   | { readonly _tag: "Next"; readonly of: Formula<S> }
 
+/** Joins two or more formulas. The second signature is for `formulas.reduce(Formula.and)`. */
+interface Connective {
+  <S>(first: Formula<S>, second: Formula<S>, third: Formula<S>, ...more: ReadonlyArray<Formula<S>>): Formula<S>
+  <S>(left: Formula<S>, right: Formula<S>): Formula<S>
+}
+
+const connective = (_tag: "And" | "Or"): Connective => <S>(...all: ReadonlyArray<Formula<S>>): Formula<S> =>
+  [all[1]!, ...surplusOf(all, 2)].reduce((left, right) => ({ _tag, left, right }), all[0]!)
+
 /**
  * True if the state satisfies the predicate.
  *
@@ -57,7 +67,10 @@ export type Formula<S> =
  * @since 0.1.0
  * @category constructors
  */
-export const state = <S>(holds: (state: S) => boolean): Formula<S> => ({ _tag: "State", holds })
+export const state = exactly(
+  "Formula.state",
+  <S>(holds: (state: S) => boolean): Formula<S> => ({ _tag: "State", holds })
+)
 
 /**
  * True if the next step satisfies the predicate. False if the run has ended.
@@ -73,7 +86,10 @@ export const state = <S>(holds: (state: S) => boolean): Formula<S> => ({ _tag: "
  * @since 0.1.0
  * @category constructors
  */
-export const step = <S>(holds: (step: Step<S>) => boolean): Formula<S> => ({ _tag: "Step", holds })
+export const step = exactly(
+  "Formula.step",
+  <S>(holds: (step: Step<S>) => boolean): Formula<S> => ({ _tag: "Step", holds })
+)
 
 /**
  * True if `of` is false.
@@ -81,15 +97,15 @@ export const step = <S>(holds: (step: Step<S>) => boolean): Formula<S> => ({ _ta
  * @since 0.1.0
  * @category connectives
  */
-export const not = <S>(of: Formula<S>): Formula<S> => ({ _tag: "Not", of })
+export const not = exactly("Formula.not", <S>(of: Formula<S>): Formula<S> => ({ _tag: "Not", of }))
 
 /**
- * True if both formulas are true.
+ * True if all formulas are true.
  *
  * @since 0.1.0
  * @category connectives
  */
-export const and = <S>(left: Formula<S>, right: Formula<S>): Formula<S> => ({ _tag: "And", left, right })
+export const and: Connective = connective("And")
 
 /**
  * True if at least one of the formulas is true.
@@ -97,7 +113,7 @@ export const and = <S>(left: Formula<S>, right: Formula<S>): Formula<S> => ({ _t
  * @since 0.1.0
  * @category connectives
  */
-export const or = <S>(left: Formula<S>, right: Formula<S>): Formula<S> => ({ _tag: "Or", left, right })
+export const or: Connective = connective("Or")
 
 /**
  * True if `left` is false or `right` is true.
@@ -116,7 +132,10 @@ export const or = <S>(left: Formula<S>, right: Formula<S>): Formula<S> => ({ _ta
  * @since 0.1.0
  * @category connectives
  */
-export const implies = <S>(left: Formula<S>, right: Formula<S>): Formula<S> => or(not(left), right)
+export const implies = exactly(
+  "Formula.implies",
+  <S>(left: Formula<S>, right: Formula<S>): Formula<S> => or(not(left), right)
+)
 
 /**
  * True if `of` is true from the next state on.
@@ -134,7 +153,7 @@ export const implies = <S>(left: Formula<S>, right: Formula<S>): Formula<S> => o
  * @since 0.1.0
  * @category temporal
  */
-export const next = <S>(of: Formula<S>): Formula<S> => ({ _tag: "Next", of })
+export const next = exactly("Formula.next", <S>(of: Formula<S>): Formula<S> => ({ _tag: "Next", of }))
 
 /**
  * `left` is true until `right` becomes true, which must happen. If `right` is already true, `left` need not be.
@@ -154,7 +173,10 @@ export const next = <S>(of: Formula<S>): Formula<S> => ({ _tag: "Next", of })
  * @since 0.1.0
  * @category temporal
  */
-export const until = <S>(left: Formula<S>, right: Formula<S>): Formula<S> => ({ _tag: "Until", left, right })
+export const until = exactly(
+  "Formula.until",
+  <S>(left: Formula<S>, right: Formula<S>): Formula<S> => ({ _tag: "Until", left, right })
+)
 
 /**
  * `right` is true up to and including the first state in which `left` is true, or forever if `left` never is.
@@ -174,7 +196,10 @@ export const until = <S>(left: Formula<S>, right: Formula<S>): Formula<S> => ({ 
  * @since 0.1.0
  * @category temporal
  */
-export const release = <S>(left: Formula<S>, right: Formula<S>): Formula<S> => ({ _tag: "Release", left, right })
+export const release = exactly(
+  "Formula.release",
+  <S>(left: Formula<S>, right: Formula<S>): Formula<S> => ({ _tag: "Release", left, right })
+)
 
 /**
  * True now and from every later state on.
@@ -190,7 +215,10 @@ export const release = <S>(left: Formula<S>, right: Formula<S>): Formula<S> => (
  * @since 0.1.0
  * @category temporal
  */
-export const always = <S>(of: Formula<S>): Formula<S> => release({ _tag: "Constant", value: false }, of)
+export const always = exactly(
+  "Formula.always",
+  <S>(of: Formula<S>): Formula<S> => release({ _tag: "Constant", value: false }, of)
+)
 
 /**
  * True now or from some later state on.
@@ -212,4 +240,7 @@ export const always = <S>(of: Formula<S>): Formula<S> => release({ _tag: "Consta
  * @since 0.1.0
  * @category temporal
  */
-export const eventually = <S>(of: Formula<S>): Formula<S> => until({ _tag: "Constant", value: true }, of)
+export const eventually = exactly(
+  "Formula.eventually",
+  <S>(of: Formula<S>): Formula<S> => until({ _tag: "Constant", value: true }, of)
+)

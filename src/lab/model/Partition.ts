@@ -4,6 +4,7 @@
  * @since 0.1.0
  */
 import type { NodeId } from "../../core/NodeId.js"
+import { exactly } from "./internal/arity.js"
 
 /**
  * For each receiver, the senders that it does not hear. A cut may affect only one direction.
@@ -42,11 +43,14 @@ export interface Partitions {
  * @since 0.1.0
  * @category constructors
  */
-export const between = (left: ReadonlyArray<NodeId>, right: ReadonlyArray<NodeId>): Cut =>
-  new Map([
-    ...left.map((node) => [node, new Set(right)] as const),
-    ...right.map((node) => [node, new Set(left)] as const)
-  ])
+export const between = exactly(
+  "Partition.between",
+  (left: ReadonlyArray<NodeId>, right: ReadonlyArray<NodeId>): Cut =>
+    new Map([
+      ...left.map((node) => [node, new Set(right)] as const),
+      ...right.map((node) => [node, new Set(left)] as const)
+    ])
+)
 
 /**
  * Returns every way to divide the nodes into two sides: 2^(n - 1) - 1 cuts. Throws a `RangeError` for more than 12

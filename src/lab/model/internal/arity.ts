@@ -1,0 +1,16 @@
+/** JavaScript drops surplus arguments. In a model, each of them is a condition that nobody would check. */
+
+/** Returns the arguments after the first `count`. An index is not one: `map` and `reduce` pass it to their callback. */
+export const surplusOf = <A>(args: ReadonlyArray<A>, count: number): ReadonlyArray<A> =>
+  typeof args[count] === "number" ? [] : args.slice(count)
+
+/** Returns the same function, which throws a `RangeError` for more arguments than it declares. */
+export const exactly = <F extends (...args: never) => unknown>(name: string, make: F): F => {
+  const checked = (...args: ReadonlyArray<unknown>): unknown => {
+    if (surplusOf(args, make.length).length === 0) return Reflect.apply(make, undefined, args)
+    throw new RangeError(
+      `${name} takes ${make.length === 1 ? "one argument" : "two arguments"}, but got ${args.length}`
+    )
+  }
+  return checked as unknown as F // it passes its arguments on
+}
