@@ -36,6 +36,23 @@ const formOfTime = (cell: string): string | undefined => {
   return separator && `${separator}${clock.indexOf(":")}${zone}${zone === "Z" ? clock.length : ""}`
 }
 
+/** The names of months in English, German, French and Spanish, and of weekdays in English. Cells are Latin-1 bytes. */
+const calendarWord = new RegExp(
+  "(?<![a-z\\x80-\\xff])(?:jan(?:uary?|v|vier)?|feb(?:ruary?|rero)?|f.{1,2}v(?:r|rier)?|mar(?:ch|s|zo)?|m[\\x80-\\xff]{1,2}rz?|" +
+    "a[pvb]r(?:il)?|ma[yi]|mayo|jun(?:e|i|io)?|juin|jul(?:y|i|io)?|juil(?:let)?|aug(?:ust)?|ao.{1,2}t|ago(?:sto)?|" +
+    "sep(?:t|tember|ti?embre)?|o[ck]t(?:ober|[ou]bre)?|nov(?:ember|i?embre)?|de[cz](?:ember)?|" +
+    "d[\\x80-\\xff]{1,2}c(?:embre)?|dic(?:iembre)?|ene(?:ro)?|(?:mon|fri|sun)(?:day)?|tue(?:sday)?|wed(?:nesday)?|" +
+    "thu(?:rsday)?|sat(?:urday)?)(?![a-z\\x80-\\xff])",
+  "i"
+)
+
+/** Whether a cell is a date, a period or an amount that begins with a word: `Jan 5 2024`, `May`, `Q1 2024`, `USD 10`. */
+const isWordedValue = (cell: string): boolean =>
+  cell.length <= 64 && (
+    /^(?:(?:[QHW]|KW|CW) ?\d\d?[-/ ]\d{2,4}|(?:USD|EUR|GBP|CHF|JPY|CNY|INR|[A-Z]{1,2}\$) ?-?\d[\d.,]*)$/.test(cell) ||
+    (/\d|^\S+$/.test(cell) && calendarWord.test(cell))
+  )
+
 /** A date, a time or an amount has no order as a text either. */
 const adviceFor = (cell: string): string =>
   /\d[/:]\d|\d[.-]\d+[.-]\d|[$%\x80-\xff]/.test(cell) && /\d/.test(cell)
@@ -56,6 +73,10 @@ export class ColumnSurvey {
   /** A number whose last digits a float64 would lose. */
   private huge: string | undefined = undefined
 
+  /** The dates and amounts that begin with a word. */
+  private worded = 0
+  private firstWorded: string | undefined = undefined
+
   private firstNumber: string | undefined = undefined
   /** The form of the first time, and a time in another form. */
   private form: string | undefined = undefined
@@ -70,6 +91,9 @@ export class ColumnSurvey {
     if (/^[-+($.\x80-\xff]{0,4}\d/.test(cell) && !/^\d{4}-\d\d-\d\d/.test(cell)) {
       this.numeric++
       this.firstNumber ??= `line ${line}: ${shown(cell)}`
+    } else if (this.cells <= 1_000 + 4 * this.worded && isWordedValue(cell)) { // other columns of text are not slowed down
+      this.worded++
+      this.firstWorded ??= `line ${line}: ${shown(cell)}`
     }
     const form = formOfTime(cell)
     if (form !== undefined && form !== (this.form ??= form)) this.otherTime ??= `line ${line}: ${shown(cell)}`
@@ -87,6 +111,10 @@ export class ColumnSurvey {
     if (this.otherTime !== undefined) {
       return `${this.otherTime} has another zone or form than the times before it, and times are sorted as text; ` +
         "convert them to one zone and form"
+    }
+    if (this.worded > 0 && 2 * (this.worded + this.numeric) > this.cells) {
+      return `${this.firstWorded} looks like a date or an amount, but is sorted as text, so Feb precedes Jan; ` +
+        "write dates as 2024-01-31 and amounts as plain numbers, or confirm with --type text"
     }
     if (this.numeric < 2) return undefined
     return `${this.firstNumber} and ${this.numeric - 1} more cells begin like numbers, but most do not, so 10 ` +
