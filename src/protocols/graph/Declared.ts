@@ -10,7 +10,7 @@ export type DeclaredFormat = "dimacs" | "matrix-market" | "metis"
 
 /** Returns the format that the first line of a file declares, or undefined. METIS files declare none. */
 export const recognised = (firstLine: string): DeclaredFormat | undefined =>
-  /^%%MatrixMarket\s/i.test(firstLine)
+  /^%%?MatrixMarket\s/i.test(firstLine)
     ? "matrix-market"
     : /^(c(\s|$)|p\s+[a-z]+\s+\d+\s+\d+\s*$)/.test(firstLine)
     ? "dimacs"
@@ -23,11 +23,15 @@ const fewVertices = 2 ** 20
 /** DIMACS lines about vertices: `n 1 s` is the source of a flow. */
 const aboutVertices = ["n", "v", "d", "x"]
 
+const hashOf = (source: number, target: number): number =>
+  Math.imul(Math.imul(source, 0x9e3779b1) >>> 7, Math.imul(target, 0x85ebca6b) >>> 11)
+
 export interface DeclaredOptions {
   readonly isWeighted: boolean
   /** Whether the vertices come from a list. */
   readonly isListed: boolean
   readonly add: TakeEdge
+  readonly warn: ((warning: string) => void) | undefined
 }
 
 export class DeclaredEdges {
@@ -41,6 +45,8 @@ export class DeclaredEdges {
   /** For METIS: the vertex of the next line, and whether neighbours have weights. */
   private row = 0
   private hasWeights = false
+  /** For METIS: 0 if each entry has its reverse, and almost never otherwise. */
+  private imbalance = 0
   /** How often each edge may occur. */
   private repeats: ReadonlyArray<number> = [1]
   private readonly lines: Lines
@@ -51,7 +57,9 @@ export class DeclaredEdges {
       ignored: format === "dimacs" ? aboutVertices : [],
       keepsEmpty: format === "metis",
       onComment: (text, line) => {
-        if (format === "matrix-market" && /^%%MatrixMarket/i.test(text)) this.head(text, line)
+        if (format === "matrix-market" && /^%%?MatrixMarket/i.test(text) && (line === 1 || text.startsWith("%%"))) {
+          this.head(text, line)
+        }
       }
     })
   }
@@ -63,6 +71,13 @@ export class DeclaredEdges {
   finish(): void {
     const { edges, found, repeats, vertices } = this
     if (vertices === undefined) throw new MalformedLine(1, `how many vertices there are, as ${this.format} has it`)
+    if (this.format === "metis" && found === edges && edges > 0 && this.imbalance === 0) {
+      this.options.warn?.(
+        `the header declares ${edges} edges, and the file has ${
+          Math.ceil(found / 2)
+        } in both directions; it may be incomplete`
+      )
+    }
     if (repeats.some((times) => found === edges * times)) return
     throw new RangeError(`the header declares ${edges} edges, and the file has ${found}; it may be incomplete`)
   }
@@ -127,6 +142,7 @@ export class DeclaredEdges {
     this.row++
     for (let i = 0; i < fields.length; i += width) {
       this.found++
+      this.imbalance = (this.imbalance + hashOf(this.row, fields.at(i)!) - hashOf(fields.at(i)!, this.row)) | 0
       this.add(this.row, fields.at(i)!, this.hasWeights ? fields.at(i + 1) : undefined, number, false)
     }
   }

@@ -157,6 +157,12 @@ export interface ReaderOptions extends Pick<Options, "isDirected" | "keepsLoops"
    * @since 0.3.0
    */
   readonly onUnread?: ((columns: ReadonlyArray<string | number>) => void) | undefined
+  /**
+   * Receives each doubt about a file that is read nevertheless.
+   *
+   * @since 0.3.0
+   */
+  readonly warn?: ((warning: string) => void) | undefined
 }
 
 /**
@@ -221,15 +227,15 @@ export class EdgeReader {
 
   /** The first line with content decides the format. */
   private begin(firstLine: string): void {
-    const { format = "edges", isWeighted = true, names } = this.options
+    const { format = "edges", isWeighted = true, names, warn } = this.options
     const found = recognised(firstLine) ?? (format === "edges" ? undefined : format)
     if (firstLine === "" && found !== "metis") return
     this.isBegun = true
-    if (found === "matrix-market" && !firstLine.startsWith("%%")) {
+    if (found === "matrix-market" && !/^%(?:%|MatrixMarket\s)/i.test(firstLine)) {
       throw new MalformedLine(1, "`%%MatrixMarket matrix coordinate ...`")
     }
     if (found === undefined) return
-    this.declared = new DeclaredEdges(found, { isWeighted, isListed: names !== undefined, add: this.add })
+    this.declared = new DeclaredEdges(found, { isWeighted, isListed: names !== undefined, add: this.add, warn })
   }
 
   private readonly add = (

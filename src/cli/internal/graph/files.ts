@@ -171,9 +171,19 @@ const readerOf = (layout: Layout, asked: Asked, list: string | undefined): Reade
     return { push: (bytes) => lines.push(bytes), finish }
   }
   if (format === "edges" || format === "dimacs" || format === "matrix-market" || format === "metis") {
-    const options = { format, names: listed(listedIds), isDirected, isWeighted, weightColumn, weightName, onUnread }
+    const options = {
+      format,
+      names: listed(listedIds),
+      isDirected,
+      isWeighted,
+      weightColumn,
+      weightName,
+      onUnread,
+      warn
+    }
     const reader = new EdgeReader(options)
-    return { push: (bytes) => reader.push(bytes), finish: () => numbered(reader.finish()) }
+    const step = format === "metis" && asked.format === "auto" ? guessingMetis : <A>(run: () => A) => run()
+    return { push: (bytes) => step(() => reader.push(bytes)), finish: () => numbered(step(() => reader.finish())) }
   }
   if (list !== undefined && format !== "adjacency-list") {
     throw new RangeError(`a file in the format ${format} lists its vertices itself; leave out --vertices`)
@@ -183,6 +193,17 @@ const readerOf = (layout: Layout, asked: Asked, list: string | undefined): Reade
     documents[format](text, graph)
     return graph.finish()
   })
+}
+
+/** Only its name says that a file is METIS, so an error names that guess. */
+const guessingMetis = <A>(run: () => A): A => {
+  try {
+    return run()
+  } catch (error) {
+    if (!(error instanceof MalformedLine || error instanceof RangeError)) throw error
+    const advice = "the name of the file stands for METIS, and --format edges reads a list of edges"
+    throw new RangeError(`${error.message}; ${advice}`, { cause: error })
+  }
 }
 
 const listedIds = (text: string) => {
