@@ -10,17 +10,17 @@ import { afterAll, describe, expect, it } from "vitest"
 const folder = mkdtempSync(join(tmpdir(), "synod-guesses-"))
 afterAll(() => rmSync(folder, { recursive: true }))
 
-const fileOf = (text: string) => {
-  writeFileSync(join(folder, "table"), text, "latin1")
-  return join(folder, "table")
+const fileOf = (text: string, name = "table") => {
+  writeFileSync(join(folder, name), text, "latin1")
+  return join(folder, name)
 }
 
 describe("a graph", () => {
-  const read = async (text: string, more = {}) => {
+  const read = async (text: string, more = {}, name = undefined) => {
     const warnings = []
     const asked = { format: "auto", isDirected: true, isWeighted: true, properties: {}, ...more }
     const { graph } = await Effect.runPromise(
-      readGraph({ ...asked, edges: fileOf(text), warn: (warning) => warnings.push(warning) })
+      readGraph({ ...asked, edges: fileOf(text, name), warn: (warning) => warnings.push(warning) })
     )
     return { vertices: graph.vertices, weights: [...graph.leaving.weights ?? []], warning: warnings.join() }
   }
@@ -39,6 +39,21 @@ describe("a graph", () => {
       expect(await read(text, { hasHeader: true })).toMatchObject({ vertices: 3, warning: "" })
     }
     expect((await read("0,1\n1,2\n")).warning).toBe("")
+  })
+
+  it("names the guess of METIS, and a header that counts each edge twice", async () => {
+    await expect(read("1 2\n2 3\n3 1\n", {}, "a.graph")).rejects.toThrow(/METIS.*--format edges/)
+    expect((await read("4 4\n2\n1 3\n2\n\n", {}, "a.graph")).warning).toMatch(/declares 4 edges.*has 2/)
+    for (const text of ["3 2\n2\n1 3\n2\n", "3 3\n2\n3\n1\n"]) {
+      expect((await read(text, {}, "a.graph")).warning).toBe("")
+    }
+  })
+
+  it("is read from Matrix Market with one percent sign", async () => {
+    for (const name of ["a.mtx", "a.txt"]) {
+      expect(await read("%MatrixMarket matrix coordinate integer symmetric\n4 4 1\n2 1 7\n", {}, name))
+        .toEqual({ vertices: 4, weights: [7, 7], warning: "" })
+    }
   })
 
   it("is not read from the Trivial Graph Format", async () => {
@@ -66,6 +81,24 @@ describe("a sort", () => {
       expect(await warningOf(`t\n2024-03-31T01:00:00Z\n2024-03-31${other}\n`, "t")).toMatch(/line 3.*another zone/)
     }
     expect(await warningOf("t\n2024-03-31T01:00:00Z\n2023-01-01T00:00:00Z\n", "t")).toBe("")
+  })
+
+  it("names dates and amounts that begin with a word", async () => {
+    for (
+      const cells of [
+        "Jan 5 2024|Feb 1 2024",
+        "March|April",
+        "Mon 5 Feb|Tue 6 Feb",
+        "Okt-24|Mär-24",
+        "Q1 2024|Q4 2023",
+        "USD 10|USD 9"
+      ]
+    ) {
+      const text = `d\n${cells.replace("|", "\n")}\n`
+      expect(await warningOf(text, "d"), cells).toMatch(/line 2.*sorted as text/)
+      expect(await warningOf(text, "d", true, "text")).toBe("")
+    }
+    expect(await warningOf("name\nMay\nMarta\nJan Novak\nuser 7\n", "name")).toBe("")
   })
 
   it("finds a column in Latin-1, and does not advise to sort dates as text", async () => {
