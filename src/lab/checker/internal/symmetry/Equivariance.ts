@@ -158,8 +158,16 @@ const compare = <S>(
     const missing = steps[expected.findIndex((text) => !found.includes(text))]
     differ(`its successors differ${missing === undefined ? "" : ` by ${missing.event}`} in`)
   }
-  for (const claim of claims) {
-    if (attempt(() => claim.holds(state)) !== attempt(() => claim.holds(renamed))) differ(`${claim.name} differs in`)
+  // a successor outside of the boundary is never expanded, so it is compared here
+  for (
+    const [one, image] of [
+      [state, renamed],
+      ...steps.map(({ after }, i) => [after, images[i]!] as const)
+    ] as const
+  ) {
+    for (const { holds, name: claim } of claims) {
+      if (attempt(() => holds(one)) !== attempt(() => holds(image))) refuse(name, a, b, `${claim} differs in`, one)
+    }
   }
   for (const claim of stepClaims) {
     for (const [i, { after, event }] of steps.entries()) {
