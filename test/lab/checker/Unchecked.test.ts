@@ -146,9 +146,11 @@ describe("a surplus argument", () => {
 
   it("law: is refused elsewhere", () => {
     for (const name of ["state", "step", "not", "next", "always", "eventually"]) {
-      expect(() => Formula[name](yes, no)).toThrow(`Formula.${name} takes one argument, but got 2`)
+      expect(() => Reflect.get(Formula, name)(yes, no)).toThrow(`Formula.${name} takes one argument, but got 2`)
     }
-    for (const name of ["implies", "until", "release"]) expect(() => Formula[name](yes, yes, no)).toThrow(/takes two/)
+    for (const name of ["implies", "until", "release"]) {
+      expect(() => Reflect.get(Formula, name)(yes, yes, no)).toThrow(/takes two/)
+    }
     for (const make of [Fairness.each, Fairness.together]) expect(() => make("weak", ["a"], ["b"])).toThrow(/takes two/)
     expect(() => Partition.between(["a"], ["b"], ["c"])).toThrow(/takes two/)
   })
