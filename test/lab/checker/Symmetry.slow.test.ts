@@ -146,7 +146,7 @@ describe("symmetry", () => {
     const byOrder = { ...action, step: (v: Variables) => step(v).filter((next) => !("at.c" in next) || v["at.a"]! > 0) }
     expect(() => check({ ...favourite, actions: [byOrder, ...others] }, { symmetry: true }))
       .toThrow(
-        /^any treats (a and b|b and c) differently, although .*: its successors differ by rule [01] in \{/
+        /^any treats [ab] and [bc] differently, although .*: its successors differ by rule [01] in \{/
       )
     const claim = { name: "a leads", kind: "sometimes", holds: (v: Variables) => v.leader === "a" } as const
     expect(() => check({ ...favourite, properties: [claim] }, { symmetry: true }))
