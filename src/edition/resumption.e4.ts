@@ -36,7 +36,7 @@ export const internals = (fiber: AnyFiber) => fiber as InternalFiber
 const maxRounds = 2_048
 
 /** The original timer. A test or a simulation may replace the global one, and the queue must outlive both. */
-const nextTurn: (run: () => void) => void = globalThis.setImmediate ?? globalThis.setTimeout
+export const nextTurn: (run: () => void) => void = globalThis.setImmediate ?? globalThis.setTimeout
 
 /** One queue of microtasks for all fibers. With the `setImmediate` of Effect 4, an ask takes twice the time. */
 class Microtasks implements Scheduler.SchedulerDispatcher {

@@ -11,6 +11,7 @@ import type * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
 import { hooks } from "../hooks.js"
 import { interrupt, later, schedule, waitFor } from "../resumption.js"
+import { clockWith } from "./Clock.js"
 
 export { into as intoDeferred } from "effect/Deferred"
 export * from "effect/Effect"
@@ -133,7 +134,7 @@ export const locally: {
 
 // ---- time
 
-export const clock: Plain<Clock.Clock> = Clock.Clock
+export const clock: Plain<Clock.Clock> = clockWith(Base.succeed)
 
 export const withClock: {
   (clock: Clock.Clock): <A, E, R>(self: Plain<A, E, R>) => Plain<A, E, R>
