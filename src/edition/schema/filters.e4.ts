@@ -94,14 +94,24 @@ const parameters = (kind: string, ...values: ReadonlyArray<string>): AST.Annotat
   [Symbol.for(`effect/SchemaId/${kind}`)]: values
 })
 
-const pattern = (source: string, flags: string, identifier?: string): AST.Annotations => ({
-  identifier,
+const pattern = (source: string, flags: string): AST.Annotations => ({
   description: `a string matching the pattern ${source}`,
   jsonSchema: { pattern: source },
   ...parameters("Pattern", `/${source}/${flags}`)
 })
 
-const uuid = pattern("^[0-9a-fA-F]{8}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-[0-9a-fA-F]{12}$", "i", "UUID")
+/** The description is the name once a brand or an annotation has removed the identifier. */
+const uuid = {
+  ...pattern("^[0-9a-fA-F]{8}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-[0-9a-fA-F]{4}-[0-9a-fA-F]{12}$", "i"),
+  identifier: "UUID",
+  description: "a Universally Unique Identifier"
+}
+
+const ulid = {
+  ...pattern("^[0-7][0-9A-HJKMNP-TV-Z]{25}$", "i"),
+  identifier: "ULID",
+  description: "a Universally Unique Lexicographically Sortable Identifier"
+}
 
 type Rules = Readonly<Record<string, (payload: Payload) => AST.Annotations | undefined>>
 
@@ -119,7 +129,7 @@ const rules: Rules = {
   Pattern: ({ flags, source }) => pattern(String(source), String(flags)),
   UUID: ({ version }) => version === null ? uuid : undefined,
   GUID: () => uuid,
-  ULID: () => pattern("^[0-7][0-9A-HJKMNP-TV-Z]{25}$", "i", "ULID"),
+  ULID: () => ulid,
   Trimmed: () => matching("trimmed", "^\\S[\\s\\S]*\\S$|^\\S$|^$"),
   Lowercased: () => matching("lowercased", "^[^A-Z]*$"),
   Uppercased: () => matching("uppercased", "^[^a-z]*$"),
