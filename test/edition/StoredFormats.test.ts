@@ -6,7 +6,7 @@ import { describe, expect, it } from "@effect/vitest"
 import { createHash } from "node:crypto"
 import { readFileSync, writeFileSync } from "node:fs"
 import process from "node:process"
-import { leafNames, storedLeaf, storedSample, storedSet } from "./formats/samples.js"
+import { brandedLeaf, leafNames, storedLeaf, storedSample, storedSet } from "./formats/samples.js"
 
 const file = new URL("formats/recorded.json", import.meta.url)
 
@@ -18,6 +18,7 @@ const digestOf = (value: unknown): string =>
 if (process.env["SYNOD_RECORD"] === "1") {
   const entries = [
     ...leafNames.map((name) => [name, storedLeaf(name)]),
+    ["branded", Object.fromEntries(leafNames.map((name) => [name, digestOf(brandedLeaf(name))]))],
     ["large set", digestOf(storedSet())],
     ["seeds", seeds.map((seed) => digestOf(storedSample(seed)))]
   ]
@@ -32,6 +33,11 @@ const recorded = JSON.parse(readFileSync(file, "utf8"))
 describe("equivalent Schemas", () => {
   it.each(leafNames)("have the recorded description and bytes: %s", (name) => {
     expect(storedLeaf(name)).toEqual(recorded[name])
+  })
+
+  it.each(leafNames)("have the recorded description with a brand: %s", (name) => {
+    const description = brandedLeaf(name)
+    expect(digestOf(description), JSON.stringify(description)).toBe(recorded.branded[name])
   })
 
   it("write the elements of a large HashSet in the recorded order", () => {

@@ -10,6 +10,7 @@ import * as HashMap from "effect/HashMap"
 import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
 import * as Redacted from "effect/Redacted"
+import * as Schema from "effect/Schema"
 import { make as seeded, type Prng } from "synod/core/Prng"
 import * as Codec from "synod/network/Codec"
 import * as SchemaChange from "synod/network/SchemaChange"
@@ -245,6 +246,10 @@ export const storedLeaf = (leaf: string) => {
     ]
   }
 }
+
+/** A brand removes the identifier of a leaf, so that its other names appear. */
+export const brandedLeaf = (leaf: string) =>
+  SchemaChange.describe(sampleOf({ leaf }).schema.pipe(Schema.brand("Brand")))
 
 /** What Synod stores for a generated Schema, and what it says and reads after an edit. */
 export const storedSample = (seed: number) => {
