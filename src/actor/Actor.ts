@@ -272,8 +272,10 @@ type Required<H> = { readonly [K in keyof H]: H[K] extends (...args: never) => i
  * member makes the whole union invalid.
  */
 type NotAState<I> = [
-  | Extract<I, Option.Option<unknown> | Either.Either<unknown, unknown> | Exit.Exit<unknown, unknown>>
-  | Extract<StateOf<I>, Effect.Effect<unknown, unknown, unknown>>
+  Extract<
+    Extract<I, Option.Option<unknown> | Either.Either<unknown, unknown> | Exit.Exit<unknown, unknown>> | StateOf<I>,
+    Effect.Effect<unknown, unknown, unknown>
+  >
 ] extends [never] ? unknown
   : { readonly "a state cannot be an Option, Either, Exit or another Effect: it would be run": never }
 
