@@ -3,6 +3,7 @@
 // - In other files, an import of `effect/X` goes to the adapter `src/edition/effect/X.e4.ts` if that exists, and an
 //   import of `@effect/package/X` to `src/edition/effect/package/X.e4.ts`.
 // - Tests and the swarm prefer the adapters in `test/edition/effect`, which add the names that only they use.
+// - Node.js itself loads a file `name.fixture.mjs` in a thread, so that gets the compiled adapters of src.
 import { spawnSync } from "node:child_process"
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { dirname, join, posix, relative, sep } from "node:path"
@@ -52,13 +53,15 @@ const origins = () => {
 
 const imports = /(?<=(?:^(?:import|export|\})[^"\n]*|\bimport\()")(?:effect|@?effect\/[\w/-]+)(?=")/gm
 
+const isFixture = (file) => file.endsWith(".fixture.mjs")
+
 const redirected = (text, file, sources) =>
   text.replaceAll(imports, (module) => {
     const name = module === "effect" ? "index" : module.slice(module.indexOf("/") + 1)
-    const adapter = (/^src\/(?!swarm\/)/.test(file) ? ["src"] : ["test", "src"])
+    const adapter = (/^src\/(?!swarm\/)/.test(file) || isFixture(file) ? ["src"] : ["test", "src"])
       .map((folder) => `${folder}/edition/effect/${name}`).find((path) => sources.has(`${path}.ts`))
     if (adapter === undefined) return module
-    const path = posix.relative(posix.dirname(file), adapter)
+    const path = posix.relative(posix.dirname(file), isFixture(file) ? `build/${adapter}` : adapter)
     return `${path.startsWith(".") ? "" : "./"}${path}.js`
   })
 
@@ -76,7 +79,8 @@ export const stage = () => {
   const sources = origins()
   for (const [file, origin] of sources) {
     const content = readFileSync(join(root, origin))
-    write(file, file === origin && file.endsWith(".ts") ? redirected(content.toString(), file, sources) : content)
+    const isShared = file === origin && (file.endsWith(".ts") || isFixture(file))
+    write(file, isShared ? redirected(content.toString(), file, sources) : content)
   }
   for (const file of folders.flatMap((folder) => filesIn(staged, folder))) {
     if (!sources.has(file)) rmSync(join(staged, file))

@@ -59,9 +59,11 @@ const vitest = async (...filters) => (await edition("test", "--reporter=dot", ..
 
 /** The quick tests that need no more of Effect 3 than the adapters have. */
 const quick = {
-  "actor": "Backoff Durations Group Lifecycle Router Stop Supported",
+  "actor": "Backoff Durations Group Interruptible Lifecycle Look Messaging Remote Router Stash Stop Supervision " +
+    "Supported Timers",
   "client": "Arguments",
   "codec": "Combination Condensing FieldNames LongValues MergedMembers Unions",
+  "durable-actors": "Change Clocks Damage Owners Steps",
   "lab/testing": "ActorTest Globals Interruption NodeDefects NodeOptions Nodes Repetition",
   "node": "ProtocolNode SlowClose"
 }

@@ -122,7 +122,7 @@ describe("interrupting a running ask", () => {
       expect(yield* Fiber.join(next)).toBe(7)
     }).pipe(local))
 
-  it.effect("`interruptible` changes nothing while the asker waits: answers, declared failures, crashes, FiberRefs and told messages", () =>
+  it.effect("`interruptible` changes nothing while the asker waits: answers, declared failures, crashes and told messages", () =>
     Effect.gen(function*() {
       const journal: Array<string> = []
       const letters = yield* listen((system) => system.deadLetters)
@@ -137,19 +137,26 @@ describe("interrupting a running ask", () => {
       const dying = yield* ActorSystem.spawn(worker(journal, Effect.die("boom")))
       expect(failureOf(yield* Effect.exit(ActorRef.ask(dying, new Work())))).toMatchObject({ _tag: "ActorTerminated" })
       expect(yield* ActorSystem.await(dying)).toMatchObject({ reason: { _tag: "Failed" } })
-
-      const colour = FiberRef.unsafeMake("none")
-      const painter = yield* ActorSystem.spawn(
-        Actor.make("painter", { messages: [Count], initial: () => 0 }).on({
-          Count: (n) =>
-            Effect.zipRight(
-              Actor.interruptible(FiberRef.update(colour, (old) => `${old}!`)),
-              Effect.map(FiberRef.get(colour), (now) => Actor.reply(now.length, n))
-            )
-        })
-      )
-      expect(yield* ActorRef.ask(painter, new Count())).toBe("none!".length)
     }).pipe(Effect.scoped, local))
+
+  // a reference of Effect 4 stays in its fiber
+  it.effect.skipIf("forkChild" in Effect)(
+    "a FiberRef that is set inside of `interruptible` returns to the handler",
+    () =>
+      Effect.gen(function*() {
+        const colour = FiberRef.unsafeMake("none")
+        const painter = yield* ActorSystem.spawn(
+          Actor.make("painter", { messages: [Count], initial: () => 0 }).on({
+            Count: (n) =>
+              Effect.zipRight(
+                Actor.interruptible(FiberRef.update(colour, (old) => `${old}!`)),
+                Effect.map(FiberRef.get(colour), (now) => Actor.reply(now.length, n))
+              )
+          })
+        )
+        expect(yield* ActorRef.ask(painter, new Count())).toBe("none!".length)
+      }).pipe(Effect.scoped, local)
+  )
 
   it.effect("only the marked part is interrupted: earlier effects remain, and later ones do not run", () =>
     Effect.gen(function*() {

@@ -4,7 +4,6 @@
  */
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Cause from "effect/Cause"
-import * as Chunk from "effect/Chunk"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -331,7 +330,7 @@ const laws: Record<string, (stage: Stage) => Generator<never, void>> = {
     const ref = yield* spawn()
     const endless = ActorRef.stream(ref, new S.Numbers({ to: 1e9, fails: false }))
     yield* Effect.scoped(Effect.gen(function*() {
-      expect(Chunk.unsafeHead(yield* Effect.flatten(Stream.toPull(endless)))).toBe(1)
+      expect([...yield* Effect.flatten(Stream.toPull(endless))][0]).toBe(1)
       yield* Effect.delay(arrived, 20)
       expect(yield* ask(ref, new S.Produced())).toBeLessThanOrEqual(128)
     }))

@@ -236,9 +236,9 @@ describe("lost nodes", () => {
       const { control, heard, there } = yield* watching()
       yield* pass("5 seconds")
       yield* control.isolate(a)
-      yield* pass("4 seconds") // suspected, not lost
+      yield* pass("3500 millis") // suspected, and the next heartbeat arrives a second before the loss
       yield* control.heal
-      yield* pass("20 seconds")
+      yield* pass("20500 millis")
       expect(heard()).toEqual([])
       yield* control.isolate(a)
       yield* pass("10 seconds")

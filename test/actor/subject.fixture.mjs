@@ -183,9 +183,9 @@ const Host = Actor.make("host", {
 })
 export const hosts = Receptionist.key("hosts", Host)
 
-export const host = Effect.flatMap(ActorSystem.spawn(Host), (ref) => Receptionist.register(hosts, ref)).pipe(
-  Logger.withMinimumLogLevel(LogLevel.None)
-)
+const quietly = (effect) => Logger.withMinimumLogLevel(effect, LogLevel.None)
+
+export const host = quietly(Effect.flatMap(ActorSystem.spawn(Host), (ref) => Receptionist.register(hosts, ref)))
 
 if (workerData?.subjects !== undefined) {
   const network = Network.layerWorkers({ node: "b", peers: workerData.subjects })
@@ -193,7 +193,7 @@ if (workerData?.subjects !== undefined) {
   Effect.zipRight(host, Effect.never).pipe(
     Effect.scoped,
     Effect.provide(system),
-    Logger.withMinimumLogLevel(LogLevel.None),
+    quietly,
     Effect.runFork
   )
 }

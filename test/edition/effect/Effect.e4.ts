@@ -47,3 +47,5 @@ export const withClock = dual(2, (self, clock) =>
   ))
 
 export const reduce = (all, zero, step) => Effect.reduce(all, () => zero, step)
+
+export const when = dual(2, (self, condition) => Effect.when(self, Effect.sync(condition)))

@@ -3,4 +3,7 @@ import * as TestClock from "effect/testing/TestClock"
 
 export * from "effect/testing/TestClock"
 
-export const testClock = () => TestClock.testClockWith(Effect.succeed)
+export const testClock = () =>
+  TestClock.testClockWith((clock) =>
+    Effect.succeed(Object.assign(clock, { unsafeCurrentTimeMillis: clock.currentTimeMillisUnsafe }))
+  )

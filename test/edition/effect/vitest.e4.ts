@@ -1,10 +1,38 @@
-/** Each test of Effect 4 has a Scope. */
+/** Each test of Effect 4 has a Scope, and its properties do not take the generators of fast-check. */
 import { it as plain } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as TestClock from "effect/testing/TestClock"
+import * as TestConsole from "effect/testing/TestConsole"
+import * as FastCheck from "fast-check"
 // oxlint-disable-next-line import/no-unassigned-import
 import "./members.js"
 
 export * from "@effect/vitest"
 
-export const it = new Proxy(plain, {
-  get: (target, name) => Reflect.get(target, name === "scoped" ? "effect" : name === "scopedLive" ? "live" : name)
+const propertyOf = (run) => (name, arbitraries, test, options) => {
+  const values = Array.isArray(arbitraries) ? FastCheck.tuple(...arbitraries) : FastCheck.record(arbitraries)
+  plain(
+    name,
+    (context) =>
+      FastCheck.assert(FastCheck.asyncProperty(values, async (given) => run(test(given, context))), options?.fastCheck)
+  )
+}
+
+const withMembers = (original, members) =>
+  new Proxy(original, { get: (target, name) => Reflect.get(Object.hasOwn(members, name) ? members : target, name) })
+
+const run = (test) => Effect.runPromise(Effect.scoped(test))
+
+const live = withMembers(plain.live, { prop: propertyOf(run) })
+
+const effect = withMembers(plain.effect, {
+  prop: propertyOf((test) => run(Effect.provide(Effect.scoped(test), [TestConsole.layer, TestClock.layer()])))
+})
+
+export const it = withMembers(plain, {
+  effect,
+  live,
+  scoped: effect,
+  scopedLive: live,
+  prop: propertyOf((result) => result)
 })

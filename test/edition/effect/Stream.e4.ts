@@ -1,0 +1,2 @@
+export { result as either } from "effect/Stream"
+export * from "../../../src/edition/effect/Stream.js"
