@@ -60,7 +60,7 @@ const vitest = async (...filters) => (await edition("test", "--reporter=dot", ..
 /** The quick tests that need no more of Effect 3 than the adapters have. */
 const quick = {
   "actor": "Backoff Durations Group Interruptible Lifecycle Look Messaging Remote Router Stash Stop Supervision " +
-    "Supported Timers",
+    "Supported Timers Placements.live",
   "client": "Arguments",
   "codec": "Combination Condensing FieldNames LongValues MergedMembers Unions",
   "durable-actors": "Change Clocks Damage Owners Steps",
