@@ -15,7 +15,7 @@ const arrows = {
   server: ["services", "contract", "input"],
   input: ["network"],
   client: ["contract", "time"],
-  contract: ["core"],
+  contract: ["core", "edition"],
   "lab/explorer": ["services", "catalogue"],
   "lab/testing": ["lab/explorer"],
   catalogue: ["lab/simulation", "lab/checker"],
@@ -27,11 +27,12 @@ const arrows = {
   node: ["actor", "network", "storage"],
   actor: ["network", "protocols"],
   network: ["codec", "postgres"],
-  codec: ["core"],
+  codec: ["core", "edition"],
   postgres: ["core", "time"],
   storage: ["core", "time"],
   protocols: ["core"],
-  time: [],
+  time: ["edition"],
+  edition: [],
   core: []
 }
 const rooms = Object.keys(arrows)
