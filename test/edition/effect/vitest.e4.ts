@@ -10,12 +10,11 @@ import "./members.js"
 export * from "@effect/vitest"
 
 const propertyOf = (run) => (name, arbitraries, test, options) => {
-  const values = Array.isArray(arbitraries) ? FastCheck.tuple(...arbitraries) : FastCheck.record(arbitraries)
-  plain(
-    name,
-    (context) =>
-      FastCheck.assert(FastCheck.asyncProperty(values, async (given) => run(test(given, context))), options?.fastCheck)
-  )
+  const property = (context) =>
+    Array.isArray(arbitraries)
+      ? FastCheck.asyncProperty(...arbitraries, async (...given) => run(test(given, context)))
+      : FastCheck.asyncProperty(FastCheck.record(arbitraries), async (given) => run(test(given, context)))
+  plain(name, (context) => FastCheck.assert(property(context), options?.fastCheck))
 }
 
 const withMembers = (original, members) =>
