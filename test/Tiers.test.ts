@@ -31,7 +31,9 @@ describe("the tiers", () => {
     const run = tiers.flatMap(projectsOf).flatMap((project) =>
       listed.filter(({ projectName }) => projectName === project).map(({ file }) => path.relative(root, file))
     )
-    expect(run.toSorted()).toEqual(testFiles.toSorted())
+    // the check of the edition runs the tests of this folder
+    const onlyOnEffect4 = /^test\/edition\/\w+\.e4\.(live\.)?test\.ts$/
+    expect(run.toSorted()).toEqual(testFiles.filter((name) => !onlyOnEffect4.test(name)).toSorted())
   })
 
   it.each(tiers)("the gate runs %s", (tier) => {
