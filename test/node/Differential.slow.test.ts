@@ -106,6 +106,8 @@ const simulated = <P extends Protocol.Vocabulary>(protocol: Protocol.Protocol<P>
     emit: (_, event) => void log.push(["emit", event]),
     reply: (_, id, reply) => void log.push(["reply", id, reply]),
     stepped: () => {},
+    settled: () => {},
+    sendsToSelf: () => {},
     flushing: () => void flushes.push(events.pop()!.run) // it has just been scheduled
   }
   const node = new SimulatedNode<P>(host, a, 0, protocol, choice, millisecond / 10)
