@@ -74,9 +74,11 @@ export const mixedCluster = async (applications, folder) => {
   }
 
   /** Replaces a process by the other edition, after it has missed some commands. */
-  const swap = async (name, missed) => {
+  const swap = async (name, missed, meanwhile = () => {}) => {
     const { major } = cluster.members.get(name)
     await cluster.kill(name)
+    await meanwhile()
+
     await put(names.find((other) => other !== name), missed)
     cluster.start(name, major === 3 ? 4 : 3)
     const applied = await audit(name)
@@ -84,14 +86,24 @@ export const mixedCluster = async (applications, folder) => {
     return applied
   }
 
-  /** The other two processes have the same edition, so the sender of the snapshot is known. */
+  const restartAll = async () => {
+    const running = [...cluster.members]
+    await Promise.all(running.map(([name]) => cluster.kill(name)))
+    for (const [name, { major }] of running) cluster.start(name, major)
+  }
+
+  /**
+   * The other two processes have the same edition, so the sender of the snapshot is known. They restart, because a
+   * leader may keep its log for a member whose position it knows.
+   */
   const swapWithSnapshot = async (name) => {
-    const missed = expected.entries + 150
-    const applied = await swap(name, missed)
+    const missed = 2 * expected.entries + 150
+    const applied = await swap(name, missed, restartAll)
     assert.ok(applied < missed, `${name} received no snapshot: it missed ${missed} commands, and applied ${applied}`)
   }
 
   for (const name of names) cluster.start(name, 3)
+  await put("a", 50) // no log begins with its first entry any more
   await work()
   await swapWithSnapshot("a") // from Effect 3 to Effect 4
   await swap("b", 2)
