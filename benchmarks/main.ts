@@ -88,17 +88,11 @@ const present = (group: Group, options: Options, said: Set<string>): ReadonlyArr
     return false
   })
 
-/**
- * The heap options of `npm run synod`, for all implementations. With the defaults of Node, garbage collections were so
- * frequent that some cases took twice the time.
- */
-const heap = ["--min-semi-space-size=16", "--max-semi-space-size=64"]
-
 const worker = fileURLToPath(new URL("harness/worker.js", import.meta.url))
 
 const openWorker =
   (suite: Suite, group: Group, interruption: AbortSignal) => (implementation: Implementation): Promise<Session> => {
-    const own = [process.execPath, "--expose-gc", ...heap, worker, suite.name, group.name, implementation.name]
+    const own = [process.execPath, "--expose-gc", worker, suite.name, group.name, implementation.name]
     const command = implementation.command?.() ?? own
     return open(`${group.name}, ${implementation.name}`, command, group.limitMinutes, interruption)
   }

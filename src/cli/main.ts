@@ -3,9 +3,6 @@
  * The `synod` command. Exit status: 0 = everything held, 1 = something failed and the report says what, 2 = invalid
  * input or usage, 3 = nothing failed, but something could not be judged, 141 = the reader of standard output closed the
  * pipe.
- *
- * `npm run synod` uses a large young generation. The objects of the simulator live as long as a seed: two interleaved
- * runs had 0.85 and 0.90 M events a CPU second, and 0.66 and 0.82 M without it.
  */
 import { version } from "./internal/version.js"
 
