@@ -103,7 +103,7 @@ const overHttp = (
   }
 }
 
-/** The client, and the same fibers in the process of the leader. */
+/** The client, and the same fibers in the process of the leader. etcd is called without the cost of fibers. */
 const fibers = (kind: Calls["kind"], expected: (n: number) => string): Group => {
   const inFlight = 256
   const client: Implementation = {
@@ -127,7 +127,8 @@ const fibers = (kind: Calls["kind"], expected: (n: number) => string): Group => 
         role: "floor",
         version: versionOf("effect"),
         start: byFibers(connect.synod, kind, inFlight)
-      }
+      },
+      Etcd.peer("etcd over gRPC", (kind === "put" ? puts : gets)(Etcd.connect, inFlight))
     ]
   }
 }
