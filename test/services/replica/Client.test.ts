@@ -114,6 +114,20 @@ const show = (outcome: Outcome<string>): string =>
   })
 
 describe("Client", () => {
+  it.each(["OpenSession", "Propose", "Read"] as const)("refusals do not make it wait longer for a lost %s", (tag) => {
+    const it = (tag === "Propose" ? opened : bench)({ timeoutMillis: 60_000 })
+    if (tag === "Read") it.client.reads.read(() => {}, () => {})
+    else it.propose("a")
+    it.turn()
+    for (let i = 0; i < 10; i++) {
+      it.last(tag).answer({ _tag: "NotLeader" } as never)
+      it.tick(it.now + 200)
+    }
+    expect(it.asked.length).toBe(11)
+    it.tick(it.now + 100)
+    expect(it.asked.length).toBe(12)
+  })
+
   it("opens a session first, and then sends the waiting commands in one batch", () => {
     const it = bench()
     for (const command of ["a", "b"]) it.propose(command)

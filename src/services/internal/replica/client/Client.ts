@@ -96,6 +96,7 @@ export class Client<S, C, R> {
   private isStopped = false
   private session: number | undefined
   private openAttempts = 0
+  private openUnanswered = 0
   private openDue = 0
   private sequence = 0
   /** In the order of sequences. Batches of an expired session remain until they end. */
@@ -261,7 +262,7 @@ export class Client<S, C, R> {
     const now = this.port.now()
     const number = ++flight.attempts
     if (number > 1) this.counters.retries++
-    flight.due = now + this.patience.of(number)
+    flight.due = now + this.patience.of(++flight.unanswered)
     flight.open++
     const verdict = this.port.request({
       _tag: "Propose",
@@ -272,6 +273,7 @@ export class Client<S, C, R> {
     }, (reply) => this.onReply(flight, number, reply))
     if (verdict === "accepted") return
     flight.open--
+    flight.unanswered = 0
     flight.due = now + backoff(number)
     if (verdict === "stopped") this.stop()
     else this.refusal = "Overloaded"
@@ -285,6 +287,7 @@ export class Client<S, C, R> {
 
   private onReply(flight: Flight<C, R>, attempt: number, reply: Reply<Results<R>> | undefined): void {
     if (flight.isDone) return
+    flight.unanswered = 0
     switch (reply?._tag) {
       case "Applied":
         return this.applied(flight, reply.index, reply.result)
@@ -366,8 +369,9 @@ export class Client<S, C, R> {
     const now = this.port.now()
     if (now < this.openDue) return
     const attempt = ++this.openAttempts
-    this.openDue = now + this.patience.of(attempt)
+    this.openDue = now + this.patience.of(++this.openUnanswered)
     const retryAt = (due: number) => {
+      this.openUnanswered = 0
       if (attempt === this.openAttempts) this.openDue = due
     }
     const verdict = this.port.request({ _tag: "OpenSession" }, (reply) => {
@@ -381,6 +385,7 @@ export class Client<S, C, R> {
       this.session = reply.session
       this.sequence = 0
       this.openAttempts = 0
+      this.openUnanswered = 0
       this.openDue = 0
       this.pump()
     })

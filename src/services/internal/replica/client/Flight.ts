@@ -19,6 +19,8 @@ export class Flight<C, R> {
   /** The number of attempts that were sent and not certainly refused. */
   open = 0
   attempts = 0
+  /** The attempts since the last reply. */
+  unanswered = 0
   /** The time of the next attempt. */
   due = 0
   isDone = false

@@ -24,6 +24,8 @@ interface Group<S> {
   readers: ReadonlyArray<Reader<S>>
   readonly begun: number
   attempts: number
+  /** The attempts since the last reply. */
+  unanswered: number
   due: number
 }
 
@@ -100,7 +102,7 @@ export class Reads<S, C, R> {
 
   private pump(): void {
     if (this.isStopped || this.forming.length === 0 || this.groups.length >= maxInflight) return
-    const group: Group<S> = { readers: this.forming, begun: this.port.now(), attempts: 0, due: 0 }
+    const group: Group<S> = { readers: this.forming, begun: this.port.now(), attempts: 0, unanswered: 0, due: 0 }
     this.forming = []
     this.groups = [...this.groups, group]
     this.attempt(group)
@@ -109,10 +111,11 @@ export class Reads<S, C, R> {
   private attempt(group: Group<S>): void {
     const now = this.port.now()
     const number = ++group.attempts
-    group.due = now + this.patience.of(number)
+    group.due = now + this.patience.of(++group.unanswered)
     const request = group.readers.every(({ byLease }) => byLease) ? byLease : byRound
     const verdict = this.port.request(request, (reply) => {
       if (!this.groups.includes(group)) return
+      group.unanswered = 0
       if (reply?._tag === "Readable" && this.port.state() !== undefined) {
         this.drop(group)
         this.patience.answered(this.port.now() - group.begun)
@@ -125,7 +128,9 @@ export class Reads<S, C, R> {
       if (number === group.attempts) group.due = this.port.now() + backoff(number)
     })
     if (verdict === "stopped") this.stop()
-    else if (verdict === "overloaded") group.due = now + backoff(number)
+    if (verdict !== "overloaded") return
+    group.unanswered = 0
+    group.due = now + backoff(number)
   }
 
   /** Gives the current local state to the readers. */

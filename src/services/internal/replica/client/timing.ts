@@ -23,7 +23,8 @@ export const backoff = (attempt: number): number => Math.min(200, 10 * 2 ** Math
 /**
  * The maximum time of an attempt without an answer. It follows the measured response time, like TCP's retransmission
  * timer (RFC 6298). So a lost message costs little, and a slow cluster does not get the request twice. Each further
- * attempt waits twice as long.
+ * attempt without a reply waits twice as long. A refusal is a reply: after the many refusals of an election, a lost
+ * message costs no more than before.
  *
  * The response time is measured from the first attempt. It is not known which attempt an answer belongs to, and an
  * estimate that is too long does less harm than one that is too short.
