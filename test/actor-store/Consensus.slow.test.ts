@@ -62,6 +62,25 @@ describe("a full store on Raft", () => {
   const limited = (node: string) =>
     Layer.provide(ActorStore.layerConsensus, Raft.layer({ ...small, node, maxStateBytes: 40_000 }))
   fullness(Effect.flatMap(start(limited), ([, b]) => at(b!)), simulated)
+
+  it("judges many batches although it takes few commands at a time", () =>
+    simulated(Effect.gen(function*() {
+      const cluster = yield* Nodes.make({ links: { delay: { _tag: "Uniform", min: 5, max: 10 } } })
+      const options = { ...small, maxStateBytes: 40_000, maxInflight: 1, maxPending: 2, timeout: 200 }
+      const [a] = yield* Effect.forEach(nodes, (node) =>
+        cluster.start(node, Layer.provide(ActorStore.layerConsensus, Raft.layer({ ...options, node }))))
+      const store = yield* at(a!)
+      const all = Array.from({ length: 40 }, (_, partition) =>
+        partition)
+      yield* Effect.eventually(store.coordinate([], all.map((partition) => claim(partition, 0))))
+      const adding = (partition: number, sequence = 1) =>
+        batch(partition, 1, sequence, put("actors", `id ${sequence}`, "x".repeat(1_000)))
+      let next = 1
+      while ((yield* store.commit([adding(0, next)]))[0] === "Committed") next++
+      const growing = all.slice(2).map((partition) => adding(partition))
+      const verdicts = yield* store.commit([...growing, batch(1, 1, 1, put("answers", "1", "x"))])
+      expect(verdicts).toEqual([...growing.map(() => "Full"), "Committed"])
+    })))
 })
 
 describe.each([["memory", ActorStore.layerConsensusWith], ["disk", DiskActorStore.layerWith]])(

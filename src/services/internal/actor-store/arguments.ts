@@ -50,7 +50,7 @@ export const checkCommit = (limits: Limits, batches: ReadonlyArray<Batch<Uint8Ar
   return refusal(sizeProblem(limits, bytes))
 }
 
-const bytesOf = (writes: ReadonlyArray<Write<Uint8Array>>): number =>
+export const bytesOf = (writes: ReadonlyArray<Write<Uint8Array>>): number =>
   writes.reduce((sum, { key, value }) => sum + overheadBytes + key.length + (value?.length ?? 0), 0)
 
 const printable = /^[ -~]+$/

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import type { Batch } from "../../../protocols/durable-actors/Rows.js"
 import type { OutcomeUnknown, ReadOptions, Unavailable } from "../../ReplicatedStateMachine.js"
 import { briefly } from "../replica/client/Reads.js"
-import { checkCommit, checkCoordinate } from "./arguments.js"
+import { bytesOf, checkCommit, checkCoordinate } from "./arguments.js"
 import type { Command, Result } from "./commands.js"
 import { pageOf, type ReadonlyRows, valueOf, verdictOf, viewOf } from "./machine.js"
 import { ActorStoreError, type ActorStoreService } from "./types.js"
@@ -23,18 +23,37 @@ export const local = briefly({ level: "sequential" })
 
 export const failure = ({ message }: Unavailable | OutcomeUnknown) => new ActorStoreError({ detail: message })
 
+/**
+ * Commits batches that have no room together. One command writes those that do not make the store grow. The others
+ * follow one at a time from the smallest, until one is refused. So a full store gets few further commands.
+ */
+const commitWithoutRoom = (
+  propose: Backend["propose"],
+  batches: ReadonlyArray<Batch<Uint8Array>>
+): Effect.Effect<Result, ActorStoreError> =>
+  Effect.gen(function*() {
+    const verdicts = [...yield* propose({ _tag: "Commit", batches, isFull: true })]
+    if (batches.length === 1) return verdicts
+    const refused = batches.filter((_, i) => verdicts[i] === "Full")
+    for (const batch of refused.sort((a, b) => bytesOf(a.writes) - bytesOf(b.writes))) {
+      const [verdict] = yield* Effect.catchTag(
+        propose({ _tag: "Commit", batches: [batch], isFull: false }),
+        "Unavailable",
+        () => Effect.succeed<Result>(["Full"])
+      )
+      if (verdict === "Full") break
+      verdicts[batches.indexOf(batch)] = verdict!
+    }
+    return verdicts
+  }).pipe(Effect.mapError(failure))
+
 export const serviceOf = ({ propose, read }: Backend, settings: Settings): ActorStoreService => {
   const view = (rows: ReadonlyRows) => viewOf(rows, settings.partitions)
-  /** If the batches have no room together, each is tried alone. The machine judges one that has no room alone. */
   const commit = (batches: ReadonlyArray<Batch<Uint8Array>>): Effect.Effect<Result, ActorStoreError> =>
-    Effect.catchAll(propose({ _tag: "Commit", batches, isFull: false }), (error) => {
-      if (error.reason !== "Full") return Effect.fail(failure(error))
-      if (batches.length === 1) return Effect.mapError(propose({ _tag: "Commit", batches, isFull: true }), failure)
-      return Effect.map(
-        Effect.forEach(batches, (one) => commit([one]), { concurrency: "unbounded" }),
-        (all) => all.flat()
-      )
-    })
+    Effect.catchAll(
+      propose({ _tag: "Commit", batches, isFull: false }),
+      (error) => error.reason === "Full" ? commitWithoutRoom(propose, batches) : Effect.fail(failure(error))
+    )
   return {
     ...settings,
     // The view is not the result of the command, because every replica would keep it for a repetition.
