@@ -6,10 +6,8 @@
 import type { NodeId } from "../../../../core/NodeId.js"
 import { encodeSync } from "../../../../network/Codec.js"
 import type { NetworkService } from "../../../../network/Network.js"
-import { primaryOf } from "../../../../protocols/pbft/Certificates.js"
 import * as Config from "../../../../protocols/pbft/Config.js"
 import { kindOf } from "../../../../protocols/pbft/Digests.js"
-import { leads } from "../../../../protocols/pbft/Node.js"
 import { isMoot } from "../../../../protocols/pbft/Ordering.js"
 import * as Protocol from "../../../../protocols/pbft/Pbft.js"
 import type { Evidence, Message, Pbft } from "../../../../protocols/pbft/Types.js"
@@ -24,6 +22,7 @@ import type { Keys } from "./identity.js"
 import { identify } from "./identity.js"
 import { inParts } from "./messageParts.js"
 import { durableCodec, messageCodec, recordCodec } from "./pbftCodec.js"
+import { leadershipOf } from "./pbftLeadership.js"
 import { PbftReadiness } from "./pbftReadiness.js"
 import type { Sealed, SealedVocabulary } from "./seals.js"
 import { sealed, sealedCodec } from "./seals.js"
@@ -126,11 +125,7 @@ export const pbft = <S, C, R>(
     guard,
     later: ({ durable: { checkpoint } }) =>
       kindOf(checkpoint.digest) === "Tree" ? "replicas have signed a digest of the state's tree" : undefined,
-    leadership: (state) => ({
-      role: leads(config, state) ? "leader" : state.durable.leaving === undefined ? "follower" : "candidate",
-      term: state.durable.view,
-      leader: state.durable.leaving === undefined ? primaryOf(config, state.durable.view) : undefined
-    }),
+    leadership: (state) => leadershipOf(config, state),
     quorum: config.quorum,
     lacksState: readiness.lacksState,
     isSelfChecking: true,
