@@ -8,6 +8,7 @@ import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import * as Choice from "synod/core/Choice"
 import * as FaultInjection from "synod/network/FaultInjection"
 import * as Network from "synod/network/Network"
 import * as FailureDetector from "synod/services/FailureDetector"
@@ -24,7 +25,9 @@ const layers = {
   swim: FailureDetector.layerSwim
 }
 
-const faultyNetwork = Layer.build(Layer.provide(FaultInjection.layer(), Network.layerMemory({ serialise: true })))
+const faultyNetwork = Layer.build(
+  Layer.provide(FaultInjection.layer({ choice: Choice.random(1) }), Network.layerMemory({ serialise: true }))
+)
 
 /** The service of a layer at each of three nodes, and a function that stops one of them. */
 const three = <A, E, R>(layer: (node: string) => Layer.Layer<A, E, R>) =>

@@ -7,6 +7,7 @@ import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
+import * as Choice from "synod/core/Choice"
 import * as Prng from "synod/core/Prng"
 import * as FaultInjection from "synod/network/FaultInjection"
 import * as Network from "synod/network/Network"
@@ -25,7 +26,9 @@ type Disk = Context.Context<Storage.Storage>
 /** One network. `start` gives a node a blank disk, unless it gets one. */
 const world = (algorithm: typeof Raft.layer | typeof MultiPaxos.layer, seed = 0) =>
   Effect.gen(function*() {
-    const network = yield* Layer.build(Layer.provide(FaultInjection.layer(), Network.layerMemory({ serialise: true })))
+    const network = yield* Layer.build(
+      Layer.provide(FaultInjection.layer({ choice: Choice.random(seed) }), Network.layerMemory({ serialise: true }))
+    )
     const logs: Array<string> = []
     const logger = Logger.replace(Logger.defaultLogger, Logger.make(({ message }) => logs.push(String(message))))
     const start = (node: string, nodes: ReadonlyArray<string>, given?: Disk) =>

@@ -11,6 +11,7 @@ import * as Logger from "effect/Logger"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Scope from "effect/Scope"
+import * as Choice from "synod/core/Choice"
 import * as FaultInjection from "synod/network/FaultInjection"
 import * as Network from "synod/network/Network"
 import * as TxIds from "synod/protocols/two-phase-commit/TxId"
@@ -42,7 +43,7 @@ const algorithms: ReadonlyArray<readonly [string, Algorithm]> = [
 const grounds = (maxMessageBytes: number, disk: MemoryDisk.Options): Grounds =>
   Effect.map(
     Layer.build(Layer.merge(
-      Layer.provide(FaultInjection.layer(), limited(maxMessageBytes)),
+      Layer.provide(FaultInjection.layer({ choice: Choice.random(1) }), limited(maxMessageBytes)),
       Storage.layerMemoryDisk(MemoryDisk.make(disk))
     )),
     (ground) => ({ a: ground, b: ground, c: ground })

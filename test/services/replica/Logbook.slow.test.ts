@@ -6,6 +6,7 @@ import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Logger from "effect/Logger"
 import * as Scope from "effect/Scope"
+import * as Choice from "synod/core/Choice"
 import * as NodeId from "synod/core/NodeId"
 import * as FaultInjection from "synod/network/FaultInjection"
 import * as Grudge from "synod/network/Grudge"
@@ -20,7 +21,10 @@ import { going } from "../support.js"
 /** Members that are started by name, and the lines that they log. */
 const cluster = Effect.gen(function*() {
   const ground = yield* Layer.build(
-    Layer.merge(Layer.provide(FaultInjection.layer(), Network.layerMemory()), Storage.layerMemory)
+    Layer.merge(
+      Layer.provide(FaultInjection.layer({ choice: Choice.random(1) }), Network.layerMemory()),
+      Storage.layerMemory
+    )
   )
   const lines: Array<string> = []
   const logger = Logger.make(({ logLevel, message }) => {
