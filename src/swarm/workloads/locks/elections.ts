@@ -45,7 +45,11 @@ export const elections: Workload = {
             Layer.scopedDiscard(Effect.forkScoped(Effect.ignore(leaders.serve(node)))),
             isOmega
               ? Layer.merge(
-                Layer.provide(LeaderElection.layerOmega, FailureDetector.layerAdaptive({ node, nodes, interval })),
+                Layer.provide(
+                  LeaderElection.layerOmega,
+                  // a node that joins again is not in its own list
+                  FailureDetector.layerAdaptive({ node, nodes: [...new Set([...nodes, node])].sort(), interval })
+                ),
                 Office.layer
               )
               : byTerms
