@@ -1,7 +1,7 @@
 /** The binary writer and reader. `network/Bytes` exports them, and states their formats. */
 import * as Data from "effect/Data"
 import { Buffer } from "node:buffer"
-import { bufferOf, copyOf, loopBytes } from "./slab.js"
+import { bufferOf, copyOf, keptOf, loopBytes } from "./slab.js"
 
 /**
  * A value that cannot be encoded, or bytes that are not an encoding. `offset` is the position in the frame, or -1 when
@@ -199,12 +199,13 @@ export class Writer {
       }
     }
     const utf8Bytes = Buffer.byteLength(value)
-    const isUtf8 = utf8Bytes === size || value.isWellFormed()
+    const isAscii = utf8Bytes === size // Latin-1 has the same bytes then, and Node only copies them
+    const isUtf8 = isAscii || value.isWellFormed()
     const length = isUtf8 ? utf8Bytes : size * 2
     this.varint(length * 2 + (isUtf8 ? 0 : 1))
     this.ensure(length)
     this.text ??= Buffer.from(this.bytes.buffer)
-    this.text.write(value, this.length, length, isUtf8 ? "utf8" : "utf16le")
+    this.text.write(value, this.length, length, isAscii ? "latin1" : isUtf8 ? "utf8" : "utf16le")
     this.length += length
   }
 
@@ -352,6 +353,16 @@ export class Reader {
   /** Returns a copy of bytes with their length in front. */
   blob(): Uint8Array {
     return this.raw(this.varint())
+  }
+
+  /**
+   * Like `blob`, but returns a view if the bytes are most of an array that is never written again.
+   *
+   * @internal
+   */
+  keptBlob(): Uint8Array {
+    const n = this.varint()
+    return keptOf(this.bytes, this.skip(n), n)
   }
 
   /**

@@ -40,3 +40,23 @@ export const copyOf = (bytes: Uint8Array, at: number, n: number): Uint8Array => 
   piece.set(source)
   return piece
 }
+
+/** A shorter range is copied even from a final array. */
+const viewedBytes = 32_768
+
+const finals = new WeakSet<Uint8Array>()
+
+/** Declares that nobody writes to an array again. */
+export const final = <A extends Uint8Array>(bytes: A): A => {
+  if (bytes.length >= viewedBytes) finals.add(bytes)
+  return bytes
+}
+
+/**
+ * Returns a range that stays as it is. It is a view if the array is final, and if that keeps less than twice the length
+ * in memory. V8 collects its whole heap after each 64 MB of new arrays, so a copy costs more than copying.
+ */
+export const keptOf = (bytes: Uint8Array, at: number, n: number): Uint8Array =>
+  n >= viewedBytes && 2 * n > bytes.buffer.byteLength && finals.has(bytes)
+    ? new Uint8Array(bytes.buffer, bytes.byteOffset + at, n)
+    : copyOf(bytes, at, n)

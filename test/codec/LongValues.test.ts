@@ -1,4 +1,5 @@
 import { describe, expect, it } from "@effect/vitest"
+import { bytesOf } from "synod/codec/bytes"
 import { finished } from "synod/codec/pages/content"
 import { mapCodec } from "synod/codec/pages/mapCodec"
 import { MapPacker } from "synod/codec/pages/mapPacker"
@@ -38,6 +39,13 @@ const counting = (pages: MemoryPages) => {
 }
 
 describe("a value with a page of its own", () => {
+  it.each([1_022, 1_023, 4_094, 5_001, 100_003])("has the digest of its bytes, which pages store: %i", (length) => {
+    const value = "abcdefg".repeat(length).slice(0, length)
+    const digest = new Digest()
+    texts.values.add(value, digest)
+    expect(digest.lanes()).toEqual(new Digest().bytes(bytesOf((writer) => writer.string(value))).lanes())
+  })
+
   it("is read once, and without its neighbours", () => {
     const pages = new MemoryPages()
     const reader = counting(pages)

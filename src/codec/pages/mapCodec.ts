@@ -16,6 +16,12 @@ import { condensedMap } from "./mapShortForm.js"
 const entriesOfStep = 32
 const bytesOfStep = 65_536
 
+/**
+ * A long value is digested in parts, which gives the same digest. V8 compiles one long loop before it has seen its end,
+ * and then leaves the compiled code at the end of each value.
+ */
+const digestedBytes = 1_024
+
 /** Returns the codec of maps whose values have the codec `value`. */
 export const mapCodec = <V>(
   value: Codec<V>
@@ -32,7 +38,9 @@ export const mapCodec = <V>(
     }
     scratch.reset()
     value.encode(one, scratch)
-    into.bytes(scratch.bytes, scratch.length)
+    const { bytes, length } = scratch
+    into.int(length)
+    for (let at = 0; at < length; at += digestedBytes) into.part(bytes, at, Math.min(length, at + digestedBytes))
   }
   const values: Values<V> = { codec: value, add, age: 0 }
   return {

@@ -178,6 +178,14 @@ describe("Client", () => {
     expect(it.ended.filter((line) => line.includes("x"))).toEqual(long.map((command) => `${command}: done`))
   })
 
+  it("long commands share larger batches, each of which counts as several", () => {
+    const it = opened({ maxInflight: 8, maxBatchCommands: 100, maxLongBatchBytes: 400, maxPending: 100 })
+    for (let i = 0; i < 30; i++) it.propose(`${i} `.padEnd(40, "x"))
+    for (let i = 0; i < 12; i++) it.propose(`${i} `.padEnd(9, "y"))
+    it.turn()
+    expect(it.asked.map(({ request }) => request._tag === "Propose" && request.command.size)).toEqual([10, 9, 2, 9])
+  })
+
   it("law: a retry has the same sequence, and the first answer to any attempt ends the command", () => {
     const it = opened()
     it.propose("a")

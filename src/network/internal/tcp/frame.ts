@@ -14,6 +14,7 @@
  */
 import { Buffer } from "node:buffer"
 import { crc32 } from "node:zlib"
+import { final } from "../../../codec/slab.js"
 
 /** The received bytes are not a frame, and the position of the next frame is unknown. The connection must close. */
 export class FrameError extends Error {
@@ -38,7 +39,7 @@ export class FrameParser {
       this.chunks.push(chunk)
       this.held += chunk.length
       if (this.held < this.needed) return
-      data = Buffer.concat(this.chunks, this.held)
+      data = final(Buffer.concat(this.chunks, this.held))
       this.chunks = []
       this.held = 0
     }

@@ -18,15 +18,19 @@ import { beat, headerBytes, seal } from "./frame.js"
 const flushBytes = 64 * 1024
 const copyBytes = 4 * 1024
 const sizeBytes = 4
-/** Maximum number of unused buffers per connection. A buffer that grew for a large message is not kept. */
+/** Maximum number of unused buffers per connection, of the usual size and of larger ones. */
 const maxPooled = 4
 const pooledBytes = flushBytes + copyBytes
+/** A buffer that grew beyond this size is not used again. */
+const maxGrownBytes = 4 * 1024 * 1024
 /** With this number of bytes waiting, the connection is busy. A message that is sent then waits behind them. */
 const busyBytes = 1024 * 1024
 
 export class Outbound {
   private writer = new Writer(pooledBytes)
   private readonly pool: Array<Writer> = []
+  /** Unused buffers that grew for large messages. The garbage collector takes them from an idle connection. */
+  private readonly grown: Array<WeakRef<Writer>> = []
   private readonly channels = new Map<string, number>()
   private isArmed = false
   /**
@@ -52,13 +56,14 @@ export class Outbound {
   /** Returns `undefined` if the message was accepted, or the reason why it was dropped. */
   send<M>(channel: string, codec: Pick<Codec<M>, "encode">, message: M): DropReason | undefined {
     if (!this.isOpen) return "unreachable"
-    const { limits, writer } = this
-    const before = writer.length
+    const { limits } = this
+    const before = this.writer.length
     if (before + this.socket.writableLength > limits.maxBufferedBytes) return "buffer-full"
     const known = this.channels.get(channel)
     const id = known ?? this.channels.size + 1
     if (id > limits.maxChannels) return "unknown-channel"
     const start = this.begin()
+    const { writer } = this
     if (known === undefined) this.name(id, channel, undefined)
     const at = writer.skip(sizeBytes)
     try {
@@ -129,8 +134,13 @@ export class Outbound {
 
   /** The position of the next message. */
   private begin(): number {
-    const { writer } = this
-    return writer.length === 0 ? writer.skip(headerBytes) + headerBytes : writer.length
+    if (this.writer.length > 0) return this.writer.length
+    const grown = this.grown.pop()?.deref()
+    if (grown !== undefined) {
+      this.release(this.writer)
+      this.writer = grown
+    }
+    return this.writer.skip(headerBytes) + headerBytes
   }
 
   /** Completes the message that started at `start`. */
@@ -185,17 +195,24 @@ export class Outbound {
     const bytes = writer.bytes.subarray(0, size)
     seal(bytes)
     this.onFlush(size)
-    if (size <= copyBytes) {
-      socket.write(Buffer.from(bytes))
-      if (writer.bytes.length > pooledBytes) this.writer = new Writer(pooledBytes) // grew for a message that was refused
-      else writer.reset()
+    if (size > copyBytes) {
+      this.writer = pool.pop() ?? new Writer(pooledBytes)
+      socket.write(bytes, () => this.release(writer))
       return
     }
+    socket.write(Buffer.from(bytes))
+    if (writer.bytes.length <= pooledBytes) return writer.reset()
     this.writer = pool.pop() ?? new Writer(pooledBytes)
-    socket.write(bytes, () => {
-      if (!this.isOpen || writer.bytes.length > pooledBytes || pool.length >= maxPooled) return
-      writer.reset()
-      pool.push(writer)
-    })
+    this.release(writer)
+  }
+
+  private release(writer: Writer): void {
+    if (!this.isOpen) return
+    const { grown, pool } = this
+    const { length } = writer.bytes
+    writer.reset()
+    if (length <= pooledBytes) {
+      if (pool.length < maxPooled) pool.push(writer)
+    } else if (length <= maxGrownBytes && grown.length < maxPooled) grown.push(new WeakRef(writer))
   }
 }

@@ -194,12 +194,12 @@ export const batchCodec = <C>(
     },
     decode: (reader) => {
       const size = reader.varint()
-      if (size > 0) return read(size, reader.blob(), usual(), reader)
+      if (size > 0) return read(size, reader.keptBlob(), usual(), reader)
       const mark = reader.string()
       if (mark === "") return new Batch([], noBytes, decode)
       if (mark === controlMark) return new Batch([], reader.blob(), decode)
       const foreign = marked(mark)
-      return read(reader.varint(), reader.blob(), foreign, reader)
+      return read(reader.varint(), reader.keptBlob(), foreign, reader)
     }
   }
 }

@@ -28,6 +28,8 @@ export interface Limits {
   readonly state: Limit
   /** The commands of one batch, unless it is a single larger command. */
   readonly batchBytes: number
+  /** The same for a batch of long commands. An entry of the log costs as much as copying some hundred kilobytes. */
+  readonly longBatchBytes: number
   /** The batches of one message, unless it is a single larger batch. */
   readonly messageBytes: number
   /**
@@ -110,6 +112,7 @@ export const limitsOf = (
       { bytes: third, option: "maxCheckpointBytes of the storage" }
     ),
     batchBytes: Math.min(portions.batchBytes, room),
+    longBatchBytes: Math.min(4 * portions.batchBytes, room),
     messageBytes: Math.min(portions.messageBytes, room),
     stepBytes: portions.stepBytes,
     resultBytes: room,

@@ -174,7 +174,7 @@ export class Client<S, C, R> {
     }
   }
 
-  /** Long commands leave a quarter of the batches to short ones. One that is larger than a batch counts as several. */
+  /** Long commands leave a quarter of the batches to short ones. A large batch counts as several. */
   private get hasRoomForLong(): boolean {
     let count = 0
     for (const { batch, isLong } of this.flights) {
@@ -185,7 +185,8 @@ export class Client<S, C, R> {
 
   /** The next batch, as large as the limits allow. `undefined` if all of its commands were refused. */
   private form(session: number, isLong: boolean): Flight<C, R> | undefined {
-    const { maxBatchBytes, maxBatchCommands } = this.options
+    const { maxBatchBytes, maxBatchCommands, maxLongBatchBytes = maxBatchBytes } = this.options
+    const maxBytes = isLong ? maxLongBatchBytes : maxBatchBytes
     const waiting = isLong ? this.long : this.short
     const chosen: Array<Proposal<C>> = []
     const operations: Array<Operation<R>> = []
@@ -201,7 +202,7 @@ export class Client<S, C, R> {
       const refusal = this.refusalOf(proposal, refusalOf, inFlight + reserved)
       if (refusal !== undefined) this.refuse(proposal, operation, refusal)
       else if (!isLong && length > maxBatchBytes / 8) this.long.push(proposal, operation)
-      else if (chosen.length > 0 && (bytes + length > maxBatchBytes || proposal.isAlone)) break
+      else if (chosen.length > 0 && (bytes + length > maxBytes || proposal.isAlone)) break
       else {
         bytes += length
         reserved += this.port.reservationOf?.(proposal.command, length) ?? 0

@@ -53,6 +53,8 @@ export interface ClientOptions {
   readonly maxInflight: number
   readonly maxBatchCommands: number
   readonly maxBatchBytes: number
+  /** For a batch of long commands. Defaults to `maxBatchBytes`. */
+  readonly maxLongBatchBytes?: number
   readonly largestCommand: Limit
   /** Maximum number of waiting commands and reads. */
   readonly maxPending: number

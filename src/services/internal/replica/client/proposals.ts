@@ -135,6 +135,7 @@ export const clientOf = <S, C, R, P extends Replicating<S, C, R>>(
       maxInflight: settings.maxInflight,
       maxBatchCommands,
       maxBatchBytes: capacity.limits.batchBytes,
+      maxLongBatchBytes: capacity.limits.longBatchBytes,
       largestCommand: capacity.limits.command,
       maxPending: settings.maxPending
     }
