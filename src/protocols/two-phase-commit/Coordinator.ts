@@ -9,7 +9,8 @@
  */
 import type { NodeId } from "../../core/NodeId.js"
 import type { Outbox, RequestId } from "../../core/Protocol.js"
-import { persist, set, without } from "./Durable.js"
+import { set, without } from "./Durable.js"
+import { changed, persist } from "./internal/state.js"
 import type { TxId } from "./TxId.js"
 import { firstAlone, isBefore, parse, partsOf } from "./TxId.js"
 import type { AbortReason, Culprit, Message, Reply, Request, Round, Rules, State, Status, Words } from "./Types.js"
@@ -91,23 +92,24 @@ class Coordinator<W> {
       client,
       isProposed: false
     }
-    return this.question({ ...state, begun: sequence, rounds: set(state.rounds, transaction, round) }, round, out)
+    return this.question(changed(state, { begun: sequence, rounds: set(state.rounds, transaction, round) }), round, out)
   }
 
   /** Asks the participants that have not voted. */
   private question(state: State<W>, { questions, votes }: Round<W>, out: Out<W>): State<W> {
     // the question depends only on the epoch being durable
     const via = state.isOpen ? out.now : out
-    return [...questions].reduce(
-      (state, [node, question]) => votes.has(node) ? state : this.rules.tell(state, node, question, out, via),
-      state
-    )
+    let next = state
+    for (const [node, question] of questions) {
+      if (!votes.has(node)) next = this.rules.tell(next, node, question, out, via)
+    }
+    return next
   }
 
   onVote(before: State<W>, from: NodeId, message: Message<W> & Of<"Vote">, out: Out<W>): State<W> {
     const { life: incarnation, refusal, transaction, vote } = message
     const isNew = incarnation > (before.lives.get(from) ?? 0) && before.self.nodes.includes(from)
-    const state = isNew ? { ...before, lives: set(before.lives, from, incarnation) } : before
+    const state = isNew ? changed(before, { lives: set(before.lives, from, incarnation) }) : before
     const round = state.rounds.get(transaction)
     // a participant that votes yes on a finished transaction waits for the decision
     if (round === undefined) return vote === "yes" ? this.onInquire(state, from, transaction, out) : state
@@ -118,7 +120,7 @@ class Coordinator<W> {
       return this.abort(state, transaction, { ...round, votes }, { reason, culprit: { node: from, ...refusal } }, out)
     }
     if (votes.size < round.questions.size) {
-      return { ...state, rounds: set(state.rounds, transaction, { ...round, votes }) }
+      return changed(state, { rounds: set(state.rounds, transaction, { ...round, votes }) })
     }
     const writers = [...round.questions.keys()].filter((one) => votes.get(one) === "yes")
     if (writers.length === 0) {
@@ -130,7 +132,7 @@ class Coordinator<W> {
     out.cancelTimer(["collect", transaction])
     out.cancelTimer(["resend", transaction])
     out.emit({ _tag: "Proposed", transaction, decision: "commit", participants: writers })
-    return { ...state, rounds: set(state.rounds, transaction, { ...round, votes, isProposed: true }) }
+    return changed(state, { rounds: set(state.rounds, transaction, { ...round, votes, isProposed: true }) })
   }
 
   /** Writes the record that is the commit point, unless a log has decided. Everything that follows waits for it. */
@@ -144,7 +146,7 @@ class Coordinator<W> {
     const written = persist(state, { _tag: "Commit", transaction, participants }, out)
     const via = this.rules.config.decision === "own" ? out : out.now
     const delivery = { to: new Set(participants), wait: this.rules.config.resendInterval }
-    const deciding = { ...written, deliveries: set(state.deliveries, transaction, delivery) }
+    const deciding = changed(written, { deliveries: set(state.deliveries, transaction, delivery) })
     const concluded = conclude(deciding, transaction, client, undefined, out, via)
     out.setTimer(["resend", transaction], this.rules.config.resendInterval)
     return participants.reduce(
@@ -166,13 +168,13 @@ class Coordinator<W> {
     if (delivery?.to.has(from) !== true) return state
     const to = new Set(delivery.to)
     to.delete(from)
-    if (to.size > 0) return { ...state, deliveries: set(state.deliveries, transaction, { ...delivery, to }) }
+    if (to.size > 0) return changed(state, { deliveries: set(state.deliveries, transaction, { ...delivery, to }) })
     out.cancelTimer(["resend", transaction])
     const ended = persist(state, { _tag: "End", transaction }, out)
     // a log that decides forgets it then, and only this disk knows that it was not an abort
     const via = this.rules.config.decision === "own" ? out.now : out
     via.emit({ _tag: "Ended", transaction })
-    return { ...ended, deliveries: without(state.deliveries, transaction) }
+    return changed(ended, { deliveries: without(state.deliveries, transaction) })
   }
 
   /**
@@ -220,7 +222,7 @@ class Coordinator<W> {
     const { epoch, sequence } = partsOf(transaction)
     const isUnknown = parse(transaction)?.coordinator === before.self.id && epoch === before.epoch &&
       statusOf(before, transaction) === undefined
-    return this.giveUp(isUnknown ? { ...before, begun: sequence } : before, transaction, "Interrupted", out)
+    return this.giveUp(isUnknown ? changed(before, { begun: sequence }) : before, transaction, "Interrupted", out)
   }
 
   resend(state: State<W>, transaction: TxId, out: Out<W>): State<W> {
@@ -230,7 +232,7 @@ class Coordinator<W> {
       out.setTimer(["resend", transaction], wait)
       const waiting = wait === round.wait
         ? state
-        : { ...state, rounds: set(state.rounds, transaction, { ...round, wait }) }
+        : changed(state, { rounds: set(state.rounds, transaction, { ...round, wait }) })
       return this.question(waiting, round, out)
     }
     const delivery = state.deliveries.get(transaction)
@@ -241,7 +243,7 @@ class Coordinator<W> {
       (state, to) => this.rules.tell(state, to, { _tag: "Decision", transaction, decision: "commit" }, out),
       wait === delivery.wait
         ? state
-        : { ...state, deliveries: set(state.deliveries, transaction, { ...delivery, wait }) }
+        : changed(state, { deliveries: set(state.deliveries, transaction, { ...delivery, wait }) })
     )
   }
 }
@@ -261,5 +263,5 @@ const conclude = <W>(
   if (client !== undefined) {
     via.reply(client, aborted === undefined ? { _tag: "Committed" } : { _tag: "Aborted", ...aborted })
   }
-  return { ...state, rounds: without(state.rounds, transaction) }
+  return changed(state, { rounds: without(state.rounds, transaction) })
 }

@@ -4,9 +4,10 @@
  *
  * @since 0.1.0
  */
+import { set, without } from "../../core/internal/versioned.js"
 import type { NodeId } from "../../core/NodeId.js"
 import type { Position, TxId } from "./TxId.js"
-import { coordinatorOf, isBefore, partsOf } from "./TxId.js"
+import { isBefore, partsOf } from "./TxId.js"
 
 /**
  * @since 0.1.0
@@ -106,19 +107,19 @@ const keptCommits = 256
 export const fold = (durable: Durable, record: Record): Durable => {
   switch (record._tag) {
     case "Epoch":
-      return { ...durable, epoch: record.epoch }
+      return changed(durable, { epoch: record.epoch })
     case "Prepared":
-      return { ...durable, prepared: set(durable.prepared, record.transaction, record.peers) }
+      return changed(durable, { prepared: set(durable.prepared, record.transaction, record.peers) })
     case "Outcome":
       return outcome(durable, record.transaction, record.decision)
     case "Heuristic": {
       const heuristic: Heuristic = { resolved: record.decision, decision: undefined }
-      return { ...durable, heuristics: set(durable.heuristics, record.transaction, heuristic) }
+      return changed(durable, { heuristics: set(durable.heuristics, record.transaction, heuristic) })
     }
     case "Repaired":
-      return { ...durable, heuristics: without(durable.heuristics, record.transaction) }
+      return changed(durable, { heuristics: without(durable.heuristics, record.transaction) })
     case "Commit":
-      return { ...durable, commits: set(durable.commits, record.transaction, record.participants) }
+      return changed(durable, { commits: set(durable.commits, record.transaction, record.participants) })
     case "End":
       return end(durable, record.transaction)
     case "Floor":
@@ -126,25 +127,17 @@ export const fold = (durable: Durable, record: Record): Durable => {
   }
 }
 
-/**
- * Writes a record, and returns the state of the node with it.
- *
- * @internal
- */
-export const persist = <S extends { readonly durable: Durable }>(
-  state: S,
-  record: Record,
-  out: { readonly persist: (record: Record) => void }
-): S => {
-  out.persist(record)
-  return { ...state, durable: fold(state.durable, record) }
+/** Returns `{ ...durable, ...changes }`, always with the same hidden class of V8. */
+const changed = (durable: Durable, changes: Partial<Durable>): Durable => {
+  const { commits, ended, epoch, floors, forgotten, heuristics, outcomes, prepared } = durable
+  const copy: Durable = { epoch, prepared, outcomes, heuristics, floors, commits, ended, forgotten }
+  return Object.assign(copy, changes)
 }
 
 const outcome = (durable: Durable, transaction: TxId, decision: Decision): Durable => {
   const { heuristics, outcomes, prepared } = durable
   const heuristic = heuristics.get(transaction)
-  return {
-    ...durable,
+  return changed(durable, {
     prepared: without(prepared, transaction),
     outcomes: set(outcomes, transaction, decision),
     heuristics: heuristic === undefined
@@ -152,27 +145,26 @@ const outcome = (durable: Durable, transaction: TxId, decision: Decision): Durab
       : heuristic.resolved === decision
       ? without(heuristics, transaction)
       : set(heuristics, transaction, { ...heuristic, decision })
-  }
+  })
 }
 
 const end = (durable: Durable, transaction: TxId): Durable => {
-  const ended = [...durable.ended, transaction]
+  const ended = durable.ended.concat([transaction])
   const commits = without(durable.commits, transaction)
-  if (ended.length <= 2 * keptCommits) return { ...durable, commits, ended }
+  if (ended.length <= 2 * keptCommits) return changed(durable, { commits, ended })
   const forgotten = ended.slice(0, keptCommits).map(partsOf)
     .reduce((last, one) => isBefore(last, one) ? one : last, durable.forgotten ?? { epoch: 0, sequence: 0 })
   const { epoch, sequence } = forgotten
-  return { ...durable, commits, ended: ended.slice(keptCommits), forgotten: { epoch, sequence } }
+  return changed(durable, { commits, ended: ended.slice(keptCommits), forgotten: { epoch, sequence } })
 }
 
 const raise = (durable: Durable, coordinator: NodeId, floor: Position): Durable => {
-  const outcomes = new Map(durable.outcomes)
-  for (const transaction of outcomes.keys()) {
-    if (coordinatorOf(transaction) === coordinator && isBefore(partsOf(transaction), floor)) {
-      outcomes.delete(transaction)
-    }
-  }
-  return { ...durable, outcomes, floors: set(durable.floors, coordinator, floor) }
+  let { outcomes } = durable
+  durable.outcomes.forEach((_, transaction) => {
+    const parts = partsOf(transaction)
+    if (parts.coordinator === coordinator && isBefore(parts, floor)) outcomes = without(outcomes, transaction)
+  })
+  return changed(durable, { outcomes, floors: set(durable.floors, coordinator, floor) })
 }
 
 /**
@@ -186,21 +178,5 @@ export const isBelowFloor = ({ floors }: Durable, transaction: TxId): boolean =>
   return floor !== undefined && isBefore(parts, floor)
 }
 
-/**
- * Returns the map with this entry.
- *
- * @internal
- */
-export const set = <K, A>(map: ReadonlyMap<K, A>, key: K, value: A): ReadonlyMap<K, A> => new Map(map).set(key, value)
-
-/**
- * Returns the map without this key, or the same map if it lacks the key.
- *
- * @internal
- */
-export const without = <K, A>(map: ReadonlyMap<K, A>, key: K): ReadonlyMap<K, A> => {
-  if (!map.has(key)) return map
-  const rest = new Map(map)
-  rest.delete(key)
-  return rest
-}
+/** @internal */
+export { set, without }

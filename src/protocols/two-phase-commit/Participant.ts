@@ -8,10 +8,12 @@
  *
  * @since 0.1.0
  */
+import { excluding, including } from "../../core/internal/versioned.js"
 import type { NodeId } from "../../core/NodeId.js"
 import type { Outbox, RequestId } from "../../core/Protocol.js"
 import type { Decision, Peer } from "./Durable.js"
-import { isBelowFloor, persist, set, without } from "./Durable.js"
+import { isBelowFloor, set, without } from "./Durable.js"
+import { changed, persist } from "./internal/state.js"
 import type { TxId } from "./TxId.js"
 import { coordinatorOf, isBefore, parse, partsOf } from "./TxId.js"
 import type { Message, Reply, Request, Rules, State, Vote, Words } from "./Types.js"
@@ -19,10 +21,7 @@ import type { Message, Reply, Request, Rules, State, Vote, Words } from "./Types
 type Out<W> = Outbox<Words<W>>
 type Of<Tag extends string> = { readonly _tag: Tag }
 
-/**
- * The number of a coordinator's transactions between two records of its floor. Outcomes are kept for as long, and each
- * new one copies them: with 64 a transaction took a fifth more CPU time.
- */
+/** The number of a coordinator's transactions between two records of its floor. Outcomes are kept for as long. */
 const floorStep = 16
 
 const includes = (peers: ReadonlyArray<Peer>, node: NodeId): boolean => peers.some((one) => one.node === node)
@@ -64,7 +63,7 @@ class Participant<W> {
     const via = state.isOpen ? out.now : out
     via.emit({ _tag: "PrepareWanted", transaction, work })
     const risen = raise(freed, from, floor, floorStep, out)
-    return { ...risen, asked: set(risen.asked, transaction, { peers, isReadOnly: false }) }
+    return changed(risen, { asked: set(risen.asked, transaction, { peers, isReadOnly: false }) })
   }
 
   onVote(state: State<W>, id: RequestId, request: Request<W> & Of<"Vote">, out: Out<W>): State<W> {
@@ -87,18 +86,17 @@ class Participant<W> {
     }
     switch (vote) {
       case "read-only": {
-        const left = { ...state, asked: set(state.asked, transaction, { ...asked, isReadOnly: true }) }
+        const left = changed(state, { asked: set(state.asked, transaction, { ...asked, isReadOnly: true }) })
         return cast(left, state.isOpen ? out.now : out) // a later lifetime must know of this one
       }
       case "no":
         return cast(refuse(state, transaction, out))
       case "yes": {
         const bound = persist(state, { _tag: "Prepared", transaction, peers: asked.peers }, out)
-        const waiting: State<W> = {
-          ...bound,
+        const waiting: State<W> = changed(bound, {
           asked: without(state.asked, transaction),
           doubts: set(state.doubts, transaction, this.rules.config.inquireInterval)
-        }
+        })
         out.setTimer(["inquire", transaction], this.rules.config.inquireInterval)
         return cast(waiting)
       }
@@ -120,7 +118,7 @@ class Participant<W> {
         : state
     }
     out.cancelTimer(["inquire", transaction])
-    const certain = { ...state, doubts: without(state.doubts, transaction) }
+    const certain = changed(state, { doubts: without(state.doubts, transaction) })
     const heuristic = durable.heuristics.get(transaction)
     if (heuristic !== undefined) {
       const known = persist(certain, { _tag: "Outcome", transaction, decision }, out)
@@ -136,7 +134,7 @@ class Participant<W> {
     // the node's own commit is not on disk yet; that of another node is
     const via = from === self.id ? out : out.now
     via.emit({ _tag: "Decided", transaction, decision })
-    return { ...certain, committing: new Set(committing).add(transaction) }
+    return changed(certain, { committing: including(committing, transaction) })
   }
 
   private acknowledge(state: State<W>, transaction: TxId, out: Out<W>): State<W> {
@@ -146,10 +144,9 @@ class Participant<W> {
   onDone(state: State<W>, id: RequestId, transaction: TxId, out: Out<W>): State<W> {
     out.reply(id, { _tag: "Noted" })
     if (!state.committing.has(transaction)) return state
-    const committing = new Set(state.committing)
-    committing.delete(transaction)
+    const committing = excluding(state.committing, transaction)
     const done = persist(state, { _tag: "Outcome", transaction, decision: "commit" }, out)
-    return this.acknowledge({ ...done, committing }, transaction, out)
+    return this.acknowledge(changed(done, { committing }), transaction, out)
   }
 
   onInquire(state: State<W>, from: NodeId, message: Message<W> & Of<"Inquire">, out: Out<W>): State<W> {
@@ -183,7 +180,7 @@ class Participant<W> {
     return [{ node: coordinator, life: 0 }, ...others].reduce(
       (state, { life: incarnation, node }) =>
         this.rules.tell(state, node, { _tag: "Inquire", transaction, life: incarnation }, out, out.now),
-      wait === before ? state : { ...state, doubts: set(state.doubts, transaction, wait) }
+      wait === before ? state : changed(state, { doubts: set(state.doubts, transaction, wait) })
     )
   }
 
@@ -235,17 +232,18 @@ const raise = <W>(
 ): State<W> => {
   const floor = state.durable.floors.get(coordinator) ?? { epoch: to.epoch, sequence: 0 }
   if (floor.epoch === to.epoch ? to.sequence < floor.sequence + step : to.epoch < floor.epoch) return state
-  const asked = new Map(state.asked)
-  for (const [transaction, { isReadOnly }] of asked) {
+  let { asked } = state
+  state.asked.forEach(({ isReadOnly }, transaction) => {
+    if (!isReadOnly) return
     const parts = partsOf(transaction)
-    if (isReadOnly && parts.coordinator === coordinator && isBefore(parts, to)) asked.delete(transaction)
-  }
-  return { ...persist(state, { _tag: "Floor", coordinator, floor: to }, out), asked }
+    if (parts.coordinator === coordinator && isBefore(parts, to)) asked = without(asked, transaction)
+  })
+  return changed(persist(state, { _tag: "Floor", coordinator, floor: to }, out), { asked })
 }
 
 /** Refuses a transaction for good, also for questions that were sent long ago and arrive later. */
 const refuse = <W>(state: State<W>, transaction: TxId, out: Out<W>): State<W> => {
   const refused = persist(state, { _tag: "Outcome", transaction, decision: "abort" }, out)
   if (state.asked.has(transaction)) out.emit({ _tag: "Decided", transaction, decision: "abort" })
-  return { ...refused, asked: without(state.asked, transaction) }
+  return changed(refused, { asked: without(state.asked, transaction) })
 }

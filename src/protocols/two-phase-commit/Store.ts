@@ -120,16 +120,16 @@ export const holder = (
  */
 export const fold = (store: Store, record: Record): Store => {
   const { transaction } = record
-  const locks = new Map(store.locks)
+  let { locks } = store
   if (record._tag === "Held") {
-    for (const [key] of record.writes) locks.set(key, transaction)
-    return { ...store, held: set(store.held, transaction, record.writes), locks }
+    for (const [key] of record.writes) locks = set(locks, key, transaction)
+    return { values: store.values, held: set(store.held, transaction, record.writes), locks }
   }
   const writes = store.held.get(transaction)
   if (writes === undefined) return store
   const values = PersistentMap.draft(store.values)
   for (const [key, value] of writes) {
-    locks.delete(key)
+    locks = without(locks, key)
     if (record.decision === "abort") continue
     if (value === undefined) values.delete(key)
     else values.set(key, value)

@@ -61,7 +61,7 @@ const maxWaiting = 65_536
 
 const persist = (state: State, record: Record, out: Out): State => {
   out.persist(record)
-  return { ...state, store: fold(state.store, record) }
+  return { store: fold(state.store, record), waiting: state.waiting }
 }
 
 const isBlocked = ({ store }: State, request: Waiting): boolean =>
@@ -93,14 +93,16 @@ const serve = (state: State, id: RequestId, request: Waiting, out: Out): State =
 }
 
 /** Continues the requests that can continue after locks were released, in the order of arrival. */
-const resume = (state: State, out: Out): State =>
-  state.waiting.reduce<State>(
-    (state, one) =>
-      isBlocked(state, one[1])
-        ? { ...state, waiting: [...state.waiting, one] }
-        : serve(state, one[0], one[1], out),
-    { ...state, waiting: [] }
-  )
+const resume = (state: State, out: Out): State => {
+  if (state.waiting.length === 0) return state
+  const waiting: Array<State["waiting"][number]> = []
+  let next = state
+  for (const one of state.waiting) {
+    if (isBlocked(next, one[1])) waiting.push(one)
+    else next = serve(next, one[0], one[1], out)
+  }
+  return { store: next.store, waiting }
+}
 
 /**
  * The protocol of the store.

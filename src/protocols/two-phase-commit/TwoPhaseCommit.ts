@@ -24,6 +24,7 @@ import type { NodeId } from "../../core/NodeId.js"
 import type { NodeContext, Outbox, Protocol, RequestId } from "../../core/Protocol.js"
 import { coordinator, statusOf } from "./Coordinator.js"
 import * as Durable from "./Durable.js"
+import { changed } from "./internal/state.js"
 import { participant } from "./Participant.js"
 import type { TxId } from "./TxId.js"
 import { coordinatorOf, isTxId } from "./TxId.js"
@@ -89,7 +90,7 @@ export const protocol = <W>(options: Partial<Config> = {}): Protocol<Words<W>> =
       case "Status": {
         if (from !== coordinatorOf(transaction)) return state
         for (const id of state.asking.get(transaction) ?? []) out.reply(id, { _tag: "Status", status: message.status })
-        return { ...state, asking: Durable.without(state.asking, transaction) }
+        return changed(state, { asking: Durable.without(state.asking, transaction) })
       }
     }
   }
@@ -98,7 +99,8 @@ export const protocol = <W>(options: Partial<Config> = {}): Protocol<Words<W>> =
     name: "two-phase commit",
     durable: { empty: Durable.empty, fold: Durable.fold },
     start: (self, durable, out) => start(config, self, durable, out),
-    onDurable: (state, durable) => state.isOpen || durable.epoch !== state.epoch ? state : { ...state, isOpen: true },
+    onDurable: (state, durable) =>
+      state.isOpen || durable.epoch !== state.epoch ? state : changed(state, { isOpen: true }),
     onMessage: receive,
     onRequest: (state, id, request, out) => {
       switch (request._tag) {
@@ -192,10 +194,10 @@ const onAsk = <W>(rules: Rules<W>, state: State<W>, id: RequestId, transaction: 
   if (waiting.length === 0 && state.asking.size >= maxAsking) {
     const [longest, clients] = state.asking.entries().next().value! // the map is not empty
     for (const one of clients) out.reply(one, { _tag: "Refused", reason: "overloaded" })
-    return onAsk(rules, { ...state, asking: Durable.without(state.asking, longest) }, id, transaction, out)
+    return onAsk(rules, changed(state, { asking: Durable.without(state.asking, longest) }), id, transaction, out)
   }
   return rules.tell(
-    { ...state, asking: Durable.set(state.asking, transaction, [...waiting, id]) },
+    changed(state, { asking: Durable.set(state.asking, transaction, [...waiting, id]) }),
     to,
     { _tag: "Query", transaction },
     out,

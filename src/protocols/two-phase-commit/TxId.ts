@@ -62,9 +62,16 @@ export const firstAlone = 1e14
  * @category accessors
  */
 export const parse = (text: string): Parts | undefined => {
-  const [, coordinator, epoch, sequence] = pattern.exec(text) ?? []
-  return isNodeId(coordinator) ? { coordinator, epoch: Number(epoch), sequence: Number(sequence) } : undefined
+  if (text !== last.text) {
+    const [, coordinator, epoch, sequence] = pattern.exec(text) ?? []
+    last.parts = isNodeId(coordinator) ? { coordinator, epoch: Number(epoch), sequence: Number(sequence) } : undefined
+    last.text = text
+  }
+  return last.parts
 }
+
+/** A step asks for the parts of its transaction many times. */
+const last: { text: string; parts: Parts | undefined } = { text: "", parts: undefined }
 
 /** A coordinator's name may contain colons. The numbers are the last two parts. */
 const pattern = /^(.+):(0|[1-9]\d{0,14}):(0|[1-9]\d{0,14})$/
