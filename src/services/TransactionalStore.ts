@@ -21,6 +21,7 @@
  */
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
@@ -28,8 +29,9 @@ import * as Stream from "effect/Stream"
 import * as ActorSystem from "../actor/ActorSystem.js"
 import * as NodeId from "../core/NodeId.js"
 import type { Codec } from "../network/Codec.js"
-import { decodeSync, encodeSync } from "../network/Codec.js"
+import { decodeSync, Writer } from "../network/Codec.js"
 import type { Network } from "../network/Network.js"
+import { RequestLost, RequestRefused } from "../node/NodeError.js"
 import * as Node from "../node/ProtocolNode.js"
 import type { Operation } from "../protocols/two-phase-commit/Store.js"
 import type { Reply, Request, Words } from "../protocols/two-phase-commit/StoreNode.js"
@@ -37,6 +39,7 @@ import { protocol } from "../protocols/two-phase-commit/StoreNode.js"
 import type { Storage } from "../storage/Storage.js"
 import type { Participant, TxId } from "./AtomicCommit.js"
 import { Transient, VoteNo } from "./AtomicCommit.js"
+import { direct } from "./internal/commit/direct.js"
 import { asking, replicate } from "./internal/commit/replicatedStore.js"
 import { operationsCodec, recordCodec, storeCodec } from "./internal/commit/storeCodec.js"
 import type { Consensus, StartError } from "./ReplicatedStateMachine.js"
@@ -123,8 +126,17 @@ export const make = (
       }),
       system
     )
-    const ask = (request: Request): Effect.Effect<Reply, Transient> =>
-      Effect.mapError(node.request(request), (cause) => new Transient({ reason: cause.message, cause }))
+    const ask: Ask = (make, read) =>
+      direct((onExit) => {
+        const request = make()
+        if (request._tag === "Refused") return onExit(read(request))
+        const fail = (cause: Error) => onExit(read(new Transient({ reason: cause.message, cause })))
+        const verdict = node.unsafeRequest(
+          request,
+          (reply) => reply === undefined ? fail(new RequestLost({ node: self })) : onExit(read(reply))
+        )
+        if (verdict !== "accepted") fail(new RequestRefused({ reason: verdict }))
+      })
     return participant(name, ask, node.crash)
   })
 }
@@ -162,7 +174,15 @@ export const makeReplicated = (
   const { name } = options
   const self = NodeId.make(options.node)
   return Effect.map(replicate(name), (log) => {
-    const store = participant(name, asking(log, self), log.crash)
+    const propose = asking(log, self)
+    const ask: Ask = (make, read) =>
+      Effect.suspend(() => {
+        const request = make()
+        return request._tag === "Refused"
+          ? read(request)
+          : Effect.matchEffect(propose(request), { onSuccess: read, onFailure: read })
+      })
+    const store = participant(name, ask, log.crash)
     const held = Effect.orElseSucceed(
       log.read(({ store }) => [...store.store.held.keys()], { level: "stale" }),
       () => []
@@ -188,37 +208,46 @@ export const makeReplicated = (
   })
 }
 
-const participant = (
-  name: string,
-  ask: (request: Request) => Effect.Effect<Reply, Transient>,
-  crash: TransactionalStore["crash"]
-): TransactionalStore => {
+type Refused = Reply & { readonly _tag: "Refused" }
+
+/** Makes a request, unless it is refused beforehand, and interprets the answer. */
+type Ask = <A, E>(
+  make: () => Request | Refused,
+  read: (answer: Reply | Transient) => Exit.Exit<A, E>
+) => Effect.Effect<A, E>
+
+const prepared = Exit.succeed("Prepared" as const)
+
+/** After a `Transient` it may nevertheless hold its locks: the abort that follows a no releases them. */
+const asVote = (answer: Reply | Transient): Exit.Exit<"Prepared", VoteNo> =>
+  answer._tag === "Refused" || answer._tag === "Transient" ? Exit.fail(new VoteNo({ reason: answer.reason })) : prepared
+
+const asDone = (answer: Reply | Transient): Exit.Exit<void, Transient> =>
+  answer._tag === "Transient" ? Exit.fail(answer) : Exit.void
+
+const asWritten = (answer: Reply | Transient): Exit.Exit<void, VoteNo | Transient> =>
+  answer._tag === "Refused" ? Exit.fail(new VoteNo({ reason: answer.reason })) : asDone(answer)
+
+const asReply = (answer: Reply | Transient): Exit.Exit<Reply, Transient> =>
+  answer._tag === "Transient" ? Exit.fail(answer) : Exit.succeed(answer)
+
+const participant = (name: string, ask: Ask, crash: TransactionalStore["crash"]): TransactionalStore => {
   const getAll: TransactionalStore["getAll"] = (keys) =>
     Effect.map(
-      ask({ _tag: "Read", keys }),
+      ask(() => ({ _tag: "Read", keys }), asReply),
       (reply) => reply._tag === "Values" ? reply.values.map(Option.fromNullable) : []
     )
-  const vote = (request: Request & { readonly _tag: "Prepare" | "Write" }): Effect.Effect<void, VoteNo | Transient> =>
-    Effect.flatMap(
-      Effect.flatMap(copyOf(request.operations), (operations) => ask({ ...request, operations })),
-      (reply) => reply._tag === "Refused" ? Effect.fail(new VoteNo({ reason: reply.reason })) : Effect.void
-    )
   const decide = (decision: "commit" | "abort") => (transaction: TxId) =>
-    Effect.asVoid(ask({ _tag: "Decide", transaction, decision }))
+    ask(() => ({ _tag: "Decide", transaction, decision }), asDone)
   return {
     id: name,
-    prepare: (transaction, operations) =>
-      vote({ _tag: "Prepare", transaction, operations }).pipe(
-        // it may nevertheless hold its locks: the abort that follows a no releases them
-        Effect.catchTag("Transient", ({ reason }) => Effect.fail(new VoteNo({ reason }))),
-        Effect.as("Prepared" as const)
-      ),
+    prepare: (transaction, operations) => ask(() => requestOf("Prepare", transaction, operations), asVote),
     commit: decide("commit"),
     abort: decide("abort"),
-    commitOnePhase: (transaction, operations) => vote({ _tag: "Write", transaction, operations }),
+    commitOnePhase: (transaction, operations) => ask(() => requestOf("Write", transaction, operations), asWritten),
     recover: Stream.unwrap(
       Effect.map(
-        ask({ _tag: "Held" }),
+        ask(() => ({ _tag: "Held" }), asReply),
         (reply) => Stream.fromIterable(reply._tag === "Transactions" ? reply.transactions : [])
       )
     ),
@@ -234,9 +263,24 @@ const never: Codec<never> = {
   decode: (reader) => reader.fail("a store hears no messages")
 }
 
-/** The operations as the journal will have them. The caller may change its own while they wait for a lock. */
-const copyOf = (operations: ReadonlyArray<Operation>): Effect.Effect<ReadonlyArray<Operation>, VoteNo> =>
-  Effect.try({
-    try: () => decodeSync(operationsCodec, encodeSync(operationsCodec, operations)),
-    catch: (error) => new VoteNo({ reason: `the operations cannot be stored: ${String(error)}` })
-  })
+/** A small writer that is not in use. Creating one costs more than copying some operations. */
+let spare: Writer | undefined
+
+/** Has the operations as the journal will have them. The caller may change its own while they wait for a lock. */
+const requestOf = (
+  _tag: "Prepare" | "Write",
+  transaction: TxId,
+  operations: ReadonlyArray<Operation>
+): Request | Refused => {
+  const writer = spare ?? new Writer()
+  spare = undefined
+  try {
+    operationsCodec.encode(operations, writer)
+    const copy = decodeSync(operationsCodec, writer.bytes, 0, writer.length)
+    if (writer.length <= 4_096) spare = writer
+    writer.reset()
+    return { _tag, transaction, operations: copy }
+  } catch (error) {
+    return { _tag: "Refused", reason: `the operations cannot be stored: ${String(error)}` }
+  }
+}

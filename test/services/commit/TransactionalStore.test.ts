@@ -9,16 +9,19 @@ import { enlist } from "synod/services/TwoPhaseCommit"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import { going, ground } from "./support.js"
 
+type Delay = "none" | ((length: number) => number)
+
 const add = (key: string, amount: number, least?: number): Operation => ({ _tag: "Add", key, amount, least })
 
-const late = (store: TransactionalStore.TransactionalStore, by: (length: number) => number) => ({
-  ...store,
-  prepare: (tx: TwoPhaseCommit.TxId, operations: ReadonlyArray<Operation>) =>
-    Effect.delay(store.prepare(tx, operations), by(operations.length))
-})
+const late = (store: TransactionalStore.TransactionalStore, by: Delay) =>
+  by === "none" ? store : ({
+    ...store,
+    prepare: (tx: TwoPhaseCommit.TxId, operations: ReadonlyArray<Operation>) =>
+      Effect.delay(store.prepare(tx, operations), by(operations.length))
+  })
 
 /** Two stores. Each begins to prepare after a delay in milliseconds, which depends on the number of operations. */
-const bank = (westLate: (length: number) => number = () => 0, eastLate = westLate) =>
+const bank = (westLate: Delay = () => 0, eastLate: Delay = westLate) =>
   Effect.gen(function*() {
     const under = yield* ground
     const store = (name: string) => Effect.provide(TransactionalStore.make({ node: "a", name }), under)
@@ -72,28 +75,55 @@ describe("a transactional store", () => {
       expect((yield* going(run(add("x", 1))))._tag).toBe("Committed")
     }))
 
-  it.scoped("the sum does not change while stores and the coordinator crash", () =>
+  it.scoped("a transaction that is aborted while it waits for a lock does not take it later", () =>
     Effect.gen(function*() {
-      const { balances, commit, east, west } = yield* bank()
-      yield* going(
-        commit.run([enlist(east, [add("x", 100), add("y", 100)]), enlist(west, [add("x", 100), add("y", 100)])])
-      )
-      const keys = ["x", "y"] as const
-      const move = (i: number) =>
-        commit.run([
-          enlist(i % 2 === 0 ? east : west, [add(keys[i % 3 % 2]!, -(i % 7), 0)]),
-          enlist(i % 2 === 0 ? west : east, [add(keys[i % 5 % 2]!, i % 7)])
-        ])
-      const moving = Effect.forEach(Array.from({ length: 60 }, (_, i) => i), (i) => Effect.exit(move(i)), {
-        concurrency: 8
-      })
-      const crashing = Effect.forEach([east, commit, west, commit, east], (one) =>
-        Effect.zipRight(Effect.sleep(60), one.crash(new Error("bug"))), { discard: true })
-      yield* going(Effect.all([moving, crashing], { concurrency: 2 }))
-      yield* going(Effect.sleep(10_000), 500)
-      expect((yield* going(balances)).reduce((sum, one) =>
-        sum + one
-      )).toBe(400)
+      const { balances, commit, east, west } = yield* bank("none")
+      const holder = "b:1:1" as TwoPhaseCommit.TxId
+      yield* going(east.prepare(holder, [add("x", 5)]))
+      const run = commit.run([enlist(east, [add("x", 1)]), enlist(west, [add("x", 1)])])
+      expect(yield* going(run)).toMatchObject({ reason: "PrepareTimeout" })
+      yield* going(east.commit(holder))
+      expect((yield* going(run))._tag).toBe("Committed")
+      expect(yield* going(balances)).toEqual([6, 0, 1, 0])
+    }))
+
+  it.scoped("commits many transactions at once, also those that wait for each other", () =>
+    Effect.gen(function*() {
+      const { commit, east, west } = yield* bank("none")
+      const keys = Array.from({ length: 50 }, (_, i) => `k${i}`)
+      const run = (key: string) => commit.run([enlist(east, [add(key, 1)]), enlist(west, [add(key, 1)])])
+      yield* going(Effect.forEach([...keys, ...keys, ...keys], run, { concurrency: "unbounded" }))
+      const values = yield* going(Effect.all([east.getAll(keys), west.getAll(keys)]))
+      expect(values.flat().map(Option.getOrUndefined)).toEqual(Array(100).fill("3"))
       expect(yield* commit.inDoubt).toEqual([])
     }))
+
+  it.scoped.each(["in fibers", "directly"])(
+    "the sum does not change while stores that prepare %s and the coordinator crash",
+    (how) =>
+      Effect.gen(function*() {
+        const { balances, commit, east, west } = yield* bank(how === "directly" ? "none" : () => 0)
+        yield* going(
+          commit.run([enlist(east, [add("x", 100), add("y", 100)]), enlist(west, [add("x", 100), add("y", 100)])])
+        )
+        const keys = ["x", "y"] as const
+        const move = (i: number) =>
+          commit.run([
+            enlist(i % 2 === 0 ? east : west, [add(keys[i % 3 % 2]!, -(i % 7), 0)]),
+            enlist(i % 2 === 0 ? west : east, [add(keys[i % 5 % 2]!, i % 7)])
+          ])
+        const moving = Effect.forEach(Array.from({ length: 60 }, (_, i) => i), (i) => Effect.exit(move(i)), {
+          concurrency: 8
+        })
+        const crashing = Effect.forEach(
+          [east, commit, west, commit, east],
+          (one) => Effect.zipRight(Effect.sleep(60), one.crash(new Error("bug"))),
+          { discard: true }
+        )
+        yield* going(Effect.all([moving, crashing], { concurrency: 2 }))
+        yield* going(Effect.sleep(10_000), 500)
+        expect((yield* going(balances)).reduce((sum, one) => sum + one)).toBe(400)
+        expect(yield* commit.inDoubt).toEqual([])
+      })
+  )
 })

@@ -1,6 +1,6 @@
 /**
  * The participants of a node as a commit protocol sees them: they are asked to prepare, and told the decision. Each
- * call has its own fiber, and calls for one transaction never overlap.
+ * call that needs a fiber has its own, and calls for one transaction never overlap.
  *
  * This file knows no protocol. `Host` is what the node does with the answers. A branch survives a crash of the
  * protocol's actor, and is found again in the stores after a crash of the process.
@@ -9,6 +9,7 @@
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
 import type * as FiberSet from "effect/FiberSet"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
@@ -21,6 +22,7 @@ import type { Refusal, Vote } from "../../../protocols/two-phase-commit/Types.js
 import type { Participant, SharedParticipant, TwoPhaseCommitService } from "../../AtomicCommit.js"
 import { VoteNo } from "../../AtomicCommit.js"
 import type { Part, Work } from "./codec.js"
+import { callOf } from "./direct.js"
 import { layoutOf } from "./payloads.js"
 
 /**
@@ -56,6 +58,11 @@ class Branch {
 const patience = Schedule.union(Schedule.exponential(50), Schedule.spaced(5_000))
 
 const stop = (running: Running) => Effect.zipRight(Effect.sync(() => Fibers.interrupt(running)), Fibers.exitOf(running))
+
+const refusalOf = (cause: Cause.Cause<unknown>): VoteNo => {
+  const why = Cause.squash(cause)
+  return why instanceof VoteNo ? why : new VoteNo({ reason: String(why) })
+}
 
 /** @internal */
 export class Participants {
@@ -123,7 +130,7 @@ export class Participants {
     this.branches.set(tx, branch)
     for (const { participant } of work) branch.preparing.set(participant, undefined)
     for (const part of work) {
-      const fiber = this.fork(this.prepareOne(tx, branch, part))
+      const fiber = this.prepareOne(tx, branch, part)
       if (branch.preparing.has(part.participant)) branch.preparing.set(part.participant, fiber)
     }
   }
@@ -137,14 +144,13 @@ export class Participants {
     const { participants } = branch
     let left = participants.length
     if (left === 0) this.end(tx, branch)
+    const onTold = (): void => {
+      if (--left === 0) this.end(tx, branch)
+    }
     for (const id of participants) {
       const preparing = branch.preparing.get(id)
-      const told = preparing === undefined
-        ? this.tell(tx, id, decision)
-        : Effect.zipRight(stop(preparing), this.tell(tx, id, decision))
-      this.fork(Effect.map(told, () => {
-        if (--left === 0) this.end(tx, branch)
-      }))
+      if (preparing === undefined) this.tell(tx, id, decision, onTold)
+      else this.fork(Effect.map(stop(preparing), () => this.tell(tx, id, decision, onTold)))
     }
   }
 
@@ -183,34 +189,39 @@ export class Participants {
     return { participant, payload: decodeSync(codec, payload.bytes) }
   }
 
-  private prepareOne(tx: TxId, branch: Branch, part: Part): Effect.Effect<void> {
-    const answered = (answer: "Prepared" | "ReadOnly" | VoteNo) => this.answered(tx, branch, part.participant, answer)
-    return Effect.matchCause(
-      Effect.suspend(() => {
-        const given = this.given(part)
-        return given instanceof VoteNo ? Effect.fail(given) : given.participant.prepare(tx, given.payload)
-      }),
-      {
-        onSuccess: answered,
-        onFailure: (cause) => {
-          const why = Cause.squash(cause)
-          answered(why instanceof VoteNo ? why : new VoteNo({ reason: String(why) }))
-        }
-      }
-    )
+  /** Makes a call of a participant, which may throw. Returns its fiber, if it needs one. */
+  private run<A, E>(make: () => Effect.Effect<A, E>, onExit: (exit: Exit.Exit<A, E>) => void): Running | undefined {
+    let effect: Effect.Effect<A, E>
+    let call: ReturnType<typeof callOf<A, E>>
+    try {
+      call = callOf(effect = make())
+    } catch (defect) {
+      effect = Effect.die(defect)
+    }
+    return call === undefined ? this.fork(Effect.map(Effect.exit(effect), onExit)) : void call(onExit)
+  }
+
+  private prepareOne(tx: TxId, branch: Branch, part: Part): Running | undefined {
+    return this.run(() => {
+      const given = this.given(part)
+      return given instanceof VoteNo ? Effect.fail(given) : given.participant.prepare(tx, given.payload)
+    }, (exit) => this.answered(tx, branch, part.participant, Exit.isSuccess(exit) ? exit.value : refusalOf(exit.cause)))
   }
 
   /** Carries out a decision, however long a store takes. */
-  private tell(tx: TxId, id: string, decision: Decision): Effect.Effect<void> {
+  private tell(tx: TxId, id: string, decision: Decision, onTold: () => void): void {
     const participant = this.known.get(id)
-    if (participant === undefined) return Effect.void
-    const once = Effect.suspend(() => decision === "commit" ? participant.commit(tx) : participant.abort(tx))
-    // the schedule is created only when needed, because this costs more than a call
-    return Effect.catchAllCause(once, (cause) =>
-      Effect.zipRight(
-        Effect.logDebug(`${decision} of ${tx} at ${id} failed, and is repeated`, cause),
-        Effect.orDie(Effect.retry(Effect.delay(Effect.sandbox(once), 50), patience))
-      ))
+    if (participant === undefined) return onTold()
+    const once = () => decision === "commit" ? participant.commit(tx) : participant.abort(tx)
+    this.run(once, (exit) => {
+      if (Exit.isSuccess(exit)) return onTold()
+      this.fork(
+        Effect.logDebug(`${decision} of ${tx} at ${id} failed, and is repeated`, exit.cause).pipe(
+          Effect.zipRight(Effect.orDie(Effect.retry(Effect.delay(Effect.sandbox(Effect.suspend(once)), 50), patience))),
+          Effect.map(onTold)
+        )
+      )
+    })
   }
 
   private end(tx: TxId, { ballot, decision, participants }: Branch): void {

@@ -3,7 +3,6 @@
  *
  * @internal
  */
-import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -27,21 +26,38 @@ import { Unfit, writePayload } from "./payloads.js"
  */
 const reachTimeout = 1_000
 
+/** A `Deferred` for one fiber. Creating a `Deferred` takes longer than a step of the protocol. */
+class Awaited<A, E = never> {
+  private result: Effect.Effect<A, E> | undefined = undefined
+  private resume: ((result: Effect.Effect<A, E>) => void) | undefined = undefined
+
+  /** The fiber may wait again after an interruption. */
+  readonly wait: Effect.Effect<A, E> = Effect.async((resume) => {
+    if (this.result === undefined) this.resume = resume
+    else resume(this.result)
+  })
+
+  end(result: Effect.Effect<A, E>): void {
+    if (this.result !== undefined) return
+    this.result = result
+    this.resume?.(result)
+  }
+}
+
 /** The transactions that are started at this node. */
 export class Runs {
   private readonly ids = { epoch: 0, sequence: 0, alone: TxIds.firstAlone }
   /** The callers that wait until every participant has carried out a commit. */
-  private readonly ending = new Map<TxId, Deferred.Deferred<void>>()
+  private readonly ending = new Map<TxId, Awaited<void>>()
 
   /** `elsewhere` gives a transaction to another node if no other node takes part. */
   constructor(private readonly node: CommitNode, private readonly elsewhere: Elsewhere) {
     const { ending } = this
     node.events.add({
       onEvent: (event) => {
-        const ended = event._tag === "Ended" ? ending.get(event.tx) : undefined
-        if (ended !== undefined) Deferred.unsafeDone(ended, Effect.void)
+        if (event._tag === "Ended") ending.get(event.tx)?.end(Effect.void)
       },
-      onEnd: () => ending.forEach((ended) => Deferred.unsafeDone(ended, Effect.void))
+      onEnd: () => ending.forEach((ended) => ended.end(Effect.void))
     })
   }
 
@@ -96,42 +112,40 @@ export class Runs {
   private begin(work: ReadonlyArray<{ node: NodeId; work: Work }>, options: RunOptions): Completion {
     return Effect.uninterruptibleMask((restore) =>
       Effect.flatMap(
-        Effect.all([
-          restore(this.unreachable(work, options)),
-          restore(epochOf(this.node)),
-          Deferred.make<Outcome | undefined, InDoubt | CoordinatorUnavailable>(), // `undefined` as in `fateOf`
-          Deferred.make<void>()
-        ]),
-        ([gone, epoch, completion, ended]) => {
-          const tx = this.nextId(epoch, false)
-          if (gone !== undefined) {
-            this.node.unsafeAsk({ _tag: "Leave", transaction: tx }, () => undefined) // so that its outcome is known
-            const culprit = { node: gone, detail: "it cannot be reached" }
-            return Effect.succeed(new Aborted({ tx, reason: "PrepareTimeout", culprit }))
-          }
-          const isPatient = options.await === "allAcked"
-          if (isPatient) this.ending.set(tx, ended)
-          const voteTimeout = options.prepareTimeout === undefined
-            ? undefined
-            : Duration.toMillis(options.prepareTimeout)
-          this.node.unsafeAsk({ _tag: "Begin", transaction: tx, work, voteTimeout }, (reply) => {
-            Deferred.unsafeDone(
-              completion,
-              completionOf(this.node, tx, reply, work.map(({ node }) => node)) ?? Effect.succeed(undefined)
-            )
-          })
-          const concluded = Effect.flatMap(Effect.exit(restore(Deferred.await(completion))), (first): Completion => {
-            if (Exit.isInterrupted(first)) return this.leave(tx, Deferred.await(completion))
-            return Effect.flatMap(first, (outcome) => {
-              if (outcome === undefined) return restore(this.begin(work, options))
-              // it is committed, even if the caller leaves now
-              return outcome._tag === "Committed" && isPatient
-                ? Effect.as(Effect.exit(restore(Deferred.await(ended))), outcome)
-                : Effect.succeed(outcome)
+        restore(this.unreachable(work, options)),
+        (gone) =>
+          Effect.flatMap(restore(epochOf(this.node)), (epoch) => {
+            const tx = this.nextId(epoch, false)
+            if (gone !== undefined) {
+              this.node.unsafeAsk({ _tag: "Leave", transaction: tx }, () => undefined) // so that its outcome is known
+              const culprit = { node: gone, detail: "it cannot be reached" }
+              return Effect.succeed(new Aborted({ tx, reason: "PrepareTimeout", culprit }))
+            }
+            // `undefined` as in `completionOf`
+            const completion = new Awaited<Outcome | undefined, InDoubt | CoordinatorUnavailable>()
+            const ended = options.await === "allAcked" ? new Awaited<void>() : undefined
+            const isPatient = ended !== undefined
+            if (isPatient) this.ending.set(tx, ended)
+            const voteTimeout = options.prepareTimeout === undefined
+              ? undefined
+              : Duration.toMillis(options.prepareTimeout)
+            this.node.unsafeAsk({ _tag: "Begin", transaction: tx, work, voteTimeout }, (reply) => {
+              completion.end(
+                completionOf(this.node, tx, reply, work.map(({ node }) => node)) ?? Effect.succeed(undefined)
+              )
             })
+            const concluded = Effect.flatMap(Effect.exit(restore(completion.wait)), (first): Completion => {
+              if (Exit.isInterrupted(first)) return this.leave(tx, completion.wait)
+              return Effect.flatMap(first, (outcome) => {
+                if (outcome === undefined) return restore(this.begin(work, options))
+                // it is committed, even if the caller leaves now
+                return outcome._tag === "Committed" && isPatient
+                  ? Effect.as(Effect.exit(restore(ended.wait)), outcome)
+                  : Effect.succeed(outcome)
+              })
+            })
+            return isPatient ? Effect.ensuring(concluded, Effect.sync(() => this.ending.delete(tx))) : concluded
           })
-          return isPatient ? Effect.ensuring(concluded, Effect.sync(() => this.ending.delete(tx))) : concluded
-        }
       )
     )
   }
