@@ -312,12 +312,19 @@ export class Operator {
     // a node that one machine has removed can still be the only one through which another machine is reached
     const changed = new Set<string>()
     const { guests } = this.deployment
+    // each node has its turn, because an attempt at a removed one lasts until its deadline
+    const asked = new Set<string>()
+    const next = (): string => {
+      const nodes = this.deployment.active.map(({ start }) => start.node).filter((node) => !guests.includes(node))
+      if (nodes.every((node) => asked.has(node))) asked.clear()
+      const node = this.run.draws.pick(nodes.filter((one) => !asked.has(one)))
+      asked.add(node)
+      return node
+    }
     const attempt = Effect.suspend(() =>
       ofReplicas(
         this.deployment,
-        this.run.draws.pick(
-          this.deployment.active.map(({ start }) => start.node).filter((node) => !guests.includes(node))
-        ),
+        next(),
         ({ machine, replica }) =>
           changed.has(machine.name) ?
             Effect.succeed(undefined) :

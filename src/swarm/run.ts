@@ -224,8 +224,8 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
       yield* ends("operations end", clients, () => "a client still waits")
       yield* run.eventually("members catch up", healthOfAll(deployment))
       for (const plan of plans) if (observations.violations.length === 0) yield* plan.settle(at)
-      yield* run.eventually("replicas are equal", equality(deployment))
-      for (const node of deployment.members) yield* noLeak(run, leaks(deployment, node, mayHaveListings))
+      yield* irregularly(run, "replicas are equal", equality(deployment))
+      for (const node of deployment.members) yield* irregularly(run, "no leak", leaks(deployment, node, mayHaveListings))
     }))
     const stopping = yield* Effect.forkScoped(
       Effect.forEach(deployment.hosts.values(), retire, { concurrency: "unbounded" })
@@ -235,10 +235,14 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
   })
 
 /** Looks at irregular times, because a periodic call, such as the renewal of a lease, could be pending at each look. */
-const noLeak = ({ configuration: { tempo }, draws, eventually }: Run, leak: Effect.Effect<string | undefined>) =>
+const irregularly = (
+  { configuration: { tempo }, draws, eventually }: Run,
+  property: string,
+  obstacle: Effect.Effect<string | undefined>
+) =>
   eventually(
-    "no leak",
-    Effect.tap(leak, (found) => found === undefined ? Effect.void : Effect.sleep(draws.between(1, tempo)))
+    property,
+    Effect.tap(obstacle, (found) => found === undefined ? Effect.void : Effect.sleep(draws.between(1, tempo)))
   )
 
 /** Injects the faults that the seed has left on, and then ends them. */
