@@ -53,6 +53,28 @@ it.scopedLive("a lifetime ends only when its deletions have ended", () =>
     expect(fs.readdirSync(`${folder}/state`)).toEqual(["0"])
   }))
 
+it.scopedLive("a copy that is given up while its state is being opened leaves no folder", () =>
+  Effect.gen(function*() {
+    const folder = yield* temporary
+    const began = yield* Effect.makeLatch()
+    const { engine } = DiskMap
+    const slowOpening = Effect.zipRight(began.open, Effect.sleep(20))
+    const host = new DiskHost({
+      ...engine,
+      open: (directory: string) =>
+        Effect.tap(engine.open(directory), path.basename(directory) === "1" ? slowOpening : Effect.void)
+    })
+    yield* host.open({ folder, recovered: { incarnation: 1 } } as Journal, "a")
+    const steps = host.receive(host.initial, NodeId.make("b"), 1)
+    const copying = yield* Effect.fork(steps.next().value as Effect.Effect<void, unknown>)
+    yield* began.await
+    yield* Fiber.interrupt(copying)
+    steps.return(undefined as never)
+    const states = Effect.delay(Effect.sync(() => fs.readdirSync(`${folder}/state`)), 5)
+    yield* Effect.repeat(states, { until: ({ length }) => length === 1, times: 2_000 })
+    expect(yield* states).toEqual(["0"])
+  }))
+
 it.scopedLive("a copy that starts again does not use the folder that is being deleted", () =>
   Effect.gen(function*() {
     const folder = yield* temporary

@@ -170,7 +170,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       for (const one of this.found) {
         if (this.damaged.has(one)) continue
         yield* Effect.catchTag(
-          this.openFolder(one),
+          this.changing.withPermits(1)(this.openFolder(one)),
           "StorageCorrupt",
           (error) =>
             error instanceof JournalOutdated ? error : Effect.sync(() => this.damaged.set(one, asDamage(error)))
@@ -215,6 +215,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
     }))
   }
 
+  /** The caller holds `changing`. */
   private openFolder(folder: number): Effect.Effect<DiskLedger<T>, OpenError> {
     return Effect.gen(this, function*() {
       if (this.scope === undefined) return yield* Effect.interrupt // the node has ended
@@ -232,7 +233,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       // also for folders that exist: a crash may have come between their creation and their sync
       for (const one of [path, this.root]) yield* this.files(() => this.medium.syncDirectory(one))
       return ledger
-    }).pipe(this.changing.withPermits(1))
+    })
   }
 
   /** Throws if the state does not belong to the journal. */
@@ -358,7 +359,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
     let state: Held<T> | undefined
     try {
       yield Effect.gen(this, function*() {
-        const ledger = yield* this.openFolder(folder)
+        // `release` deletes only a state that was opened
+        const ledger = yield* this.changing.withPermits(1)(Effect.uninterruptible(this.openFolder(folder)))
         const lost = (reason: string) => Effect.fail(new PageLost(`of the state of ${from}`, reason))
         const expected = yield* this.exchange.fetch(from, bytes, ledger.state.add)
         yield* ledger.received(expected !== undefined)
