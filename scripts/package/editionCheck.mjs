@@ -9,7 +9,7 @@ const common = new Set(
   Sink Stream Supervisor Tracer`.split(/\s+/)
 )
 
-const installs = { 3: "npm install synod@latest", 4: "npm install synod@npm:synod-effect4" }
+const packs = { 3: "npm pack", 4: "npm run pack:effect4" }
 
 export const checkFile = "internal/edition.js"
 
@@ -17,7 +17,7 @@ export const checkFile = "internal/edition.js"
 export const checkOf = (major) => {
   const other = major === 3 ? 4 : 3
   const sentence = `This edition of synod is for Effect ${major}, but the application has Effect ${other}, ` +
-    `so install the other edition: ${installs[other]}`
+    `so run \`${packs[other]}\` in a checkout of Synod, and then \`npm install FILE\` with the file that it prints`
   return `import * as Effect from "effect/Effect"\n` +
     `if (${major === 3 ? "" : "!"}Object.hasOwn(Effect, "forkChild")) throw new Error(${JSON.stringify(sentence)})\n`
 }

@@ -11,8 +11,8 @@ const edition4 = fileURLToPath(new URL("../../", import.meta.url))
 const root = join(edition4, "../..")
 
 it.each([
-  [3, root, join(root, "effect4"), "but the application has Effect 4", "npm install synod@npm:synod-effect4"],
-  [4, edition4, root, "but the application has Effect 3", "npm install synod@latest"]
+  [3, root, join(root, "effect4"), "but the application has Effect 4", "npm run pack:effect4"],
+  [4, edition4, root, "but the application has Effect 3", "npm pack"]
 ])("the edition for Effect %i names the other one", (_major, edition, other, finding, command) => {
   const application = mkdtempSync(join(tmpdir(), "synod-"))
   onTestFinished(() => rmSync(application, { recursive: true }))
@@ -33,5 +33,5 @@ it.each([
   const { stdout } = spawnSync(process.execPath, ["--input-type=module", "-e", program], { cwd: application })
   const lines = String(stdout).trim().split("\n")
   expect(lines).toHaveLength(entries.length)
-  expect(lines.filter((line) => !line.includes(finding) || !line.endsWith(command))).toEqual([])
+  expect(lines.filter((line) => !line.includes(finding) || !line.includes(`\`${command}\``))).toEqual([])
 })
