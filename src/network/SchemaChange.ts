@@ -346,6 +346,9 @@ const relationOf = (
 }
 
 const derive = <A, I>(shape: Shape<A, I>): composition.Side => {
+  if (!("ast" in shape || "encode" in shape)) {
+    throw new InvalidDescription({ reason: "expected a Schema or a codec; the class of a message has its `schema`" })
+  }
   const codec: Codec<A> = "ast" in shape ? fromSchema(shape) : shape
   if (isDescribed(codec)) return composition.sideOf(codec)
   throw new InvalidDescription({ reason: "a codec written by hand needs a format, which names its layout and version" })

@@ -329,6 +329,7 @@ describe("SchemaChange: descriptions", () => {
     assert.strictEqual(SchemaChange.check(first, first)._tag, "Safe")
     assert.strictEqual(SchemaChange.check(SchemaChange.describe(first), second)._tag, "Unsafe")
     assert.throws(() => SchemaChange.describe(Codec.bytes), "a codec written by hand needs a format")
+    assert.throws(() => SchemaChange.describe({ schema: first } as never), "expected a Schema or a codec")
   })
 
   it("an invalid description is refused, and the error says what is wrong", () => {
