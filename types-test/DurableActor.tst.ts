@@ -2,6 +2,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
+import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Actor from "synod/actor/Actor"
 import type { ActorStore } from "synod/services/ActorStore"
@@ -35,4 +36,12 @@ test("a ref accepts the public messages, and an ask has the types of its request
     Effect.Effect<number, string | DurableActor.Refused | DurableActor.StepFailed | DurableActor.OutcomeUnknown>
   >()
   expect(DurableActor.tell).type.not.toBeCallableWith(ref, new Hidden())
+})
+
+test("a state is not an Effect, because a handler that returns it would be run", () => {
+  const state = Schema.Option(Schema.Int)
+  const initial = () => Option.some(1)
+  expect(DurableActor.make).type.not.toBeCallableWith("x", { messages: [Add], state, initial })
+  const inField = { state: Schema.Struct({ found: state }), initial: () => ({ found: initial() }) }
+  expect(DurableActor.make).type.toBeCallableWith("x", { messages: [Add], ...inField })
 })

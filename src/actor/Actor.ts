@@ -7,15 +7,13 @@
  * @since 0.1.0
  */
 import type * as Effect from "effect/Effect"
-import type * as Either from "effect/Either"
-import type * as Exit from "effect/Exit"
-import type * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type { Reason } from "./DeathWatch.js"
 import { Answered, later as makeLater } from "./internal/Envelope.js"
 import { whileAsked } from "./internal/interruption.js"
 import { makeClass } from "./internal/messageClass.js"
+import type { NotAState, StateOf } from "./internal/state.js"
 import { makeStreamClass } from "./internal/streams.js"
 import type {
   AnyClass,
@@ -53,7 +51,8 @@ export interface MessageClass<Tag extends string, Fields extends Schema.Struct.F
 }
 
 /**
- * Creates the class of a message without an answer. `fields` are its Schema fields; by default it has none.
+ * Creates the class of a message without an answer. `fields` are its Schema fields; by default it has none. The
+ * constructor checks no value and applies no default of a field.
  *
  * @example
  * ```ts
@@ -261,23 +260,9 @@ export type Handlers<S, M extends Tagged> = {
   ) => Step<S, Extract<M, { readonly _tag: Tag }>>
 }
 
-type StateOf<I> = I extends Effect.Effect<infer S, infer _E, infer _R> ? S : I
 type ErrorOf<I> = I extends Effect.Effect<infer _S, infer E, infer _R> ? E : never
 type ContextOf<I> = I extends Effect.Effect<infer _S, infer _E, infer R> ? R : never
 type Required<H> = { readonly [K in keyof H]: H[K] extends (...args: never) => infer O ? ContextOf<O> : never }[keyof H]
-
-/**
- * Rejects state types that are Effects. In Effect 3, `Option`, `Either`, `Exit`, `Ref` and `Deferred` are Effects, so
- * the actor would run such a state instead of storing it. The type checks the members of a union together: one such
- * member makes the whole union invalid.
- */
-type NotAState<I> = [
-  Extract<
-    Extract<I, Option.Option<unknown> | Either.Either<unknown, unknown> | Exit.Exit<unknown, unknown>> | StateOf<I>,
-    Effect.Effect<unknown, unknown, unknown>
-  >
-] extends [never] ? unknown
-  : { readonly "a state cannot be an Option, Either, Exit or another Effect: it would be run": never }
 
 /** @since 0.1.0 */
 export type { Behavior, Definition } from "./internal/types.js"

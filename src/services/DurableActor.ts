@@ -40,7 +40,7 @@ import * as inspection from "./internal/durable/inspection.js"
 import { DurableActors } from "./internal/durable/node.js"
 import { actorKey, partitionOf } from "./internal/durable/rowKeys.js"
 import { assertListed } from "./internal/durable/Site.js"
-import type { Behavior, Code, Declared, JobContext, Self, Type } from "./internal/durable/types.js"
+import type { Behavior, Code, Declared, JobContext, NotAState, Self, Type } from "./internal/durable/types.js"
 import type { OutcomeUnknown } from "./ReplicatedStateMachine.js"
 
 /** @since 0.3.0 */
@@ -107,7 +107,7 @@ export const make = <
   readonly private?: Private
   /** The classes of the jobs that `self.run` starts. */
   readonly jobs?: Jobs
-  readonly state: Schema.Schema<S, SI>
+  readonly state: Schema.Schema<S, SI> & NotAState<NoInfer<S>>
   /** Returns the state of an actor that has stored none. */
   readonly initial: (id: string) => NoInfer<S>
   readonly events?: Schema.Schema<Event, EI>

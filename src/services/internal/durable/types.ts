@@ -6,6 +6,8 @@ import type * as Effect from "effect/Effect"
 import type * as Schema from "effect/Schema"
 import type { AnyClass, Supervision, Tagged } from "../../../actor/internal/types.js"
 
+export type { NotAState } from "../../../actor/internal/state.js"
+
 /**
  * When a reminder fires: once `after` a delay or `at` a time, `every` interval, or by a `cron` expression. An interval
  * begins with `after` if it is given.

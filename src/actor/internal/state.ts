@@ -1,0 +1,22 @@
+/** The types that an actor can have as its state. */
+import type * as Effect from "effect/Effect"
+import type * as Either from "effect/Either"
+import type * as Exit from "effect/Exit"
+import type * as Option from "effect/Option"
+
+export type StateOf<I> = I extends Effect.Effect<infer S, infer _E, infer _R> ? S : I
+
+/**
+ * Rejects state types that are Effects. In Effect 3, `Option`, `Either`, `Exit`, `Ref` and `Deferred` are Effects, so
+ * the actor would run such a state instead of storing it. The type checks the members of a union together: one such
+ * member makes the whole union invalid.
+ */
+export type NotAState<I> = unknown extends I ? unknown : [
+  Extract<
+    Extract<I, Option.Option<unknown> | Either.Either<unknown, unknown> | Exit.Exit<unknown, unknown>> | StateOf<I>,
+    Effect.Effect<unknown, unknown, unknown>
+  >
+] extends [never] ? unknown
+: {
+  readonly "a state cannot be an Effect, such as an Exit, or an Option or Either of Effect 3: it would be run": never
+}
