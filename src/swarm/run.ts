@@ -225,7 +225,9 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
       yield* run.eventually("members catch up", healthOfAll(deployment))
       for (const plan of plans) if (observations.violations.length === 0) yield* plan.settle(at)
       yield* irregularly(run, "replicas are equal", equality(deployment))
-      for (const node of deployment.members) yield* irregularly(run, "no leak", leaks(deployment, node, mayHaveListings))
+      for (const node of deployment.members) {
+        yield* irregularly(run, "no leak", leaks(deployment, node, mayHaveListings))
+      }
     }))
     const stopping = yield* Effect.forkScoped(
       Effect.forEach(deployment.hosts.values(), retire, { concurrency: "unbounded" })
