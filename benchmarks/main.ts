@@ -1,92 +1,36 @@
 /** Runs suites and writes their results. `synod bench` calls this module. */
 import { existsSync, mkdirSync, readFileSync } from "node:fs"
-import { join } from "node:path"
+import { dirname, join } from "node:path"
 import process from "node:process"
 import { fileURLToPath } from "node:url"
-import { root } from "./harness/Checkout.js"
+import { ownVersion, root } from "./harness/Checkout.js"
+import { choose, chooseHeadline, type Names, UnknownName } from "./harness/Choice.js"
+import type { Selected } from "./harness/Headline.js"
 import { fdatasyncMillis, load, machine } from "./harness/Machine.js"
-import { measure, type Outcome, roundsOf } from "./harness/Measure.js"
+import { measure, Mismatch, type Outcome, type Plan, roundsOf } from "./harness/Measure.js"
+import { fill, pages } from "./harness/page/pages.js"
+import { speedTable } from "./harness/page/speed.js"
 import { lines, table } from "./harness/Report.js"
-import { fill, merge, partOf, type Run } from "./harness/Results.js"
+import { fileOf, merge, partOf, type Run, stored } from "./harness/Results.js"
 import { open, type Session, WorkerFailed } from "./harness/Session.js"
 import type { Group, Implementation, Suite } from "./harness/Suite.js"
-import { suites } from "./suites/index.js"
+import { headline } from "./headline.js"
 
 /** The options of the command. */
-export interface Options {
-  /** The names of the suites. If empty, all run. */
-  readonly suites: ReadonlyArray<string>
-  /** Measures only these peers, and the floors. If empty, all peers that npm installs. */
-  readonly against: ReadonlyArray<string>
-  /** Runs only groups whose names contain one of these texts. If empty, all run. */
-  readonly cases: ReadonlyArray<string>
-  readonly rounds: number
+export interface Options extends Names {
+  /** Defaults to 5, and to 3 for the README's table. */
+  readonly rounds?: number | undefined
   readonly quick: boolean
   /** The number of operations in a round. Defaults to that of each case. */
   readonly operations?: number | undefined
   readonly json: boolean
-  /** Writes a file of results. */
+  /** Writes the pages from the stored results, and measures nothing. */
+  readonly rewrite?: boolean
+  /** Writes a file of results, or a page. */
   readonly write: (file: string, text: string) => Promise<void>
 }
 
-/** A name on the command line is unknown. */
-export class UnknownName extends Error {
-  override readonly name = "UnknownName"
-}
-
 const note = (line: string): boolean => process.stderr.write(`${line}\n`)
-
-const choose = (options: Options): ReadonlyArray<Suite> => {
-  for (const name of options.suites) {
-    if (!suites.some((suite) => suite.name === name)) {
-      throw new UnknownName(`no suite ${name}; there are ${suites.map((suite) => suite.name).join(", ")}`)
-    }
-  }
-  const chosen = options.suites.length === 0 ? suites : suites.filter(({ name }) => options.suites.includes(name))
-  const groups = chosen.flatMap((suite) => suite.groups)
-  const peers = new Set(groups.flatMap((group) => group.implementations.flatMap(({ peer }) => peer ?? [])))
-  for (const name of options.against) {
-    if (!peers.has(name)) {
-      throw new UnknownName(`--against ${name}: these suites know ${[...peers].sort().join(", ") || "no peer"}`)
-    }
-  }
-  for (const text of options.cases) {
-    if (!groups.some(({ name }) => name.includes(text))) {
-      throw new UnknownName(
-        `--case ${text}: no group of these suites; there are ${groups.map(({ name }) => name).join("; ")}`
-      )
-    }
-  }
-  const wanted = (group: Group): boolean =>
-    (options.cases.length === 0
-      ? group.isOnRequest !== true
-      : options.cases.some((text) => group.name.includes(text))) &&
-    (options.against.length === 0 || group.implementations.some(({ peer }) => isIn(options.against, peer)))
-  return chosen.map((suite) => ({ ...suite, groups: suite.groups.filter(wanted) })).filter(({ groups }) =>
-    groups.length > 0
-  )
-}
-
-const isIn = (names: ReadonlyArray<string>, name: string | undefined): boolean =>
-  name !== undefined && names.includes(name)
-
-/**
- * Implementations of this package and floors are always measured. A peer is measured on request, or by default if npm
- * installs it.
- */
-const isChosen = ({ peer, role }: Implementation, against: ReadonlyArray<string>): boolean =>
-  role === "ours" || role === "floor" ||
-  (against.length === 0 ? role === "peer" : isIn(against, peer))
-
-const present = (group: Group, options: Options, said: Set<string>): ReadonlyArray<Implementation> =>
-  group.implementations.filter((implementation) => {
-    if (!isChosen(implementation, options.against)) return false
-    const { requires } = implementation
-    if (requires === undefined || requires.installed()) return true
-    if (!said.has(requires.hint)) note(`synod bench: ${implementation.peer} is not measured: ${requires.hint}`)
-    said.add(requires.hint)
-    return false
-  })
 
 const worker = fileURLToPath(new URL("harness/worker.js", import.meta.url))
 
@@ -118,49 +62,120 @@ export const main = async (options: Options): Promise<void> => {
 const stopSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const
 
 const run = async (options: Options, interruption: AbortSignal): Promise<void> => {
-  const chosen = choose(options)
-  const plan = {
-    warmups: options.quick ? 1 : 2,
-    rounds: options.rounds,
-    quick: options.quick,
-    operations: options.operations
-  }
-  const about = machine()
-  const said = new Set<string>()
-  note(Object.entries(about).map(([name, value]) => `${name} ${value}`).join(", "))
-  for (const suite of chosen) {
-    const before = { load: load(), ...(suite.usesDisk ? { fdatasyncMillis: await fdatasyncMillis() } : {}) }
-    note(`${suite.name}: ${plan.warmups} warm-ups and ${plan.rounds} rounds; before: ${describe(before)}`)
-    const results: Array<Measured> = []
-    for (const group of suite.groups) {
-      if (interruption.aborted) throw new WorkerFailed(String(interruption.reason))
-      const implementations = present(group, options, said)
-      if (!implementations.some(({ role }) => role === "ours")) continue
-      const tick = (round: number): boolean => note(`${suite.name}, ${group.name}: ${roundName(round)} done`)
-      const outcomes = await measure(
-        group,
-        implementations,
-        plan,
-        openWorker(suite, group, interruption),
-        process.stderr.isTTY ? tick : undefined
-      )
-      print(suite, group, outcomes, options.json)
-      results.push({
-        group: group.name,
-        against: options.against.toSorted(),
-        basis: group.basis,
-        settings: group.settings,
-        ...(group.moreIsBetter !== undefined && { moreIsBetter: group.moreIsBetter }),
-        ...roundsOf(group, plan),
-        lines: lines(suite.name, group, outcomes),
-        raw: raw(outcomes)
-      })
+  const { against, cases, operations, quick, rounds, suites } = options
+  if (options.rewrite === true) {
+    if (suites.length + against.length + cases.length > 0 || quick || (operations ?? rounds) !== undefined) {
+      throw new UnknownName("--rewrite measures nothing, so it takes no suite and no options of a measurement")
     }
-    const after = { load: load(), ...(suite.usesDisk ? { fdatasyncMillis: await fdatasyncMillis() } : {}) }
-    note(`${suite.name}: after: ${describe(after)}`)
-    await write(suite, options, results.map((run) => ({ ...run, machine: about, before, after })))
+    return writePages(options)
+  }
+  if (!suites.includes("headline")) return runSuites(options, interruption)
+  if (suites.length > 1 || against.length > 0 || operations !== undefined) {
+    throw new UnknownName("headline has its own peers and sizes, so it takes no suite, --against or --operations")
+  }
+  return runHeadline(options, interruption)
+}
+
+const runSuites = async (options: Options, interruption: AbortSignal): Promise<void> => {
+  const chosen = choose(options)
+  const { operations, quick, rounds = 5 } = options
+  const measureOne = measuring({ warmups: quick ? 1 : 2, rounds, quick, operations }, options, interruption)
+  const part = partOf(options)
+  const runs: Array<Run> = []
+  for (const selected of chosen) {
+    const { suite } = selected
+    const run = await measureOne(selected)
+    if (run === undefined) continue
+    runs.push(run)
+    if (part === "") await publish(suite, run, options)
+    else await store(suite.name + part, runs.filter((one) => one.suite === suite.name), options)
   }
 }
+
+/**
+ * A case that fails does not end the run: its row says that it was not measured, and the command fails at the end. With
+ * `--case`, the other cases keep their figures.
+ */
+const runHeadline = async (options: Options, interruption: AbortSignal): Promise<void> => {
+  const chosen = chooseHeadline(options)
+  const { cases, quick, rounds = 3 } = options
+  const measureOne = measuring({ warmups: 1, rounds, quick }, options, interruption)
+  const isRepeated = (run: Run) =>
+    chosen.some(({ group, suite }) => suite.name === run.suite && group.name === run.group)
+  const runs = cases.length === 0 || quick ? [] : stored("headline").filter((run) => !isRepeated(run))
+  const failures: Array<string> = []
+  for (const selected of chosen) {
+    const run = await measureOne(selected).catch((error: unknown) => {
+      if (interruption.aborted || !(error instanceof WorkerFailed || error instanceof Mismatch)) throw error
+      note(`synod bench: ${error.message}`)
+      return void failures.push(`"${selected.group.name}"`)
+    })
+    if (run === undefined) continue
+    runs.push(run)
+    if (selected.isFullSize && !quick) await publish(selected.suite, run, options)
+  }
+  if (runs.length > 0) {
+    await store(`headline${partOf(options)}`, runs, options)
+    if (!quick) await writePages(options)
+    if (!options.json) process.stdout.write(`${speedTable(headline, runs)}\n`)
+  }
+  if (failures.length > 0) throw new WorkerFailed(`these cases failed; repeat them with --case: ${failures.join(", ")}`)
+}
+
+/** Returns a function that measures and prints one case. It has no result if our implementation cannot run. */
+const measuring = (plan: Plan, { json }: Options, interruption: AbortSignal) => {
+  const flags = process.env["NODE_OPTIONS"] ?? ""
+  const origin = {
+    version: ownVersion(),
+    ...(flags !== "" && { condition: `\`NODE_OPTIONS=${flags}\`` }),
+    started: new Date(performance.timeOrigin).toISOString(),
+    machine: machine()
+  }
+  note(describe(origin.machine))
+  const said = new Set<string>()
+  const isInstalled = ({ peer, requires }: Implementation): boolean => {
+    if (requires === undefined || requires.installed()) return true
+    const line = `synod bench: ${peer} is not measured: ${requires.hint}`
+    if (!said.has(line)) note(line)
+    said.add(line)
+    return false
+  }
+  return async ({ group, suite }: Selected): Promise<Run | undefined> => {
+    if (interruption.aborted) throw new WorkerFailed(String(interruption.reason))
+    const implementations = group.implementations.filter(isInstalled)
+    if (!implementations.some(({ role }) => role === "ours")) return undefined
+    const counts = roundsOf(group, plan)
+    const before = await conditions(suite)
+    note(`${suite.name}, ${group.name}: ${describe({ ...counts, ...before })}`)
+    const tick = (round: number): boolean => note(`${suite.name}, ${group.name}: ${roundName(round)} done`)
+    const outcomes = await measure(
+      group,
+      implementations,
+      plan,
+      openWorker(suite, group, interruption),
+      process.stderr.isTTY ? tick : undefined
+    )
+    print(suite, group, outcomes, json)
+    return {
+      suite: suite.name,
+      group: group.name,
+      ...origin,
+      basis: group.basis,
+      settings: group.settings,
+      ...(group.moreIsBetter !== undefined && { moreIsBetter: group.moreIsBetter }),
+      ...counts,
+      before,
+      after: await conditions(suite),
+      lines: lines(suite.name, group, outcomes),
+      raw: raw(outcomes)
+    }
+  }
+}
+
+const conditions = async ({ usesDisk }: Suite) => ({
+  load: load(),
+  ...(usesDisk && { fdatasyncMillis: await fdatasyncMillis() })
+})
 
 const describe = (what: object): string => Object.entries(what).map(([name, value]) => `${name} ${value}`).join(", ")
 
@@ -171,26 +186,26 @@ const print = (suite: Suite, group: Group, outcomes: ReadonlyArray<Outcome>, jso
   else process.stdout.write(`${table(group, outcomes)}\n`)
 }
 
-const raw = (outcomes: ReadonlyArray<Outcome>): Run["raw"] =>
+const raw = (outcomes: ReadonlyArray<Outcome>): NonNullable<Run["raw"]> =>
   outcomes.map(({ implementation, rounds, values }) => ({ name: implementation.name, values, rounds }))
 
-type Measured = Omit<Run, "machine" | "before" | "after">
+const store = (name: string, runs: ReadonlyArray<Run>, { write }: Options): Promise<void> => {
+  mkdirSync(dirname(fileOf(name)), { recursive: true })
+  return write(fileOf(name), `${JSON.stringify(runs, undefined, 1)}\n`)
+}
 
-const page = join(root, "benchmarks", "README.md")
+/** Adds a full-size run to the results of its suite, and to the pages. */
+const publish = async (suite: Suite, run: Run, options: Options): Promise<void> => {
+  await store(suite.name, merge(suite.groups, stored(suite.name), run), options)
+  await writePages(options)
+}
 
-/** Writes a complete run to the file of the suite and to the page, and any other run to a separate file. */
-const write = async (suite: Suite, options: Options, runs: ReadonlyArray<Run>): Promise<void> => {
-  const folder = join(root, "benchmarks", "results")
-  mkdirSync(folder, { recursive: true })
-  const part = partOf(options)
-  const file = join(folder, `${suite.name}${part}.json`)
-  const text = (content: ReadonlyArray<Run>): string => `${JSON.stringify(content, undefined, 1)}\n`
-  if (part !== "") return options.write(file, text(runs))
-  const kept: ReadonlyArray<Run> = existsSync(file) ? JSON.parse(readFileSync(file, "utf8")) : []
-  const all = suites.find(({ name }) => name === suite.name)!.groups.map(({ name }) => name)
-  const merged = merge(all, kept, runs)
-  await options.write(file, text(merged))
-  const before = readFileSync(page, "utf8")
-  const after = fill(before, suite.name, merged)
-  if (after !== before) await options.write(page, after)
+const writePages = async ({ write }: Options): Promise<void> => {
+  for (const page of pages.filter((page) => existsSync(join(root, page)))) {
+    const before = readFileSync(join(root, page), "utf8")
+    const after = fill(before, stored)
+    if (after === before) continue
+    await write(join(root, page), after)
+    note(`synod bench: wrote ${page}`)
+  }
 }

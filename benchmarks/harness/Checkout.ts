@@ -1,4 +1,5 @@
 /** Finds the folder of the repository, from the sources and from their compiled copy. */
+import { spawnSync } from "node:child_process"
 import { existsSync, readFileSync } from "node:fs"
 import { createRequire } from "node:module"
 import { dirname, join } from "node:path"
@@ -25,4 +26,11 @@ export const versionOf = (name: string): string => {
   const file = folders.map((folder) => join(folder, name, "package.json")).find((file) => existsSync(file))
   if (file === undefined) throw new Error(`${name} is not installed: run npm ci`)
   return (JSON.parse(readFileSync(file, "utf8")) as { readonly version: string }).version
+}
+
+/** The version of this package, with the commit if the checkout is a git repository. */
+export const ownVersion = (): string => {
+  const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8")) as { readonly version: string }
+  const { status, stdout } = spawnSync("git", ["rev-parse", "--short=8", "HEAD"], { cwd: root, encoding: "utf8" })
+  return status === 0 ? `${version} at commit ${stdout.trim()}` : version
 }

@@ -7,6 +7,8 @@ import type { Group, Latency } from "./Suite.js"
 export interface Line {
   readonly suite: string
   readonly case: string
+  /** The name of our implementation. */
+  readonly implementation: string
   readonly unit: string
   readonly ours: Spread & Details
   readonly peer?: { readonly name: string; readonly version: string } & Spread & Details
@@ -75,6 +77,7 @@ export const lines = (suite: string, group: Group, outcomes: ReadonlyArray<Outco
     const head = {
       suite,
       case: caseOf(group, ours, own),
+      implementation: own.implementation.name,
       unit: group.unit,
       ours: figures(own),
       rounds: own.rounds.length

@@ -11,6 +11,7 @@ import { lock } from "./lock/index.js"
 import { log } from "./log/index.js"
 import { replicated } from "./replicated/index.js"
 import { runtime } from "./runtime/index.js"
+import { scaling } from "./scaling/index.js"
 import { sharedLock } from "./shared-lock/index.js"
 import { sharedLog } from "./shared-log/index.js"
 import { sort } from "./sort/index.js"
@@ -35,5 +36,6 @@ export const suites: ReadonlyArray<Suite> = [
   sort,
   graph,
   checker,
-  runtime
+  runtime,
+  scaling
 ]

@@ -12,7 +12,10 @@ const positive = { min: 1, max: 1_000_000_000 }
 
 const options = {
   suites: Options.argument("SUITE").pipe(
-    Options.withDescription("folders of benchmarks/suites, such as actor or replicated; defaults to all"),
+    Options.withDescription(
+      "folders of benchmarks/suites, such as actor or replicated; defaults to all. " +
+        "headline measures the table of the README, and writes it"
+    ),
     Options.repeated
   ),
   against: Options.text("against").pipe(
@@ -24,8 +27,8 @@ const options = {
     Options.withDescription("measure only cases whose name contains this text; can be repeated")
   ),
   rounds: integer("rounds", positive).pipe(
-    Options.withDefault(5),
-    Options.withDescription("number of counted rounds after the warm-ups; defaults to 5")
+    Options.withDescription("number of counted rounds after the warm-ups; defaults to 5, and to 3 for headline"),
+    Options.optional
   ),
   operations: integer("operations", positive).pipe(
     Options.withDescription(
@@ -35,6 +38,9 @@ const options = {
   ),
   quick: Options.boolean("quick").pipe(
     Options.withDescription("run few operations, only to see that everything works")
+  ),
+  rewrite: Options.boolean("rewrite").pipe(
+    Options.withDescription("write the tables of the pages from benchmarks/results, and measure nothing")
   ),
   json: Options.boolean("json").pipe(Options.withDescription("print one JSON object for each comparison"))
 }
@@ -58,6 +64,7 @@ export const benchCommand = Command.make(
   (given) =>
     Effect.gen(function*() {
       const operations = Option.getOrUndefined(given.operations)
+      const rounds = Option.getOrUndefined(given.rounds)
       if (!existsSync(runner)) {
         return yield* new BadInput({
           message: "bench runs from a checkout of the repository: the published package has no benchmarks/"
@@ -67,7 +74,7 @@ export const benchCommand = Command.make(
         try: async () => {
           const { bench } = (await import(runner.href)) as Runner
           const write = (file: string, text: string) => Effect.runPromise(writeText({ option: "results", file }, text))
-          await bench({ ...given, operations, write })
+          await bench({ ...given, operations, rounds, write })
         },
         catch: (error) => failure(error instanceof Error ? error : new Error(String(error)))
       })

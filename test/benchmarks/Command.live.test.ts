@@ -1,7 +1,7 @@
 /** The command `synod bench`. */
 import { afterAll, assert, describe, it } from "@effect/vitest"
 import { spawnSync } from "node:child_process"
-import { cpSync, mkdtempSync, rmSync, symlinkSync } from "node:fs"
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
@@ -19,6 +19,11 @@ describe.sequential("synod bench", () => {
     [["nosuch"], "no suite nosuch; there are actor, durable, tcp, log, replicated"],
     [["log", "--against", "nobody"], "--against nobody"],
     [["log", "--case", "nothing"], "--case nothing"],
+    [["headline", "log"], "headline has its own peers and sizes"],
+    [["headline", "--operations", "10"], "headline has its own peers and sizes"],
+    [["log", "--rewrite"], "--rewrite measures nothing"],
+    // this also finds a name in headline.ts that the suites do not have
+    [["headline", "--case", "nothing"], "--case nothing: no group of these suites; there are ping-pong"],
     [["--rounds", "0"], "--rounds must be an integer from 1 to 1000000000, got \"0\""],
     [["--operations", "0"], "--operations must be an integer from 1 to 1000000000, got \"0\""]
   ])("%j is bad usage", async (args, expected) => {
@@ -65,6 +70,17 @@ describe.sequential("synod bench", () => {
     assert.strictEqual(status, 0, stderr)
     assert.include(stderr, "erlang is not measured: erl is not installed (Debian: erlang-base)")
     assert.notProperty(JSON.parse(stdout), "peer")
+  })
+
+  it("says in the README's table that a peer is missing, and publishes no quick figures", async () => {
+    const published = () => ["README.md", "benchmarks/README.md"].map((page) => readFileSync(join(root, page), "utf8"))
+    const before = published()
+    const args = ["bench", "headline", "--case", "remote asks", "--quick", "--rounds", "1"]
+    const { status, stderr, stdout } = await synod(args, { env: { PATH: folder } })
+    assert.strictEqual(status, 0, stderr)
+    assert.include(stderr, "erlang is not measured")
+    assert.match(stdout, /asks a CPU second \| \d.* \| Erlang\/OTP \| not measured \|/)
+    assert.deepStrictEqual(published(), before)
   })
 
   it("reports in one line that a package has no benchmarks", () => {

@@ -1,119 +1,128 @@
-/** The page of the benchmarks, which is generated from the stored results. */
+/** The stored results of the benchmarks, and the pages that are generated from them. */
 import { describe, expect, it } from "@effect/vitest"
 import fs from "node:fs"
-import { short } from "../../benchmarks/harness/Report.js"
-import { fill, merge, partOf, tableOf } from "../../benchmarks/harness/Results.js"
-import type { Run } from "../../benchmarks/harness/Results.js"
+import { fill, pages, questionOf } from "../../benchmarks/harness/page/pages.js"
+import { type Question, tableOf } from "../../benchmarks/harness/page/tables.js"
+import { merge, partOf, type Run, stored } from "../../benchmarks/harness/Results.js"
+import { questions } from "../../benchmarks/questions.js"
+import { alone, line, run } from "./runs.js"
 
-const folder = new URL("../../benchmarks/", import.meta.url)
-const read = (file: string): string => fs.readFileSync(new URL(file, folder), "utf8")
+const root = new URL("../../", import.meta.url)
+const read = (file: string): string => fs.readFileSync(new URL(file, root), "utf8")
 
-const figures = { median: 1000, min: 900, max: 1100, operations: 10, cpuSeconds: 1, wallSeconds: 1 }
+describe("the pages", () => {
+  it.each(pages)("%s has the tables of the stored results", (page) => {
+    expect(fill(read(page), stored)).toBe(read(page))
+  })
 
-const run = (group: string, ratio: number, more: Partial<Run> = {}): Run => ({
-  group,
-  against: [],
-  basis: "wall",
-  settings: {},
-  machine: { node: "v20", effect: "3", kernel: "linux", cores: 2, cpu: "one", memoryGiB: 1 },
-  warmups: 2,
-  rounds: 5,
-  before: { load: 1 },
-  after: { load: 3 },
-  raw: [{ name: "ours" }],
-  lines: [{
-    suite: "any",
-    case: group,
-    unit: "puts per second",
-    ours: figures,
-    peer: { name: "other", version: "1.2", ...figures },
-    ratio,
-    ratioMin: ratio,
-    ratioMax: ratio,
-    rounds: 5
-  }],
-  ...more
+  it("have each question once", () => {
+    const marks = pages.flatMap((page) => [...read(page).matchAll(/<!-- figures of (.*) -->/g)].map(([, name]) => name))
+    expect(marks.toSorted()).toEqual(["headline", ...Object.keys(questions)].toSorted())
+  })
+
+  it("have a question for each stored case", () => {
+    const names = fs.readdirSync(new URL("benchmarks/results", root))
+      .flatMap((file) => /^([a-z-]+)\.json$/.exec(file)?.[1] ?? [])
+    expect(names.length).toBeGreaterThan(5)
+    for (const { group, suite } of names.flatMap(stored)) expect(questionOf(suite, group), group).toBeDefined()
+  })
+
+  it("keep their text, and the README its table until there is a run", () => {
+    const page = (name: string, table: string) => `a\n<!-- figures of ${name} -->${table}<!-- end of figures -->\nb`
+    expect(fill(page("headline", "old"), () => [])).toBe(page("headline", "old"))
+    expect(fill(page("log", "old"), () => [])).toBe(page("log", "\n\nNot measured.\n\n"))
+    expect(() => fill(page("nosuch", ""), () => [])).toThrow(`no table "nosuch"`)
+  })
 })
 
-describe("the page of the benchmarks", () => {
-  it("has the tables of the stored results", () => {
-    const page = read("README.md")
-    const suites = fs.readdirSync(new URL("results", folder)).filter((file) => /^[a-z-]+\.json$/.test(file))
-    expect(suites.length).toBeGreaterThan(5)
-    for (const file of suites) {
-      const suite = file.slice(0, -".json".length)
-      expect(page, suite).toContain(`<!-- figures of ${suite} -->`)
-      expect(fill(page, suite, JSON.parse(read(`results/${file}`)))).toBe(page)
-    }
-  })
+describe("a table", () => {
+  const rows = (runs: ReadonlyArray<Run>, question: Partial<Question> = {}) =>
+    tableOf({ suite: "any", ...question }, runs).split("\n").filter((row) => row !== "" && !row.startsWith("| ---"))
 
-  it("is the source of the figures in the README, where losses are bold too", () => {
-    const stored = fs.readdirSync(new URL("results", folder)).filter((file) => /^[a-z-]+\.json$/.test(file))
-      .flatMap((file): ReadonlyArray<Run> => JSON.parse(read(`results/${file}`)))
-      .flatMap(({ lines }) => lines)
-      .flatMap(({ ours, ratio }) =>
-        ratio === undefined
-          ? []
-          : `${short(ours.median)} | ${ratio < 1 ? `**${ratio.toPrecision(2)}**` : ratio.toPrecision(2)}`
-      )
-    const rows = read("../README.md").split("## Speed")[1]!.split("\n").filter((line) => line.startsWith("| ")).slice(1)
-    expect(rows.length).toBeGreaterThan(5)
-    for (const [, name, figure, other, ratio] of rows.map((row) => row.split("|").map((cell) => cell.trim()))) {
-      // the table of redlock is not generated
-      if (other === "npm redlock") expect(read("README.md"), name).toContain(`| ${figure} | ${ratio} (`)
-      else expect(stored, name).toContain(`${figure} | ${ratio}`)
-    }
-  })
-
-  it("contains only complete runs", () => {
-    expect(partOf({ cases: [], quick: false })).toBe("")
-    expect(partOf({ cases: ["1 M"], quick: false })).toBe(".part")
-    expect(partOf({ cases: [], operations: 10, quick: false })).toBe(".part")
-    expect(partOf({ cases: ["1 M"], operations: 10, quick: true })).toBe(".quick")
-  })
-
-  it("marks worse results: a lower rate, or a higher value if lower ones are better", () => {
-    expect(tableOf([run("put", 0.5)])).toContain("| other 1.2 | 1.00 k | 900 .. 1.10 k | **0.50** (0.50 .. 0.50) |")
-    expect(tableOf([run("put", 2)])).not.toContain("**2.0**")
-    expect(tableOf([run("put", 2, { basis: "value" })])).toContain("**2.0**")
-    expect(tableOf([run("put", 0.5, { basis: "value" })])).not.toContain("**0.50**")
-  })
-
-  it("lists many figures one per line, each with its ratio", () => {
-    const names = ["slow", "fast", "part", "same", "none"]
-    const having = (...values: ReadonlyArray<number>) => ({
-      ...figures,
-      figures: Object.fromEntries(names.flatMap((name, i) => values[i] === undefined ? [] : [[name, values[i]]]))
-    })
-    const [line] = run("large", 2).lines
-    const lines = [{ ...line!, ours: having(30, 5, 0.5, 0, 7), peer: { ...line!.peer!, ...having(10, 10, 1, 0) } }]
-    expect(tableOf([run("large", 2, { lines, moreIsBetter: ["part"], rounds: 1 })]).split("\n")).toEqual([
-      "| large | **ours** | other 1.2 | ours / it |",
-      "| --- | --- | --- | --- |",
-      "| puts per second | 1.00 k | 1.00 k | 2.0 (2.0 .. 2.0) |",
-      "| slow | 30.0 | 10.0 | **3.0** |",
-      "| fast | 5.00 | 10.0 | 0.50 |",
-      "| part | 0.50 | 1.00 | **0.50** |",
-      "| same | 0.00 | 0.00 |  |",
-      "| none | 7.00 |  |  |",
-      "",
-      expect.stringMatching(/^Medians of 1 round on 2 cores/)
+  it("has a ratio above 1 where we are better, also if less is better, and bold losses", () => {
+    const spread = { ratioMin: 0.25, ratioMax: 0.8 }
+    expect(rows([
+      run("slow", [line(0.5, "other", spread)]),
+      run("small", [line(0.5, "other", spread)], { basis: "value" }),
+      run("large", [line(4)], { basis: "value" }),
+      run("equal", [line(0.999)]),
+      run("nothing", [line(0)], { basis: "value" })
+    ])).toEqual([
+      "| case | puts per second | ratio to other 1.2 |",
+      "| slow | 1.00 k | **0.50** (0.25 .. 0.80) |",
+      "| small | 1.00 k | 2.0 (1.3 .. 4.0) |",
+      "| large | 1.00 k | **0.25** |",
+      "| equal | 1.00 k | 1.0 |",
+      "| nothing | 1.00 k |  |",
+      "Synod 1.0, 2 cores of one, Node.js 20, Effect 3, 5 rounds, load 1.0 to 3.0."
     ])
   })
 
-  it("names the groups that ran on another processor", () => {
-    const first = run("get", 2)
-    const other = run("put", 2, { against: ["etcd"], machine: { ...first.machine, cpu: "two" } })
-    expect(tableOf([first, other])).toContain(`on 2 cores (one), but on 2 cores (two) for "put" against etcd, Node.js`)
+  it("has one row for a case, with our latest figure, and marks each figure of another origin", () => {
+    const later = { version: "2.0", condition: "a flag", machine: { cores: 4, cpu: "two" }, rounds: 1 }
+    expect(rows([
+      run("put", [line(2, "old")]),
+      run("put", [line(3, "new", { ours: { median: 7 } })], later),
+      run("get", [line(4, "old")])
+    ], { layout: "list" })).toEqual([
+      "| case | puts per second | ratios |",
+      "| put | 7.00ᵃ | old 1.2: 2.0; new 1.2: 3.0ᵃ |",
+      "| get | 1.00 k | old 1.2: 4.0 |",
+      "Synod 1.0, 2 cores of one, Node.js 20, Effect 3, 5 rounds, load 1.0 to 3.0. " +
+      "ᵃ Synod 2.0 with a flag, 4 cores of two, 1 round, load 1.0 to 3.0."
+    ])
   })
 
-  it("has the latest run of each case in the order of the suite, and omits removed cases", () => {
-    const kept = [run("put", 1), run("gone", 1), run("get", 1), run("get", 1, { against: ["etcd"] })]
-    const merged = merge(["get", "put"], kept, [run("get", 7)])
-    expect(merged.map(({ against, group, lines }) => [group, against, lines[0]!.ratio])).toEqual([
-      ["get", [], 7],
-      ["get", ["etcd"], 1],
-      ["put", [], 1]
+  it("leaves out the implementations that its question excludes", () => {
+    const lines = [line(2), line(3, "floor"), line(4, "other", { implementation: "variant" })]
+    expect(rows([run("put", lines)], { without: ["floor", "variant"] }).slice(1, -1)).toEqual([
+      "| put | 1.00 k | 2.0 |"
     ])
+  })
+
+  it("of further figures has the same direction for each of them", () => {
+    const figures = (slow: number, part: number) => ({ median: 1_000, figures: { slow, part, same: 0 } })
+    const lines = [
+      line(2, "other", { ours: figures(30, 0.5), peer: { name: "other", version: "", ...figures(10, 1) } })
+    ]
+    expect(rows([run("large", lines, { moreIsBetter: ["part"] })], { layout: "figures" }).slice(0, -1)).toEqual([
+      "| Synod (ratio to other) | large |",
+      "| puts per second | 1.00 k (2.0) |",
+      "| slow | 30.0 (**0.33**) |",
+      "| part | 0.50 (**0.50**) |",
+      "| same | 0.00 |"
+    ])
+  })
+})
+
+describe("the stored results", () => {
+  const implementations = ["ours", "a", "b"].map((name) => ({ name }))
+  const groups = ["get", "put"].map((name) => ({ name, implementations }))
+  const summary = (runs: ReadonlyArray<Run>) =>
+    runs.flatMap(({ group, lines }) => lines.map(({ ours, peer, ratio }) => [group, peer?.name, ratio ?? ours.median]))
+
+  it("contain only runs of the full size", () => {
+    expect(partOf({ quick: false })).toBe("")
+    expect(partOf({ operations: 10, quick: false })).toBe(".part")
+    expect(partOf({ operations: 10, quick: true })).toBe(".quick")
+  })
+
+  it("replace only the repeated comparisons, in the order of the suite", () => {
+    const kept = [run("put", [line(1, "a")]), run("get", [line(1, "a"), line(1, "b")])]
+    expect(summary(merge(groups, kept, run("get", [line(7, "a")])))).toEqual([
+      ["get", "b", 1],
+      ["get", "a", 7],
+      ["put", "a", 1]
+    ])
+  })
+
+  it("keep a ratio if its peer is missing, and only the latest figure without a peer", () => {
+    const kept = [run("get", [line(1, "a")]), run("get", [alone(5)])]
+    expect(summary(merge(groups, kept, run("get", [alone(6)])))).toEqual([["get", "a", 1], ["get", undefined, 6]])
+  })
+
+  it("lose the cases and implementations that the suite no longer has", () => {
+    const kept = [run("gone", [line(1, "a")]), run("put", [line(1, "gone"), line(1, "a", { implementation: "gone" })])]
+    expect(summary(merge(groups, kept, run("get", [line(7, "a")])))).toEqual([["get", "a", 7]])
   })
 })

@@ -1,0 +1,44 @@
+/** Says which version and which machine a figure is from. */
+import type { Run } from "../Results.js"
+import { distinct, span } from "./cells.js"
+
+const originOf = ({ condition, machine: { cores, cpu, effect, node }, version }: Run): string =>
+  [
+    `Synod ${version}${condition === undefined ? "" : ` with ${condition}`}`,
+    `${cores} cores of ${cpu}`,
+    ...(node === undefined ? [] : [`Node.js ${node.replace(/^v/, "")}`]),
+    ...(effect === undefined ? [] : [`Effect ${effect}`])
+  ].join(", ")
+
+/** Describes runs that have the same origin. */
+const describe = (runs: ReadonlyArray<Run>): string => {
+  const rounds = runs.flatMap(({ rounds }) => rounds ?? [])
+  const loads = runs.flatMap(({ after, before }) => [before?.load ?? [], after?.load ?? []].flat())
+  return [
+    originOf(runs[0]!),
+    ...(rounds.length === 0 ? [] : [`${span(rounds)} ${span(rounds) === "1" ? "round" : "rounds"}`]),
+    ...(loads.length === 0 ? [] : [`load ${span(loads, (load) => load.toFixed(1))}`])
+  ].join(", ")
+}
+
+const marks = "ᵃᵇᶜᵈᵉᶠᵍʰⁱʲᵏˡᵐⁿᵒᵖ"
+
+export interface Origins {
+  /** The mark that follows a figure of this run. It is empty for the origin of most runs. */
+  readonly mark: (run: Run) => string
+  /** The line below the table. */
+  readonly legend: string
+}
+
+export const originsOf = (runs: ReadonlyArray<Run>): Origins => {
+  const from = (origin: string) => runs.filter((run) => originOf(run) === origin)
+  const origins = distinct(runs.map(originOf)).toSorted((a, b) => from(b).length - from(a).length)
+  const markOf = (origin: string): string => {
+    const at = origins.indexOf(origin)
+    return at === 0 ? "" : marks[at - 1] ?? `(${at})`
+  }
+  return {
+    mark: (run) => markOf(originOf(run)),
+    legend: origins.map((origin) => `${markOf(origin)} ${describe(from(origin))}.`.trim()).join(" ")
+  }
+}

@@ -1,0 +1,49 @@
+/** The tables of benchmarks/README.md and docs/scaling.md, by the names in their marks. */
+import type { Question } from "./harness/page/tables.js"
+
+const latency = ["latency"]
+const costs = ["bytes", "syncs", "ms", "idle: messages a second"]
+const costsOfAsks = ["bytes", "syncs", "commits", "ms", "idle: messages a second", "idle: bytes a second"]
+
+export const questions: { readonly [name: string]: Question } = {
+  "plain-handlers": {
+    suite: "actor",
+    cases: /^(ping-pong|counting|ring|fork-join|big)/,
+    without: ["state kept", "raw loop, state kept"]
+  },
+  "effect-handlers": { suite: "actor", cases: /^effectful/ },
+  "remote-actors": { suite: "actor", cases: /^remote/ },
+  "actor-costs": { suite: "actor", cases: /^(creation|idle|a million|turns)/, layout: "list" },
+  "actor-calls": { suite: "actor", layout: "list" },
+  "durable-http": { suite: "durable", cases: /in flight$|^one at a time$/ },
+  "durable-costs": { suite: "durable", layout: "list" },
+  "store-client": { suite: "replicated", cases: /by fibers/ },
+  "store-http": { suite: "replicated", cases: /over HTTP/, figures: latency },
+  "store-protocol": { suite: "replicated", figures: latency },
+  "state": {
+    suite: "state",
+    layout: "figures",
+    without: ["memory for each stored byte", "its peak for each stored byte", "leader changes"]
+  },
+  "byzantine": { suite: "byzantine" },
+  "shared-log": { suite: "shared-log", layout: "list" },
+  "lock": { suite: "lock", layout: "list" },
+  "shared-lock": { suite: "shared-lock", layout: "list" },
+  "commit": { suite: "commit", layout: "list", figures: latency },
+  "detector": {
+    suite: "detector",
+    layout: "implementations",
+    figures: ["detection, s", "messages per node and second"]
+  },
+  "cluster": { suite: "cluster" },
+  "checker": { suite: "checker" },
+  "graph": { suite: "graph" },
+  "sort": { suite: "sort", layout: "list" },
+  "tcp": { suite: "tcp", without: ["hand-shaped codec"] },
+  "log": { suite: "log" },
+  "runtime": { suite: "runtime" },
+  "scaling-puts": { suite: "scaling", cases: /^puts/, figures: costs },
+  "scaling-nodes": { suite: "scaling", cases: /replicas|hosts/, figures: costsOfAsks },
+  "scaling-partitions": { suite: "scaling", cases: /partitions/, figures: costsOfAsks },
+  "scaling-actors": { suite: "scaling", figures: costsOfAsks }
+}
