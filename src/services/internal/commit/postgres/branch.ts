@@ -73,62 +73,35 @@ export interface Branch {
  */
 export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared" | "ReadOnly", VoteNo> =>
   Effect.uninterruptibleMask((restore) =>
-    Effect.flatMap(
-      restore(access.admit(branch.name, branch.tx)),
-      (connection) =>
-        Effect.flatMap(runWork(access, branch, connection, restore), (backend) => end(branch, connection, backend))
-    )
+    Effect.gen(function*() {
+      const connection = yield* restore(access.admit(branch.name, branch.tx))
+      // a late request to cancel can hit the first attempt, and an open transaction must not return to the pool
+      const rollback = Effect.ignore(Effect.retry(execute(connection, "ROLLBACK"), { times: 2 }))
+      let isStandby = false
+      const backend = yield* Effect.gen(function*() {
+        const [begun] = (yield* executeAll(connection, begin(branch.name))).flat()
+        isStandby = begun?.["standby"] === true
+        access.isReplicated = begun?.["replicated"] === true
+        const own = cancellable(connection, cancelling(access, String(begun?.["backend"])))
+        const work = new Work(access.sql, own, String(begun?.["database"]))
+        const answer = yield* work.run(restore(branch.work), branch.outcome)
+        const isReadOnly = answer === "ReadOnly" && !(yield* hasWritten(connection, begun, work))
+        if (isStandby && !isReadOnly) return yield* new VoteNo({ reason: "the server is a standby" })
+        return isReadOnly ? undefined : yield* restore(conclude(own, begun, branch.role))
+      }).pipe(Effect.onError((cause) =>
+        // the address may lead to the primary by now
+        isStandby || codeOf(Cause.squash(cause)) === readOnly
+          ? Effect.zipRight(rollback, terminateSelf(connection))
+          : rollback
+      ))
+      if (backend === undefined) return yield* Effect.as(execute(connection, "COMMIT"), "ReadOnly" as const)
+      const isPrepared = yield* Effect.tapError(
+        prepareTransaction(connection, branch.name),
+        () => Effect.sync(() => branch.onUnsure(backend))
+      )
+      return isPrepared ? "Prepared" as const : yield* new VoteNo({ reason: rolledBack })
+    })
   ).pipe(Effect.scoped, Effect.catchAllCause((cause) => Effect.fail(refused(Cause.squash(cause)))))
-
-/**
- * Begins a transaction, and runs the work in it. Returns its backend, or undefined if there is nothing to prepare. After
- * a failure the transaction is rolled back.
- */
-const runWork = (
-  access: Access,
-  branch: Branch,
-  connection: Connection,
-  restore: <A, E>(effect: Effect.Effect<A, E>) => Effect.Effect<A, E>
-): Effect.Effect<string | undefined, unknown> => {
-  let isStandby = false
-  const worked = Effect.flatMap(executeAll(connection, begin(branch.name)), (rows) => {
-    const [begun] = rows.flat()
-    isStandby = begun?.["standby"] === true
-    access.isReplicated = begun?.["replicated"] === true
-    const own = cancellable(connection, Effect.suspend(() => cancelling(access, String(begun?.["backend"]))))
-    const work = new Work(access.sql, own, String(begun?.["database"]))
-    const concluded = (): Effect.Effect<string, SqlError | VoteNo> =>
-      isStandby ? new VoteNo({ reason: "the server is a standby" }) : restore(conclude(own, begun, branch.role))
-    return Effect.flatMap(work.run(restore(branch.work), branch.outcome), (answer) =>
-      answer === "ReadOnly"
-        ? Effect.flatMap(hasWritten(connection, begun, work), (has) => has ? concluded() : Effect.succeed(undefined))
-        : concluded())
-  })
-  return Effect.onError(worked, (cause) => {
-    // a late request to cancel can hit the first attempt, and an open transaction must not return to the pool
-    const rollback = Effect.ignore(Effect.retry(execute(connection, "ROLLBACK"), { times: 2 }))
-    // the address may lead to the primary by now
-    return isStandby || codeOf(Cause.squash(cause)) === readOnly
-      ? Effect.zipRight(rollback, terminateSelf(connection))
-      : rollback
-  })
-}
-
-/** Prepares the transaction of a backend, or commits one that has nothing to prepare. */
-const end = (
-  branch: Branch,
-  connection: Connection,
-  backend: string | undefined
-): Effect.Effect<"Prepared" | "ReadOnly", SqlError | VoteNo> => {
-  if (backend === undefined) return Effect.as(execute(connection, "COMMIT"), "ReadOnly" as const)
-  return Effect.matchEffect(prepareTransaction(connection, branch.name), {
-    onSuccess: (isPrepared) => isPrepared ? Effect.succeed("Prepared" as const) : new VoteNo({ reason: rolledBack }),
-    onFailure: (error) => {
-      branch.onUnsure(backend)
-      return Effect.fail(error)
-    }
-  })
-}
 
 /** Fails if a statement that failed has undone the writes of others. */
 const hasWritten = (

@@ -146,10 +146,11 @@ export class Access {
       () => !this.spare.isHeld && (this.mayWait || this.further !== undefined) ? this.open : Effect.void
     )
     // our own connections may have taken a place that the server had for the pool
-    const isCrowded = (error: SqlError): boolean => codeOf(error) === tooManyConnections
-    const again = () => Effect.retry(reserve(this.sql), { while: isCrowded, schedule: Schedule.spaced(20), times: 249 })
-    // a schedule is started only when needed, because this costs more than taking a connection
-    const connection = Effect.catchIf(reserve(this.sql), isCrowded, () => Effect.delay(again(), 20))
+    const connection = Effect.retry(reserve(this.sql), {
+      while: (error) => codeOf(error) === tooManyConnections,
+      schedule: Schedule.spaced(20),
+      times: 250
+    })
     return this.inTurn(this.examine.pipe(Effect.zipRight(ready), Effect.zipRight(connection)))
   }
 
@@ -186,15 +187,8 @@ export class Access {
 
   /** Whether work may wait for a branch of another transaction. */
   private get mayWait(): boolean {
-    let first: TxId | undefined
-    let isAnyWorking = false
-    let areSeveral = false
-    for (const { isWorking, tx } of this.branches.values()) {
-      isAnyWorking ||= isWorking
-      areSeveral ||= tx !== (first ??= tx)
-      if (isAnyWorking && areSeveral) return true
-    }
-    return false
+    const all = [...this.branches.values()]
+    return all.some(({ isWorking }) => isWorking) && all.some(({ tx }) => tx !== all[0]!.tx)
   }
 }
 
