@@ -178,12 +178,19 @@ describe("Client", () => {
     expect(it.ended.filter((line) => line.includes("x"))).toEqual(long.map((command) => `${command}: done`))
   })
 
-  it("long commands share larger batches, each of which counts as several", () => {
+  it("up to four long commands share a larger batch, which counts as several", () => {
     const it = opened({ maxInflight: 8, maxBatchCommands: 100, maxLongBatchBytes: 400, maxPending: 100 })
     for (let i = 0; i < 30; i++) it.propose(`${i} `.padEnd(40, "x"))
     for (let i = 0; i < 12; i++) it.propose(`${i} `.padEnd(9, "y"))
     it.turn()
-    expect(it.asked.map(({ request }) => request._tag === "Propose" && request.command.size)).toEqual([10, 9, 2, 9])
+    expect(it.asked.map(({ request }) => request._tag === "Propose" && request.command.size)).toEqual([
+      10,
+      4,
+      2,
+      4,
+      4,
+      4
+    ])
   })
 
   it("law: a retry has the same sequence, and the first answer to any attempt ends the command", () => {

@@ -28,7 +28,7 @@ export interface Limits {
   readonly state: Limit
   /** The commands of one batch, unless it is a single larger command. */
   readonly batchBytes: number
-  /** The same for a batch of long commands. An entry of the log costs as much as copying some hundred kilobytes. */
+  /** The same for a few long commands. An entry of the log costs as much as copying some hundred kilobytes. */
   readonly longBatchBytes: number
   /** The batches of one message, unless it is a single larger batch. */
   readonly messageBytes: number

@@ -28,6 +28,9 @@ import type { ClientOptions, Port, Refusals } from "./port.js"
 import { Reads } from "./Reads.js"
 import { backoff, oncePerTurn, Patience } from "./timing.js"
 
+/** Maximum number of commands in a batch above `maxBatchBytes`. Other work waits while a replica applies a batch. */
+const maxOversizedCommands = 4
+
 // Commands that a client has not sent yet, in their order.
 
 class Waiting<C, R> {
@@ -186,7 +189,6 @@ export class Client<S, C, R> {
   /** The next batch, as large as the limits allow. `undefined` if all of its commands were refused. */
   private form(session: number, isLong: boolean): Flight<C, R> | undefined {
     const { maxBatchBytes, maxBatchCommands, maxLongBatchBytes = maxBatchBytes } = this.options
-    const maxBytes = isLong ? maxLongBatchBytes : maxBatchBytes
     const waiting = isLong ? this.long : this.short
     const chosen: Array<Proposal<C>> = []
     const operations: Array<Operation<R>> = []
@@ -199,6 +201,7 @@ export class Client<S, C, R> {
       const proposal = waiting.commands[taken]!
       const operation = waiting.operations[taken]!
       const { length } = proposal.bytes
+      const maxBytes = isLong && chosen.length < maxOversizedCommands ? maxLongBatchBytes : maxBatchBytes
       const refusal = this.refusalOf(proposal, refusalOf, inFlight + reserved)
       if (refusal !== undefined) this.refuse(proposal, operation, refusal)
       else if (!isLong && length > maxBatchBytes / 8) this.long.push(proposal, operation)

@@ -53,7 +53,7 @@ export interface ClientOptions {
   readonly maxInflight: number
   readonly maxBatchCommands: number
   readonly maxBatchBytes: number
-  /** For a batch of long commands. Defaults to `maxBatchBytes`. */
+  /** For a batch of a few long commands. Defaults to `maxBatchBytes`. */
   readonly maxLongBatchBytes?: number
   readonly largestCommand: Limit
   /** Maximum number of waiting commands and reads. */
