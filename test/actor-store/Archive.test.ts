@@ -23,6 +23,11 @@ const reason = (effect: Effect.Effect<unknown, unknown>) =>
 const ownersOf = (store: Store) => Effect.map(store.coordinate([], []), ({ partitions }) => partitions)
 
 describe("an archive of durable actors", () => {
+  it.effect("is refused for a store that no node has used", () =>
+    Effect.gen(function*() {
+      expect(yield* reason(exported(yield* memory()))).toBe("Unused")
+    }))
+
   it.effect.each(seedsTo(4))(
     "law: has all rows, in pieces of any size, and no epoch goes back (seed %i)",
     (seed) =>

@@ -3,6 +3,7 @@
  * Nobody can have written in between, so the rows are those of one moment. Only then does it write `End`.
  */
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { isImporter } from "../../../../protocols/durable-actors/Imports.js"
 import type { ActorStoreService } from "../types.js"
@@ -16,6 +17,10 @@ export const exportOf = (store: ActorStoreService): Stream.Stream<Uint8Array, Fa
     if (before.some(({ owner }) => isImporter(owner))) {
       const detail = "an import into this store has not been completed; run the import again"
       return yield* new ActorArchiveError({ reason: "Incomplete", detail })
+    }
+    if (Option.isNone(yield* Stream.runHead(pagesOf(store)))) {
+      const detail = "no node has used this store, so it has nothing to export; check its folder, database and schema"
+      return yield* new ActorArchiveError({ reason: "Unused", detail })
     }
     const fenced = yield* claim(store, before, "")
     const end = Effect.flatMap(
