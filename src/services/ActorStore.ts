@@ -10,6 +10,7 @@ import * as NodeId from "../core/NodeId.js"
 import * as Network from "../network/Network.js"
 import { makeMemory } from "./internal/actor-store/memory.js"
 import { memoryMachine } from "./internal/actor-store/memoryMachine.js"
+import { partitionsOf } from "./internal/actor-store/options.js"
 import { makeRemote } from "./internal/actor-store/remote.js"
 import { makeReplicated } from "./internal/actor-store/replicated.js"
 import { ActorStore, type ActorStoreError } from "./internal/actor-store/types.js"
@@ -43,11 +44,13 @@ export interface Options {
  * @since 0.3.0
  * @category layers
  */
-export const layerMemoryWith = ({ partitions }: Options): Layer.Layer<ActorStore, ActorStoreError> =>
-  Layer.effect(
+export const layerMemoryWith = (options: Options): Layer.Layer<ActorStore, ActorStoreError> => {
+  const partitions = partitionsOf(options)
+  return Layer.effect(
     ActorStore,
     Effect.flatMap(Network.Network, (network) => makeMemory({ node: NodeId.make("local"), network, partitions }))
   ).pipe(Layer.provide(Network.layerMemory()))
+}
 
 /**
  * A store for tests, in the memory of this process. It has one node, whose name is "local". Its data end with the layer.
@@ -71,11 +74,11 @@ export const layerMemory: Layer.Layer<ActorStore> = Layer.orDie(layerMemoryWith(
  * @category layers
  */
 export const layerConsensusWith = (
-  { partitions }: Options
+  options: Options
 ): Layer.Layer<ActorStore, ActorStoreError | StartError, Consensus | Network.Network> =>
   Layer.scoped(
     ActorStore,
-    makeReplicated(Effect.flatMap(Consensus, (consensus) => consensus.replicate(memoryMachine)), partitions)
+    makeReplicated(Effect.flatMap(Consensus, (consensus) => consensus.replicate(memoryMachine)), partitionsOf(options))
   )
 
 /**

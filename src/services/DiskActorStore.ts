@@ -26,6 +26,7 @@ import { ActorStore, type ActorStoreError, type Options } from "./ActorStore.js"
 import { replicate } from "./DiskState.js"
 import { diskMachine } from "./internal/actor-store/diskMachine.js"
 import { machineName } from "./internal/actor-store/machine.js"
+import { partitionsOf } from "./internal/actor-store/options.js"
 import { makeReplicated } from "./internal/actor-store/replicated.js"
 import { Consensus, type StartError } from "./ReplicatedStateMachine.js"
 
@@ -43,11 +44,14 @@ import { Consensus, type StartError } from "./ReplicatedStateMachine.js"
  * @category layers
  */
 export const layerWith = (
-  { partitions }: Options
+  options: Options
 ): Layer.Layer<ActorStore, ActorStoreError | StartError, Consensus | Network> =>
   Layer.scoped(
     ActorStore,
-    makeReplicated(Effect.flatMap(Consensus, (consensus) => replicate(consensus, machineName, diskMachine)), partitions)
+    makeReplicated(
+      Effect.flatMap(Consensus, (consensus) => replicate(consensus, machineName, diskMachine)),
+      partitionsOf(options)
+    )
   )
 
 /**

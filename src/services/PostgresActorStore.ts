@@ -43,6 +43,7 @@ import { Runner } from "../postgres/runner.js"
 import { checkedSchema } from "../postgres/schema.js"
 import { sessionsOf } from "../postgres/sessions.js"
 import { checkPartitions } from "./internal/actor-store/arguments.js"
+import { assertKnown } from "./internal/actor-store/options.js"
 import { callsOf, failure } from "./internal/actor-store/postgres/store.js"
 import { prepare } from "./internal/actor-store/postgres/tables.js"
 import type { ActorStoreError } from "./internal/actor-store/types.js"
@@ -197,7 +198,9 @@ export const migrate = (
 
 const service = "postgres actor store"
 
-const checked = ({ partitions, schema = "synod_actors" }: Pick<Options, "partitions" | "schema">) => {
+const checked = (options: Pick<Options, "partitions" | "schema">) => {
+  assertKnown(service, options, ["node", "partitions", "schema", "timeout"])
+  const { partitions, schema = "synod_actors" } = options
   const refusal = checkPartitions(partitions)
   if (refusal !== undefined) throw new RangeError(`${service}: ${refusal.detail}`)
   return { partitions, schema: checkedSchema(service, schema) }

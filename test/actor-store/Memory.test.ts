@@ -13,6 +13,11 @@ describe("the store in memory", () => {
   })
   fullness(Effect.flatMap(memory, (store) => makeMemory({ ...store, maxBytes: 40_000 })))
 
+  it("refuses an unknown option", () => {
+    expect(() => ActorStore.layerMemoryWith({ partition: 4 })).toThrow(/no option "partition"/)
+    expect(() => ActorStore.layerConsensusWith({ partition: 4 })).toThrow(/no option "partition"/)
+  })
+
   it("keeps the rows of a store that is large enough to be packed", () =>
     Effect.runPromise(Effect.gen(function*() {
       const store = yield* memory

@@ -77,6 +77,7 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
       expect(yield* refusal(open(sql, "both", { partitions: 64 }))).toContain("the store has 3 partitions")
       expect((yield* open(sql, "new")).partitions).toBe(64)
       expect(() => PostgresActorStore.layer({ node: "a", partitions: 0 })).toThrow(RangeError)
+      expect(() => PostgresActorStore.layer({ node: "a", shema: "other" })).toThrow(/no option "shema"/)
     }))
 
   it.scopedLive("refuses newer tables, tables of others and missing rights, with the way forward", () =>

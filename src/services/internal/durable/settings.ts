@@ -1,5 +1,6 @@
 /** The options of a node of durable actors, and their defaults. */
 import * as Duration from "effect/Duration"
+import { assertKnown } from "../actor-store/options.js"
 import type { ActorStoreService } from "../actor-store/types.js"
 
 /**
@@ -77,10 +78,8 @@ export type Settings = Readonly<typeof durations & typeof counts> & { readonly t
 /** Throws a `RangeError` for an unknown or invalid option. */
 export const settingsOf = (options: Options): Settings => {
   const settings = { ...durations, ...counts, tracing: options.tracing ?? false }
+  assertKnown("durable actors", options, Object.keys(settings))
   for (const [name, value] of Object.entries(options)) {
-    if (!Object.hasOwn(settings, name)) {
-      throw new RangeError(`durable actors: there is no option ${JSON.stringify(name)}`)
-    }
     if (value === undefined || name === "tracing") continue
     const number: unknown = name in durations ? Duration.toMillis(value) : value
     if (typeof number !== "number" || !(number >= 1)) {
