@@ -115,7 +115,7 @@ export const make = <
   readonly keptEvents?: number
   /** The ids of actors that start by themselves, and never sleep. */
   readonly singletons?: ReadonlyArray<string>
-  /** Returns a message that an actor handles first each time that it wakes. */
+  /** Returns a message that an actor handles first each time that it wakes. If it fails, it is tried again. */
   readonly onWake?: () => NoInfer<Of<Classes> | Of<Private>>
   /**
    * What follows a crash, unless an asker gets it as its answer. `restart` tries the message again, `intensity` times

@@ -328,3 +328,11 @@ story("a job that returns a message of another actor becomes a dead letter", [As
   yield* Effect.sleep(500)
   expect((yield* all(DurableActors.deadLetters))[0].cause).toMatch(/Book has no message Balance/)
 }, { maxJobAttempts: 1 })
+
+it("a declaration refuses what it would ignore", () => {
+  const from = notebook({})
+  expect(() => notebook({}, { singleton: ["x"] })).toThrow(/no option "singleton"/)
+  expect(() => notebook({}, { singletons: "main" })).toThrow(/array of ids/)
+  expect(() => notebook({}, { version: 2, migration: { from, state: (s) => s, messages: (m) => m } }))
+    .toThrow(/no option "messages"/)
+})

@@ -4,8 +4,9 @@
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import type * as Exit from "effect/Exit"
-import type { AnyFiber } from "../../../actor/internal/fiber.js"
+import * as Exit from "effect/Exit"
+import * as Scope from "effect/Scope"
+import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
 import { Restarts } from "../../../actor/internal/Restarts.js"
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Tagged } from "../../../actor/internal/types.js"
@@ -13,7 +14,7 @@ import * as Durations from "../../../time/Durations.js"
 import type { ActorType } from "./ActorType.js"
 import type { Epoch } from "./Epoch.js"
 import { textOf } from "./errors.js"
-import { isAsk, isStored, type Item } from "./Item.js"
+import { isAsk, isStored, isWake, type Item } from "./Item.js"
 import * as records from "./records.js"
 import { type Host, type Mailbox, NodeFull, type OutboxFull, Steps } from "./Steps.js"
 import { Subscribers } from "./Subscribers.js"
@@ -21,6 +22,14 @@ import type { Code } from "./types.js"
 
 /** A step that finds the outbox full waits this long for room, and then counts as a crash. That ends a deadlock. */
 const outboxPatienceMillis = 60_000
+
+const wakeRetryMillis = 5_000
+
+/** Ends what a failed attempt of `onWake` has started. */
+const release = ({ scope }: Item): Effect.Effect<void> =>
+  scope === undefined
+    ? Effect.void
+    : Effect.uninterruptible(Effect.catchAllCause(Scope.close(scope, Exit.void), Effect.logWarning))
 
 export class Activation implements Mailbox {
   lastUsed = 0
@@ -33,6 +42,7 @@ export class Activation implements Mailbox {
   private readonly steps: Steps
   private isLooping = false
   private fiber: AnyFiber | undefined = undefined
+  private wakeTimer: AnyFiber | undefined = undefined
 
   constructor(
     readonly epoch: Epoch,
@@ -149,7 +159,7 @@ export class Activation implements Mailbox {
       tasks.warn(`message ${type.name} ${message.tag}`, detail)
       // what a later release has stored waits for the upgrade of this node
       return isStored(item) && format?.isEarlier !== false
-        ? this.steps.bury(item, detail)
+        ? this.giveUp(item, detail)
         : this.decline(item, "Unsupported", detail)
     }
     this.steps.handle(item, decoded)
@@ -162,7 +172,7 @@ export class Activation implements Mailbox {
       return this.decline(item, "OutboxFull", error.message)
     }
     if (now - (item.fullSince ??= now) >= outboxPatienceMillis) return this.crash(item, Cause.die(error))
-    this.wait(Durations.sleep(100), () => this.mailbox.unshift(item))
+    this.wait(Effect.zipRight(release(item), Durations.sleep(100)), () => this.mailbox.unshift(item))
   }
 
   /** An asker gets the crash as its answer. Any other message is tried again as the supervision says. */
@@ -179,19 +189,38 @@ export class Activation implements Mailbox {
       return epoch.answer(item.delivery!, { _tag: "Crashed", detail })
     }
     const crashes = item.crashes = (item.crashes ?? 0) + 1
-    const again = Effect.suspend(() =>
-      crashes <= supervision.intensity && supervision.decide(cause) === "restart"
-        ? Effect.zipLeft((item.restarts ??= new Restarts(supervision, tasks.now)).delay(cause), Durations.sleep(1))
-        : Effect.succeed(false)
+    const again = Effect.flatMap(
+      release(item),
+      () =>
+        crashes <= supervision.intensity && supervision.decide(cause) === "restart"
+          ? Effect.zipLeft((item.restarts ??= new Restarts(supervision, tasks.now)).delay(cause), Durations.sleep(1))
+          : Effect.succeed(false)
     )
     this.wait(again, (exit) => {
       if (exit._tag === "Success" && exit.value) this.mailbox.unshift(item)
-      else this.steps.bury(item, textOf(Cause.squash(cause)))
+      else this.giveUp(item, textOf(Cause.squash(cause)))
+    })
+  }
+
+  /** Lets the mailbox continue. The message becomes a dead letter, except that of `onWake`, which returns later. */
+  giveUp(item: Item, text: string): void {
+    if (!isWake(item)) return this.steps.bury(item, text)
+    const { epoch: { site: { tasks } }, id, type } = this
+    tasks.warn(`wake ${type.name}`, `onWake of ${type.name} ${JSON.stringify(id)} is tried again: ${text}`)
+    this.wait(release(item), () => {
+      this.wakeTimer = tasks.run(Durations.sleep(wakeRetryMillis), () => {
+        if (this.wakeTimer === undefined) return
+        this.mailbox.unshift(item)
+        this.loop()
+      })
     })
   }
 
   /** Ends the actor. Returns what is left to do for that. */
   close(): Effect.Effect<void> | undefined {
+    const { wakeTimer } = this
+    this.wakeTimer = undefined
+    if (wakeTimer !== undefined) interrupt(wakeTimer)
     return this.steps.close(this.fiber)
   }
 }

@@ -11,6 +11,7 @@ import { breach, Misfit, nothing, Walk } from "../../../codec/conformance/Walk.j
 import { tagOf, untyped } from "../../../edition/Schemas.js"
 import * as Codec from "../../../network/Codec.js"
 import * as SchemaChange from "../../../network/SchemaChange.js"
+import { assertKnown } from "../actor-store/options.js"
 import { type Manifest, manifest, type Value } from "./records.js"
 import type { Declared } from "./types.js"
 
@@ -28,6 +29,22 @@ const partOf = (kind: Kind, tag: string): string => tag === "" ? kind : `${kind}
 const codecOf = (schema: Schema.Schema.Any): Codec.Codec<unknown> => Codec.fromSchema(untyped(schema))
 
 const defaultSupervision = restart({ intensity: 4, backoff: Schedule.exponential("50 millis") })
+
+const options: ReadonlyArray<keyof Declared> = [
+  "name",
+  "messages",
+  "private",
+  "jobs",
+  "state",
+  "initial",
+  "events",
+  "keptEvents",
+  "singletons",
+  "onWake",
+  "supervision",
+  "version",
+  "migration"
+]
 
 const known = new WeakMap<Declared, ActorType>()
 
@@ -57,7 +74,9 @@ export class ActorType {
 
   /** Throws a `RangeError` for a declaration that cannot work. */
   constructor(readonly declared: Declared) {
-    const { events, keptEvents = 1_000, migration, name, state, version = 1 } = declared
+    const { events, keptEvents = 1_000, migration, name, singletons = [], state, version = 1 } = declared
+    assertKnown(`durable actor ${JSON.stringify(name)}`, declared, options)
+    assertKnown(`the migration of ${JSON.stringify(name)}`, migration ?? {}, ["from", "state", "message"])
     this.name = name
     this.supervision = declared.supervision ?? defaultSupervision
     this.keptEvents = keptEvents
@@ -65,6 +84,7 @@ export class ActorType {
     if (typeof name !== "string" || name === "") this.refuse("the name is empty")
     if (!Schema.isSchema(state)) this.refuse("`state` must be a Schema")
     if (typeof declared.initial !== "function") this.refuse("`initial` must be a function of the id")
+    if (!Array.isArray(singletons)) this.refuse("`singletons` must be an array of ids")
     if (!(keptEvents >= 1)) this.refuse(`keptEvents must be at least 1, got ${keptEvents}`)
     if (!Number.isSafeInteger(version) || version < 1) this.refuse(`version must be a positive integer, got ${version}`)
     if (this.earlier !== undefined && (this.earlier.name !== name || this.earlier.manifest.version >= version)) {
@@ -78,7 +98,8 @@ export class ActorType {
       Array.from(codecs, ([tag, codec]) =>
         [partOf(kind as Kind, tag), JSON.stringify(SchemaChange.describe(codec))] as const)
     ).sort(([a], [b]) => a < b ? -1 : 1)
-    const messageVersion = migration?.message === undefined ? this.earlier?.manifest.messageVersion ?? 1 : version
+    // a migration that was removed may have converted messages
+    const messageVersion = migration?.message === undefined ? this.earlier?.manifest.messageVersion ?? version : version
     this.manifest = { type: name, version, messageVersion, parts }
     this.format = createHash("sha256").update(manifest.encode(this.manifest)).digest("base64url").slice(0, 12)
   }
@@ -153,12 +174,12 @@ export class ActorType {
   read(kind: Kind, value: Value, format: Format | undefined, id = ""): unknown {
     const { bytes, tag } = value
     if (format !== undefined && (kind === "state" || kind === "message")) {
-      const field = kind === "state" ? "version" : "messageVersion"
-      const [theirs, own] = [format.manifest[field], this.manifest[field]]
-      if (theirs > own) {
-        throw new TypeError(`version ${theirs} of ${this.name} wrote it, and this node has an earlier one`)
+      const since = kind === "state" ? "version" : "messageVersion"
+      const [theirs, own] = [format.manifest, this.manifest]
+      if (own.version < theirs[since]) {
+        throw new TypeError(`version ${theirs.version} of ${this.name} wrote it, and this node has an earlier one`)
       }
-      if (theirs < own) return this.migrate(kind, value, format, id)
+      if (theirs.version < own[since]) return this.migrate(kind, value, format, id)
     }
     const codec = format === undefined ? this.codec(kind, tag) : this.decoder(kind, tag, format)
     const decoded = Codec.decodeSync(codec, bytes)

@@ -65,6 +65,11 @@ export class Formats {
     return format === type.format ? undefined : this.known.get(format)
   }
 
+  /** Returns the version of the type that wrote a value. It requires `has`. */
+  versionOf(type: ActorType, value: Value): number {
+    return (this.of(type, value) ?? type).manifest.version
+  }
+
   fetch(type: ActorType, value: Value): Effect.Effect<Format | undefined, ActorStoreError> {
     return Effect.gen(this, function*() {
       if (this.has(type, value)) return this.of(type, value)

@@ -1,4 +1,5 @@
 /** The entries of a mailbox. */
+import type * as Scope from "effect/Scope"
 import type { Restarts } from "../../../actor/internal/Restarts.js"
 import { isDurable } from "../../../protocols/durable-actors/Types.js"
 import type { Delivery } from "./Epoch.js"
@@ -17,6 +18,8 @@ export interface Item {
     readonly row: records.ReminderRow
     readonly onEnd: (isDone: boolean) => void
   }
+  /** The Scope of the running attempt of `onWake`. */
+  scope?: Scope.CloseableScope | undefined
   crashes?: number
   restarts?: Restarts
   fullSince?: number
@@ -24,5 +27,7 @@ export interface Item {
 
 /** Whether the message is in the store. Otherwise a caller waits, who can be refused. */
 export const isStored = ({ delivery }: Item): boolean => delivery === undefined || isDurable(delivery.call.session)
+
+export const isWake = ({ delivery, reminder }: Item): boolean => delivery === undefined && reminder === undefined
 
 export const isAsk = ({ body }: Item): boolean => body?._tag === "Message" && body.isAsk

@@ -2,6 +2,7 @@
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as ExecutionStrategy from "effect/ExecutionStrategy"
 import * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
@@ -14,7 +15,7 @@ import type { ActorType } from "./ActorType.js"
 import { Draft, type Subject } from "./Draft.js"
 import { done, type Epoch, sizeOf } from "./Epoch.js"
 import { textOf } from "./errors.js"
-import { isAsk, isStored, type Item } from "./Item.js"
+import { isAsk, isStored, isWake, type Item } from "./Item.js"
 import type { Jobs } from "./Jobs.js"
 import * as records from "./records.js"
 import { callKeys, CurrentOrigin } from "./Site.js"
@@ -38,7 +39,15 @@ export interface Mailbox extends Subject {
   decline(item: Item, reason: "Overloaded", detail: string): void
   postpone(item: Item, error: OutboxFull): void
   crash(item: Item, cause: Cause.Cause<unknown>): void
+  giveUp(item: Item, text: string): void
 }
+
+/** Runs a handler in a Scope below that of its actor, so that what a failed attempt has started can be ended. */
+const inOwnScope = (item: Item, handler: Effect.Effect<unknown, unknown>) =>
+  Effect.scope.pipe(
+    Effect.flatMap((parent) => Scope.fork(parent, ExecutionStrategy.sequential)),
+    Effect.flatMap((scope) => Effect.provideService(handler, Scope.Scope, item.scope = scope))
+  )
 
 export class Steps implements Subject {
   readonly epoch: Epoch
@@ -69,10 +78,14 @@ export class Steps implements Subject {
     const { epoch, id, type } = this
     const { state } = this.row = row
     const format = state && epoch.site.formats.of(type, state)
-    this.isMigrated = format !== undefined && format.manifest.version < type.manifest.version
+    this.isMigrated = this.isOld(state)
     if (state === undefined) this.reset(type.declared.initial(id))
     else if (format === undefined) this.setState(state.bytes, type.read("state", state, undefined))
     else this.reset(type.read("state", state, format, id))
+  }
+
+  private isOld(value: records.Value | undefined): boolean {
+    return value !== undefined && this.epoch.site.formats.versionOf(this.type, value) < this.type.manifest.version
   }
 
   private reset(state: unknown): void {
@@ -86,9 +99,13 @@ export class Steps implements Subject {
     this.state = state
   }
 
-  private open({ reminder }: Item): Draft {
+  /** A repeated reminder of an earlier version continues with its `converted` message. */
+  private open({ reminder }: Item, converted?: Tagged): Draft {
     const draft = new Draft(this, this.row)
-    if (reminder !== undefined) draft.fire(reminder.key, reminder.row)
+    if (reminder === undefined) return draft
+    const { key, row } = reminder
+    const isRenewed = converted !== undefined && row.repeat !== undefined && this.isOld(row.message)
+    draft.fire(key, isRenewed ? { ...row, message: this.type.write("message", converted._tag, converted) } : row)
     return draft
   }
 
@@ -128,14 +145,15 @@ export class Steps implements Subject {
     try {
       const handler = (this.handlers ??= this.makeHandlers())[message._tag]
       if (typeof handler !== "function") throw new TypeError(`there is no handler for ${message._tag}`)
-      draft = this.draft = this.open(item)
+      draft = this.draft = this.open(item, message)
       result = trace === undefined ? handler(this.state, message) : this.traced(draft, trace, message, handler)
     } catch (error) {
       return this.crash(item, Cause.die(error))
     }
     if (result instanceof Answered || !Effect.isEffect(result)) return this.finish(item, message, draft, result)
+    const effect = result as Effect.Effect<unknown, unknown>
     this.mailbox.wait(
-      Effect.provide(result as Effect.Effect<unknown, unknown>, this.contextOf(item, draft)),
+      Effect.provide(isWake(item) ? inOwnScope(item, effect) : effect, this.contextOf(item, draft)),
       (exit) => {
         if (exit._tag === "Success") this.finish(item, message, draft, exit.value)
         else this.fail(item, message, exit.cause)
@@ -257,7 +275,7 @@ export class Steps implements Subject {
     this.undo()
     try {
       const value = this.type.write("failure", tag, failure.value)
-      if (!isAsk(item)) return this.bury(item, `nobody receives its failure: ${textOf(failure.value)}`)
+      if (!isAsk(item)) return this.mailbox.giveUp(item, `nobody receives its failure: ${textOf(failure.value)}`)
       this.submit(item, this.open(item), this.row.state, records.outcome.encode({ _tag: "Failure", value }))
     } catch {
       this.crash(item, cause) // the request has not declared it

@@ -117,7 +117,9 @@ export const call = (
         if (outcome._tag === "Failure") {
           return Effect.flatMap(answerOf(target, "failure", outcome.value), Effect.fail)
         }
-        const detail = outcome._tag === "Crashed" ? outcome.detail : `a ${tag} with this key has become a dead letter`
+        const detail = outcome._tag === "Crashed"
+          ? outcome.detail
+          : `a ${tag} with this key has become a dead letter, which \`resend\` may have executed since`
         return Effect.fail(new StepFailed({ detail }))
       }
     )

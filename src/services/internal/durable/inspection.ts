@@ -7,7 +7,7 @@ import type { Tagged } from "../../../actor/internal/types.js"
 import { encodedBy } from "../../../edition/Schemas.js"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
 import type { OutcomeUnknown } from "../../ReplicatedStateMachine.js"
-import { ActorStoreError } from "../actor-store/types.js"
+import { ActorStoreError, type ActorStoreService, type Range } from "../actor-store/types.js"
 import { readValue, type Target } from "./calls.js"
 import { type Refused, textOf } from "./errors.js"
 import type { Node } from "./node.js"
@@ -27,6 +27,8 @@ export interface Reminder {
   readonly name: string
   readonly due: Date
   readonly repeats: boolean
+  /** The `version` of the type that wrote the message. Undefined if this node lacks the type. */
+  readonly version: number | undefined
   readonly message: Tagged | undefined
 }
 
@@ -44,23 +46,36 @@ export interface DeadLetter {
   readonly time: Date
   readonly cause: string
   readonly tag: string
+  /** The `version` of the type that wrote the message. Undefined if this node lacks the type. */
+  readonly version: number | undefined
   readonly message: Tagged | undefined
 }
 
 type Row = readonly [partition: number, key: string, value: Uint8Array]
 
+/** Returns the least key above all rows that a range has now. */
+const boundOf = (store: ActorStoreService, range: Range): Effect.Effect<string, ActorStoreError> =>
+  Effect.flatMap(store.scan([range]), ([page]) => {
+    const after = page!.rows.at(-1)?.[0] ?? range.after
+    return page!.hasMore ? boundOf(store, { ...range, after }) : Effect.succeed(`${after} `)
+  })
+
 const rowsOf = ({ site: { store } }: Node, table: Table, prefix?: string): Stream.Stream<Row, ActorStoreError> => {
-  const [start, before] = prefix === undefined ? ["", undefined] : [`${prefix}/`, endOf(prefix)]
-  const from = (partition: number, after: string) => ({ partition, after })
-  const pages = Stream.paginateChunkEffect(from(0, start), ({ after, partition }) =>
+  const [start, end] = prefix === undefined ? ["", undefined] : [`${prefix}/`, endOf(prefix)]
+  const from = (partition: number, after: string, before = end) => ({ partition, after, before })
+  const pages = Stream.paginateChunkEffect(from(0, start), ({ after, before, partition }) =>
     Effect.gen(function*() {
-      const [page] = yield* store.scan([{ table, partition, after, before, limit: 256 }])
+      const range = { table, partition, after, before, limit: 256 }
+      const [page] = yield* store.scan([range])
       // the actor with the empty id has the key at which the range begins
       const [first] = prefix !== undefined && after === start
         ? yield* store.get([{ table, partition, key: start }])
         : []
       const rows = page!.rows.map(([key, value]): Row => [partition, key, value])
-      const next = page!.hasMore ? from(partition, rows.at(-1)![1]) : from(partition + 1, start)
+      // reminders and dead letters return under later keys, which a listing without a bound would follow forever
+      const next = page!.hasMore
+        ? from(partition, rows.at(-1)![1], before ?? (yield* boundOf(store, range)))
+        : from(partition + 1, start)
       const all = first === undefined ? rows : [[partition, start, first] as const, ...rows]
       return [
         Chunk.unsafeFromArray(all),
@@ -74,11 +89,15 @@ const messageOf = (
   node: Node,
   name: string,
   value: records.Value
-): Effect.Effect<Tagged | undefined, ActorStoreError> => {
-  const type = node.site.types.get(name)?.type
-  if (type === undefined) return Effect.succeed(undefined)
+): Effect.Effect<Pick<Reminder, "message" | "version">, ActorStoreError> => {
+  const { formats, types } = node.site
+  const type = types.get(name)?.type
+  if (type === undefined) return Effect.succeed({ message: undefined, version: undefined })
   const message = readValue(node, type, "message", value) as Effect.Effect<Tagged, ActorStoreError> // it is one
-  return Effect.catchAllDefect(message, () => Effect.succeed(undefined))
+  return Effect.map(Effect.catchAllDefect(message, () => Effect.succeed(undefined)), (message) => ({
+    message,
+    version: formats.has(type, value) ? formats.versionOf(type, value) : undefined
+  }))
 }
 
 /** One row that cannot be decoded does not end a listing. */
@@ -118,13 +137,13 @@ export const reminders = (node: Node): Stream.Stream<Reminder, ActorStoreError> 
     Stream.map(([, key, value]) => [key, decodeOr(records.reminderRow, value, unreadableReminder)] as const),
     Stream.filter(([, { message }]) => message !== undefined),
     Stream.mapEffect(([key, { id, message, name, repeat, type }]) =>
-      Effect.map(messageOf(node, type, message!), (message) => ({
+      Effect.map(messageOf(node, type, message!), (content) => ({
         type,
         id,
         name: name.slice(1),
         due: new Date(timeOf(key)),
         repeats: repeat !== undefined,
-        message
+        ...content
       }))
     )
   )
@@ -142,7 +161,7 @@ export const deadLetters = (node: Node): Stream.Stream<DeadLetter, ActorStoreErr
   Stream.mapEffect(rowsOf(node, "dead_letters"), ([partition, key, value]) => {
     const { cause, id, message: stored, type } = decodeOr(records.deadLetterRow, value, unreadableDeadLetter)
     const fields = { key: `${partition}/${key}`, type, id, time: new Date(timeOf(key)), cause, tag: stored.tag }
-    return Effect.map(messageOf(node, type, stored), (message) => ({ ...fields, message }))
+    return Effect.map(messageOf(node, type, stored), (content) => ({ ...fields, ...content }))
   })
 
 export const removeDeadLetter = (

@@ -155,7 +155,8 @@ export const peerMessage: Layout<PeerMessage<Uint8Array>> = layoutOf(Union(
 
 /**
  * A row of `schemas`, under `format/name`: the descriptions of the Schemas of a type, by the name of each part.
- * `messageVersion` is the last version that has changed the meaning of messages.
+ * `messageVersion` is the earliest version whose messages are known to have the same meaning. Two releases of one
+ * version may differ in it, so compare it only with a `version`.
  */
 const Manifest = Struct({ type: Text, version: Num, messageVersion: Num, parts: List(Schema.Tuple(Text, Text)) })
 export type Manifest = typeof Manifest.Type
