@@ -28,6 +28,12 @@ describe("Schemas of Effect 4", () => {
       cents: 2n,
       note: Option.none()
     }],
+    [
+      "JSON text with a reviver",
+      Schema.fromJsonString(Schema.Date, { reviver: (_, text) => new Date(text) }),
+      new Date(1)
+    ],
+    ["JSON text of JSON", Schema.fromJsonString(Schema.Json), { a: [1, null] }],
     ["a flipped Schema", Schema.flip(Schema.FiniteFromString), "12"],
     ["an Option of an optional key", Schema.Struct({ a: Schema.OptionFromOptionalKey(Schema.Int) }), {
       a: Option.none()
@@ -58,6 +64,22 @@ describe("Schemas of Effect 4", () => {
       expect(() => bytesOf(map, HashMap.make(["a", Duration.millis(-1)]))).toThrow(reason)
     }
   )
+
+  it("refuse to merge keys that only Effect 3 keeps apart", () => {
+    const Key = Schema.Struct({ id: Schema.Int })
+    const [set, map] = [Codec.fromSchema(Schema.HashSet(Key)), Codec.fromSchema(Schema.HashMap(Key, Schema.Int))]
+    const entries = (id: number) =>
+      bytesOf(Schema.Array(Schema.Tuple([Key, Schema.Int])), [[{ id: 1 }, 5], [{ id }, 6]])
+    expect(HashMap.size(Codec.decodeSync(map, entries(2)))).toBe(2)
+    expect(() => Codec.decodeSync(map, entries(1))).toThrow("are equal in Effect 4")
+    expect(() => Codec.decodeSync(set, bytesOf(Schema.Array(Key), [{ id: 1 }, { id: 1 }])))
+      .toThrow("are equal in Effect 4")
+  })
+
+  it("write no equal keys when the Schema drops the field in which they differ", () => {
+    const map = HashMap.make([{ id: 1, other: 1 }, 5], [{ id: 1, other: 2 }, 5])
+    expect([...copyOf(Schema.HashMap(Schema.Struct({ id: Schema.Int }), Schema.Int), map)]).toEqual([[{ id: 1 }, 5]])
+  })
 
   it("refuse an instance of a class that has no JSON form", () => {
     expect(() => bytesOf(Schema.instanceOf(WeakSet), new WeakSet())).toThrow("an instance of WeakSet has no encoding")

@@ -44,6 +44,8 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
       const encoded = inner.decode(reader)
       const decoded = decode(encoded)
       if (Either.isRight(decoded)) return Sides.right(decoded)
+      const issue = Sides.left(decoded)
+      if (typeof issue === "string") return reader.fail(issue)
       reader.breach(`not a ${String(ast)}`)
       return Either.getOrElse(decodeAny(encoded), () => reader.fail(`not a ${String(ast)}`))
     },
@@ -56,7 +58,7 @@ export const throughSchema = (ast: AST.AST, go: Compile): Node => {
   }
 }
 
-/** An issue that is a text says why a value has no encoding. */
+/** An issue that is a text says why a value has no encoding, or cannot be read. */
 type Parse = (value: unknown) => Either.Either<unknown, unknown>
 
 /** A stored value does not lose a field in order to satisfy a filter. */

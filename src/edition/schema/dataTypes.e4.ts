@@ -181,6 +181,23 @@ type StoredResult = { readonly _tag: "Right"; readonly right: unknown } | {
 
 type Entry = readonly [unknown, unknown]
 
+/** Effect 3 compares plain objects and arrays by reference, so it may have stored keys that Effect 4 would merge. */
+const hashed = <A, C extends Iterable<A>>(
+  make: (all: ReadonlyArray<A>) => C,
+  sizeOf: (self: C) => number,
+  keyOf: (one: A) => unknown
+): AST.FinalTransformation =>
+  new AST.FinalTransformation(
+    (input) => {
+      const all = input as ReadonlyArray<A>
+      const self = make(all)
+      return sizeOf(self) < all.length && all.some((one) => Predicate.isObjectKeyword(keyOf(one)))
+        ? Result.fail("two keys of a HashMap or HashSet are equal in Effect 4; merge them on Effect 3 first")
+        : Result.succeed(self)
+    },
+    (self) => Result.succeed(inStoredOrder(self as C, keyOf))
+  )
+
 /** The data types by the name of their Schema in Effect 4. */
 export const dataTypes: Readonly<Record<string, DataType>> = {
   Option: {
@@ -274,14 +291,14 @@ export const dataTypes: Readonly<Record<string, DataType>> = {
     name: "effect/HashSet",
     form: (item) => [
       array(item!),
-      total((all: Array<unknown>) => HashSet.fromIterable(all), (self) => inStoredOrder(self, (one) => one))
+      hashed((all: ReadonlyArray<unknown>) => HashSet.fromIterable(all), HashSet.size, (one) => one)
     ]
   },
   HashMap: {
     name: "effect/HashMap",
     form: (...entry) => [
       array(tuple(...entry)),
-      total((all: Array<Entry>) => HashMap.fromIterable(all), (self) => inStoredOrder(self, ([key]) => key))
+      hashed((all: ReadonlyArray<Entry>) => HashMap.fromIterable(all), HashMap.size, ([key]) => key)
     ]
   },
   Cause: {

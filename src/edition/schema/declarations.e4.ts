@@ -216,6 +216,13 @@ export const ofEffect = (link: Source.Link): readonly [Source.AST, AST.AST] | un
 
 const jsonText = Schema.fromJsonString(Schema.Unknown).ast.encoding![0]!.to
 
+type Content = { readonly preserveSchema?: boolean } | undefined
+
+/** Whether the link is that of `fromJsonString` without a reviver or a replacer, which would convert data types. */
+export const isPlainJson = (link: Source.Link): boolean =>
+  link.to.annotations === jsonText.annotations &&
+  (Reflect.get(gettersOf(link).encode, Symbol.for("~effect/Schema/content")) as Content)?.preserveSchema === true
+
 /** Effect 3 reads JSON text in two steps, and a description names the first. */
 export const transformed = (from: AST.AST, to: AST.AST, link: Source.Link): AST.AST =>
   link.to.annotations !== jsonText.annotations

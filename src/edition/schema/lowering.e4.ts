@@ -11,7 +11,7 @@ import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Source from "effect/SchemaAST"
 import * as AST from "../effect/SchemaAST.js"
-import { annotated, classOf, declaration, isClass, ofEffect, transformed } from "./declarations.js"
+import { annotated, classOf, declaration, isClass, isPlainJson, ofEffect, transformed } from "./declarations.js"
 import { fieldOf, type Lower, renamesOf, structOf } from "./fields.js"
 import { refined } from "./filters.js"
 import {
@@ -122,7 +122,11 @@ class Lowering {
     }
     const names = rest === undefined ? renamesOf(ast, link) : undefined
     if (names !== undefined) return [this.node(inner, to, isEncoded, { ...shape, names }), count(inner)]
-    const sides = [this.node(side, from, isEncoded), this.node(inner, to ?? containerOf(inner, side), false)] as const
+    // JSON text keeps a data type only in its stored form
+    const sides = [
+      this.node(side, from, isEncoded),
+      this.node(inner, to ?? containerOf(inner, side), isPlainJson(link))
+    ] as const
     const node = this.once([...sides, transformation], () => transformed(...sides, link))
     return [this.renamed(node, ast, isKnown ? inner : undefined), count(inner)]
   }

@@ -31,6 +31,7 @@ const values: Record<string, ReadonlyArray<unknown>> = {
   ...each("undefined void", undefined),
   ...each("unknown", 1, "a", [{ b: 2n }]),
   ...each("object json", { a: 1 }),
+  ...each("jsonOfDataTypes", { at: new Date(1), wait: Option.some(Duration.seconds(3)), all: new Set([1]) }),
   ...each("symbol", Symbol.for("a")),
   ...each("literals", "a", 1, true, 2n),
   ...each("enum", 0, 1, "other"),

@@ -107,6 +107,7 @@ export const leaves = {
 }
 
 export const singles = {
+  jsonOfDataTypes: S.fromJsonString(S.Struct({ at: S.Date, wait: S.Option(S.Duration), all: S.ReadonlySet(S.Int) })),
   durationFromNanos: S.DurationFromNanos,
   ownClass: S.instanceOf(Point, {
     title: "Point",

@@ -104,6 +104,7 @@ export const leaves = {
 
 /** These are tested only by themselves. */
 export const singles = {
+  jsonOfDataTypes: S.parseJson(S.Struct({ at: S.Date, wait: S.Option(S.Duration), all: S.ReadonlySet(S.Int) })),
   durationFromNanos: S.DurationFromNanos,
   ownClass: S.transform(S.Number, S.instanceOf(Point), { decode: (x) => new Point(x), encode: ({ x }) => x }),
   templateKeys: S.Record({ key: S.TemplateLiteral("a", S.String), value: S.Int }),
