@@ -15,6 +15,7 @@ import { describe } from "./Event.js"
 import * as Armed from "./internal/Armed.js"
 import * as Flight from "./internal/Flight.js"
 import { crash, follow } from "./internal/Follow.js"
+import { hooksOf } from "./internal/Hooks.js"
 import { roundsOf } from "./internal/Rounds.js"
 import type { Outcome } from "./internal/Steps.js"
 import * as Steps from "./internal/Steps.js"
@@ -209,7 +210,7 @@ const ofClients = <P extends Vocabulary, H>(
       return Steps.requests(Steps.steppingOf(model, node), local, id, request).map((made, outcome) => ({
         event: { _tag: "Request", client, node, request, outcome },
         after: () => {
-          const history = model.history.onRequest?.(system.history, client, request, node) ?? system.history
+          const history = hooksOf(model.history).onRequest(system.history, client, request, node)
           const clients = system.clients.with(client, { state, asked: asked + 1, open: { node, request, id } })
           return follow(model, { ...system, clients, history }, slot, made)
         }

@@ -80,7 +80,10 @@ export const client = <P extends Vocabulary, S>(of: {
   // the model returns only states that the client has created
   asks: (state) => of.asks(state as S),
   onReply: (state, reply, ask) => of.onReply(state as S, reply, ask),
-  onLost: (state, ask) => of.onLost?.(state as S, ask) ?? state
+  onLost: (state, ask) => {
+    const after = of.onLost === undefined ? state : of.onLost(state as S, ask)
+    return after === undefined && of.initial !== undefined ? state : after
+  }
 })
 
 /**

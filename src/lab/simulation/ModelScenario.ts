@@ -11,6 +11,7 @@
 import { encode, fingerprint } from "../../core/Canonical.js"
 import type { NodeId } from "../../core/NodeId.js"
 import type { Protocol, RequestId, Vocabulary } from "../../core/Protocol.js"
+import { hooksOf } from "../model/internal/Hooks.js"
 import type { Property } from "../model/Property.js"
 import type { Local, System, SystemModel } from "../model/SystemModel.js"
 import { noFaults, protocolOf } from "../model/SystemModel.js"
@@ -201,7 +202,7 @@ class Run<P extends Vocabulary, H> {
     const { history: hooks } = model
     const onSend = ({ durable, id: from }: Member<P>, to: NodeId, message: P["message"]): void => {
       const envelope = { from, to, message }
-      this.history = hooks.onSendFrom?.(this.history, envelope, durable) ?? hooks.onSend(this.history, envelope)
+      this.history = hooksOf(hooks).onSendFrom(this.history, envelope, durable)
     }
     return {
       clients: model.clients.map((client, i) => (api: ClientApi<P>) => new Asker(api, client, i, this)),
@@ -209,7 +210,7 @@ class Run<P extends Vocabulary, H> {
       onSend,
       onSendToSelf: (from, message) => onSend(from, from.id, message),
       onEvent: (node, event) => {
-        this.history = hooks.onEmit?.(this.history, node, event) ?? this.history
+        this.history = hooksOf(hooks).onEmit(this.history, node, event)
       },
       onRequest: (node, id, request, client) => {
         calls[client] = { node, id, request, hasBegun: false }
@@ -244,7 +245,7 @@ class Run<P extends Vocabulary, H> {
     const call = this.calls[client]
     if (call === undefined || call.hasBegun) return
     call.hasBegun = true
-    this.history = this.model.history.onRequest?.(this.history, client, call.request, call.node) ?? this.history
+    this.history = hooksOf(this.model.history).onRequest(this.history, client, call.request, call.node)
   }
 
   /** Tells the history that the outcome of a request is unknown, if the request has reached a node. */
@@ -253,7 +254,7 @@ class Run<P extends Vocabulary, H> {
     if (call === undefined) return
     this.begin(client)
     this.calls[client] = undefined
-    this.history = this.model.history.onLost?.(this.history, client, call.request) ?? this.history
+    this.history = hooksOf(this.model.history).onLost(this.history, client, call.request)
   }
 
   private tellReplies(members: ReadonlyArray<Member<P>>): void {
@@ -262,7 +263,7 @@ class Run<P extends Vocabulary, H> {
       if (call === undefined) continue
       this.calls[client] = undefined
       const { state } = members.find(({ id }) => id === call.node)!
-      this.history = this.model.history.onReply?.(this.history, client, reply, call.request, state) ?? this.history
+      this.history = hooksOf(this.model.history).onReply(this.history, client, reply, call.request, state)
     }
   }
 

@@ -171,3 +171,50 @@ describe("two values that a function can tell apart", () => {
     expect(() => apart(up, down, (set) => [...SortedSet.add(set, 2)][0] === 2)).toThrow("Order")
   })
 })
+
+describe("an empty result", () => {
+  const same = (history) => history
+
+  it.each(["onSendFrom", "onEmit", "onRequest", "onReply", "onLost"])("of %s is the next history", (hook) => {
+    const onRequest = (n, id, _, out) => {
+      out.emit("asked")
+      if (n > 0) out.reply(id, "done")
+      return n
+    }
+    expect(
+      verdictOf({ onRequest }, {
+        clients: [Workload.script(["s"], ["ask"])],
+        faults: { crashes: 1 },
+        history: { initial: "held", onSend: same, onDeliver: same, [hook]: () => null },
+        properties: always(({ history }) => history !== null)
+      }).verdict
+    ).toBe("violated")
+  })
+
+  it("of onLost is the next state of a client", () => {
+    expect(Workload.client({ initial: 1, asks: () => [], onReply: same, onLost: () => null }).onLost(1, {})).toBeNull()
+  })
+
+  it("of an optional handler keeps the state, which is an assumption", () => {
+    expect(verdictOf({ onRequest: () => null }, { clients: [Workload.script(["s"], ["ask"])] }))
+      .toMatchObject(alsoAssuming(/onRequest of counter returns null to keep/))
+  })
+})
+
+describe("a mistyped field of a value that the checker provides", () => {
+  it.each([
+    ["crash", {}, { properties: always(({ used }) => used.crash !== 1) }],
+    ["msg", {}, { history: { initial: false, onSend: (seen) => seen, onDeliver: (_, { msg }) => msg === "a" } }],
+    ["self", { start: ({ self }) => self === "a" ? 1 : 0 }, {}]
+  ])("is refused: %s", (field, protocol, more) => {
+    expect(() => verdictOf(protocol, more)).toThrow(`accesses ${field}, but`)
+  })
+})
+
+describe("a step that changes nothing", () => {
+  it("is an assumption of a claim about steps", () => {
+    const properties = always(({ after, before }) => after.n > before.n, { kind: "alwaysStep" })
+    expect(actions(({ n }) => [{ n: Math.min(3, n + 1) }], { properties })).toMatchObject(assuming(/changes nothing/))
+    expect(actions(({ n }) => n < 3 ? [{ n: n + 1 }] : [], { properties }).assumptions).toBeUndefined()
+  })
+})

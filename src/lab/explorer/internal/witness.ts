@@ -5,6 +5,7 @@
 import { encode } from "../../../core/Canonical.js"
 import type { Vocabulary } from "../../../core/Protocol.js"
 import type { Event } from "../../model/Event.js"
+import { hooksOf } from "../../model/internal/Hooks.js"
 import type { Envelope, System, SystemModel } from "../../model/SystemModel.js"
 import type { Operation } from "../Trace.js"
 import * as Value from "../Value.js"
@@ -61,7 +62,7 @@ export const watch = <P extends Vocabulary, H>(
     },
     onSendFrom: (history, envelope, durable) => {
       sent.push(envelope)
-      return model.history.onSendFrom?.(history, envelope, durable) ?? model.history.onSend(history, envelope)
+      return hooksOf(model.history).onSendFrom(history, envelope, durable)
     }
   },
   clients: model.clients.map((of, client) => ({

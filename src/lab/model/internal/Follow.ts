@@ -3,6 +3,7 @@ import type { Vocabulary } from "../../../core/Protocol.js"
 import { blocks } from "../Partition.js"
 import type { Envelope, Local, System, SystemModel } from "../SystemModel.js"
 import * as Flight from "./Flight.js"
+import { hooksOf } from "./Hooks.js"
 import type { Outcome } from "./Steps.js"
 
 export const follow = <P extends Vocabulary, H>(
@@ -12,18 +13,18 @@ export const follow = <P extends Vocabulary, H>(
   outcome: Outcome<P>
 ): System<P, H> => {
   const id = model.nodes[slot]!
-  const told = model.history
+  const told = hooksOf(model.history)
   const { cut } = system
   const isLost = (envelope: Envelope<P["message"]>) =>
     cut !== undefined && model.partitions.blocked === "drop" && blocks(cut, envelope.from, envelope.to)
   let { clients, history, network } = system
   for (const leaving of outcome.leaves) {
     if (leaving._tag === "Emit") {
-      history = told.onEmit?.(history, id, leaving.event) ?? history
+      history = told.onEmit(history, id, leaving.event)
       continue
     }
     const envelope = envelopeOf(model, id, leaving.to, leaving.message)
-    history = told.onSendFrom?.(history, envelope, outcome.local.durable) ?? told.onSend(history, envelope)
+    history = told.onSendFrom(history, envelope, outcome.local.durable)
     if (!isLost(envelope)) network = Flight.put(model, network, envelope)
   }
   for (const { id, reply } of outcome.replies) {
@@ -31,7 +32,7 @@ export const follow = <P extends Vocabulary, H>(
     const waiting = clients[client]
     if (waiting?.open === undefined) continue // no client waits for it any more
     const { open } = waiting
-    history = told.onReply?.(history, client, reply, open.request, outcome.local.state) ?? history
+    history = told.onReply(history, client, reply, open.request, outcome.local.state)
     const state = model.clients[client]!.onReply(waiting.state, reply, open)
     clients = clients.with(client, { ...waiting, state, open: undefined })
   }
@@ -60,7 +61,7 @@ export const crash = <P extends Vocabulary, H>(
   const clients = system.clients.map((local, client) => {
     const { open } = local
     if (open?.node !== id) return local
-    history = model.history.onLost?.(history, client, open.request) ?? history
+    history = hooksOf(model.history).onLost(history, client, open.request)
     return { ...local, state: model.clients[client]!.onLost(local.state, open), open: undefined }
   })
   const network = system.network.filter(({ from, to }) => from !== id || to !== id)

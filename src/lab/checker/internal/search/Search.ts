@@ -391,8 +391,9 @@ export class Search implements Sink {
       const { judge } = this
       const edge = this.graph?.size ?? 0
       const isWanted = this.arrive(vector, length)
-      if (judge.step !== undefined && this.event >= 0 && this.isChange) {
-        judge.step(this.at, this.event, this.label, vector, length, edge)
+      if (judge.step !== undefined && this.event >= 0) {
+        if (this.isChange) judge.step(this.at, this.event, this.label, vector, length, edge)
+        else judge.stutter?.()
       }
       if (!isWanted) return
     }

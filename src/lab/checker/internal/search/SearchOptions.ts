@@ -42,6 +42,8 @@ export interface Judge {
   readonly step:
     | ((from: Entry, event: number, label: number, vector: Int32Array, length: number, edge: number) => void)
     | undefined
+  /** Called instead of `step` for an edge to the same state. */
+  readonly stutter?: () => void
   /** Called for a state that only faults can leave. */
   readonly ended: ((state: Entry) => void) | undefined
 }

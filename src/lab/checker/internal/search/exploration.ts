@@ -32,6 +32,7 @@ export interface Counts {
 /** Assumptions reach other threads and checkpoints as occurrences, with these names. */
 const assuming = "assuming "
 const keptIgnored = "keeping an ignored message"
+const stuttered = "skipping a step that changes nothing"
 const repeated = "repeating a message"
 const seesNetwork = (property: string): string => `reading the network in ${property}`
 
@@ -153,6 +154,7 @@ export class Explored<S, R> implements Exploration<S> {
     this.include(this.states.occurrences())
     const { audit, keepsIgnored, repeatsMessages } = this.states
     for (const text of audit.assumed) this.elsewhere.set(assuming + text, true)
+    if (this.claims.hasStuttered) this.elsewhere.set(stuttered, true)
     if (repeatsMessages === true) this.elsewhere.set(repeated, true)
     if (keepsIgnored === true) this.elsewhere.set(keptIgnored, true)
     if (!this.elsewhere.has(keptIgnored)) return this.elsewhere
@@ -188,6 +190,9 @@ export class Explored<S, R> implements Exploration<S> {
     for (const premise of this.states.premises(concern)) assumptions.push(premise)
     if (this.elsewhere.has(needsProgress ? keptIgnored : seesNetwork(property.name))) {
       assumptions.push("a message that its receiver ignores stays in the network and can arrive again")
+    }
+    if (property.kind === "alwaysStep" && this.elsewhere.has(stuttered)) {
+      assumptions.push("a step that changes nothing need not satisfy it")
     }
     if (needsProgress && this.elsewhere.has(repeated)) {
       assumptions.push("the network repeats each message as often as its receiver needs it")

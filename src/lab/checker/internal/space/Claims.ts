@@ -87,6 +87,8 @@ export class Claims<S, R> implements Judge {
   readonly step: Judge["step"]
   readonly ended: Judge["ended"]
   readonly questions: Questions
+  /** Whether the claims about steps have skipped a step that changes nothing. */
+  hasStuttered = false
   private open: number
   private readonly groups: ReadonlyArray<{
     readonly reader: Reader<S> | undefined
@@ -366,6 +368,10 @@ export class Claims<S, R> implements Judge {
     if (answer instanceof Thrown) this.settle(property, from.number, event, answer)
     else if (marks !== undefined) marks.set(edge, answer === yes)
     else if (settles && answer === no) this.settle(property, from.number, event, undefined)
+  }
+
+  stutter(): void {
+    this.hasStuttered = true
   }
 
   private judgeEnd(state: Entry): void {

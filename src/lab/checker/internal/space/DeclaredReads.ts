@@ -83,3 +83,14 @@ export const knownOnly = <A extends object>(
   }
   return (value) => new Proxy(value, handler)
 }
+
+export const envelopeFields = ["from", "to", "message", "left"]
+
+/** Calls a function with guarded arguments, and drops its result, so that no guard becomes part of a state. */
+export const rehearse = (run: () => unknown): void => {
+  try {
+    run()
+  } catch {
+    // the audit keeps the refusal of a guard, and the real call reports any error of the model
+  }
+}

@@ -4,9 +4,11 @@
  */
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Vocabulary } from "../../../../core/Protocol.js"
+import { type Hooks, hooksOf } from "../../../model/internal/Hooks.js"
 import type { Envelope, SystemModel } from "../../../model/SystemModel.js"
 import { PairTable } from "../tables/PairTable.js"
 import type { Audit, Part, Site } from "./Audit.js"
+import { envelopeFields, knownOnly, rehearse } from "./DeclaredReads.js"
 import { Interner } from "./Interner.js"
 import { refuseResult } from "./ModelError.js"
 import type { Purity } from "./Purity.js"
@@ -38,6 +40,7 @@ export class Stories<P extends Vocabulary, H> {
   private readonly hooks = new Map<string, number>()
   /** Whether the model has a history, but no hook that could change it. */
   private readonly isDeaf: boolean
+  private readonly optional: Hooks<P["message"], H, P["event"], P["request"], P["reply"]>
   private readonly site: Site<number>
   private readonly moves = new PairTable()
   /** The messages that a node has ignored, and with how many histories each was tried. */
@@ -62,6 +65,7 @@ export class Stories<P extends Vocabulary, H> {
       ],
       run: ([history, hook]) => this.told(history!, hook!)
     })
+    this.optional = hooksOf(model.history)
     this.seesDisks = model.history.onSendFrom !== undefined
     const { initial, onDeliver, onEmit, onLost, onReply, onRequest, onSend, onSendFrom } = model.history
     this.isDeaf = initial !== undefined && onEmit === undefined &&
@@ -133,17 +137,25 @@ export class Stories<P extends Vocabulary, H> {
 
   private readonly place = (): string => `history of ${this.model.name}`
 
+  private readonly envelope = (at: number): Envelope<P["message"]> => this.envelopes.values[at]!
+
+  private readonly guardedEnvelope = (at: number): Envelope<P["message"]> =>
+    knownOnly<Envelope<P["message"]>>("a message in flight", envelopeFields, this.place(), this.audit)(
+      this.envelope(at)
+    )
+
   private told(history: number, hook: number): number {
     const first = this.histories.values[history] as H
     let value = first
     for (const note of this.sequences.values[hook]!) {
       const before = value
+      if (this.audit.isRunning && "envelope" in note) rehearse(() => this.tell(before, note, this.guardedEnvelope))
       value = this.purity.call(this.place, before, () => this.tell(before, note))
     }
     return Object.is(value, first) ? history : this.histories.intern(value)
   }
 
-  private tell(history: H, note: Note<P>): H {
+  private tell(history: H, note: Note<P>, envelopeOf = this.envelope): H {
     const told = this.model.history
     const next = (hook: keyof typeof told, after: H | undefined): H =>
       after === undefined && told[hook] !== undefined && told.initial !== undefined
@@ -151,21 +163,21 @@ export class Stories<P extends Vocabulary, H> {
         : after as H
     switch (note._tag) {
       case "Deliver":
-        return next("onDeliver", told.onDeliver(history, this.envelopes.values[note.envelope]!))
-      case "Send": {
-        const envelope = this.envelopes.values[note.envelope]!
-        return next("onSendFrom", told.onSendFrom?.(history, envelope, note.durable)) ??
-          next("onSend", told.onSend(history, envelope))
-      }
+        return next("onDeliver", told.onDeliver(history, envelopeOf(note.envelope)))
+      case "Send":
+        return next(
+          this.seesDisks ? "onSendFrom" : "onSend",
+          this.optional.onSendFrom(history, envelopeOf(note.envelope), note.durable)
+        )
       case "Emit":
         if (this.isDeaf) this.audit.assumed.add("the history needs no onEmit, although no other hook changes it")
-        return next("onEmit", told.onEmit?.(history, note.node, note.event)) ?? history
+        return next("onEmit", this.optional.onEmit(history, note.node, note.event))
       case "Request":
-        return next("onRequest", told.onRequest?.(history, note.client, note.request, note.node)) ?? history
+        return next("onRequest", this.optional.onRequest(history, note.client, note.request, note.node))
       case "Reply":
-        return next("onReply", told.onReply?.(history, note.client, note.reply, note.request, note.state)) ?? history
+        return next("onReply", this.optional.onReply(history, note.client, note.reply, note.request, note.state))
       case "Lost":
-        return next("onLost", told.onLost?.(history, note.client, note.request)) ?? history
+        return next("onLost", this.optional.onLost(history, note.client, note.request))
     }
   }
 }

@@ -14,7 +14,8 @@ import type { Ask, ClientLocal } from "../../../model/Workload.js"
 import { Refusal } from "../Refusal.js"
 import { PairTable } from "../tables/PairTable.js"
 import type { Audit, Part, Site } from "./Audit.js"
-import { checked } from "./handlers.js"
+import { rehearse } from "./DeclaredReads.js"
+import { checked, withGuardedContext } from "./handlers.js"
 import type { Note } from "./Histories.js"
 import { Stories } from "./Histories.js"
 import { assertUnchanged, Interner, SlotKeys } from "./Interner.js"
@@ -394,6 +395,10 @@ export class Moves<P extends Vocabulary, H> {
 
   private start(node: NodeMemo<P>, local: number): ReadonlyArray<Move> {
     const before = node.locals.values[local]!
+    if (this.audit.isRunning) {
+      const protocol = withGuardedContext(node.stepping.protocol, this.audit)
+      rehearse(() => Steps.starts({ ...node.stepping, protocol }, before))
+    }
     return this.call("start", node, before, () => Steps.starts(node.stepping, before))
       .map((outcome, i) => this.move(node, [], outcome, i))
   }

@@ -2,7 +2,7 @@
 import type { Vocabulary } from "../../../../core/Protocol.js"
 import type { Envelope, System, SystemModel } from "../../../model/SystemModel.js"
 import { Tuples } from "../tables/Tuples.js"
-import { declaredOnly, knownOnly } from "./DeclaredReads.js"
+import { declaredOnly, envelopeFields, knownOnly } from "./DeclaredReads.js"
 import type { Moves } from "./Moves.js"
 import type { Reader } from "./Space.js"
 import type { Successor } from "./Successor.js"
@@ -78,7 +78,7 @@ export class SystemStates<P extends Vocabulary, H> {
       knownOnly<object>(what, fields, place, this.moves.audit)
     const members = new Map<string | symbol, (member: object) => object>([
       ["nodes", only("a node", nodeFields)],
-      ["network", only("a message in flight", ["from", "to", "message", "left"])],
+      ["network", only("a message in flight", envelopeFields)],
       ["clients", only("a client", ["state", "asked", "open"])]
     ])
     return (state) => {
@@ -87,6 +87,8 @@ export class SystemStates<P extends Vocabulary, H> {
       return new Proxy(only("a system", [...systemParts])(state), {
         get: (system, name) => {
           const value: unknown = Reflect.get(system, name)
+          if (name === "used") return only("used", Object.keys(state.used))(state.used)
+          if (name === "last" && state.last !== undefined) return members.get("network")!(state.last)
           const member = members.get(name)
           if (member === undefined || !Array.isArray(value)) return value
           if (!lists.has(name)) lists.set(name, only(`the list ${String(name)}`, ["positions"])(value.map(member)))
