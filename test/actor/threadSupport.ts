@@ -28,7 +28,9 @@ export const onThread = (
       const [{ port1, port2 }, handle] = [new MessageChannel(), new EventEmitter()]
       port1.on("message", (report) => handle.emit("message", report))
       const fiber = fork(serveOn(port2, assignment, behavior))
-      fiber.addObserver(() => (port1.close(), handle.emit("exit", 0)))
+      // as with a Worker, the last reports arrive before the exit
+      port1.once("close", () => handle.emit("exit", 0))
+      fiber.addObserver(() => port2.close())
       terminate = () => (assignment.port.close(), fork(Fiber.interrupt(fiber)))
       return Object.assign(handle, { postMessage: port1.postMessage.bind(port1), terminate }) as never
     }

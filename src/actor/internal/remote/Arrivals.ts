@@ -43,6 +43,8 @@ interface Arrival {
 type Reading = AnyClass | typeof Sealed | undefined
 
 export class Arrivals {
+  /** On a thread, hears of each message before it is delivered. */
+  onArrival: ((to: Cell, message: Tagged) => void) | undefined = undefined
   private readonly backlogs = new Map<Cell, Backlog>()
   /** Counts the sessions. A message that still waits when its session ends has no credit to return. */
   private session = 0
@@ -244,6 +246,7 @@ export class Arrivals {
         ? new Sealed(written._tag, written.bytes.slice(start, end), senderSchema.schema())
         : read(Class === Sealed ? undefined : Class as AnyClass | undefined, written, senderSchema, start, end)
       if (host.system.isTraced) arrived(message, trace && Tracer.externalSpan({ ...trace, sampled: true }))
+      this.onArrival?.(cell, message)
       return message
     } catch (error) {
       // the sender of a `tell` does not learn it otherwise

@@ -12,9 +12,12 @@ import type { Cell, List } from "../Cell.js"
 import { Note } from "../Envelope.js"
 import { fork } from "../fiber.js"
 import { subscribe } from "../Relays.js"
+import { reading } from "../remote/addressCodec.js"
+import { classOf, read, type Written } from "../remote/messageCodec.js"
 import type { Peer } from "../remote/Peer.js"
 import { connect, type Remote } from "../remote/Remote.js"
 import { prefixOf, threadToward } from "../remote/threadNames.js"
+import { GATED } from "../Status.js"
 import { type SystemImpl, systemOf } from "../SystemImpl.js"
 import { type Assignment, type Close, type Command, link, ownAssignment, type Report } from "./control.js"
 import { builtIn, errorClassesOf, errorOf } from "./faults.js"
@@ -49,6 +52,7 @@ export class Thread {
   /** Whether a handler may be running. */
   isBusy = true
   classes = builtIn
+  private readonly instance: number
   private isClosing = false
   private hasEnded = false
   /** Opens when the actor has ended. The thread may still pass on the answers to forwarded requests. */
@@ -63,7 +67,9 @@ export class Thread {
     private readonly scope: Scope.Scope,
     private readonly peer: () => Peer | undefined,
     readonly ready: Deferred.Deferred<Cell>
-  ) {}
+  ) {
+    this.instance = proxy.instance
+  }
 
   /** Starts a thread for the lifetime of the Scope. `onChange` is called when its actor may have crashed or stopped. */
   static start(
@@ -143,8 +149,23 @@ export class Thread {
         return this.delist(report.number)
       case "Mark":
         return this.mark(report.number)
+      case "Unhandled":
+        return this.takeBack(report.message)
       case "DeadLetter":
         return system.deadLetter({ address: report.to }, { _tag: report.tag }, report.reason)
+    }
+  }
+
+  /** The next instance handles the stash of the proxy first. It has begun already if this thread missed its deadline. */
+  private takeBack(written: Written): void {
+    const { proxy } = this
+    const [system, Class] = [systemOf(proxy), classOf(proxy.definition.messages, written._tag)]
+    try {
+      const message = reading(system, () => read(Class, written, undefined, 0, written.bytes.length))
+      if (proxy.status === GATED && proxy.instance === this.instance) proxy.more.stash.push(message)
+      else system.deadLetter(proxy, message, "terminated")
+    } catch {
+      system.deadLetter(proxy, { _tag: written._tag }, "undecodable")
     }
   }
 

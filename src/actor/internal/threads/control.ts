@@ -14,6 +14,7 @@
  *       <- Mark                             a watch has fired, and must not overtake the mailbox of the proxy
  *       -> Done                             the messages before the mark have been handled
  *       -> Close
+ *       <- Unhandled                        at a restart: a message for the next instance
  *       <- Forwarding                       the actor has ended; the thread stays for the requests that it forwarded
  * ```
  */
@@ -23,6 +24,7 @@ import type { DeadLetterReason } from "../../DeadLetters.js"
 import type { Address } from "../../DeathWatch.js"
 import type { List } from "../Cell.js"
 import { makeClass } from "../messageClass.js"
+import type { Written } from "../remote/messageCodec.js"
 import type { Tagged } from "../types.js"
 import { Fault } from "./faults.js"
 
@@ -43,8 +45,11 @@ export const assignmentKey = "synod/ActorThread"
 /** Returns the assignment of this thread, if a proxy started it. */
 export const ownAssignment = (): Assignment | undefined => workerData?.[assignmentKey]
 
-/** `tag` is that of the message whose handler crashed. It may be a timer's, which the proxy has not passed. */
-const Crash = Schema.Struct({ fault: Fault, tag: Schema.UndefinedOr(Schema.String) })
+/**
+ * `tag` is that of the message whose handler crashed. It may be a timer's, which the proxy has not passed. `isEarlier`
+ * says that the crash came before the message of the proxy, which takes it back.
+ */
+const Crash = Schema.Struct({ fault: Fault, tag: Schema.UndefinedOr(Schema.String), isEarlier: Schema.Boolean })
 export type Crash = typeof Crash.Type
 
 /** The answer is whether the actor wants to stop after the messages that wait at its proxy. */
@@ -55,6 +60,7 @@ export type Report =
   | { readonly _tag: "Failed"; readonly fault: Fault }
   | { readonly _tag: "Changed" }
   | { readonly _tag: "Forwarding" }
+  | { readonly _tag: "Unhandled"; readonly message: Written }
   | { readonly _tag: "Enlist"; readonly number: number; readonly list: List }
   | { readonly _tag: "Delist" | "Mark"; readonly number: number }
   | { readonly _tag: "DeadLetter"; readonly to: Address; readonly tag: string; readonly reason: DeadLetterReason }

@@ -66,7 +66,7 @@ class Proxy {
   /** The crash that has ended this instance. */
   private failure: Reason | undefined = undefined
   /** The ask whose handler runs. If the thread ends it, the asker waits until `Confirm` has shown the cause. */
-  private current: { readonly ask: Ask; reason: Reason | undefined } | undefined = undefined
+  private current: { readonly ask: Ask; reason: Reason | undefined; isTakenBack?: true } | undefined = undefined
 
   constructor(
     private readonly self: Self<never>,
@@ -82,7 +82,8 @@ class Proxy {
       return Effect.as(Effect.zipRight(this.actor.offer(message) ?? Effect.void, this.confirm()), this)
     }
     if (isAsked(entry) && entry.isWanted()) this.current = { ask: entry, reason: undefined }
-    forward(this.cell, this.actor, message, this.onOutcome)
+    const { current } = this
+    forward(this.cell, this.actor, message, (ask, exit) => current?.isTakenBack ?? this.onOutcome(ask, exit))
     return Effect.as(Effect.onExit(this.confirm(), (exit) => Effect.sync(() => this.conclude(exit))), later(this))
   }
 
@@ -126,16 +127,28 @@ class Proxy {
     this.thread.why = reason._tag === "Failed" ? faultOf(reason.cause, this.thread.classes) : "stop"
   }
 
-  private crash({ fault, tag }: Crash): Effect.Effect<never> {
+  private crash({ fault, isEarlier, tag }: Crash): Effect.Effect<never> {
     const { cell } = this
     const { current } = cell
-    if (tag !== undefined && tag !== (current instanceof Ask ? current.message : current)?._tag) {
+    if (isEarlier && current !== undefined) {
+      this.takeBack(current)
+      if (tag !== undefined) deadLetter(cell, { _tag: tag }, "poison")
+    } else if (tag !== undefined && tag !== (current instanceof Ask ? current.message : current)?._tag) {
       // the message of the proxy was handled, and is no dead letter
       cell.current = undefined
       if (current instanceof Delivery) current.handled()
       deadLetter(cell, { _tag: tag }, "poison")
     }
     return Effect.die(errorOf(fault, this.thread.classes))
+  }
+
+  /** Puts the current message back in front of the mailbox, because its handler has not begun. */
+  private takeBack(entry: Tagged): void {
+    if (this.current !== undefined) this.current.isTakenBack = true
+    if (entry instanceof Ask) entry.isForwarded = false
+    if (entry instanceof Delivery) entry.isStarted = false
+    this.cell.current = undefined
+    this.cell.mailbox.unshift(entry)
   }
 
   /** Crashes after the state was lost. So the actor cannot resume, and terminates instead. */

@@ -17,16 +17,19 @@ import * as Mailbox from "../../Mailbox.js"
 import * as Supervision from "../../Supervision.js"
 import { onLeave } from "../actorFiber.js"
 import type { List } from "../Cell.js"
+import { isRequest } from "../DeclaredFailures.js"
 import { Answered, type Ask } from "../Envelope.js"
 import { makeLocal } from "../localSystem.js"
 import { textOf } from "../remote/addressCodec.js"
 import type { Directory } from "../remote/Directory.js"
+import { write } from "../remote/messageCodec.js"
 import { connect } from "../remote/Remote.js"
 import { systemBehind } from "../SystemImpl.js"
 import { ActorSystem, type Behavior, type Definition, type Tagged } from "../types.js"
 import { type Assignment, type Close, Confirm, link, ownAssignment } from "./control.js"
 import type { Command, Report } from "./control.js"
 import { builtIn, errorClassesOf, errorOf, type Fault, faultOf } from "./faults.js"
+import { Gate } from "./Gate.js"
 
 export type Served = Behavior<never, unknown, ActorSystem>
 
@@ -82,11 +85,12 @@ const serve = (parent: MessagePort, { drains, node, port, proxy, shutdownMillis 
     system.deadLetters.listen(({ message, reason, to }) => {
       const { _tag: tag } = message as Tagged // only messages become dead letters
       if (reason === "poison" && to.node === proxy.node && actor.blame(tag)) return
+      if (reason === "terminated" && textOf(to) === textOf(proxy) && actor.handBack(message as Tagged)) return
       report({ _tag: "DeadLetter", to, tag, reason })
     })
 
     const options = { mailbox: Mailbox.unbounded, supervision: actor.supervision, shutdown: shutdownMillis }
-    const { directory } = remote.peer(proxy.node)!
+    const { arrivals, directory } = remote.peer(proxy.node)!
     // without the listings, the actor would find nobody and publish to nobody
     yield* Effect.async<void>((resume) => directory.whenKnown(1, () => resume(Effect.void)))
     const commands = new Commands(parent, directory)
@@ -98,6 +102,8 @@ const serve = (parent: MessagePort, { drains, node, port, proxy, shutdownMillis 
       cell.more.enlist = commands.enlist
       cell.more.afterProxy = commands.mark
       cell.more.onForward = forwards.add
+      actor.gate = new Gate(cell)
+      arrivals.onArrival = actor.gate.onArrival
       system.refs.add(textOf(proxy), cell)
     }).pipe(
       Effect.catchAll((error) =>
@@ -168,6 +174,7 @@ class Commands {
 class Actor {
   readonly definition: Definition
   close: Close | undefined = undefined
+  gate: Gate | undefined = undefined
   private crash: Fault | undefined = undefined
   private culprit: string | undefined = undefined
   private wantsStop = false
@@ -176,6 +183,7 @@ class Actor {
     ...Supervision.resume,
     decide: (cause) => {
       this.crash ??= faultOf(cause, classes)
+      this.gate!.close()
       this.report({ _tag: "Changed" })
       return "resume"
     }
@@ -193,14 +201,27 @@ class Actor {
     return this.crash === undefined
   }
 
+  /** Gives an unhandled message to the next instance. Returns false if there is none, or if it cannot take the message. */
+  handBack(message: Tagged): boolean {
+    if (this.close?.why !== "restart" || isRequest(message)) return false
+    try {
+      this.report({ _tag: "Unhandled", message: write(message) })
+      return true
+    } catch {
+      return false // a message that stays on its thread needs no Schema
+    }
+  }
+
   private readonly confirm = (state: unknown) => {
     const { crash, culprit } = this
     this.crash = this.culprit = undefined
-    return crash === undefined ? new Answered(this.wantsStop, state) : Effect.fail({ fault: crash, tag: culprit })
+    if (crash === undefined) return new Answered(this.wantsStop, state)
+    this.report({ _tag: "Changed" }) // if the proxy resumes, its `Confirm` opens the gate
+    return Effect.fail({ fault: crash, tag: culprit, isEarlier: this.gate!.report() })
   }
 
   constructor(definition: Definition, drains: boolean, private readonly report: (report: Report) => void) {
-    const { handlers, messages, stopping } = definition
+    const { afterBatch, handlers, messages, stopping } = definition
     this.definition = {
       ...definition,
       messages: [...messages, Confirm],
@@ -208,6 +229,7 @@ class Actor {
         if (drains) Object.assign(self, { stop: this.stopLater })
         return { ...typeof handlers === "function" ? handlers(self) : handlers, "synod/Confirm": this.confirm }
       },
+      afterBatch: afterBatch && ((state) => this.gate!.isOpen ? afterBatch(state) : state),
       stopping: stopping && ((state, reason) => {
         const why = this.close?.why ?? "stop"
         if (why === "restart") return Effect.void

@@ -1,0 +1,96 @@
+/** The messages that wait on a thread when its actor crashes. */
+import { describe, expect, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Logger from "effect/Logger"
+import * as LogLevel from "effect/LogLevel"
+import * as Schema from "effect/Schema"
+import * as Actor from "synod/actor/Actor"
+import * as ActorRef from "synod/actor/ActorRef"
+import * as ActorSystem from "synod/actor/ActorSystem"
+import { systemOf } from "synod/actor/internal/SystemImpl"
+import * as Supervision from "synod/actor/Supervision"
+import { local } from "./instances.js"
+import { onThread } from "./threadSupport.js"
+
+class Add extends Actor.Message("Add", { n: Schema.Int, from: ActorRef.schema<never>() }) {}
+class Crash extends Actor.Message("Crash") {}
+class Arm extends Actor.Request("Arm", { success: Schema.Void }) {}
+class List extends Actor.Request("List", { success: Schema.Array(Schema.Int) }) {}
+class Plain {
+  readonly _tag = "Plain"
+}
+
+const quiet = Logger.withMinimumLogLevel(LogLevel.None)
+const patient = { timeout: "1 minute" } as const
+
+const start = (supervision: Supervision.Supervision) =>
+  Effect.gen(function*() {
+    const [fuse, isCrashing, gate] = [yield* Effect.makeLatch(), yield* Effect.makeLatch(), yield* Effect.makeLatch()]
+    const handled: Array<number> = []
+    const letters: Array<string> = []
+    const Subject = Actor.make("subject", {
+      messages: [Add, Crash, Arm, List],
+      private: [Plain],
+      initial: (): ReadonlyArray<number> => []
+    }).on((self) => ({
+      Add: (list, { from, n }) => (handled.push(n), from === self.ref ? [...list, n] : list),
+      Plain: (list) => list,
+      List: (list) => Actor.reply(list, list),
+      Arm: () => Effect.as(self.pipe(fuse.await, () => new Crash()), Actor.reply(undefined, [0])),
+      Crash: () => {
+        for (const n of [1, 2]) ActorRef.unsafeTell(self.ref, new Add({ n, from: self.ref }))
+        ActorRef.unsafeTell(self.ref, new Plain())
+        return Effect.zipRight(Effect.zipRight(isCrashing.open, gate.await), Effect.die("boom"))
+      }
+    }))
+    const { ref } = yield* onThread(Subject, { supervision, shutdown: "1 minute" })
+    systemOf(ref).deadLetters.listen(({ message, reason }) => letters.push(`${reason} ${(message as Plain)._tag}`))
+    yield* ActorRef.ask(ref, new Arm(), patient)
+    return { ref, handled, letters, gate, ignite: Effect.zipRight(fuse.open, isCrashing.await) }
+  })
+
+describe.each([
+  { name: "restart", supervision: Supervision.restart({}), kept: [], lost: ["terminated Plain"] },
+  { name: "resume", supervision: Supervision.resume, kept: [0], lost: [] }
+])("law 14 on a thread, with $name", ({ kept, lost, supervision }) => {
+  it.scopedLive("the messages of the actor to itself are handled once, after the decision", () =>
+    Effect.gen(function*() {
+      const { gate, handled, letters, ref } = yield* start(supervision)
+      yield* Effect.zipRight(gate.open, ActorRef.tell(ref, new Crash()))
+      expect(yield* ActorRef.ask(ref, new List(), patient)).toEqual([...kept, 1, 2])
+      expect([handled, letters]).toEqual([[1, 2], ["poison Crash", ...lost]])
+    }).pipe(local, quiet))
+
+  it.scopedLive.each([{ told: [] }, { told: [3] }])(
+    "so is a message or a request behind a crash in the background: %j",
+    ({ told }) =>
+      Effect.gen(function*() {
+        const { gate, handled, ignite, letters, ref } = yield* start(supervision)
+        yield* ignite
+        for (const n of told) yield* ActorRef.tell(ref, new Add({ n, from: ref }))
+        const list = yield* Effect.fork(ActorRef.ask(ref, new List(), patient))
+        yield* Effect.delay(gate.open, 20)
+        expect(yield* Fiber.join(list)).toEqual([...kept, 1, 2, ...told])
+        expect([handled, letters]).toEqual([[1, 2, ...told], ["poison Crash", ...lost]])
+      }).pipe(local, quiet)
+  )
+})
+
+it.scopedLive("law 7 on a thread: no handler runs after the crash that terminates the actor", () =>
+  Effect.gen(function*() {
+    const { gate, handled, letters, ref } = yield* start(Supervision.stop)
+    yield* Effect.all([gate.open, ActorRef.tell(ref, new Crash()), ActorSystem.await(ref)])
+    expect([handled, letters]).toEqual([[], ["poison Crash", "terminated Add", "terminated Add", "terminated Plain"]])
+  }).pipe(local, quiet))
+
+it.scopedLive("an actor that crashes and resumes without end still answers", () =>
+  Effect.gen(function*() {
+    const Stubborn = Actor.make("stubborn", { messages: [Crash, List], initial: () => false }).on((self) => ({
+      Crash: (isDone, crash) => isDone || Effect.zipRight(ActorRef.tell(self.ref, crash), Effect.die("boom")),
+      List: () => Actor.reply([], true)
+    }))
+    const { ref } = yield* onThread(Stubborn, { supervision: Supervision.resume })
+    yield* ActorRef.tell(ref, new Crash())
+    expect(yield* ActorRef.ask(ref, new List(), patient)).toEqual([])
+  }).pipe(local, quiet))
