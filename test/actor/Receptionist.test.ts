@@ -8,6 +8,7 @@ import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
+import { Dispatcher, eventLoop } from "synod/actor/Dispatcher"
 import { Listings } from "synod/actor/internal/Listings"
 import * as Receptionist from "synod/actor/Receptionist"
 import * as Supervision from "synod/actor/Supervision"
@@ -176,3 +177,14 @@ describe("listings", () => {
     }))
   })
 })
+
+it.scoped("a reader of a long listing does not get a copy of it for each termination", () =>
+  Effect.gen(function*() {
+    const spawn = Effect.tap(ActorSystem.spawn(scribe([], "a")), (ref) => Receptionist.register(scribes, ref))
+    const refs = yield* Effect.replicateEffect(spawn, 1_500)
+    const lengths = Stream.map(Receptionist.changes(scribes), ({ length }) => length)
+    const reader = yield* Effect.fork(Stream.runCollect(Stream.takeUntil(lengths, (length) => length === 1_100)))
+    yield* settle
+    for (const ref of refs.slice(1_100)) yield* ActorSystem.stop(ref)
+    expect((yield* Fiber.join(reader)).length).toBeLessThan(100)
+  }).pipe(local, Effect.provideService(Dispatcher, { ...eventLoop, now: () => 0 })))

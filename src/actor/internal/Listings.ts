@@ -18,6 +18,9 @@ export type Observer = (key: string, ref: Ref, isListed: boolean, source?: NodeI
 
 const nobody: Refs = []
 
+/** A reader gets a longer list at most once in each turn. A copy for each change would take quadratic time. */
+const shortList = 1_000
+
 /** The registrations of one key. */
 class Listing {
   /** The actors of this node, each with its number of registrations. */
@@ -100,7 +103,10 @@ export class Listings implements ReceptionistService {
       { bufferSize: 1, strategy: "sliding" }
     )
     // the list is built when the subscriber takes it, not for each change
-    const lists = Stream.mapChunks(signals, () => Chunk.of(this.unsafeFind(key)))
+    const lists = Stream.mapEffect(
+      Stream.mapChunks(signals, () => Chunk.of(this.members(key.id).length)),
+      (length) => Effect.zipRight(length > shortList ? this.pace.nextTurn : Effect.void, this.find(key))
+    )
     return Stream.changesWith(lists, (a, b) => a === b)
   }
 
