@@ -109,7 +109,8 @@ export const spawnGroup = <const Children extends ReadonlyArray<ChildSpec<string
  * 16 children with one behaviour, stop concurrently. Then `stopping` and the finalizers run.
  *
  * `within` limits the time of the handlers only; a handler that takes longer is interrupted. It defaults to the actor's
- * `shutdown`. The children together, `stopping`, and the finalizers each have the actor's `shutdown`.
+ * `shutdown`. The children together, `stopping`, and the finalizers each have the actor's `shutdown`. For a pool,
+ * `within` is the time of the handlers of its routees.
  *
  * @example
  * ```ts

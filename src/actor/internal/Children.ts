@@ -29,6 +29,8 @@ export class Children<C extends Child<C>> {
   youngest: C | undefined = undefined
   /** The longest `shutdown` of all children so far, in milliseconds. */
   shutdownMillis = 0
+  /** The time that the stop of a pool gives its routees, in place of their `shutdown`. */
+  withinMillis: number | undefined = undefined
   private readonly byName = new Map<string, C>()
   /**
    * Whether the map also contains the children with generated names. This is the case after the first lookup of such a

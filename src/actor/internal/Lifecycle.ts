@@ -153,7 +153,7 @@ const stopChildren = (cell: Cell): Effect.Effect<void> =>
   Effect.suspend(() =>
     cell.children === undefined
       ? Effect.void
-      : stopAll(cell.children, cell.options.shutdownMillis, cell.children.independence())
+      : stopAll(cell.children, cell.children.withinMillis ?? cell.options.shutdownMillis, cell.children.independence())
   )
 
 /**
@@ -166,7 +166,8 @@ export const stopAll = (
   isIndependent: (cell: Cell) => boolean
 ): Effect.Effect<void> =>
   Effect.flatMap(Durations.makeStopwatch, (elapsed) => {
-    const left = (cell: Cell) => Math.max(0, Math.min(cell.options.shutdownMillis, millis - elapsed()))
+    const left = (cell: Cell) =>
+      Math.max(0, Math.min(cells.withinMillis ?? cell.options.shutdownMillis, millis - elapsed()))
     const stopYoungest = Effect.suspend(() => {
       const { youngest } = cells
       if (youngest === undefined) return Effect.void
@@ -318,6 +319,12 @@ const failStart = (cell: Cell, exit: AnyExit): void => {
       )
     })
   )
+}
+
+/** Returns the time for the handlers at a stop that a user requests. A pool passes it on to its routees. */
+export const grant = (cell: Cell, within: number | undefined): number => {
+  if (cell.children?.independent === "all" && !cell.stopRequested) cell.children.withinMillis = within
+  return within ?? cell.options.shutdownMillis
 }
 
 /**

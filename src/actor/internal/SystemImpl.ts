@@ -24,7 +24,7 @@ import { DispatchLoop } from "./DispatchLoop.js"
 import type { Ask } from "./Envelope.js"
 import { type AnyFiber, canWait, type FiberClass, fork, Inheritance, interruptAll, type References } from "./fiber.js"
 import { shared, Table } from "./Handlers.js"
-import { abandon, inTime, stopAll, stopAndWait } from "./Lifecycle.js"
+import { abandon, grant, inTime, stopAll, stopAndWait } from "./Lifecycle.js"
 import { Listings } from "./Listings.js"
 import { lapse, unstashAll } from "./MailboxSlowPath.js"
 import { Pace } from "./Pace.js"
@@ -366,7 +366,7 @@ export class SystemImpl implements RemoteSystem {
     return Effect.flatMap(this.pace.inLoop, () => {
       const cell = ref as unknown as Cell | RemoteRef // the cell is the ref (see ActorRef.ts)
       if (cell instanceof RemoteRef) return cell.stop(millis)
-      return stopAndWait(cell, millis ?? cell.options.shutdownMillis)
+      return stopAndWait(cell, grant(cell, millis))
     })
   }
 

@@ -2,7 +2,7 @@
 import type { Address, Reason } from "../../DeathWatch.js"
 import type { Cell } from "../Cell.js"
 import type { Watcher } from "../Envelope.js"
-import { stop } from "../Lifecycle.js"
+import { grant, stop } from "../Lifecycle.js"
 import { locationOf } from "./addressCodec.js"
 import type { Arrivals } from "./Arrivals.js"
 import type { Stop, WrittenReason } from "./frames.js"
@@ -65,7 +65,7 @@ export class Watchers {
       return cell.transit === undefined ? watch() : cell.transit.inTurn(watch)
     }
     ;(cell.watchers ??= new Set()).add(watcher)
-    if (target.stop !== "no") stop(cell, target.stop === "own" ? cell.options.shutdownMillis : target.stop)
+    if (target.stop !== "no") stop(cell, grant(cell, target.stop === "own" ? undefined : target.stop))
   }
 
   onUnwatched(id: number): void {
