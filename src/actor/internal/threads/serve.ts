@@ -201,7 +201,7 @@ class Actor {
     return this.crash === undefined
   }
 
-  /** Gives an unhandled message to the next instance. Returns false if there is none, or if it cannot take the message. */
+  /** At a restart, gives an unhandled message to the next instance. Returns whether it did. */
   handBack(message: Tagged): boolean {
     if (this.close?.why !== "restart" || isRequest(message)) return false
     try {
