@@ -93,6 +93,33 @@ const eight: Size = { states: 1_745_408, edges: 18_507_778 }
 const paxos: Size = { states: 1_194_428, edges: 2_420_477 }
 const register: Size = { states: 1_212_979, edges: 4_730_934 }
 
+const nine: Size = { states: 10_340_352, edges: 123_558_402 }
+const withWorkers = (workers: number): Implementation =>
+  ours(nine, ["two-phase-commit", "--resource-managers", "9", "--workers", String(workers)])
+
+/** Two processes at once, which share only the machine. */
+const separately = async (): Promise<Started> => {
+  const one = await withWorkers(1).start()
+  return {
+    run: async (n) => {
+      const [first, second] = await Promise.all([one.run(n / 2), one.run(n / 2)])
+      const isRight = [first, second].every((round) => round.checksum === checksum(n / 2 / nine.states, nine))
+      return { operations: n, checksum: isRight ? checksum(n / nine.states, nine) : "the counts of a search differ" }
+    }
+  }
+}
+
+/** It needs two free cores. */
+const twoWorkers: Group = {
+  ...group("two workers, 9 managers", nine, [
+    withWorkers(2),
+    { ...withWorkers(1), name: "two separate searches", role: "floor", share: 2, start: separately }
+  ]),
+  unit: "distinct states per second",
+  basis: "wall",
+  isOnRequest: true
+}
+
 export const processes: ReadonlyArray<Group> = [
   ...([[7, twoPhaseCommit], [8, eight]] as const).map(([managers, size]) =>
     group(`two-phase commit, ${managers} managers`, size, [
@@ -108,5 +135,6 @@ export const processes: ReadonlyArray<Group> = [
   group("ABD register, 3 servers and 2 clients, ordered", register, [
     ours(register, ["linearizable-register", "--clients", "2", "--servers", "3", "--network", "ordered"]),
     stateright(register, "linearizable-register", ["2", "ordered"])
-  ])
+  ]),
+  twoWorkers
 ]

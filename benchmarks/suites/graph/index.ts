@@ -1,9 +1,10 @@
 /**
  * Breadth-first search on random graphs with a few large and many small vertices: edges per CPU second, and bytes
- * between two partitions.
+ * between two partitions. `path.ts` measures the memory of many rounds.
  */
 import { versionOf } from "../../harness/Checkout.js"
 import type { Group, Implementation, Started, Suite } from "../../harness/Suite.js"
+import { path } from "./path.js"
 import { checksumOf, graphOf, plainSearch, sourcesOf, summary } from "./workload.js"
 
 /** Edges of the graph of a scale, so that a round is a whole number of searches without making the graph. */
@@ -76,6 +77,7 @@ export const graph: Suite = {
       implementations: [
         one("DistributedGraph, two nodes", "ours", () => searchers().then(({ service }) => service(18, 2)))
       ]
-    }
+    },
+    path
   ]
 }

@@ -8,6 +8,7 @@ import type { NodeId } from "../../core/NodeId.js"
 import type { Millis, NodeContext, Outbox } from "../../core/Protocol.js"
 import type { AnyComputation, Data, Said } from "./Computation.js"
 import { copyOf } from "./Computation.js"
+import { sentAfter, withSent } from "./internal/sent.js"
 import type { Checkpoint, Job, Message, Task, Words, Work } from "./Words.js"
 
 /**
@@ -73,16 +74,17 @@ export class Rounds {
     // a single node needs no messages
     const isAlone = self.nodes.length === 1
     const since = isAlone ? round : work.since
-    const own = isAlone ? [said] : this.config.isInPlace ? pushed(work.own, said) : [...work.own, said]
+    const sent = withSent(isAlone ? { own: [] } : work, said, this.config.isInPlace)
     if (round > 0 && round % this.config.every === 0) {
-      out.persist({ _tag: "Kept", checkpoint: { job, round, state: copyOf(state), own: [...own], since } })
+      out.persist({ _tag: "Kept", checkpoint: { job, round, state: copyOf(state), own: sentAfter(sent, 0), since } })
     }
     tell(self, { _tag: "Said", job, round, said }, out)
     return {
       ...work,
       round,
       state,
-      own,
+      packs: sent.packs,
+      own: sent.own,
       since,
       heard: [placed(heard[0] ?? [], indexOf(self, self.id), said), ...heard.slice(1)]
     }
@@ -102,12 +104,12 @@ export class Rounds {
   }
 
   private step(self: NodeContext, work: Work, state: Data, said: ReadonlyArray<Said>, out: Out): Work {
-    const { job, own, round, since } = work
+    const { job, own, round } = work
     out.emit({ _tag: "Round", request: work.client?.number, round, counts: sums(said) })
     // a node that has sent the messages of a checkpoint's round has this checkpoint on disk, so no node starts before
     // it again
     const isCommon = round > 0 && round % this.config.every === 0
-    const kept = isCommon ? { ...work, own: own.slice(round - since), since: round } : work
+    const kept = isCommon ? { ...work, packs: [], own: own.slice(-1), since: round } : work
     const turn = this.computationOf(self, job)!.step(this.config.isInPlace ? state : copyOf(state), said)
     return this.turned(self, kept, turn, out)
   }
@@ -134,7 +136,8 @@ export class Rounds {
     const index = indexOf(self, from)
     const isKnown = ahead < 0 || isOver(work, self) || work.heard[ahead]?.[index] !== undefined
     if (isKnown || ahead > maxAhead) return work
-    const heard = Array.from({ length: Math.max(work.heard.length, ahead + 1) }, (_, i) => work.heard[i] ?? [])
+    const heard = [...work.heard]
+    while (heard.length <= ahead) heard.push([])
     heard[ahead] = placed(heard[ahead]!, index, said)
     return this.advance(self, { ...work, heard }, out)
   }
@@ -189,7 +192,7 @@ export class Rounds {
 /** Repeats what was sent from a round on. After the end, the leader gets the part instead. */
 const onMissing = (
   self: NodeContext,
-  { job, own, parts, since, ...work }: Work,
+  { job, parts, since, ...work }: Work,
   from: NodeId,
   round: number,
   out: Out
@@ -197,7 +200,7 @@ const onMissing = (
   const part = parts[indexOf(self, self.id)]
   if (part !== undefined && from === job.leader && round >= work.round) out.send(from, { _tag: "Part", job, part })
   else if (round >= since) {
-    for (const [i, said] of own.slice(round - since).entries()) {
+    for (const [i, said] of sentAfter(work, round - since).entries()) {
       out.send(from, { _tag: "Said", job, round: round + i, said })
     }
   }
@@ -212,6 +215,7 @@ export const workOf = (job: Job): Work => ({
   job,
   round: 0,
   state: undefined,
+  packs: [],
   own: [],
   since: 0,
   heard: [],
@@ -230,16 +234,7 @@ export const resumed = (self: NodeContext, { job, own, round, since, state }: Ch
   tell(self, { _tag: "Said", job, round, said }, out)
   tell(self, { _tag: "Missing", job, round }, out)
   const heard = [placed([], indexOf(self, self.id), said)]
-  return { ...workOf(job), round, state: copyOf(state), own: [...own], since, heard }
-}
-
-/**
- * Appends to the list itself, because copying it in each round would cost as much as all earlier rounds. Only the
- * latest state uses the list.
- */
-const pushed = (own: ReadonlyArray<Said>, said: Said): ReadonlyArray<Said> => {
-  ;(own as Array<Said>).push(said)
-  return own
+  return { ...workOf(job), round, state: copyOf(state), own, since, heard }
 }
 
 /**
@@ -271,8 +266,12 @@ const isWhole = (positions: ReadonlyArray<unknown> = [], { nodes }: NodeContext)
 export const silent = (self: NodeContext, { heard, parts, state }: Work): ReadonlyArray<NodeId> =>
   self.nodes.filter((_, index) => (state === undefined ? parts : heard[0] ?? [])[index] === undefined)
 
-const placed = <A>(positions: ReadonlyArray<A | undefined>, index: number, value: A): ReadonlyArray<A | undefined> =>
-  Array.from({ length: Math.max(positions.length, index + 1) }, (_, i) => i === index ? value : positions[i])
+const placed = <A>(positions: ReadonlyArray<A | undefined>, index: number, value: A): ReadonlyArray<A | undefined> => {
+  const all = [...positions]
+  while (all.length < index) all.push(undefined)
+  all[index] = value
+  return all
+}
 
 const tell = ({ id, nodes }: NodeContext, message: Message, out: Out): void => {
   for (const to of nodes) if (to !== id) out.send(to, message)

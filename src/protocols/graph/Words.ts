@@ -6,6 +6,7 @@
 import type { NodeId } from "../../core/NodeId.js"
 import type { NodeContext, RequestId, Types } from "../../core/Protocol.js"
 import type { Data, Said } from "./Computation.js"
+import type { Pack } from "./internal/sent.js"
 
 /**
  * What to compute, as data: a name, and numbers by name. All nodes know the same names.
@@ -126,6 +127,8 @@ export interface Work {
   /** The memory of the computation, until it has finished. */
   readonly state: Data | undefined
   /** The messages of this node from round `since` on, as far back as a crashed peer may need them. */
+  readonly packs?: ReadonlyArray<Pack>
+  /** The latest of these messages, which follow those of `packs`. */
   readonly own: ReadonlyArray<Said>
   readonly since: number
   /** The messages from `round` on, by partition, including the own ones. */
