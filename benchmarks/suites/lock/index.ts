@@ -10,6 +10,13 @@ import * as Redis from "./redisServer.js"
 import { sections } from "./workload.js"
 import * as ZooKeeper from "./zookeeper.js"
 
+const inMember = (role: "leader" | "follower"): Implementation => ({
+  name: `withLock in a ${role}`,
+  role: "ours",
+  version: versionOf("effect"),
+  start: () => import("./synod.js").then((all) => all.inMember(role))
+})
+
 const cluster = (name: string, inFlight: number, names: number, operations: number): Group => ({
   name,
   unit: "lock and unlock per second",
@@ -25,6 +32,7 @@ const cluster = (name: string, inFlight: number, names: number, operations: numb
       version: versionOf("effect"),
       start: () => import("./synod.js").then(({ connect }) => sections(connect, inFlight, names)())
     },
+    ...(inFlight === 1 ? [inMember("leader"), inMember("follower")] : []),
     v3lock(inFlight, names),
     {
       name: "ZooKeeper, recipe for locks",

@@ -9,12 +9,24 @@ import * as Scope from "effect/Scope"
 import * as DistributedLock from "synod/services/DistributedLock"
 import { type Answer, type Asked, host, placeAmong, raft } from "../replicated/host.js"
 
+/** Takes one lock `n` times, and returns how often its token has grown. */
+const loop = (locks: DistributedLock.DistributedLockService, n: number) =>
+  Effect.gen(function*() {
+    let last = 0n
+    let grown = 0
+    for (let i = 0; i < n; i++) {
+      const { token } = yield* locks.withLock("lock")(Effect.succeed)
+      if (token > last) grown++
+      last = token
+    }
+    return String(grown)
+  })
+
 const open = Effect.map(DistributedLock.DistributedLock, (locks) => {
   const held = new Map<string, Scope.CloseableScope>()
   return (request: Asked, answer: Answer): void => {
-    if (request._tag === "Embedded" || request._tag === "Fibers") {
-      return answer(Exit.fail(new Error("locks know no such request")))
-    }
+    if (request._tag === "Fibers") return answer(Exit.fail(new Error("locks know no such request")))
+    if (request._tag === "Embedded") return void Effect.runCallback(loop(locks, request.n), { onExit: answer })
     if (request._tag === "Get") {
       const given = Effect.as(Scope.close(held.get(request.key)!, Exit.void), undefined)
       return void Effect.runCallback(given, { onExit: answer })

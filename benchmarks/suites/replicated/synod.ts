@@ -21,6 +21,7 @@ const pause = (millis: number): Promise<void> => Effect.runPromise(Effect.sleep(
 /** The members of a program, and the way to their leader. */
 export interface Members {
   readonly ask: (make: (id: number) => Request, done: (reply: Reply) => void) => void
+  readonly askFollower: Members["ask"]
   readonly stop: () => Promise<void>
 }
 
@@ -81,6 +82,7 @@ export const start = async (
   const leader = await findLeader()
   return {
     ask: (make, done) => ask(leader, make, done),
+    askFollower: (make, done) => ask(NodeId.make(nodes.find((id) => id !== leader)!), make, done),
     stop: async () => {
       await Effect.runPromise(Scope.close(scope, Exit.void))
       await Promise.all(members.map((member) => member.stop()))

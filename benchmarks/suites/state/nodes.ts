@@ -67,9 +67,12 @@ export const startNodes = async (options: ReadonlyArray<string>): Promise<Store>
     replace: async (i) => {
       rmSync(join(folder, nodes[i]!), { recursive: true })
       members[i] = start(i)
+      // few requests, because they take processor time from the members
+      await until(async () => (await status(i)).applied > 0 || undefined)
+      const { leader } = await leading()
       // it counts again when it has the whole log, in which it is a voter
       await until(async () => {
-        const { commitIndex } = await status((await leading()).leader)
+        const { commitIndex } = await status(leader)
         const { applied, members } = await status(i)
         return applied >= commitIndex && members.some(({ node, role }) => node === nodes[i] && role === "voter")
           ? true
