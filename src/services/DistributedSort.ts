@@ -310,8 +310,9 @@ const make = (
       patience: Duration.toMillis(interval) * (patience ?? 0),
       tell: (finished) => void own.node?.unsafeRequest(finished, () => {})
     })
+    const jobOffset = yield* Random.nextIntBetween(0, 2 ** 52)
     const hosted = own.node = yield* ProtocolNode.make<Words<Plain>>({
-      protocol: Sort.protocol<Plain>({ order: ascending, interval: Duration.toMillis(interval), patience }),
+      protocol: Sort.protocol<Plain>({ order: ascending, interval: Duration.toMillis(interval), jobOffset, patience }),
       node,
       nodes,
       cluster: "sort",

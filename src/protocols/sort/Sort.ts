@@ -16,7 +16,7 @@
  * @since 0.1.0
  */
 import type { NodeId } from "../../core/NodeId.js"
-import type { Millis, Outbox, Protocol } from "../../core/Protocol.js"
+import type { Millis, Outbox, Protocol, RequestId } from "../../core/Protocol.js"
 import * as Splitters from "./Splitters.js"
 import type { Duty, Lead, Order, Reply, Result, State, Step, Tally, Task, Words } from "./Words.js"
 
@@ -34,6 +34,8 @@ export interface Config<K> {
   readonly interval?: Millis | undefined
   readonly patience?: number | undefined
   readonly attempts?: number | undefined
+  /** @internal Is added to the numbers of jobs. Without a disk, the ids of requests repeat after a restart. */
+  readonly jobOffset?: number | undefined
 }
 
 /**
@@ -43,9 +45,9 @@ export interface Config<K> {
  * @category constructors
  */
 export const protocol = <K>(
-  { attempts = 10, interval = 500, order: keys, patience = 10 }: Config<K>
+  { attempts = 10, interval = 500, jobOffset = 0, order: keys, patience = 10 }: Config<K>
 ): Protocol<Words<K>> => {
-  const roles = new Roles<K>({ attempts, interval, order: keys, patience })
+  const roles = new Roles<K>({ attempts, interval, jobOffset, order: keys, patience })
   return {
     name: "sort",
     start: (self) => ({ self, lead: undefined, duties: new Map() }),
@@ -59,7 +61,15 @@ export const protocol = <K>(
           const { algorithm, details, parts } = request
           const { nodes: workers } = state.self
           const task = { _tag: "Sample" } as const
-          return roles.command(state, { job: id, attempt: 1, workers, algorithm, parts, details, task }, out)
+          return roles.command(state, {
+            job: shifted(id, jobOffset),
+            attempt: 1,
+            workers,
+            algorithm,
+            parts,
+            details,
+            task
+          }, out)
         }
         case "Abort":
           return state.lead === undefined
@@ -88,6 +98,8 @@ export const protocol = <K>(
   }
 }
 
+const shifted = (id: RequestId, offset: number): RequestId => (id + offset) as RequestId // any safe integer is an id
+
 type Out<K> = Outbox<Words<K>>
 type Settings<K> = { readonly [Name in keyof Config<K>]-?: NonNullable<Config<K>[Name]> }
 
@@ -105,7 +117,7 @@ class Roles<K> {
     const { job } = lead.order
     for (const node of state.self.nodes) out.send(node, { _tag: "Over", job })
     out.cancelTimer("look")
-    out.reply(job, reply)
+    out.reply(shifted(job, -this.config.jobOffset), reply)
     return { ...state, lead: undefined }
   }
 
@@ -156,8 +168,10 @@ class Roles<K> {
   }
 
   onOrder(state: State<K>, from: NodeId, order: Order<K>, out: Out<K>): State<K> {
-    if (from !== state.self.id) out.setTimer(["silence", from], this.config.interval * this.config.patience * 2)
     const duty = state.duties.get(from)
+    // after a restart of its coordinator a job may have a smaller number, and must not keep the former one alive
+    if (duty !== undefined && order.job < duty.order.job) return state
+    if (from !== state.self.id) out.setTimer(["silence", from], this.config.interval * this.config.patience * 2)
     const age = duty === undefined ? 1 : compareSteps(stepOf(order), stepOf(duty.order))
     if (age < 0) return state
     const report = (result: Result<K> | undefined): void =>

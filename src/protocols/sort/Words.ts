@@ -58,7 +58,7 @@ export type Result<K> =
   | { readonly _tag: "Written" }
   /** No worker can do the task: the input is missing, or the disk is full. */
   | { readonly _tag: "Failed"; readonly reason: string }
-  /** The worker has restarted, and does not know the attempt. */
+  /** The worker has restarted and does not know the attempt, or elements of the attempt were lost. */
   | { readonly _tag: "Forgotten" }
 
 /**

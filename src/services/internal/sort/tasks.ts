@@ -63,11 +63,12 @@ export const make = (
     // runs after the end of the fibers, because they may still open files
     yield* Effect.addFinalizer(() => tasks.releaseAll)
     const run = yield* FiberMap.makeRuntime<never, string>()
-    const { datasets, memory, node, patience } = options
+    const { datasets, memory, node } = options
+    const patience = Math.max(leastPatience, options.patience)
     const bulk = yield* BulkFrames.join({
       node,
       channel: "sort-bulk",
-      patience: Math.max(leastPatience, patience),
+      patience,
       windowBytes: Math.min(largestWindow, Math.ceil(memory / 8)),
       header,
       receive: (_, about, data) => tasks.take(place, about, data)
@@ -76,6 +77,7 @@ export const make = (
       node,
       datasets,
       bulk,
+      patience,
       pool: new BufferPool(Math.min(memory / 2, mostKept)),
       chunk: Math.min(largestChunk, Math.ceil(memory / 8)),
       run: runBytes(memory)
@@ -136,8 +138,8 @@ class Tasks {
           report
         )
       ),
-      // the coordinator judges who is silent: it starts another attempt, which ends this fiber
-      Effect.catchTag("PeerSilent", () => Effect.never),
+      // the coordinator may still hear that peer
+      Effect.catchTag("PeerSilent", () => report({ _tag: "Forgotten" })),
       Effect.catchAll((error) => report(failed(error))),
       // custom datasets may throw, and without a report the coordinator would wait forever
       Effect.catchAllDefect((defect) => report({ _tag: "Failed", reason: String(defect) }))

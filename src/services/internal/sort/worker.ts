@@ -8,6 +8,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Bulk, PeerSilent } from "../../../network/BulkFrames.js"
 import type { Kind } from "../../../protocols/sort/Kinds.js"
@@ -15,6 +16,7 @@ import * as Kinds from "../../../protocols/sort/Kinds.js"
 import * as Shuffle from "../../../protocols/sort/Shuffle.js"
 import type { Cut, Plain } from "../../../protocols/sort/Splitters.js"
 import type { Order, Result, Tally } from "../../../protocols/sort/Words.js"
+import * as Durations from "../../../time/Durations.js"
 import type { DatasetError, Datasets } from "../../Datasets.js"
 import type { BufferPool } from "../bulk/bufferPool.js"
 import type { Header } from "./codec.js"
@@ -62,6 +64,8 @@ export interface Place {
   readonly datasets: Datasets
   readonly bulk: Bulk<Header>
   readonly pool: BufferPool
+  /** The milliseconds without a frame after which the missing ones count as lost. */
+  readonly patience: number
   /** The number of bytes that are read and partitioned at a time. */
   readonly chunk: number
   /** The number of bytes that are sorted at a time if not everything fits into memory. */
@@ -109,9 +113,24 @@ export const shuffle = (
     const [from, to] = rangeOf(work, node)
     const step = Math.max(1, Math.floor(place.chunk / kind.width))
     const sequences = workers.map(() => 0)
+    const next = (owner: number, last: boolean): Header => ({
+      coordinator: work.coordinator,
+      job,
+      attempt,
+      split,
+      sequence: sequences[owner]!,
+      last
+    })
+    // empty frames tell the others that this node still reads
+    const beat = Effect.sync(() => {
+      for (const [owner, to] of workers.entries()) {
+        if (to !== node && place.bulk.offer(to, next(owner, false), new Uint8Array(0))) sequences[owner]!++
+      }
+    })
+    const beating = yield* Effect.fork(Effect.forever(Effect.zipRight(Durations.sleep(place.patience / 4), beat)))
     const send = (owner: number, bytes: Uint8Array, last: boolean) => {
-      const sequence = sequences[owner]!++
-      const header = { coordinator: work.coordinator, job, attempt, split, sequence, last }
+      const header = next(owner, last)
+      sequences[owner]!++
       const to = workers[owner]!
       return to === node ? take(place, work, header, bytes) : place.bulk.send(to, header, bytes)
     }
@@ -128,8 +147,9 @@ export const shuffle = (
       for (const [owner, bytes] of cut.owned.entries()) if (bytes.length > 0) yield* send(owner, bytes, false)
     }
     if (chunk !== undefined) pool.give(chunk)
+    yield* Fiber.interrupt(beating)
     for (const owner of workers.keys()) yield* send(owner, new Uint8Array(0), true)
-    yield* arrived(work)
+    if (!(yield* arrived(work, place.patience))) return { _tag: "Forgotten" }
     const sorted = yield* files === undefined ? sortHeld(place, work) : sortRuns(place, work, files)
     return { _tag: "Sorted", read: { count: to - from, sum }, ...sorted }
   })
@@ -155,13 +175,20 @@ export const take = (
   })
 }
 
-const arrived = (work: Work): Effect.Effect<void> =>
-  Effect.async((resume) => {
+/** Waits for all frames. Returns false if they stop: a sender has crashed or given up, or this node has lost some. */
+const arrived = (work: Work, patience: number): Effect.Effect<boolean> => {
+  const complete = Effect.async<boolean>((resume) => {
     work.wake = () => {
-      if (Shuffle.isComplete(work.got, work.order.workers.length)) resume(Effect.void)
+      if (Shuffle.isComplete(work.got, work.order.workers.length)) resume(Effect.succeed(true))
     }
     work.wake()
   })
+  const stalled: Effect.Effect<boolean> = Effect.suspend(() => {
+    const before = work.got
+    return Effect.flatMap(Durations.sleep(patience), () => work.got === before ? Effect.succeed(false) : stalled)
+  })
+  return Effect.raceFirst(complete, stalled)
+}
 
 /** The report about a partition. */
 interface Summary {

@@ -1,0 +1,81 @@
+/** Sorts on simulated nodes that restart or lose their links. */
+import * as Effect from "effect/Effect"
+import * as Fiber from "effect/Fiber"
+import * as Datasets from "synod/services/Datasets"
+import * as DistributedSort from "synod/services/DistributedSort"
+import { it, Nodes } from "synod/testing"
+import { expect } from "vitest"
+
+const names = ["a", "b", "c"]
+const numbers = (first: number) => Float64Array.from({ length: 60 }, (_, i) => first + (i * 7) % 60)
+
+/** `readMillis` delays the read of a whole split at c. */
+const start = (readMillis = 0) =>
+  Effect.gen(function*() {
+    const datasets = Datasets.memory([100, 200].map((first) => [`${first}`, new Uint8Array(numbers(first).buffer)]))
+    const slow: Datasets.Datasets = {
+      ...datasets,
+      read: (name, at, length) => Effect.delay(datasets.read(name, at, length), length === 160 ? readMillis : 0)
+    }
+    const cluster = yield* Nodes.make()
+    const [a, b, c] = yield* Effect.forEach(names, (node) =>
+      cluster.start(node, DistributedSort.layer({ node, nodes: names, datasets: node === "c" ? slow : datasets })))
+    const sort = (first: number) =>
+      Effect.gen(function*() {
+        const job = DistributedSort.run({ kind: "float64", input: `${first}`, output: `sorted ${first}` })
+        const { attempts } = yield* Effect.timeout(a!.run(job), "2 minutes")
+        const bytes = yield* datasets.read(`sorted ${first}`, 0, 480)
+        expect(new Float64Array(bytes.slice().buffer)).toEqual(numbers(first).sort())
+        return attempts
+      })
+    return { a: a!, b: b!, c: c!, cluster, sort }
+  })
+
+it.sim(
+  "the job of a restarted coordinator is not taken for its earlier one",
+  { seeds: 4 },
+  Effect.gen(function*() {
+    const { a, b, c, cluster, sort } = yield* start()
+    yield* cluster.cut([b, c], a, { oneWay: true })
+    yield* Effect.fork(Effect.ignore(sort(100)))
+    yield* Effect.sleep(100)
+    yield* a.restart()
+    yield* cluster.heal
+    yield* sort(200)
+  })
+)
+
+it.sim(
+  "a sort ends after two workers have given up their frames to each other",
+  { seeds: 2 },
+  Effect.gen(function*() {
+    const { b, c, cluster, sort } = yield* start()
+    yield* cluster.cut(b, c)
+    const job = yield* Effect.fork(sort(100))
+    yield* Effect.sleep("15 seconds")
+    yield* cluster.heal
+    expect(yield* Fiber.join(job)).toBeGreaterThan(1)
+  })
+)
+
+it.sim(
+  "a sort ends if a worker crashes after its report, and before its frames arrive",
+  { seeds: 2 },
+  Effect.gen(function*() {
+    const { b, c, cluster, sort } = yield* start()
+    yield* cluster.cut(c, b, { oneWay: true })
+    const job = yield* Effect.fork(sort(100))
+    yield* Effect.sleep("1 second")
+    yield* c.kill
+    expect(yield* Fiber.join(job)).toBeGreaterThan(1)
+  })
+)
+
+it.sim(
+  "the others wait for a worker that reads slowly",
+  { seeds: 2 },
+  Effect.gen(function*() {
+    const { sort } = yield* start(45_000)
+    expect(yield* sort(100)).toBe(1)
+  })
+)
