@@ -2,7 +2,7 @@
 import { Digest } from "../core/Canonical.js"
 import type { Violation } from "./Observations.js"
 import * as Operator from "./Operator.js"
-import { foundations, workloads } from "./parts.js"
+import { foundations, groups, workloads } from "./parts.js"
 import type { Outcome } from "./run.js"
 import * as Watchdog from "./Watchdog.js"
 
@@ -39,7 +39,9 @@ export class Summary {
   private readonly features = new Map<string, number>()
   private readonly pairs = new Map<string, number>()
   private readonly rareEvents = new Map(
-    [Operator, Watchdog, ...foundations, ...workloads].flatMap(({ rareEvents }) => rareEvents.map((name) => [name, 0]))
+    [Operator, Watchdog, ...foundations, ...workloads, ...groups].flatMap(({ rareEvents }) =>
+      rareEvents.map((name) => [name, 0])
+    )
   )
 
   /** Call it in the order of the seeds. */

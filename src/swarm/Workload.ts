@@ -92,7 +92,7 @@ export interface Plan<S> {
   /** Further nodes, which run no replica. They suffer faults and get upgrades like the members. */
   readonly guests?: {
     readonly names: ReadonlyArray<string>
-    readonly layer: (start: Start) => Layer.Layer<S, unknown, Network>
+    readonly layer: (start: Start) => Layer.Layer<S, unknown, Network | Storage>
   }
   /** Runs the clients until `isHealed`. It must then end within the bound of liveness. */
   readonly clients: (at: At<S>) => Effect.Effect<void, never, Scope.Scope>

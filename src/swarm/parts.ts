@@ -5,6 +5,9 @@ import type { Foundation, Workload } from "./Workload.js"
 import { actors } from "./workloads/actors/actors.js"
 import { commit } from "./workloads/commit.js"
 import { durable } from "./workloads/durable/durable.js"
+import { exclusion } from "./workloads/groups/exclusion.js"
+import { graph } from "./workloads/groups/graph.js"
+import { sort } from "./workloads/groups/sort.js"
 import { http } from "./workloads/http/http.js"
 import { elections } from "./workloads/locks/elections.js"
 import { locks } from "./workloads/locks/locks.js"
@@ -36,3 +39,6 @@ export const workloads: ReadonlyArray<Workload> = [
   actors,
   durable
 ]
+
+/** Services without a replica. One of them runs beside the workloads of every tenth seed. */
+export const groups: ReadonlyArray<Workload> = [exclusion, sort, graph]

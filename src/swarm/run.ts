@@ -57,7 +57,7 @@ export const isDrawnBy = (seed: number, names: ReadonlyArray<string>): boolean =
   const draws = drawsOf(seed)
   const observations = new Observations(draws.fork("features"), () => 0, false)
   draw(draws.fork("configuration"), observations, {})
-  const parts = new Set([...Parts.foundations, ...Parts.workloads].map(({ name }) => name))
+  const parts = new Set([...Parts.foundations, ...Parts.workloads, ...Parts.groups].map(({ name }) => name))
   const has = (name: string) =>
     parts.has(name) || name.startsWith("state: ") ? observations.features.has(name) : observations.allows(name)
   return names.every((name) => name.startsWith("no ") ? !has(name.slice(3)) : has(name))
@@ -119,10 +119,15 @@ const drawWorkloads = (draws: Draws, all: ReadonlyArray<Workload>, shape: Config
     : [first]
 }
 
+const drawGroup = (draws: Draws): ReadonlyArray<Workload> => draws.chance(0.1) ? [draws.pick(Parts.groups)] : []
+
 const draw = (draws: Draws, observations: Observations, options: Options) => {
   const foundation = draws.pick(options.foundations ?? Parts.foundations)
   const shape = drawShape(draws, foundation)
-  const workloads = drawWorkloads(draws, options.workloads ?? Parts.workloads, shape)
+  const workloads = [
+    ...drawWorkloads(draws, options.workloads ?? Parts.workloads, shape),
+    ...options.workloads === undefined ? drawGroup(draws.fork("group")) : []
+  ]
   observations.exclude([foundation, ...workloads].flatMap(({ excludes = [] }) => excludes))
   if (!workloads.some(({ hasReleases }) => hasReleases)) observations.exclude(["upgrade"])
   if (!workloads.every(({ isPassive }) => isPassive)) observations.exclude(["foreign history"])

@@ -1,0 +1,32 @@
+/** `DistributedGraph` on a grid, whose distances are known. Each job gives them, also if its node crashes meanwhile. */
+import * as Effect from "effect/Effect"
+import { grid } from "../../../protocols/graph/Generators.js"
+import * as DistributedGraph from "../../../services/DistributedGraph.js"
+import { group } from "./group.js"
+
+const silent = "graph: a job fails because a node is silent"
+
+export const graph = group("graph", [silent], (run) => {
+  const { configuration: { tempo }, draws } = run
+  const [rows, columns] = [draws.between(1, 5), draws.between(1, 5)]
+  const options = {
+    graph: grid(rows, columns),
+    checkpointEvery: draws.pick([undefined, 1, 2, 3]),
+    resendInterval: tempo,
+    patience: tempo * draws.size(3, 30)
+  }
+  const distance = (a: number, b: number) =>
+    Math.abs(a % columns - b % columns) + Math.abs(Math.floor(a / columns) - Math.floor(b / columns))
+  return {
+    layer: (node, nodes) => DistributedGraph.layer({ ...options, node, nodes }),
+    operation: (draws) =>
+      Effect.gen(function*() {
+        const source = draws.between(0, rows * columns - 1)
+        const found = draws.chance(0.5)
+          ? yield* DistributedGraph.shortestPaths(source)
+          : (yield* DistributedGraph.breadthFirstSearch(source)).distances
+        const expected = Array.from({ length: rows * columns }, (_, vertex) => distance(source, vertex)).join()
+        if (found.join() !== expected) run.violation("distances are right", `${found.join()} instead of ${expected}`)
+      }).pipe(Effect.tapError(({ _tag }) => Effect.sync(() => _tag === "NodesSilent" && run.count(silent))))
+  }
+})
