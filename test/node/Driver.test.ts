@@ -88,6 +88,16 @@ const started = (options: Parameters<typeof bench<Puppet>>[1] = {}): Bench<Puppe
 const sent = (text: string) => ["send", b, [["emit", text]]]
 
 describe("Driver", () => {
+  it.each([[null, null], [undefined, ["message"]]])("takes %s from an optional handler as %j", (result, state) => {
+    const { driver } = bench({ ...puppet, onDurable: () => result as never })
+    driver.start()
+    driver.message(b, [["persist", "1"]])
+    driver.endBatch()
+    driver.durable(1)
+    driver.endBatch()
+    expect(driver.state).toEqual(state)
+  })
+
   it("law: the records of a batch are one frame, and gated effects wait for it", () => {
     const { driver, frames, log } = started()
     driver.message(b, [["send", "before"], ["persist", "1"], ["send", "after"], ["now", "at once"]])

@@ -13,6 +13,7 @@
  * @internal
  */
 import { Gate } from "../../core/Gate.js"
+import { nextState } from "../../core/internal/nextState.js"
 import type { NodeId } from "../../core/NodeId.js"
 import type { NodeContext, Protocol, RequestId, Vocabulary } from "../../core/Protocol.js"
 import type { Effect } from "../../core/Recorder.js"
@@ -140,7 +141,7 @@ export class Driver<P extends Vocabulary> {
 
   request(id: RequestId, request: P["request"]): void {
     this.begin()
-    this.run(() => this.options.protocol.onRequest?.(this.current, id, request, this.recorder) ?? this.current)
+    this.run(() => nextState(this.options.protocol.onRequest?.(this.current, id, request, this.recorder), this.current))
   }
 
   /** Runs the timers that are due, as every input does first, and then what earlier steps have caused. */
@@ -166,7 +167,7 @@ export class Driver<P extends Vocabulary> {
     this.foldedPosition = position
     this.gate.release(position, (effect) => this.leave(effect))
     if (protocol.onDurable !== undefined) {
-      this.run(() => protocol.onDurable?.(this.current, this.folded, this.recorder) ?? this.current)
+      this.run(() => nextState(protocol.onDurable?.(this.current, this.folded, this.recorder), this.current))
     }
   }
 
@@ -226,7 +227,7 @@ export class Driver<P extends Vocabulary> {
 
   private fire(timer: P["timer"]): void {
     const { protocol } = this.options
-    this.run(() => protocol.onTimer?.(this.current, timer, this.recorder) ?? this.current)
+    this.run(() => nextState(protocol.onTimer?.(this.current, timer, this.recorder), this.current))
   }
 
   private run(handle: () => P["state"]): void {

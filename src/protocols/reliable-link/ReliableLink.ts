@@ -15,6 +15,7 @@
  *
  * @since 0.1.0
  */
+import { nextState } from "../../core/internal/nextState.js"
 import type { NodeId } from "../../core/NodeId.js"
 import type { Millis, Outbox, Protocol, Vocabulary } from "../../core/Protocol.js"
 import { perform, Recorder } from "../../core/Recorder.js"
@@ -124,7 +125,7 @@ export const reliable = <P extends Vocabulary>(
         : link.onAck(state, from, message.next, out),
     onTimer: (state, timer, out) => {
       if (timer._tag === "Inner") {
-        return link.step(state, out, (inner) => onTimer?.(state.inner, timer.timer, inner) ?? state.inner)
+        return link.step(state, out, (inner) => nextState(onTimer?.(state.inner, timer.timer, inner), state.inner))
       }
       link.sendAgain(state, out)
       return state

@@ -13,6 +13,7 @@
  *
  * @since 0.1.0
  */
+import { nextState } from "../../core/internal/nextState.js"
 import type { NodeId } from "../../core/NodeId.js"
 import type { NodeContext, Outbox, Protocol, Vocabulary } from "../../core/Protocol.js"
 
@@ -98,7 +99,7 @@ export const snapshot = <P extends Vocabulary>(
     },
     onTimer: (state, timer, out) => {
       if (timer._tag === "Snapshot") return state.part === undefined ? record(state, undefined, out) : state
-      return { ...state, inner: onTimer?.(state.inner, timer.timer, innerOutbox(out)) ?? state.inner }
+      return { ...state, inner: nextState(onTimer?.(state.inner, timer.timer, innerOutbox(out)), state.inner) }
     },
     onMessage: (state, from, message, out) => {
       if (message._tag === "Marker") {

@@ -12,6 +12,7 @@
  *
  * @since 0.1.0
  */
+import { nextState } from "../../core/internal/nextState.js"
 import type { NodeId } from "../../core/NodeId.js"
 import type { NodeContext, Outbox, Protocol, RequestId, Types } from "../../core/Protocol.js"
 import type { Event, Words as Working } from "./Working.js"
@@ -91,7 +92,7 @@ export const detecting = <S, M, R, E>(protocol: Protocol<Working<S, M, R, E>>): 
     onRequest: (state, client, request, out) => {
       const begun = { ...state, owes: state.owes ?? { client } }
       return settle(
-        work(begun, out, (inner) => protocol.onRequest?.(state.inner, client, request, inner) ?? state.inner),
+        work(begun, out, (inner) => nextState(protocol.onRequest?.(state.inner, client, request, inner), state.inner)),
         out
       )
     },

@@ -195,9 +195,12 @@ describe("an empty result", () => {
     expect(Workload.client({ initial: 1, asks: () => [], onReply: same, onLost: () => null }).onLost(1, {})).toBeNull()
   })
 
-  it("of an optional handler keeps the state, which is an assumption", () => {
-    expect(verdictOf({ onRequest: () => null }, { clients: [Workload.script(["s"], ["ask"])] }))
-      .toMatchObject(alsoAssuming(/onRequest of counter returns null to keep/))
+  it("of an optional handler is the next state", () => {
+    const model = {
+      clients: [Workload.script(["s"], ["ask"])],
+      properties: always(({ nodes }) => nodes.every(({ state }) => state !== null))
+    }
+    expect(verdictOf({ onRequest: () => null }, model).verdict).toBe("violated")
   })
 })
 

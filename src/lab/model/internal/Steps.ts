@@ -4,6 +4,7 @@
  */
 import { encode } from "../../../core/Canonical.js"
 import { Gate } from "../../../core/Gate.js"
+import { nextState } from "../../../core/internal/nextState.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { NodeContext, Outbox, Protocol, RequestId, Vocabulary } from "../../../core/Protocol.js"
 import { emptyDurable } from "../../../core/Protocol.js"
@@ -100,7 +101,7 @@ export const requests = <P extends Vocabulary>(
     of,
     before,
     [],
-    (run) => run.step((state, out) => of.protocol.onRequest?.(state, id, request, out) ?? state)
+    (run) => run.step((state, out) => nextState(of.protocol.onRequest?.(state, id, request, out), state))
   )
 
 export const firings = <P extends Vocabulary>(
@@ -127,7 +128,7 @@ export const flushes = <P extends Vocabulary>(
     of,
     after,
     released,
-    (run) => run.step((state, out) => of.protocol.onDurable?.(state, after.durable, out) ?? state)
+    (run) => run.step((state, out) => nextState(of.protocol.onDurable?.(state, after.durable, out), state))
   )
 }
 
@@ -225,7 +226,7 @@ class NodeRun<P extends Vocabulary> {
 
   fire(timer: P["timer"]): void {
     this.local = Armed.disarm(this.local, timer)
-    this.step((state, out) => this.of.protocol.onTimer?.(state, timer, out) ?? state)
+    this.step((state, out) => nextState(this.of.protocol.onTimer?.(state, timer, out), state))
   }
 
   step(call: (state: P["state"], out: Outbox<P>) => P["state"]): void {

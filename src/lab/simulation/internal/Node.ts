@@ -9,6 +9,7 @@ import type { Digest } from "../../../core/Canonical.js"
 import type { Choice } from "../../../core/Choice.js"
 import { chance } from "../../../core/Choice.js"
 import { Gate } from "../../../core/Gate.js"
+import { nextState } from "../../../core/internal/nextState.js"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Protocol, RequestId, Vocabulary } from "../../../core/Protocol.js"
 import type { Effect } from "../../../core/Recorder.js"
@@ -279,7 +280,7 @@ export class SimulatedNode<P extends Vocabulary> {
         return this.after(protocol.onMessage(this.state, input.from, input.message, recorder))
       case "Request":
         if (protocol.onRequest === undefined) return
-        return this.after(protocol.onRequest(this.state, input.id, input.request, recorder))
+        return this.after(nextState(protocol.onRequest(this.state, input.id, input.request, recorder), this.state))
       case "Timer":
         return this.fire(input.slot)
       case "Flushed":
@@ -287,7 +288,7 @@ export class SimulatedNode<P extends Vocabulary> {
         this.flushed += input.frames
         this.gate.release(this.flushed, this.leave)
         if (protocol.onDurable === undefined) return this.host.settled()
-        return this.after(protocol.onDurable(this.state, this.disk.contents, recorder))
+        return this.after(nextState(protocol.onDurable(this.state, this.disk.contents, recorder), this.state))
     }
   }
 
@@ -297,7 +298,7 @@ export class SimulatedNode<P extends Vocabulary> {
     slot.isArmed = false
     this.host.digest.int(stamp(Mark.timer | this.index << 12, this.host.now))
     if (this.protocol.onTimer === undefined) return
-    this.after(this.protocol.onTimer(this.state, slot.timer, this.recorder))
+    this.after(nextState(this.protocol.onTimer(this.state, slot.timer, this.recorder), this.state))
   }
 
   /** Ends a step. Properties are checked before the effects leave the node, and afterwards. */

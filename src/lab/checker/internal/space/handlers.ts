@@ -16,10 +16,10 @@ export const checked = <P extends Vocabulary>(
     after !== undefined || before === undefined || mayBeEmpty()
       ? after
       : refuseResult(`${handler} of ${name}`, "the next state", after)
-  // as in production, an empty result of an optional handler keeps the state
+  // as in production, `undefined` from an optional handler keeps the state
   const optional = (handler: string, before: P["state"], after: P["state"]): P["state"] => {
-    if ((after === null || after === undefined) && after !== before) {
-      audit.assumed.add(`${handler} of ${name} returns ${String(after)} to keep its state`)
+    if (after === undefined && before !== undefined) {
+      audit.assumed.add(`${handler} of ${name} returns undefined to keep its state`)
     }
     return next(handler, before, after)
   }
