@@ -48,7 +48,7 @@ export const bugs = [
   {
     name: "pages-exceed-a-message",
     file: `${replica}/snapshot/receiver.ts`,
-    at: "messageBytes: «limits.resultBytes»",
+    at: "messageBytes: «limits.pagesBytes»",
     bug: "undefined",
     needs: ["store", "state: pages", "small messages", "members", "long values"]
   },

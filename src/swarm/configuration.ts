@@ -45,6 +45,7 @@ const drawPortions = (draws: Draws): Portions => ({
   batchBytes: draws.size(32, 4_096),
   messageBytes: draws.size(64, 4_096),
   stepBytes: draws.size(16, 2_048),
+  pagesBytes: draws.fork("pages").size(256, 4_096),
   chunkBytes: draws.size(256, 4_096),
   logBytes: draws.size(256, 16_384),
   tailBytes: draws.size(16, 4_096),

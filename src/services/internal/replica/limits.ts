@@ -39,6 +39,8 @@ export interface Limits {
   readonly stepBytes: number
   /** The results of a batch in one message. The node of the client takes larger ones from its own replica. */
   readonly resultBytes: number
+  /** The pages of one message. A longer page is sent in parts. */
+  readonly pagesBytes: number
   /** A part of a snapshot. */
   readonly chunkBytes: number
   /**
@@ -56,13 +58,14 @@ export interface Limits {
 /** The sizes in which work is divided. Only simulations change them, so that short runs cross them. */
 export type Portions = Pick<
   Limits,
-  "batchBytes" | "chunkBytes" | "heldBytes" | "logBytes" | "messageBytes" | "stepBytes" | "tailBytes"
+  "batchBytes" | "chunkBytes" | "heldBytes" | "logBytes" | "messageBytes" | "pagesBytes" | "stepBytes" | "tailBytes"
 >
 
 const usualPortions: Portions = {
   batchBytes: 131_072,
   messageBytes: 262_144,
   stepBytes: 16_384,
+  pagesBytes: Infinity,
   chunkBytes: 65_536,
   logBytes: 8_388_608,
   tailBytes: 2_097_152,
@@ -116,6 +119,7 @@ export const limitsOf = (
     messageBytes: Math.min(portions.messageBytes, room),
     stepBytes: portions.stepBytes,
     resultBytes: room,
+    pagesBytes: Math.min(portions.pagesBytes, room),
     chunkBytes: Math.min(portions.chunkBytes, room),
     snapshotBytes: 2 * third,
     logBytes: Math.min(portions.logBytes, third),

@@ -12,7 +12,11 @@ const nodes = ["a", "b", "c"]
 
 /** The log after a snapshot is short, so a member that was away needs a copy. */
 const portions = { batchBytes: 4_096, chunkBytes: 4_096, heldBytes: 4_096, logBytes: 4_096, messageBytes: 4_096 }
-const options = { nodes, snapshotEvery: 2, portions: { ...portions, stepBytes: 4_096, tailBytes: 16 } }
+const options = {
+  nodes,
+  snapshotEvery: 2,
+  portions: { ...portions, pagesBytes: 4_096, stepBytes: 4_096, tailBytes: 16 }
+}
 
 const until = (condition: () => boolean) =>
   Effect.timeout(Effect.repeat(Effect.sleep(5), { until: condition }), "3 seconds")

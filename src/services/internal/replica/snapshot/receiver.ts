@@ -81,7 +81,7 @@ export interface Host<S, R> {
   readonly crash: (defect: unknown) => void
   readonly links: () => Pick<Endpoint<never>, "peer" | "reachable" | "send"> | undefined
   readonly members: () => ReadonlyArray<{ readonly node: NodeId }>
-  readonly limits: Pick<Limits, "resultBytes" | "snapshotBytes">
+  readonly limits: Pick<Limits, "pagesBytes" | "resultBytes" | "snapshotBytes">
   readonly tell: (text: string) => void
   readonly warn: (text: string) => void
   readonly now: () => number
@@ -119,7 +119,7 @@ export const make = <S, C, R>(
       members: (from) =>
         [from, ...members().map(({ node }) => node).filter((id) => id !== from && knowsPages(links(), id))]
           .filter((id) => links()?.reachable(id) === true),
-      messageBytes: limits.resultBytes,
+      messageBytes: limits.pagesBytes,
       tell,
       now
     })
