@@ -42,7 +42,8 @@ const weights: { readonly [task: string]: number } = {
   "upgrade": 4,
   "damaged disk": 3,
   "older copy": 3,
-  "wrong store": 4
+  "wrong store": 4,
+  "rash changes": 4
 }
 
 export class Operator {
@@ -88,7 +89,7 @@ export class Operator {
       "damaged disk": () => this.loseDisk("damaged"),
       "older copy": () => this.goBack(),
       ...this.plans[0]?.hasIdentity === true && { "wrong store": () => this.misconfigure() },
-      "rash changes": () => this.changeRashly()
+      ...allows("members") && { "rash changes": () => this.changeRashly() }
     }).flatMap((task) => allows(task[0]) ? Array.from({ length: weights[task[0]] ?? 1 }, () => task) : [])
     while (tasks.length > 0) {
       yield* Effect.sleep(draws.size(tempo / 2, 4 * tempo))
@@ -205,12 +206,12 @@ export class Operator {
     })
   }
 
-  /** Asks for the removal of a running member while another one is stopped. The rest must still be a live majority. */
+  /** Asks for the removal of all members but two, of which one is stopped. The rest must still be a live majority. */
   private changeRashly(): Effect.Effect<void> {
     const { deployment, run } = this
     return Effect.gen(this, function*() {
-      const [stopped, leaving, asked, ...others] = run.draws.shuffled(deployment.members)
-      if (!run.allows("members") || asked === undefined || others.length > 0) return
+      const [stopped, asked, ...leaving] = run.draws.shuffled(deployment.members)
+      if (asked === undefined || leaving.length === 0) return
       if ((yield* healthOfAll(deployment)) !== undefined) return
       run.used("rash changes")
       const host = deployment.hostOf(stopped!)
@@ -220,7 +221,7 @@ export class Operator {
         deployment,
         asked,
         ({ replica }) =>
-          Effect.match(replica.changeMembership([{ _tag: "Remove", id: NodeId.make(leaving!) }]), {
+          Effect.match(replica.changeMembership(leaving.map((id) => ({ _tag: "Remove", id: NodeId.make(id) }))), {
             onSuccess: () =>
               void run.violation("a live majority remains", `${leaving} was removed while ${stopped} was down`),
             onFailure: ({ _tag, message }) => {
@@ -384,6 +385,12 @@ export class Operator {
         run.tell(`${host.start.node} gets release ${release}`)
         yield* host.node.restart()
         yield* Effect.sleep(run.draws.size(1, 4 * run.configuration.tempo))
+        if (!run.allows("slow upgrades") || run.isHealed()) continue
+        // the earlier release takes over what this node has written, and later helps it to catch up
+        run.used("slow upgrades")
+        for (const step of [host.node.stop, revive(host)]) {
+          yield* Effect.delay(step, run.draws.size(3, 6) * run.configuration.tempo)
+        }
       }
       run.count(release === 2 ? "Schema change" : "migration")
     })

@@ -5,6 +5,8 @@ import { type Append, echoOf } from "./journal.js"
 export interface Attempt {
   readonly id: string
   readonly request: Append
+  /** The node of its first call. */
+  readonly node: string
   /** The position that an answer has named. */
   position: number | undefined
   /** The number of its calls that have not been refused. */

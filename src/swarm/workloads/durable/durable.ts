@@ -44,7 +44,7 @@ const drawOptions = ({ allows, configuration: { tempo }, draws }: Run) => ({
   maxAwakeActors: allows("sleeping actors") ? draws.between(1, 3) : undefined,
   mailboxCapacity: allows("small mailboxes") ? draws.between(1, 4) : undefined,
   outboxCapacity: allows("small outboxes") ? draws.between(1, 3) : undefined,
-  sessionLifetime: allows("short sessions") ? tempo * draws.size(2, 10) : undefined,
+  sessionLifetime: allows("short sessions") ? draws.size(tempo / 2, 4 * tempo) : undefined,
   maxRunningJobs: draws.between(1, 3)
 } satisfies DurableActors.Options)
 
@@ -64,7 +64,7 @@ export const durable: Workload = {
       const guests = allows("nodes without a replica") ? ["g1", "g2"].slice(0, draws.between(1, 2)) : []
       const run: Run = { ...frame, members: () => [...frame.members(), ...guests] }
       const [appends, rooms] = [new Appends(run), new Rooms(run)]
-      const actorsOf = drawActors(run, rooms, guests)
+      const actorsOf = drawActors(run, appends, rooms, guests)
       const storeOf = drawStore(frame)
       const subscriber = { last: 0 }
       if (guests.length > 0) run.used("nodes without a replica")
@@ -87,13 +87,17 @@ export const durable: Workload = {
 }
 
 /** Returns the actors of each node. If there are guests, either they or the members may only call. */
-const drawActors = (run: Run, rooms: Rooms, guests: ReadonlyArray<string>) => {
+const drawActors = (run: Run, appends: Appends, rooms: Rooms, guests: ReadonlyArray<string>) => {
   const { allows, configuration: { tempo }, draws } = run
   const options = drawOptions(run)
   const jobKeys = new Map<string, string>()
   const onlyCall = guests.length === 0 ? "none" : draws.pick(["none", "members", "guests"])
-  /** An owner loses its partitions between a step and its commit. */
-  const onStep = (node: string) => () => {
+  /** Between a step and its commit, the owner loses its partitions, or the caller is cut off until it is forgotten. */
+  const onStep = (node: string) => (name: string) => {
+    const caller = appends.attempts.find(({ request }) => request.name === name)?.node ?? node
+    if (options.sessionLifetime !== undefined && caller !== node && draws.chance(0.1)) {
+      return run.strike(caller, "isolation", 2 * options.sessionLifetime + draws.size(1, options.lostAfter))
+    }
     if (!allows("long faults") || !draws.chance(0.1)) return
     run.strike(node, draws.pick(["pause", "isolation"]), options.lostAfter + draws.size(2, 12) * tempo)
   }
@@ -111,9 +115,13 @@ const clients = (run: Run, at: At<Node>, appends: Appends, rooms: Rooms): Effect
   return together([
     callers(run, run.draws.between(2, 5), (draws) => {
       const id = draws.pick(ids)
-      return draws.chance(0.25) || (hasQuota && appends.attempts.length >= maxAppendsInQuota)
-        ? at(draws.pick(run.members()), Effect.ignore(read(appends, id)))
-        : append(run, at, appends, draws, id)
+      const count = run.allows("bursts") && draws.chance(0.15) ? draws.between(2, 8) : 1
+      if (draws.chance(0.25) || (hasQuota && appends.attempts.length + count > maxAppendsInQuota)) {
+        return at(draws.pick(run.members()), Effect.ignore(read(appends, id)))
+      }
+      if (count > 1) run.used("bursts")
+      const wanted = draws.pick(effects.filter((effect) => effect === "none" || run.allows(`durable ${effect}`)))
+      return together(Effect.replicate(append(run, at, appends, draws, id, wanted), count))
     }),
     callers(
       apart("rooms"),
@@ -132,15 +140,14 @@ const read = (appends: Appends, id: string) =>
     return list
   })
 
-const append = (run: Run, at: At<Node>, appends: Appends, draws: Draws, id: string) =>
+const append = (run: Run, at: At<Node>, appends: Appends, draws: Draws, id: string, wanted: Append["effect"]) =>
   Effect.gen(function*() {
     const name = `n${appends.attempts.length}`
-    const wanted = draws.pick(effects.filter((effect) => effect === "none" || run.allows(`durable ${effect}`)))
     // an actor asks only the last one, so that no two wait for each other
     const effect = wanted === "ask" && id === ids.at(-1) ? "none" : wanted
     const to = effect === "ask" ? ids.at(-1)! : draws.pick(ids)
     const request = new Append({ name, effect, to, millis: draws.size(1, 3 * run.configuration.tempo) })
-    const attempt: Attempt = { id, request, position: undefined, calls: 0 }
+    const attempt: Attempt = { id, request, node: draws.pick(run.members()), position: undefined, calls: 0 }
     const key = run.allows("durable keys") && draws.chance(0.5) ? name : undefined
     appends.attempts.push(attempt)
     if (effect !== "none") run.used(`durable ${effect}`)
@@ -154,7 +161,7 @@ const append = (run: Run, at: At<Node>, appends: Appends, draws: Draws, id: stri
         }
       })
     })
-    yield* at(draws.pick(run.members()), call)
+    yield* at(attempt.node, call)
     if (key === undefined || run.isHealed()) return
     run.count("durable: a key is repeated")
     yield* at(draws.pick(run.members()), call)

@@ -23,7 +23,7 @@ const echo = (name: string, effect: "none" | "crash" = "none") =>
 const Names = Schema.Array(Schema.String)
 
 /** Later releases keep the names in the other order, which needs a migration. */
-export const journalOf = (run: Run, release: number, jobKeys: Map<string, string>, onStep: () => void) => {
+export const journalOf = (run: Run, release: number, jobKeys: Map<string, string>, onStep: (name: string) => void) => {
   const options = {
     messages: [Append, Read],
     jobs: [Work],
@@ -41,7 +41,7 @@ export const journalOf = (run: Run, release: number, jobKeys: Map<string, string
     Read: (names) => Actor.reply(release === 1 ? names : names.toReversed(), names),
     Append: (names, { effect, millis, name, to }) => {
       const result = Actor.reply(self.publish(name), release === 1 ? [...names, name] : [name, ...names])
-      onStep()
+      onStep(name)
       if (effect === "crash") throw new Error("a planted crash")
       if (effect === "failure") return Effect.fail("a declared failure")
       if (effect === "send" || effect === "poison") {

@@ -55,8 +55,10 @@ export const locks: Workload = {
         clients: (at) =>
           Effect.zipRight(
             Effect.forkScoped(follow(run, at)),
-            callers(run, run.draws.between(2, 6), (draws) => {
-              const node = draws.pick(run.members())
+            callers(run, run.draws.between(2, 6), (draws, caller) => {
+              // callers that move on would soon all wait at a paused node, and nobody would take its lock
+              const members = run.members()
+              const node = run.allows("resident callers") ? members[caller % members.length]! : draws.pick(members)
               return at(node, operation(draws, node))
             })
           ),
