@@ -117,10 +117,11 @@ export const call = (
         if (outcome._tag === "Failure") {
           return Effect.flatMap(answerOf(target, "failure", outcome.value), Effect.fail)
         }
-        const detail = outcome._tag === "Crashed"
-          ? outcome.detail
-          : `a ${tag} with this key has become a dead letter, which \`resend\` may have executed since`
-        return Effect.fail(new StepFailed({ detail }))
+        if (outcome._tag === "Crashed") {
+          return Effect.fail(new StepFailed({ detail: outcome.detail }))
+        }
+        const detail = `the key belongs to an earlier ${tag}, a dead letter that \`resend\` may have executed`
+        return Effect.fail(new Refused({ reason: "KeyReused", detail }))
       }
     )
   })

@@ -19,7 +19,7 @@ export const refusals = [
  * - `OutboxFull`: too many sends and jobs of the actor, or of its node, are not done.
  * - `Full`: the store has reached its maximum size.
  * - `TooLarge`: the message, the id or the key is too large.
- * - `KeyReused`: the key belongs to another message.
+ * - `KeyReused`: the key belongs to another message, or to an earlier `tell` that has become a dead letter.
  * - `Unsupported`: the code at the owner cannot read the message or the state.
  *
  * @since 0.3.0
