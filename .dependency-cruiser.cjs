@@ -113,7 +113,8 @@ const shared = {
   "services/internal/actor-store/(memory|server|types)": ["swarm/"],
   "lab/testing/internal/": ["swarm/"],
   "services/internal/sort/replaceFile": ["cli/internal/output/"],
-  "lab/model/internal/": ["lab/checker/"]
+  "lab/model/internal/Hooks": ["lab/(checker|explorer|simulation)/"],
+  "lab/model/internal/(?!Hooks)": ["lab/checker/"]
 }
 
 const pure = "^src/(core|protocols|lab/(model|simulation|checker|consistency)|catalogue)/"

@@ -8,7 +8,6 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Bulk, PeerSilent } from "../../../network/BulkFrames.js"
 import type { Kind } from "../../../protocols/sort/Kinds.js"
@@ -122,12 +121,14 @@ export const shuffle = (
       last
     })
     // empty frames tell the others that this node still reads
+    let isReading = true
     const beat = Effect.sync(() => {
+      if (!isReading) return
       for (const [owner, to] of workers.entries()) {
         if (to !== node && place.bulk.offer(to, next(owner, false), new Uint8Array(0))) sequences[owner]!++
       }
     })
-    const beating = yield* Effect.fork(Effect.forever(Effect.zipRight(Durations.sleep(place.patience / 4), beat)))
+    yield* Effect.fork(Effect.forever(Effect.zipRight(Durations.sleep(place.patience / 4), beat)))
     const send = (owner: number, bytes: Uint8Array, last: boolean) => {
       const header = next(owner, last)
       sequences[owner]!++
@@ -147,7 +148,7 @@ export const shuffle = (
       for (const [owner, bytes] of cut.owned.entries()) if (bytes.length > 0) yield* send(owner, bytes, false)
     }
     if (chunk !== undefined) pool.give(chunk)
-    yield* Fiber.interrupt(beating)
+    isReading = false
     for (const owner of workers.keys()) yield* send(owner, new Uint8Array(0), true)
     if (!(yield* arrived(work, place.patience))) return { _tag: "Forgotten" }
     const sorted = yield* files === undefined ? sortHeld(place, work) : sortRuns(place, work, files)
