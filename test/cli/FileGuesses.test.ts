@@ -60,6 +60,23 @@ describe("a graph", () => {
     await expect(read("1 a\n2 b\n#\n1 2\n")).rejects.toThrow(/Trivial Graph Format/)
   })
 
+  it("does not take the kind of an edge for its target", async () => {
+    const plain = { isWeighted: false }
+    for (const text of ["a -- b\nb -- c\n", "1 <-> 2\n2 - 3\n", "a <- b\n", "a => b\n"]) {
+      await expect(read(text, plain)).rejects.toThrow(/column 2.*kind of each edge/)
+    }
+    await expect(read("a pp b\nb pp c\n", plain, "a.sif")).rejects.toThrow(/column 2.*kind of each edge/)
+    expect((await read("source kind target\na -- b\nc -- d\n", plain, "a.sif")).vertices).toBe(4)
+    expect((await read("a -- b\nc -- d\n", { ...plain, format: "edges" })).vertices).toBe(3)
+  })
+
+  it("has the weights that GraphML writes as XML attributes", async () => {
+    const text = (more: string) =>
+      `<graphml><graph><node id="a"/><node id="b"/><edge id="e" source="a" target="b" ${more}/></graph></graphml>`
+    expect(await read(text(`weight="5"`))).toMatchObject({ weights: [5], warning: "" })
+    expect((await read(text(`cost="5"`))).warning).toMatch(/one of "cost"$/)
+  })
+
   it("is read as NetworkX and pandas write it", async () => {
     expect((await read("0 1 {'weight': 5}\n1 2 {'weight': 7}\n")).weights).toEqual([5, 7])
     expect((await read(",source,target,weight\n0,1,2,3.0\n1,2,3,4.0\n")).warning).toBe("column 1 is not read")

@@ -78,7 +78,10 @@ export const layoutOf = (head: string, isWhole: boolean, choices: Choices): Layo
   }
   const header = headerOf(rows, choices)
   const body = rows.slice(header.rows)
-  if (!isKnown && !header.isNamed) refuseLists(body)
+  if (!isKnown && !header.isNamed) {
+    refuseRelations(body, choices.file)
+    refuseLists(body)
+  }
   const { source = 0, target = 1 } = (header.isNamed && columnsOf(rows[header.rows - 1]!.cells)) || {}
   const ends = body.map(({ cells }) => [cells[source] ?? "", cells[target] ?? ""])
   if (!choices.hasNames && description.isBipartite !== true && !areNames(ends, choices)) {
@@ -98,6 +101,16 @@ const refuseTgf = (content: ReadonlyArray<string>, file: string): void => {
   if (!isAlike && !/\.tgf$/i.test(file)) return
   throw new RangeError(
     "looks like the Trivial Graph Format; keep only the lines after #, or add --format edges if all lines are edges"
+  )
+}
+
+/** In `a -- b`, and in Cytoscape's `a pp b`, the target is the third column. */
+const refuseRelations = (body: ReadonlyArray<Row>, file: string): void => {
+  const hasSigns = body.length > 0 && body.every(({ cells }) => cells.length > 2 && /^<?[-=]+>?$/.test(cells[1]!))
+  if (!hasSigns && !/\.sif$/i.test(file)) return
+  throw new RangeError(
+    "column 2 looks like the kind of each edge; add a header such as `source kind target`, " +
+      "and --undirected if the edges have no direction, or add --format edges if it is the target"
   )
 }
 

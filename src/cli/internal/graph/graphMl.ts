@@ -37,7 +37,11 @@ export const readGraphMl = (text: string, graph: GraphBuilder): void => {
         "directed"
       const isDirected = directions.get(direction.toLowerCase())
       if (isDirected === undefined) throw new MalformedLine(line, "edges that are directed or undirected", direction)
-      edges.push({ source, target, isDirected, attributes: new Map(defaults), line })
+      const values = new Map(defaults)
+      for (const [field, value = ""] of Object.entries(attributes)) {
+        if (!structural.test(field)) values.set(field, value)
+      }
+      edges.push({ source, target, isDirected, attributes: values, line })
     } else if (name === "data" && parent?.name === "edge") {
       return (value) => edges.at(-1)!.attributes.set(keys.get(key) ?? key ?? "", value)
     } else if (name === "default" && ["edge", "all"].includes(parent?.attributes["for"] ?? "all")) {
@@ -61,6 +65,9 @@ export const readGraphMl = (text: string, graph: GraphBuilder): void => {
   parser.write(text.replace(/^(\s+)(<\?xml[^>]*>)/, "$2$1")).close()
   graph.connect(edges)
 }
+
+/** The XML attributes of an edge that are not data. Some programs write others, such as `weight`. */
+const structural = /^(?:id|directed|(?:source|target)(?:port)?|xmlns(?::.*)?)$/
 
 const directions = new Map([
   ["directed", true],
