@@ -86,7 +86,10 @@ const formulas: Rule = tagged("_tag", {
 
 const claims = (reads: Rule): Rule => {
   const claim = (rules: { readonly [field: string]: Rule }) =>
-    record({ name: text, kind: text, reads: optional(reads), ...rules }, /^(holds|from|to|formula|done|fairness)$/)
+    record(
+      { name: text, kind: text, reads: optional(reads), ...rules },
+      /^(holds|from|to|formula|done|fairness|within|deadline|before|until)$/
+    )
   const plain = claim({ holds: code })
   return list(tagged("kind", {
     always: plain,
