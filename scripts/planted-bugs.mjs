@@ -62,9 +62,12 @@ await build({
 })
 const { isDrawnBy, runPromise, runRange } = await import(pathToFileURL(outfile).href).finally(() => rmSync(outfile))
 
+/** Some bugs cause endless traffic. It counts only if the seed needs less than half of these turns without a bug. */
+const maxTurns = 200_000
+
 const violationOf = async (seed, some) => {
   globalThis.plantedBugs = new Set(some.map(({ name }) => name))
-  const [{ violations }] = await runPromise(runRange({ from: seed, to: seed }))
+  const [{ violations }] = await runPromise(runRange({ from: seed, to: seed }, { maxTurns: some.length > 0 ? maxTurns : maxTurns / 2 }))
   return violations[0]
 }
 

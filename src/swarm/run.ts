@@ -39,6 +39,8 @@ export interface Outcome {
 export interface Options {
   /** Whether to keep the story of the run. It does not change the run. */
   readonly trace?: boolean
+  /** Maximum number of turns of a run. */
+  readonly maxTurns?: number
   readonly foundations?: ReadonlyArray<Foundation>
   readonly workloads?: ReadonlyArray<Workload>
 }
@@ -76,7 +78,7 @@ const runSeed = (seed: number, options: Options = {}): Effect.Effect<Outcome> =>
       now = () => timers.now
       return perform(draws, observations, options)
     })
-    const schedule = { seed, maxTurns, preemption: observations.allows("preemption") ? 1 : 0 }
+    const schedule = { seed, maxTurns: options.maxTurns ?? maxTurns, preemption: observations.allows("preemption") ? 1 : 0 }
     const simulation = Deterministic.run(program, schedule)
     return Effect.map(
       options.trace === true ? simulation : withoutStacks(simulation),
