@@ -87,13 +87,16 @@ export const headline: ReadonlyArray<Row> = [
     others: ["etcd, JSON gateway"]
   },
   {
-    text: "`DistributedLock` on three nodes behind a binary server of the benchmark, 1 or 16 contenders: " +
-      "locks a second",
+    text: "`withLock` in a loop at a follower of three nodes, without contention: locks a second",
     suite: "lock",
-    cases: [
-      { group: "uncontended", label: "1 contender", size: 0.4, shares: { "etcd v3lock": 0.25 } },
-      { group: "one name, 16 contenders", label: "16 contenders", shares: { "npm redlock, three Redis": 0.5 } }
-    ],
+    cases: [{ group: "uncontended", size: 0.4, shares: { "etcd v3lock": 0.25 } }],
+    ours: "withLock in a follower",
+    others: ["etcd v3lock", "npm redlock, three Redis"]
+  },
+  {
+    text: "16 contenders for one lock, through a binary server of the benchmark: locks a second",
+    suite: "lock",
+    cases: [{ group: "one name, 16 contenders", shares: { "npm redlock, three Redis": 0.5 } }],
     ours: "DistributedLock over Raft",
     others: ["etcd v3lock", "npm redlock, three Redis"]
   },
