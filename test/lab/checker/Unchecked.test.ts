@@ -157,17 +157,20 @@ describe("a surplus argument", () => {
 })
 
 describe("a field that the checker does not read", () => {
-  it.each([Map, Set])("is refused on a Map and on a Set (%#)", (Collection) => {
-    const step = ({ votes }) => [{ votes: Object.assign(new Collection(votes), { a: true }) }]
-    const report = Checker.check({
-      name: "votes",
-      initial: [{ votes: new Collection() }],
-      actions: [{ name: "vote", reads: ["votes"], step }],
-      properties: always(({ votes }) => votes.a !== true)
-    })
-    expect(report.properties[0].verdict).not.toBe("holds")
-    expect(report.failure.reason).toContain(`a ${Collection.name} has the field "a"`)
-  })
+  it.each([[Map], [Set], [Uint8Array, 2], [Date, 0]])(
+    "is refused on a built-in object (%#)",
+    (Collection, argument) => {
+      const step = ({ votes }) => [{ votes: Object.assign(new Collection(votes), { a: true }) }]
+      const report = Checker.check({
+        name: "votes",
+        initial: [{ votes: new Collection(argument) }],
+        actions: [{ name: "vote", reads: ["votes"], step }],
+        properties: always(({ votes }) => votes.a !== true)
+      })
+      expect(report.properties[0].verdict).not.toBe("holds")
+      expect(report.failure.reason).toContain(`a ${Collection.name} has the field "a"`)
+    }
+  )
 
   it.each(["within", "deadline", "before", "until"])("is refused as the bound `%s` of a claim", (bound) => {
     const properties = [{ name: "soon", kind: "eventually", holds: ({ a }) => a === 4, [bound]: 1 }]

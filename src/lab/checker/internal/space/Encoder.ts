@@ -41,10 +41,14 @@ export const namedKeys = (list: ReadonlyArray<unknown>): ReadonlyArray<string> |
 
 /** Throws after `map[key] = x`, which adds no entry. Copies and renamings of the collection would lose the field. */
 const refuseFields = (collection: object): void => {
-  const [key] = Object.keys(collection)
-  if (key === undefined) return
-  const method = collection instanceof Map ? "set" : "add"
-  throw new TypeError(`a ${typeOf(collection)} has the field ${JSON.stringify(key)}: use its method \`${method}\``)
+  const key = Object.keys(collection).at(-1)
+  if (key === undefined || (ArrayBuffer.isView(collection) && isIndex(key))) return
+  const way = collection instanceof Map
+    ? "its method `set`"
+    : collection instanceof Set
+    ? "its method `add`"
+    : "a record"
+  throw new TypeError(`a ${typeOf(collection)} has the field ${JSON.stringify(key)}: use ${way}`)
 }
 
 /** Whether a class or one of its parents has `#private` fields. */
@@ -118,7 +122,10 @@ export class Encoder {
       const keys = Object.getOwnPropertyNames(value)
       return this.record(value as Fields, symbols.length === 0 ? keys : [...keys, ...symbols], false)
     }
-    if (prototype === Set.prototype || prototype === Map.prototype) refuseFields(value)
+    if (
+      prototype === Set.prototype || prototype === Map.prototype || prototype === Date.prototype ||
+      ArrayBuffer.isView(value)
+    ) refuseFields(value)
     if (prototype === Set.prototype) return `S${this.members(Array.from(value as Set<unknown>, this.write))}`
     if (prototype === Map.prototype) return `M${this.members(Array.from(value as Map<unknown, unknown>, this.pair))}`
     if (ArrayBuffer.isView(value)) {
