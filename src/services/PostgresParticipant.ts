@@ -134,6 +134,6 @@ const participant = <P>(access: Access, role: string, { id, owner, work }: Optio
     commit: (tx) => branches.commit(tx),
     abort: (tx) => branches.abort(tx),
     recover: Stream.fromIterableEffect(branches.recover()),
-    attend: () => branches.watch()
+    attend: () => Effect.ensuring(branches.watch(), branches.waiters.drain)
   }
 }

@@ -3,6 +3,7 @@ import { PgClient } from "@effect/sql-pg"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import { Context, Deferred, Effect, Fiber, Layer, Logger, Redacted, References, Schedule, Stream } from "effect"
 import { SqlClient } from "effect/sql"
+import { TestClock } from "effect/testing"
 import { execFile } from "node:child_process"
 import * as Net from "node:net"
 import process from "node:process"
@@ -171,6 +172,30 @@ describe.skipIf(binaries() === undefined)("PostgreSQL", { concurrent: false }, (
         yield* Deferred.await(ran)
         expect(seen).toEqual(["committed 1"])
       }))
+
+    it.live.each(
+      [
+        ["Prepared", "4 seconds", ["callback", "stop"]],
+        ["ReadOnly", "4 seconds", ["callback", "stop"]],
+        ["Prepared", "6 seconds", ["stop", "callback"]]
+      ] as const
+    )(
+      "waits up to 5 seconds for afterCommit when its node stops: %s, %s",
+      ([vote, duration, order]) =>
+        Effect.gen(function*() {
+          const { outcomeOf, participant, sql } = yield* fresh
+          const clock = yield* Layer.build(TestClock.layer())
+          const virtual = Effect.provideContext(clock)
+          const seen: Array<string> = []
+          const note = (event: string) => Effect.sync(() => void seen.push(event))
+          const attend = Effect.ensuring(participant.attend!(() => Effect.never), note("stop"))
+          const node = yield* Effect.forkChild(virtual(quiet(attend)))
+          yield* outcomeOf(Effect.as(sql.afterCommit(virtual(Effect.delay(note("callback"), duration))), vote))
+          yield* Effect.forkChild(Fiber.interrupt(node), { startImmediately: true })
+          yield* Effect.repeat(virtual(TestClock.adjust(100)), { until: () => seen.length === 2 })
+          expect(seen).toEqual(order)
+        })
+    )
 
     it.live("cancels work that is interrupted while it waits for a lock", () =>
       Effect.gen(function*() {

@@ -16,6 +16,7 @@ import { Transient, VoteNo } from "../../../AtomicCommit.js"
 import { backendOf, code, prepare, preparing } from "./branch.js"
 import type { BranchNames } from "./branchNames.js"
 import type { Access } from "./connections.js"
+import { Waiters } from "./waiters.js"
 
 type Command = "COMMIT" | "ROLLBACK"
 
@@ -32,8 +33,7 @@ export class Branches {
   private readonly prepared = new Set<TxId>()
   /** The branches whose connection broke during the preparation, with the backend that may still complete it. */
   private readonly unsure = new Map<TxId, string>()
-  /** What tells the work of each open branch whether it has committed. */
-  private readonly waiting = new Map<TxId, (isCommitted: boolean) => void>()
+  readonly waiters = new Waiters()
   /** The decisions of recent branches, in two generations. */
   private outcomes = new Map<TxId, Command>()
   private olderOutcomes = new Map<TxId, Command>()
@@ -57,8 +57,7 @@ export class Branches {
       })
     return Effect.suspend(() => {
       undecided.add(tx)
-      const ended = new Promise<boolean>((resolve) => this.waiting.set(tx, resolve))
-      const outcome = Effect.promise(() => ended)
+      const outcome = this.waiters.begin(tx)
       return prepare(access, { name, tx, role, work, outcome, onUnsure: (backend) => unsure.set(tx, backend) })
     }).pipe(
       Effect.tap((answer) => {
@@ -145,8 +144,7 @@ export class Branches {
 
   private ended(tx: TxId, isCommitted: boolean): void {
     this.access.ended(this.names.of(tx))
-    this.waiting.get(tx)?.(isCommitted)
-    this.waiting.delete(tx)
+    this.waiters.end(tx, isCommitted)
   }
 
   private own(all: ReadonlyArray<string>): ReadonlyArray<TxId> {
