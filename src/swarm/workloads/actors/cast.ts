@@ -90,13 +90,14 @@ export const desk = (witness: Witness) =>
       ),
     Compare: (state, { one, other }) => Actor.reply(one === other, state),
     Hire: (state) =>
-      Effect.map(
-        Effect.orDie(self.spawn(worker(witness), { supervision: Supervision.stop })),
-        (ref) => {
+      Effect.matchEffect(self.spawn(worker(witness), { supervision: Supervision.stop }), {
+        onSuccess: (ref) => {
           witness.onStart(ref.address)
-          return Actor.reply(ref, state)
-        }
-      ),
+          return Effect.succeed(Actor.reply(ref, state))
+        },
+        // a desk that is stopping leaves the request without an answer
+        onFailure: (error) => error.reason === "SystemClosing" ? Effect.succeed(Actor.later(state)) : Effect.die(error)
+      }),
     Follow: (state, { worker }) => {
       const watch = witness.onWatch(self.ref.address.node, worker.address)
       self.watch(worker, ({ reason }) => new Gone({ watch, reason: reason._tag }))
