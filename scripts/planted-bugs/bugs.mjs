@@ -267,7 +267,7 @@ export const bugs = [
     file: "src/client/internal/elections.ts",
     at: "if («!mayPass» ||",
     bug: "true",
-    needs: ["http", "claims over HTTP", "kill all", "no restore"]
+    needs: ["http", "claims over HTTP", "stop all", "long outages", "no restore"]
   },
   {
     name: "lease-serves-any-token",

@@ -360,12 +360,16 @@ export class Operator {
   }
 
   private stopAll(): Effect.Effect<void> {
-    const { configuration: { tempo }, count, draws, used } = this.run
+    const { allows, configuration: { tempo }, count, draws, used } = this.run
     const { active } = this.deployment
     return Effect.gen(function*() {
       used("stop all")
       yield* Effect.forEach(active, ({ node }) => node.stop, { concurrency: "unbounded", discard: true })
       count("stop of all nodes")
+      if (allows("long outages") && draws.chance(0.5)) {
+        used("long outages")
+        yield* Effect.sleep(Math.min(30_000, draws.between(10, 45) * tempo)) // beyond the timeouts of most clients
+      }
       for (const host of draws.shuffled(active)) yield* Effect.delay(revive(host), draws.size(1, tempo))
     })
   }

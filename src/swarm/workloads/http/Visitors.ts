@@ -113,7 +113,9 @@ export class Visitors {
       const [client, origin] = [caller % 2 === 0 ? one : other, this.way.originOf(draws.pick(run.members()))]
       if (claims && caller < 2) return claims.claim(client, draws)
       if (neighbours && caller < 4) return neighbours.visit(origin, draws)
-      if (run.allows("wrong requests") && draws.chance(0.4)) return keys.withSlip(plain, origin, draws)
+      if (run.allows("wrong requests") && draws.chance(0.4)) {
+        return Effect.all(Array.from({ length: 4 }, () => keys.withSlip(plain, origin, draws)), { concurrency: 4 })
+      }
       if (draws.chance(0.25)) return keys.byRequest(plain, origin, draws)
       if (draws.chance(0.1)) return Effect.ignore(keys.list(client, draws))
       if (draws.chance(0.1)) return probe(run, operator, origin, draws.pick(probes))
