@@ -326,8 +326,7 @@ const make = (
       }
     })
     const turn = yield* Effect.makeSemaphore(1)
-    const run = (job: Job): Effect.Effect<Report, SortFailed> => {
-      const written = `${job.output}.unfinished`
+    const runInto = (written: string, job: Job): Effect.Effect<Report, SortFailed> => {
       const begin = Effect.sync(() => {
         own.onProgress = job.onProgress
       })
@@ -342,8 +341,12 @@ const make = (
         )
       )
     }
+    // another job may have the same output, and a paused worker may still write for one that has ended
+    const run = (job: Job) => Effect.flatMap(unique, (id) => runInto(`${job.output}.${id}.unfinished`, job))
     return { run, stream: (kind, input) => streamed(datasets, folder, run, kind, input) }
   })
+
+const unique = Effect.map(Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER), (n) => n.toString(36))
 
 /** Sorts into a dataset with a temporary name, and renames it. */
 const sortInto = (
@@ -393,8 +396,7 @@ const streamed = <E, R>(
 ): Stream.Stream<Uint8Array, E | SortFailed | DatasetError, R> =>
   Stream.unwrapScoped(Effect.gen(function*() {
     // other programs use the folder too, and may have a node with the same name
-    const unique = (yield* Random.nextIntBetween(0, Number.MAX_SAFE_INTEGER)).toString(36)
-    const name = path.join(folder, `synod-stream-${process.pid}-${unique}`)
+    const name = path.join(folder, `synod-stream-${process.pid}-${yield* unique}`)
     yield* Effect.addFinalizer(() => datasets.remove(name))
     const size = yield* Stream.runFoldEffect(input, 0, (at, chunk) =>
       datasets.allocate(name, at + chunk.length).pipe(

@@ -119,9 +119,10 @@ describe("DistributedSort", () => {
   it.scopedLive("a failed job reports the reason, and leaves no output", () =>
     Effect.gen(function*() {
       const datasets = Datasets.memory([["odd", new Uint8Array(12)], ["in", bytesOf(doubles)]])
+      let written = "in"
       const full: Datasets.Datasets = {
         ...datasets,
-        write: (name) => Effect.fail(new Datasets.DatasetError({ name, code: "ENOSPC" }))
+        write: (name) => Effect.fail(new Datasets.DatasetError({ name: written = name, code: "ENOSPC" }))
       }
       const { sort } = yield* start(2, { datasets: full })
       const run = (kind: KindName, input: string) => Effect.flip(sort.run({ kind, input, output: "out" }))
@@ -129,7 +130,7 @@ describe("DistributedSort", () => {
       assert.include((yield* run("float64", "odd")).message, "not a multiple of the size of float64")
       assert.include((yield* run("float64", "in")).message, "ENOSPC")
       assert.strictEqual((yield* Effect.flip(datasets.size("out"))).code, "ENOENT")
-      assert.strictEqual((yield* Effect.flip(datasets.size("out.unfinished"))).code, "ENOENT")
+      assert.strictEqual((yield* Effect.flip(datasets.size(written))).code, "ENOENT")
     }).pipe(over))
 
   it.scopedLive("datasets that throw fail the job", () =>
@@ -146,10 +147,12 @@ describe("DistributedSort", () => {
   it.scopedLive("memory for too few elements is refused before anything is written", () =>
     Effect.gen(function*() {
       const datasets = Datasets.memory([["in", new Uint8Array(8 * 4_000)]])
-      const { sort } = yield* start(2, { datasets, memory: 1 })
+      const { sort } = yield* start(2, {
+        datasets: { ...datasets, allocate: () => Effect.die("allocated") },
+        memory: 1
+      })
       const failure = yield* Effect.flip(sort.run({ kind: "float64", input: "in", output: "out" }))
       assert.include(failure.message, "1 bytes of memory are too few for 32000 bytes on 2 nodes")
-      assert.strictEqual((yield* Effect.flip(datasets.size("out.unfinished"))).code, "ENOENT")
     }).pipe(over))
 
   it.scopedLive("a stream is sorted", () =>

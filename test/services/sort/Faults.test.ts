@@ -1,6 +1,7 @@
 /** Sorts on simulated nodes that restart or lose their links. */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import { Reader } from "synod/network/Bytes"
 import * as Datasets from "synod/services/Datasets"
 import * as DistributedSort from "synod/services/DistributedSort"
 import { it, Nodes } from "synod/testing"
@@ -28,7 +29,7 @@ const start = (readMillis = 0) =>
         expect(new Float64Array(bytes.slice().buffer)).toEqual(numbers(first).sort())
         return attempts
       })
-    return { a: a!, b: b!, c: c!, cluster, sort }
+    return { a: a!, b: b!, c: c!, cluster, datasets, sort }
   })
 
 it.sim(
@@ -77,5 +78,29 @@ it.sim(
   Effect.gen(function*() {
     const { sort } = yield* start(45_000)
     expect(yield* sort(100)).toBe(1)
+  })
+)
+
+it.sim(
+  "of two sorts to one output at the same time, one result stays whole",
+  { seeds: 2 },
+  Effect.gen(function*() {
+    const { a, b, datasets } = yield* start()
+    const job = (input: string) => DistributedSort.run({ kind: "float64", input, output: "out" })
+    yield* Effect.all([a.run(job("100")), b.run(job("200"))], { concurrency: 2 })
+    const found = new Float64Array((yield* datasets.read("out", 0, 480)).slice().buffer)
+    expect([numbers(100).sort(), numbers(200).sort()]).toContainEqual(found)
+  })
+)
+
+it.sim(
+  "a sort does not depend on what its process has decoded before",
+  { seeds: 1 },
+  Effect.gen(function*() {
+    const { a } = yield* start()
+    for (let i = 0; i < 8; i++) {
+      new Reader(new Uint8Array(101)).raw(101) // short copies share an array
+      yield* a.run(DistributedSort.run({ kind: "float64", input: "100", output: "out", algorithm: "merge" }))
+    }
   })
 )

@@ -84,12 +84,12 @@ export const codecOf = <H>(header: Pick<Codec<H>, "encode" | "decode">): Codec<P
   }
 })
 
-/** The rest of the message, copied to an aligned position. */
+/** The rest of the message, copied to a position where a receiver can view it as elements of any width. */
 const elements = (kind: number, reader: Reader): Elements => {
   const array = classes[kind - firstFrame] ?? reader.fail("elements of an unknown kind or byte order")
   const bytes = reader.raw(reader.remaining)
   const width = array.BYTES_PER_ELEMENT
   if (bytes.length % width !== 0) reader.fail(`half an element of ${width} bytes`)
-  const { buffer, byteOffset } = bytes.byteOffset % width === 0 ? bytes : bytes.slice()
+  const { buffer, byteOffset } = bytes.byteOffset % 8 === 0 ? bytes : bytes.slice()
   return new array(buffer as ArrayBuffer, byteOffset, bytes.length / width) // the reader copies into its own buffers
 }

@@ -21,7 +21,10 @@ export const sort = group("sort", [repeated], (run) => {
         yield* datasets.write(input, 0, new Uint8Array(numbers.buffer))
         const { attempts } = yield* Effect.tapError(
           DistributedSort.run({ kind: "float64", input, output, algorithm: draws.pick(["sample", "merge"]) }),
-          () => Effect.ignore(Effect.map(datasets.size(output), () => run.violation("no partial output", output)))
+          ({ reason }) => {
+            if (!reason.startsWith("no attempt")) run.violation("only lost nodes fail a sort", reason)
+            return Effect.ignore(Effect.map(datasets.size(output), () => run.violation("no partial output", output)))
+          }
         )
         if (attempts > 1) run.count(repeated)
         const bytes = yield* Effect.orDie(
