@@ -26,7 +26,8 @@ export class Turnstile<S extends Seat, M> {
    */
   constructor(private readonly node: Pick<ProtocolNode<Hosted<S, M>>, "unsafeRequest" | "unsafeState">) {
     this.ask("Leave", () => {
-      if (node.unsafeState()?.inner.door._tag === "Waiting") this.enter()
+      // the answer waits for the disk, and the grant may have arrived meanwhile
+      if (node.unsafeState()?.inner.door._tag !== "Outside") this.enter()
       else this.rest()
     })
   }
