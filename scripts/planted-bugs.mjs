@@ -67,7 +67,9 @@ const maxTurns = 200_000
 
 const violationOf = async (seed, some) => {
   globalThis.plantedBugs = new Set(some.map(({ name }) => name))
-  const [{ violations }] = await runPromise(runRange({ from: seed, to: seed }, { maxTurns: some.length > 0 ? maxTurns : maxTurns / 2 }))
+  const [{ violations }] = await runPromise(
+    runRange({ from: seed, to: seed }, { maxTurns: some.length > 0 ? maxTurns : maxTurns / 2 })
+  )
   return violations[0]
 }
 

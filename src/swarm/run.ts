@@ -78,7 +78,11 @@ const runSeed = (seed: number, options: Options = {}): Effect.Effect<Outcome> =>
       now = () => timers.now
       return perform(draws, observations, options)
     })
-    const schedule = { seed, maxTurns: options.maxTurns ?? maxTurns, preemption: observations.allows("preemption") ? 1 : 0 }
+    const schedule = {
+      seed,
+      maxTurns: options.maxTurns ?? maxTurns,
+      preemption: observations.allows("preemption") ? 1 : 0
+    }
     const simulation = Deterministic.run(program, schedule)
     return Effect.map(
       options.trace === true ? simulation : withoutStacks(simulation),

@@ -7,19 +7,21 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
+import * as Fibers from "../../../../edition/Fibers.js"
 import * as Durations from "../../../../time/Durations.js"
 import type { TxId } from "../../../AtomicCommit.js"
 
 const drainMillis = 5_000
 
+type Waiter = Parameters<typeof Fibers.exitOf<unknown, unknown>>[0]
+
 export class Waiters {
   private readonly open = new Map<TxId, (isCommitted: boolean) => void>()
-  private readonly running = new Set<Fiber.Fiber<unknown, unknown>>()
+  private readonly running = new Set<Waiter>()
 
   /** Returns an Effect that waits for the end of the branch, and returns whether it has committed. */
   begin(tx: TxId): Effect.Effect<boolean> {
-    let waiter: Fiber.Fiber<unknown, unknown> | undefined
+    let waiter: Waiter | undefined
     const ended = new Promise<boolean>((resolve) =>
       this.open.set(tx, (isCommitted) => {
         if (waiter !== undefined) this.running.add(waiter)
@@ -41,7 +43,7 @@ export class Waiters {
   /** Waits for the fibers of the branches that have ended. */
   readonly drain: Effect.Effect<void> = Effect.suspend(() => {
     if (this.running.size === 0) return Effect.void
-    const done = Effect.repeat(Effect.suspend(() => Effect.forEach([...this.running], Fiber.await)), {
+    const done = Effect.repeat(Effect.suspend(() => Effect.forEach([...this.running], Fibers.exitOf)), {
       until: () => this.running.size === 0
     })
     const late = Effect.zipRight(
