@@ -1,7 +1,8 @@
 /** What the swarm draws from. A part that is listed twice is drawn twice as often. */
+import type { Draws } from "./Draws.js"
 import { multiPaxos, pbft, raft } from "./foundations/algorithms.js"
 import { sharedLog } from "./foundations/sharedLog.js"
-import type { Foundation, Workload } from "./Workload.js"
+import type { Configuration, Foundation, Workload } from "./Workload.js"
 import { actors } from "./workloads/actors/actors.js"
 import { commit } from "./workloads/commit.js"
 import { durable } from "./workloads/durable/durable.js"
@@ -42,3 +43,9 @@ export const workloads: ReadonlyArray<Workload> = [
 
 /** Services without a replica. One of them runs beside the workloads of every tenth seed. */
 export const groups: ReadonlyArray<Workload> = [exclusion, sort, graph]
+
+/** Draws at most one of the `groups` that fits beside the main workloads. */
+export const drawGroup = (draws: Draws, shape: Configuration, main: ReadonlyArray<Workload>): ReadonlyArray<Workload> =>
+  (draws.chance(0.1) ? [draws.pick(groups)] : []).filter((group) =>
+    group.fits(shape) && main.every(({ name, service = name }) => service !== group.service)
+  )

@@ -125,15 +125,11 @@ const drawWorkloads = (draws: Draws, all: ReadonlyArray<Workload>, shape: Config
     : [first]
 }
 
-const drawGroup = (draws: Draws): ReadonlyArray<Workload> => draws.chance(0.1) ? [draws.pick(Parts.groups)] : []
-
 const draw = (draws: Draws, observations: Observations, options: Options) => {
   const foundation = draws.pick(options.foundations ?? Parts.foundations)
   const shape = drawShape(draws, foundation)
-  const workloads = [
-    ...drawWorkloads(draws, options.workloads ?? Parts.workloads, shape),
-    ...options.workloads === undefined ? drawGroup(draws.fork("group")) : []
-  ]
+  const main = drawWorkloads(draws, options.workloads ?? Parts.workloads, shape)
+  const workloads = [...main, ...options.workloads ? [] : Parts.drawGroup(draws.fork("group"), shape, main)]
   observations.exclude([foundation, ...workloads].flatMap(({ excludes = [] }) => excludes))
   if (!workloads.some(({ hasReleases }) => hasReleases)) observations.exclude(["upgrade"])
   if (!workloads.every(({ isPassive }) => isPassive)) observations.exclude(["foreign history"])
