@@ -88,13 +88,17 @@ export const entryOverhead = 24
 
 /**
  * Returns the function that measures an entry in bytes, for the limits of messages, windows and logs. An entry has 24
- * bytes besides its command.
+ * bytes besides its command or its configuration.
  *
  * @since 0.1.0
  * @category accessors
  */
-export const sizeOf = <C>(config: Pick<Limits<C>, "sizeOf">) => (entry: Entry<C>): number =>
-  entry._tag === "Command" ? entryOverhead + config.sizeOf(entry.command) : entryOverhead
+export const sizeOf = <C>(config: Pick<Limits<C>, "sizeOf">) => (entry: Entry<C>): number => {
+  if (entry._tag === "Command") return entryOverhead + config.sizeOf(entry.command)
+  if (entry._tag === "NoOp" || entry._tag === "Seal") return entryOverhead
+  // names of members and ids of changes, of which a character has at most three bytes
+  return entryOverhead + 3 * JSON.stringify({ ...entry, term: 0 }).length
+}
 
 /**
  * Returns the index up to which one step applies the entries up to `decided`.

@@ -228,3 +228,21 @@ describe.each(algorithms)("limits over %s", (_, algorithm) => {
       for (let i = 0; i < 50; i++) expect(yield* retried("x".repeat(1_000 + i))).toBe(1_000 + i)
     })))
 })
+
+it.scoped.each(algorithms.slice(0, 2))(
+  "%s: a member catches up after more changes of the members than one message holds",
+  ([, algorithm]) =>
+    going(Effect.gen(function*() {
+      const nodes = yield* cluster({}, grounds(4_096, {}), algorithm)
+      const [leader, late] = [nodes.stores[yield* nodes.leader], yield* nodes.follower]
+      yield* nodes.stores[late].put("k", "before")
+      yield* nodes.stop(late)
+      for (let i = 0; i < 30; i++) {
+        const change = { _tag: i % 2 === 0 ? "AddLearner" : "Remove", id: id("d") } as const
+        yield* leader.replica.changeMembership([change], { id: `change number ${i}` })
+      }
+      yield* leader.put("k", "after")
+      yield* nodes.restart(late)
+      expect(yield* nodes.stores[late].get("k")).toEqual(Option.some("after"))
+    }))
+)
