@@ -63,10 +63,14 @@ await build({
 const { isDrawnBy, runPromise, runRange } = await import(pathToFileURL(outfile).href).finally(() => rmSync(outfile))
 
 /** Some bugs cause endless traffic. It counts only if the seed needs less than half of these turns without a bug. */
-const maxTurns = 200_000
+const maxTurns = 400_000
+
+/** The seeds in which the expression of each bug has run. */
+const reached = new Map(bugs.map(({ name }) => [name, new Set()]))
 
 const violationOf = async (seed, some) => {
-  globalThis.plantedBugs = new Set(some.map(({ name }) => name))
+  const on = new Set(some.map(({ name }) => name))
+  globalThis.plantedBugs = { has: (name) => on.has(name) && reached.get(name).add(seed).size > 0 }
   const [{ violations }] = await runPromise(
     runRange({ from: seed, to: seed }, { maxTurns: some.length > 0 ? maxTurns : maxTurns / 2 })
   )
@@ -117,8 +121,11 @@ const [first, last] = values.seeds.split("..").map(Number)
 let seed = first
 for (; seed <= last && hidden.size > 0 && cpuSeconds() < Number(values.cpu); seed++) {
   await attempt(seed, [...hidden.keys()])
+  if (seed % 100 === 0) console.error(`seed ${seed}: ${hidden.size} bugs are left`)
 }
-for (const [{ name }, runs] of hidden) console.log(`${name}: NOT FOUND in ${runs} runs, up to seed ${seed - 1}`)
+for (const [{ name }, runs] of hidden) {
+  console.log(`${name}: NOT FOUND up to seed ${seed - 1}; ${reached.get(name).size} of ${runs} runs reached its place`)
+}
 console.log(
   `found ${chosen.length - hidden.size} of ${chosen.length}, in ${Math.round(cpuSeconds())} s of processor time`
 )

@@ -1,5 +1,6 @@
 // Faults that Synod has had. `at` is a text of the file, in which «» mark the expression that has fixed the fault, and
 // `bug` replaces that expression. `needs` names what a seed must draw to meet the fault, or after "no" must not draw.
+// The expression must run in each seed, and not only when its module is loaded.
 const replica = "src/services/internal/replica"
 
 export const bugs = [
@@ -314,8 +315,8 @@ export const bugs = [
   {
     name: "unknown-field-is-ignored",
     file: "src/server/http/refusals.ts",
-    at: "onExcessProperty: «\"error\"»",
-    bug: "what === \"comparison\" ? \"ignore\" : \"error\"",
+    at: "«decode(json.right)»",
+    bug: "decode(json.right, { onExcessProperty: what === \"comparison\" ? \"ignore\" : \"error\" })",
     needs: ["http", "wrong requests"]
   },
   {

@@ -1,7 +1,7 @@
 /** The sum of the runs of a range of seeds. */
 import { Digest } from "../core/Canonical.js"
 import type { Violation } from "./Observations.js"
-import * as Operator from "./Operator.js"
+import * as Operator from "./operator/Operator.js"
 import { foundations, groups, workloads } from "./parts.js"
 import type { Outcome } from "./run.js"
 import * as Watchdog from "./Watchdog.js"

@@ -29,6 +29,10 @@ export const rareEvents = [
 /** The defect with which the operator crashes a replica. */
 export const injected = "a crash by the operator"
 
+/** Crashes the replicas of a node within its process, so that their supervisors restart them. */
+export const crash = (deployment: Deployment, node: string): Effect.Effect<void> =>
+  Effect.asVoid(deployment.withReplicas(node, Effect.forEach(({ replica }) => replica.crash(injected))))
+
 /** What has happened to the disk of a node. */
 interface Disk {
   isFailing: boolean
@@ -42,12 +46,16 @@ export class Watchdog implements Listener {
   private readonly early = new Set<string>()
   private readonly repaired = new Set<string>()
   private readonly ambushes = Effect.runSync(Queue.dropping<Host>(1))
+  /** A later ambush would miss its moment. */
+  private isAmbushing = false
   private readonly strikes = Effect.runSync(Queue.dropping<Effect.Effect<void>>(1))
   private readonly healed = Effect.unsafeMakeLatch()
-  private readonly target: Moment | undefined
+  private readonly targets: ReadonlyArray<Moment>
+  /** How often each moment has come. An ambush prefers the rare ones. */
+  private readonly seen = new Map<Moment, number>()
 
   constructor(private readonly run: Run, private readonly deployment: Deployment) {
-    this.target = run.allows("ambushes") ? run.draws.pick(moments) : undefined
+    this.targets = run.allows("ambushes") ? moments.filter(() => run.draws.chance(0.5)) : []
     deployment.listener = this
     run.onEvent((event) => this.onEvent(event))
   }
@@ -113,8 +121,12 @@ export class Watchdog implements Listener {
     for (const [phase, isNow] of Object.entries(phases)) {
       if (isNow && rareEvents.includes(`${moment} during ${phase}`)) run.count(`${moment} during ${phase}`)
     }
-    if (moment !== this.target || run.isHealed() || !run.draws.chance(0.3)) return
-    Queue.unsafeOffer(this.ambushes, peer !== undefined && run.draws.chance(0.5) ? deployment.hostOf(peer) : host)
+    const times = 1 + (this.seen.get(moment) ?? 0)
+    this.seen.set(moment, times)
+    if (!this.targets.includes(moment) || run.isHealed() || !run.draws.chance(2 / (4 + times))) return
+    if (!this.isAmbushing) {
+      Queue.unsafeOffer(this.ambushes, peer !== undefined && run.draws.chance(0.5) ? deployment.hostOf(peer) : host)
+    }
   }
 
   readonly start: Effect.Effect<void, never, Scope.Scope> = Effect.gen(this, function*() {
@@ -122,7 +134,10 @@ export class Watchdog implements Listener {
       Effect.forEach(this.deployment.active, (host) => this.look(host), { discard: true })
     )
     yield* Effect.forkScoped(Effect.forever(Effect.delay(look, this.run.configuration.tempo)))
-    yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Queue.take(this.ambushes), (host) => this.ambush(host))))
+    yield* Effect.forkScoped(Effect.forever(Effect.flatMap(Queue.take(this.ambushes), (host) => {
+      this.isAmbushing = true
+      return Effect.map(this.ambush(host), () => this.isAmbushing = false)
+    })))
     yield* Effect.forkScoped(Effect.forever(Effect.flatten(Queue.take(this.strikes))))
   })
 
@@ -149,10 +164,11 @@ export class Watchdog implements Listener {
   private ambush(host: Host): Effect.Effect<void> {
     const { configuration: { tempo }, draws } = this.run
     return Effect.gen(this, function*() {
-      yield* Effect.sleep(draws.size(1, tempo / 10) - 1)
+      yield* Effect.sleep(draws.size(1, tempo / 3) - 1)
       if (this.run.isHealed() || host.isIdle || (yield* host.node.status) !== "running") return
       this.run.count("ambush")
       this.run.used("ambushes")
+      if (this.run.allows("crash") && draws.chance(0.5)) return yield* crash(this.deployment, host.start.node)
       yield* draws.chance(0.7) ? host.node.kill : host.node.stop
       yield* Effect.sleep(draws.size(1, 3 * tempo))
       yield* revive(host)

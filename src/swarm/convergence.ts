@@ -31,13 +31,24 @@ export const health = (deployment: Deployment, node: string): Obstacle =>
   ofReplicas(deployment, node, ({ replica }) =>
     Effect.gen(function*() {
       yield* replica.read(() => {})
-      const { members, problem } = yield* replica.status
+      const { catchUp, members, problem } = yield* replica.status
       yield* replica.read(() => {})
+      if (catchUp !== undefined) return `reports a transfer: ${JSON.stringify(catchUp)}`
       return problem ?? (members.some((one) => one.node === node && one.role === "voter") ? undefined : "does not vote")
     }).pipe(Effect.catchAll(({ message }) => Effect.map(replica.status, ({ problem }) => problem ?? message))))
 
 export const healthOfAll = (deployment: Deployment): Obstacle =>
   Effect.suspend(() => firstOf(deployment.members, (node) => health(deployment, node)))
+
+/** Each machine has a leader. A shared log serves without one, but then no lease ends. */
+export const leadership = (deployment: Deployment): Obstacle =>
+  Effect.gen(function*() {
+    const isLed = new Map<string, boolean>()
+    for (const { machine, replica } of deployment.members.flatMap((node) => deployment.hostOf(node).replicas)) {
+      isLed.set(machine.name, isLed.get(machine.name) === true || (yield* replica.status).role === "leader")
+    }
+    return [...isLed].flatMap(([name, is]) => is ? [] : `no member leads ${name}`)[0]
+  })
 
 /** All members have the same members, version, revision and encoded state. A state on disk has no encoding. */
 export const equality = (deployment: Deployment): Obstacle =>

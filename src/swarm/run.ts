@@ -10,13 +10,14 @@ import * as Globals from "../lab/testing/internal/Globals.js"
 import type { Simulator } from "../lab/testing/internal/Simulator.js"
 import * as Nodes from "../lab/testing/Nodes.js"
 import { drawHardware, drawOptions, drawShape } from "./configuration.js"
-import { equality, healthOfAll } from "./convergence.js"
+import { equality, healthOfAll, leadership } from "./convergence.js"
 import { Deployment } from "./Deployment.js"
 import { Draws } from "./Draws.js"
 import { maxDrift } from "./foundations/algorithms.js"
 import { leaks } from "./leaks.js"
 import { Observations, type Violation } from "./Observations.js"
-import { Operator, retire } from "./Operator.js"
+import { Operator } from "./operator/Operator.js"
+import { retire } from "./operator/TaskContext.js"
 import * as Parts from "./parts.js"
 import { Watchdog } from "./Watchdog.js"
 import type { Configuration, Foundation, Plan, Run, Workload } from "./Workload.js"
@@ -227,10 +228,15 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
       isHealed = true
       yield* watchdog.heal
       tell("the faults have ended")
-      yield* ends("the operator succeeds", operating, () => `${operator.obstacle}`)
+      yield* ends("the operator succeeds", operating, () => `${operator.context.obstacle}`)
       yield* ends("operations end", clients, () => "a client still waits")
       yield* run.eventually("members catch up", healthOfAll(deployment))
+      if (observations.violations.length > 0) return
+      const idle = yield* Effect.forkScoped(operator.workWhileIdle)
+      yield* ends("the operator succeeds", idle, () => `${operator.context.obstacle}`)
+      yield* run.eventually("members catch up", healthOfAll(deployment))
       for (const plan of plans) if (observations.violations.length === 0) yield* plan.settle(at)
+      yield* run.eventually("a member leads", leadership(deployment))
       yield* irregularly(run, "replicas are equal", equality(deployment))
       for (const node of deployment.members) {
         yield* irregularly(run, "no leak", leaks(deployment, node, mayHaveListings))

@@ -41,6 +41,10 @@ const faults = [
   "lost news",
   "slow reader"
 ] as const
+type Fault = typeof faults[number]
+
+/** The clients of a run cause far fewer appends of one node within one tempo. */
+const maxAppends = 500
 
 export class LogEngine {
   static make(run: Run): Effect.Effect<LogEngine, never, Scope.Scope> {
@@ -59,6 +63,7 @@ export class LogEngine {
   private readonly refusals = new Map<string, Reason>()
   /** The position of the newest snapshot, and the number of saves in progress, by log. */
   private readonly snapshots = new Map<string, { position: number; saves: number }>()
+  private readonly appends = new Map<string, number>()
   private hasLateAppends = false
   private losesNews = false
   /** The node whose reads wait until the fault ends. The others may compact the log meanwhile. */
@@ -114,10 +119,21 @@ export class LogEngine {
     })
   }
 
+  /** Counts an append. A node that floods its engine is a violation, and gets no more answers. */
+  private isFlooding(node: string): boolean {
+    const { configuration: { tempo }, now, violation } = this.run
+    const period = `${node} at ${Math.floor(now() / tempo) * tempo} ms`
+    const appends = 1 + (this.appends.get(period) ?? 0)
+    this.appends.set(period, appends)
+    if (appends === maxAppends) violation("no flood", `${period} appends ${appends} times within ${tempo} ms`)
+    return appends >= maxAppends
+  }
+
   private entries(node: string, log: Log): Omit<Log, "campaign" | "compact" | "snapshot"> {
     const { count, draws } = this.run
     const append: Log["append"] = (entries) =>
       Effect.suspend(() => {
+        if (this.isFlooding(node)) return Effect.never
         if (!this.hasLateAppends || draws.chance(0.5)) return log.append(entries)
         const late = Effect.tap(log.append(entries), () => count("log: an append arrives after its client gave up"))
         Queue.unsafeOffer(this.work, Effect.ignore(Effect.delay(late, draws.size(1, 8 * this.run.configuration.tempo))))
@@ -197,7 +213,8 @@ export class LogEngine {
   /** Injects one fault after the other. An interruption ends the present one. */
   readonly faults: Effect.Effect<void> = Effect.suspend(() => {
     const { allows, configuration: { tempo }, draws, tell, used } = this.run
-    const allowed = faults.filter((fault) => allows(fault))
+    // a refusal has the most forms
+    const allowed = [...faults, "log refusal", "log refusal"].filter((fault): fault is Fault => allows(fault))
     if (allowed.length === 0) return Effect.void
     return Effect.forever(
       Effect.gen(this, function*() {
@@ -206,12 +223,14 @@ export class LogEngine {
         used(fault)
         tell(`${fault} begins (${node})`)
         yield* this.begin(fault, node)
-        yield* Effect.sleep(draws.size(fault === "slow reader" ? 8 * tempo : tempo / 5, 10 * tempo))
+        yield* Effect.sleep(
+          draws.size(fault === "slow reader" || draws.chance(0.3) ? 8 * tempo : tempo / 5, 10 * tempo)
+        )
       }).pipe(Effect.ensuring(this.heal))
     )
   })
 
-  private begin(fault: typeof faults[number], node: string): Effect.Effect<unknown> {
+  private begin(fault: Fault, node: string): Effect.Effect<unknown> {
     const { memory, run: { draws, members } } = this
     const cut = (one: string) => Effect.zipRight(memory.cut(one), memory.cut(leaseOf(one)))
     if (fault === "log pause" || fault === "log losses") this.stalledUntil = Number.POSITIVE_INFINITY
@@ -231,7 +250,10 @@ export class LogEngine {
       case "slow reader":
         return Effect.sync(() => this.slowReader = node)
       case "log refusal": {
-        const [refused, reason] = [draws.shuffled(operations).slice(0, draws.size(1, 8)), draws.pick(reasons)]
+        const [refused, reason] = [
+          draws.shuffled(operations).slice(0, draws.pick([1, 1, 2, 4, 8, 8])),
+          draws.pick(reasons)
+        ]
         const nodes = draws.pick([[node], members()])
         this.run.tell(`${refused.join(", ")} at ${nodes.join(", ")}: ${reason}`)
         for (const one of nodes) for (const operation of refused) this.refusals.set(`${one} ${operation}`, reason)

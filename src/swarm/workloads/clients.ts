@@ -1,5 +1,6 @@
 /** What the clients of replicated machines have in common. */
 import * as Effect from "effect/Effect"
+import * as Queue from "effect/Queue"
 import type { OutcomeUnknown, ReadLevel, Unavailable } from "../../services/ReplicatedStateMachine.js"
 import type { Draws } from "../Draws.js"
 import type { Call, Session } from "../judges/Ledger.js"
@@ -46,6 +47,20 @@ export const runClients = <S>(run: Run, at: At<S>, all: ReadonlyArray<Operation<
   })
   return Effect.all(Effect.replicate(client, draws.between(2, 4)), { concurrency: "unbounded", discard: true })
 }
+
+/** Runs an effect at each member as soon as it has started, which is before it has heard of the others. */
+export const atEachStart = <S>(run: Run, at: At<S>, effect: Effect.Effect<unknown, never, S>) =>
+  Effect.gen(function*() {
+    if (!run.allows("reads at a start")) return
+    run.used("reads at a start")
+    const started = yield* Queue.unbounded<string>()
+    run.onEvent(({ kind, node }) =>
+      kind === "ready" && run.members().includes(node) && Queue.unsafeOffer(started, node)
+    )
+    yield* Effect.forkScoped(
+      Effect.forever(Effect.flatMap(Queue.take(started), (node) => Effect.fork(at(node, effect))))
+    )
+  })
 
 /** Runs an effect at one member after the other, each time until it ends or the member is removed. */
 export const visiting = <S>(run: Run, at: At<S>, effect: Effect.Effect<void, never, S>): Effect.Effect<never> => {

@@ -50,13 +50,14 @@ export const machine: Workload = {
             })
           ),
         clients: (at) =>
-          Effect.zipRight(
+          Effect.all([
+            Clients.atEachStart(run, at, client.readAll("stale")),
             run.allows("watches") ? Effect.forkScoped(Clients.visiting(run, at, client.watch)) : Effect.void,
             Clients.runClients(run, at, client.operations)
-          ),
+          ], { discard: true }),
         settle: (at) =>
           Effect.gen(function*() {
-            yield* Clients.atEachMember(run, at, "the machine is read", client.readAll)
+            yield* Clients.atEachMember(run, at, "the machine is read", client.readAll("linearizable"))
             if (client.wasFull) yield* Clients.atEachMember(run, at, "a full machine drains", client.drain)
             yield* Clients.atEachMember(run, at, "the machine is written", client.touchOrDrain)
           }),
@@ -206,7 +207,7 @@ class Client {
     }))
   })
 
-  readonly readAll = Effect.suspend(() => this.read({ seen: 0 }, undefined, "linearizable"))
+  readonly readAll = (level: ReadLevel) => Effect.suspend(() => this.read({ seen: 0 }, undefined, level))
 
   /** Removes all accounts. */
   readonly drain = Effect.suspend(() =>

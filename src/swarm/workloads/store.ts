@@ -41,10 +41,11 @@ export const store: Workload = {
       return use({
         layer: ({ node }) => Layer.provide(layer, reporting(run, ledger, node)),
         clients: (at) =>
-          Effect.zipRight(
+          Effect.all([
+            Clients.atEachStart(run, at, client.readAll("stale")),
             Effect.forEach(watchers, (watcher) => Effect.forkScoped(Clients.visiting(run, at, watcher.watch))),
             Clients.runClients(run, at, isEphemeral ? client.ephemeral : client.operations)
-          ),
+          ], { discard: true }),
         settle: (at) => settle(run, at, client, watchers),
         judge: () => client.judgeHistory(),
         backUp: backUp(run, ledger, client)
@@ -105,7 +106,7 @@ const settle = (run: Run, at: At<KeyValue>, client: StoreClient, watchers: Reado
         ledger.last.state.leases.size === 0 ? undefined : `${[...ledger.last.state.leases.keys()]} last`
       )
     )
-    yield* Clients.atEachMember(run, at, "the store is read", client.readAll)
+    yield* Clients.atEachMember(run, at, "the store is read", client.readAll("linearizable"))
     if (client.wasFull) {
       yield* Clients.atEachMember(run, at, "a full store drains", client.drain)
       run.count("full store freed")

@@ -200,7 +200,7 @@ export class StoreClient {
     this.run.violation("linearizability", `operation ${result.blocked} on the register cannot be explained`)
   }
 
-  readonly readAll = Effect.suspend(() => this.list({ seen: 0 }, "", "linearizable"))
+  readonly readAll = (level: ReadLevel) => Effect.suspend(() => this.list({ seen: 0 }, "", level))
 
   /** Deletes all keys. */
   readonly drain = Effect.suspend(() =>

@@ -84,6 +84,10 @@ export class Visitors {
     }
   }))
 
+  /** Returns why a node does not serve. */
+  readonly healthOf = (node: string): Effect.Effect<string | undefined> =>
+    Effect.scoped(Effect.flatMap(this.plain("writer"), (plain) => health(plain, this.way.originOf(node))))
+
   /** Runs until the healing. */
   readonly clients: Effect.Effect<void> = Effect.gen(this, function*() {
     const { claims, hasTokens, keys, mirrors, run, scope } = this

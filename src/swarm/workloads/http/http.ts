@@ -22,7 +22,7 @@ import { shutDown } from "../../../server/shutdown.js"
 import type { StoredIdentity } from "../../../services/internal/key-value/identityFile.js"
 import { KeyValue } from "../../../services/KeyValue.js"
 import { Storage } from "../../../storage/Storage.js"
-import type { Backup, Ground, Run, Start, Workload } from "../../Workload.js"
+import type { At, Backup, Ground, Run, Start, Workload } from "../../Workload.js"
 import { takeBackup } from "../storeBackup.js"
 import { fetchOver } from "./fetch.js"
 import { maxValueBytes } from "./Keys.js"
@@ -30,12 +30,13 @@ import { rareEvents, Visitors, type Way } from "./Visitors.js"
 import { Wires } from "./Wires.js"
 
 const outvoted = "http: a member with another identity is outvoted"
+const removed = "http: a removed member says so"
 
 export const http: Workload = {
   name: "http",
   service: "store",
   isAlone: true, // its consensus has a network of its own
-  rareEvents: [...rareEvents, outvoted],
+  rareEvents: [...rareEvents, outvoted, removed],
   fits: ({ foundation }) => foundation !== "shared-log", // `synod node` has none
   draw: (run, use) =>
     Effect.gen(function*() {
@@ -44,7 +45,7 @@ export const http: Workload = {
       return use<KeyValue>({
         layer: (start, consensus) => Layer.scoped(KeyValue, site.serve(start, consensus)),
         clients: () => Effect.all([site.faults, visitors.clients], { concurrency: "unbounded", discard: true }),
-        settle: () => visitors.settle,
+        settle: (at) => Effect.zipRight(visitors.settle, site.settle(at, visitors)),
         judge: () => visitors.judge(),
         hasIdentity: true,
         backUp: Effect.map(
@@ -150,6 +151,25 @@ class Site implements Way {
     const layer = Layer.provide(FetchHttpClient.layer, Layer.succeed(FetchHttpClient.Fetch, fetchOver(agent, tell)))
     return HttpClient.withTracerDisabledWhen(Context.get(yield* Layer.build(layer), HttpClient.HttpClient), () => true)
   })
+
+  /** A removed member that still runs says so, if it can ask the leader. */
+  settle(at: At<KeyValue>, { healthOf }: Visitors): Effect.Effect<void> {
+    const { count, eventually, members } = this.run
+    const statusAt = (node: string) =>
+      Effect.map(at(node, Effect.flatMap(KeyValue, ({ replica }) => replica.status)), Option.getOrUndefined)
+    const check = (node: string) =>
+      Effect.gen(function*() {
+        const [own, { leader } = {}] = [yield* statusAt(node), yield* statusAt(members()[0]!)]
+        if (own === undefined || own.term === 0 || !own.members.some((one) => one.node === leader)) return undefined
+        const answer = yield* healthOf(node)
+        return answer?.includes("was removed") === true ? void count(removed) : `${node} answers ${answer ?? "ok"}`
+      })
+    return Effect.forEach(
+      [...this.folders.keys()].filter((node) => !members().includes(node)),
+      (node) => eventually("a removed member says so", check(node)),
+      { discard: true }
+    )
+  }
 
   /** Disturbs the connections of the clients, until the healing. */
   readonly faults: Effect.Effect<void> = Effect.gen(this, function*() {

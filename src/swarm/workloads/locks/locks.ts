@@ -228,10 +228,14 @@ const settle = (run: Run, holds: Holds, at: At<DistributedLock>): Effect.Effect<
       if (left.length > 0) return `${name} is held or wanted by ${left.join(", ")}`
     }
     const name = names[0]!
-    const granted = holds.ask({ name, node: "a node without faults", share: 1 })
-    return yield* service.withLock(name, { timeout: 10 * run.configuration.tempo })(({ token }) =>
-      Effect.sync(() => void granted(token))
-    )
+    const { tempo } = run.configuration
+    const hold = Effect.suspend(() => {
+      const granted = holds.ask({ name, node: "a node without faults", share: 1 })
+      return service.withLock(name, { timeout: 10 * tempo })(({ token }) =>
+        Effect.zipRight(Effect.sync(() => granted(token)), Effect.sleep(tempo / 4))
+      )
+    })
+    return yield* Effect.as(together([hold, hold]), undefined) // one of them waits, and must learn of its grant
   })
   return atEachMember(
     run,

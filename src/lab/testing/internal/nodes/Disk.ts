@@ -29,6 +29,7 @@ export class Disk {
   private memory: MemoryDisk.MemoryDisk
   /** The node ids under which journals were opened. */
   private readonly ids = new Set<NodeId>()
+  private stalledUntil = 0
 
   constructor(private readonly timers: Timers, private readonly options: DiskOptions, private readonly choice: Choice) {
     this.memory = this.blank()
@@ -53,14 +54,28 @@ export class Disk {
       ...disks,
       sync: (sync) => {
         const { user } = this
-        this.timers.after(choice.below(1 + maxSyncMillis, "sync"), () => user === undefined ? sync() : user.enter(sync))
+        const millis = this.stallMillis + choice.below(1 + maxSyncMillis, "sync")
+        this.timers.after(millis, () => user === undefined ? sync() : user.enter(sync))
       }
     })
   }
 
   private blankStates(): StateDisk {
     const { maxSyncMillis = 3, states } = this.options
-    return new StateDisk(this.choice.fork("states"), { delayMillis: maxSyncMillis, ...states })
+    return new StateDisk(this.choice.fork("states"), {
+      delayMillis: maxSyncMillis,
+      stallMillis: () => this.stallMillis,
+      ...states
+    })
+  }
+
+  /** No sync that begins within this time ends before it is over. */
+  stall(millis: number): void {
+    this.stalledUntil = this.timers.now + millis
+  }
+
+  private get stallMillis(): number {
+    return Math.max(0, this.stalledUntil - this.timers.now)
   }
 
   /** A failure that is certain also affects the states on disk. */

@@ -18,6 +18,8 @@ import { type Drive, MemoryFile, MemoryLmdb } from "./MemoryLmdb.js"
 export interface StateDiskOptions extends Partial<Thresholds> {
   /** Maximum duration of a commit, a sync or an operation on a folder. Defaults to 0. */
   readonly delayMillis?: number
+  /** Returns the time that such an operation waits in addition, if it begins now. */
+  readonly stallMillis?: () => number
   /** Whether a start reads all rows, as it does in a small file. Otherwise a later read finds damage. Defaults to true. */
   readonly checksAtStart?: boolean
 }
@@ -114,7 +116,7 @@ export class StateDisk {
   /** Returns the device of the present lifetime. */
   device(): Device {
     const drive = this.drive()
-    const { checksAtStart = true, delayMillis: _, ...thresholds } = this.options
+    const { checksAtStart = true, delayMillis: _, stallMillis: __, ...thresholds } = this.options
     return {
       ...fileDevice,
       ...thresholds,
@@ -140,11 +142,11 @@ export class StateDisk {
     const assertAlive = () => {
       if (this.crashes !== crashes) throw errorOf("EIO")
     }
-    const { delayMillis = 0 } = this.options
+    const { delayMillis = 0, stallMillis = () => 0 } = this.options
     return {
       assertAlive,
       later: async (run) => {
-        const millis = this.choice.below(delayMillis + 1, "delay of the disk")
+        const millis = stallMillis() + this.choice.below(delayMillis + 1, "delay of the disk")
         await (millis === 0 ? undefined : new Promise((resolve) => setTimeout(resolve, millis)))
         assertAlive()
         if (this.failure !== undefined) throw errorOf(this.failure)
