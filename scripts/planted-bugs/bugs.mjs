@@ -86,14 +86,14 @@ export const bugs = [
     file: `${replica}/liveMajority.ts`,
     at: "«{ _tag: \"Blank\", nodes: blank }»",
     bug: "{ _tag: \"Live\" }",
-    needs: ["raft", "members", "no joining by itself"]
+    needs: ["raft", "members", "lost machines"]
   },
   {
     name: "read-on-disk-names-an-earlier-revision",
     file: "src/services/DiskState.ts",
     at: "«Math.max(revision, held.ledger.revision)»",
     bug: "revision",
-    needs: ["machine", "state: disk", "kill all"]
+    needs: ["machine", "state: disk", "reads at a start"]
   },
   {
     name: "initial-state-is-not-recorded",
@@ -121,7 +121,7 @@ export const bugs = [
     file: `${replica}/snapshot/receiver.ts`,
     at: "«reply && onReply(reply._tag === \"SnapshotKept\")»",
     bug: "onReply(reply?._tag === \"SnapshotKept\")",
-    needs: ["store", "state: disk", "crash", "members"]
+    needs: ["state: disk", "crash", "ambushes"]
   },
   {
     name: "removal-leaves-no-live-majority",
@@ -142,7 +142,7 @@ export const bugs = [
     file: "src/protocols/raft/Admission.ts",
     at: "\"Heartbeat\" && «!role.others.includes(from)»",
     bug: "false",
-    needs: ["raft", "members", "blank disk"]
+    needs: ["raft", "members", "move", "blank disk"]
   },
   {
     name: "older-copy-is-not-admitted",
@@ -212,28 +212,28 @@ export const bugs = [
     file: "src/node/ProtocolNode.ts",
     at: "«inTurn(open(shared, self, seed))»",
     bug: "open(shared, self, seed)",
-    needs: ["state: disk", "crash"]
+    needs: ["state: disk", "crash", "slow disk"]
   },
   {
     name: "campaign-ends-at-a-refusal",
     file: "src/services/internal/shared-log/leadership.ts",
     at: "«Effect.zipRight(report, Durations.sleep(pauseMillis))»",
     bug: "Effect.never",
-    needs: ["shared-log", "elections", "log refusal"]
+    needs: ["shared-log", "log refusal"]
   },
   {
     name: "grants-are-not-followed-again",
     file: "src/services/internal/lock/client.ts",
     at: "«reason === \"Stopped\"» ? Effect.void",
     bug: "true",
-    needs: ["locks", "short feeds", "crash"]
+    needs: ["locks", "short feeds", "few pending calls"]
   },
   {
     name: "appends-while-reads-fail",
     file: "src/services/internal/shared-log/link.ts",
     at: "«reading.obstacleTo(message)»",
     bug: "undefined",
-    needs: ["shared-log", "store", "log refusal"]
+    needs: ["shared-log", "log refusal"]
   },
   {
     name: "ordinary-key-counts-as-a-claim",

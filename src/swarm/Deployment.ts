@@ -96,7 +96,11 @@ export class Deployment {
     fields: Partial<Pick<Host, "isIdle" | "isMisfit" | "restoredAt" | "wasForeign">> = {}
   ): Effect.Effect<Host> {
     return Effect.suspend(() => {
-      const host = Object.assign(new Host({ ...start, release: this.release }), { isJoining: start.joins }, fields)
+      const host = Object.assign(
+        new Host({ ...start, release: this.release }),
+        { isJoining: start.joins !== false },
+        fields
+      )
       this.hosts.set(start.node, host)
       return Effect.map(this.cluster.start(start.node, Layer.suspend(() => this.layerOf(host))), (node) => {
         host.node = node
@@ -145,7 +149,12 @@ export class Deployment {
 
   private surroundingsOf(host: Host): Layer.Layer<Network | Storage, never, Network | Storage> {
     const { restoredAt, start: { node } } = host
-    const notice = (moment: Moment, peer?: string) => this.listener?.onMoment(host, moment, peer)
+    let isReceiving = false
+    const notice = (moment: Moment, peer?: string) => {
+      if (moment === "write after a transfer" && !isReceiving) return
+      if (moment.includes("transfer")) isReceiving = moment !== "write after a transfer"
+      this.listener?.onMoment(host, moment, peer)
+    }
     const onOversized = (bytes: number) => this.run.tell(`${node} drops a message of ${bytes} bytes`)
     const follow = (journal: string | undefined, pages: Pages) => {
       const use = new PageUse(pages)

@@ -123,7 +123,7 @@ export class Watchdog implements Listener {
     }
     const times = 1 + (this.seen.get(moment) ?? 0)
     this.seen.set(moment, times)
-    if (!this.targets.includes(moment) || run.isHealed() || !run.draws.chance(2 / (4 + times))) return
+    if (!this.targets.includes(moment) || run.isHealed() || !run.draws.chance(1 / (1 + times))) return
     if (!this.isAmbushing) {
       Queue.unsafeOffer(this.ambushes, peer !== undefined && run.draws.chance(0.5) ? deployment.hostOf(peer) : host)
     }
@@ -164,7 +164,7 @@ export class Watchdog implements Listener {
   private ambush(host: Host): Effect.Effect<void> {
     const { configuration: { tempo }, draws } = this.run
     return Effect.gen(this, function*() {
-      yield* Effect.sleep(draws.size(1, tempo / 3) - 1)
+      yield* Effect.sleep(draws.pick([0, draws.size(1, tempo / 3)]))
       if (this.run.isHealed() || host.isIdle || (yield* host.node.status) !== "running") return
       this.run.count("ambush")
       this.run.used("ambushes")

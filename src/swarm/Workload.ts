@@ -64,7 +64,7 @@ export interface Start {
   readonly node: string
   /** The members that its options name. They include the node unless it `joins`. */
   readonly nodes: ReadonlyArray<string>
-  readonly joins: boolean
+  readonly joins: boolean | "by itself"
   /** The name of the cluster. A restore begins a new one, with new nodes. */
   readonly cluster: string
   /** The version of the application: 1 at first, and more after each rolling upgrade. */
@@ -142,6 +142,8 @@ export interface Ground {
   readonly faults?: Effect.Effect<void>
   /** Whether a node that stops now may leave requests to an engine behind, because it does not wait for them. */
   readonly isStalled?: () => boolean
+  /** Returns what a member has still to do for the foundation after the healing. */
+  readonly obstacle?: () => string | undefined
   /** The number of members that may lose their disks at the same time. */
   readonly losses: (members: number) => number
 }

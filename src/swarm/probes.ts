@@ -16,6 +16,7 @@ export const moments = [
   "paged transfer",
   "transfer of a page in parts",
   "transfer of a state on disk",
+  "write after a transfer",
   "view change in parts",
   "offer for a repair",
   "comparison of states",
@@ -99,6 +100,10 @@ export const probedStorage = (
     open: (options) =>
       Effect.map(storage.open(options), (journal): Journal => ({
         ...journal,
+        unsafeAppend: (frame, done) => {
+          notice("write after a transfer") // only the first one after a transfer counts
+          return journal.unsafeAppend(frame, done)
+        },
         checkpoint: (bytes, upTo) => before("checkpoint", journal.checkpoint(bytes, upTo)),
         ...journal.pages && { pages: Effect.map(journal.pages, (pages) => probedPages(follow(options.journal, pages))) }
       }))

@@ -231,6 +231,7 @@ const perform = (draws: Draws, observations: Observations, options: Options): Ef
       yield* ends("the operator succeeds", operating, () => `${operator.context.obstacle}`)
       yield* ends("operations end", clients, () => "a client still waits")
       yield* run.eventually("members catch up", healthOfAll(deployment))
+      yield* run.eventually("loops outlive their errors", Effect.sync(() => ground.obstacle?.()))
       if (observations.violations.length > 0) return
       const idle = yield* Effect.forkScoped(operator.workWhileIdle)
       yield* ends("the operator succeeds", idle, () => `${operator.context.obstacle}`)

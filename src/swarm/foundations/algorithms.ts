@@ -32,13 +32,12 @@ export const raft: Foundation = {
         heartbeatInterval: Math.floor(electionTimeout / run.draws.between(3, 4)),
         clockDrift: run.allows("leader leases") ? 3 * maxDrift : undefined
       }
-      const isAsking = run.allows("joining by itself")
       return {
         layer: (start) =>
           Raft.layer({
             ...optionsOf(run, start),
             ...timing,
-            joins: start.joins && isAsking ? "by itself" : start.joins
+            joins: start.joins
           }),
         losses: minority
       }
@@ -62,7 +61,7 @@ export const multiPaxos: Foundation = {
       const beatInterval = Math.ceil(tempo / (patience + 1))
       return {
         layer: (start) =>
-          MultiPaxos.layer({ ...optionsOf(run, start), joins: start.joins, beatInterval, patience, quorums }),
+          MultiPaxos.layer({ ...optionsOf(run, start), joins: start.joins !== false, beatInterval, patience, quorums }),
         losses: (members) => isFlexible ? 0 : minority(members)
       }
     })

@@ -9,6 +9,7 @@ import * as Option from "effect/Option"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
+import { fingerprint } from "../../core/Canonical.js"
 import * as MemoryLog from "../../services/MemoryLog.js"
 import type { Log, SharedLogService } from "../../services/SharedLog.js"
 import { LogCompacted, LogOutcomeUnknown, LogRefused, LogUnavailable } from "../../services/SharedLogError.js"
@@ -43,8 +44,8 @@ const faults = [
 ] as const
 type Fault = typeof faults[number]
 
-/** The clients of a run cause far fewer appends of one node within one tempo. */
-const maxAppends = 500
+/** A node appends an entry again only after a timeout or a lost connection. */
+const maxCopies = 12
 
 export class LogEngine {
   static make(run: Run): Effect.Effect<LogEngine, never, Scope.Scope> {
@@ -63,7 +64,9 @@ export class LogEngine {
   private readonly refusals = new Map<string, Reason>()
   /** The position of the newest snapshot, and the number of saves in progress, by log. */
   private readonly snapshots = new Map<string, { position: number; saves: number }>()
-  private readonly appends = new Map<string, number>()
+  private readonly copies = new Map<string, number>()
+  /** For the present process of each node, the logs whose last campaign was refused. */
+  private readonly refusedCampaigns = new Map<string, Set<string>>()
   private hasLateAppends = false
   private losesNews = false
   /** The node whose reads wait until the fault ends. The others may compact the log meanwhile. */
@@ -93,6 +96,7 @@ export class LogEngine {
   }
 
   connect(node: string): SharedLogService {
+    this.refusedCampaigns.set(node, new Set())
     return {
       engine,
       open: (name) =>
@@ -119,22 +123,33 @@ export class LogEngine {
     })
   }
 
-  /** Counts an append. A node that floods its engine is a violation, and gets no more answers. */
-  private isFlooding(node: string): boolean {
+  /** Counts the copies of entries in a log. A flood is a violation, and its node gets no more answers. */
+  private countCopies(node: string, entries: ReadonlyArray<Uint8Array>): Effect.Effect<void> {
     const { configuration: { tempo }, now, violation } = this.run
-    const period = `${node} at ${Math.floor(now() / tempo) * tempo} ms`
-    const appends = 1 + (this.appends.get(period) ?? 0)
-    this.appends.set(period, appends)
-    if (appends === maxAppends) violation("no flood", `${period} appends ${appends} times within ${tempo} ms`)
-    return appends >= maxAppends
+    for (const entry of entries) {
+      const key = `${node} ${Math.floor(now() / tempo)} ${fingerprint(entry)}`
+      const copies = 1 + (this.copies.get(key) ?? 0)
+      this.copies.set(key, copies)
+      if (copies < maxCopies) continue
+      violation("no flood", `${node} has appended one entry ${copies} times within ${tempo} ms`)
+      return Effect.never
+    }
+    return Effect.void
   }
+
+  /** A background loop outlives its errors. */
+  readonly obstacle = (): string | undefined =>
+    [...this.refusedCampaigns].flatMap(([node, logs]) =>
+      logs.size > 0 ? `${node} has not campaigned for ${[...logs]} since a refusal` : []
+    )[0]
 
   private entries(node: string, log: Log): Omit<Log, "campaign" | "compact" | "snapshot"> {
     const { count, draws } = this.run
     const append: Log["append"] = (entries) =>
       Effect.suspend(() => {
-        if (this.isFlooding(node)) return Effect.never
-        if (!this.hasLateAppends || draws.chance(0.5)) return log.append(entries)
+        if (!this.hasLateAppends || draws.chance(0.5)) {
+          return Effect.tap(log.append(entries), () => this.countCopies(node, entries))
+        }
         const late = Effect.tap(log.append(entries), () => count("log: an append arrives after its client gave up"))
         Queue.unsafeOffer(this.work, Effect.ignore(Effect.delay(late, draws.size(1, 8 * this.run.configuration.tempo))))
         return Effect.delay(new LogOutcomeUnknown({ engine, detail: "a proxy has closed the connection" }), 1)
@@ -166,9 +181,12 @@ export class LogEngine {
 
   /** A campaign waits for an engine that is away. */
   private leadership(node: string, log: Log): Pick<Log, "campaign"> {
+    const refused = this.refusedCampaigns.get(node)! // see `connect`
     return {
       campaign: (candidate) =>
-        this.guard(node, "campaign", log.campaign(candidate)).pipe(
+        Effect.sync(() => refused.delete(log.name)).pipe(
+          Effect.zipRight(this.guard(node, "campaign", log.campaign(candidate))),
+          Effect.tapErrorTag("LogRefused", () => Effect.sync(() => refused.add(log.name))),
           Effect.catchTag("LogUnavailable", () => log.campaign(candidate)),
           Effect.map(({ lost, term }) => ({
             term,

@@ -22,6 +22,7 @@ export const sharedLog: Foundation = {
             Layer.succeed(SharedLog, engine.connect(node))
           ),
         faults: engine.faults,
+        obstacle: engine.obstacle,
         isStalled: () => engine.isStalled,
         losses: (members) => members // the nodes keep nothing
       }

@@ -1,7 +1,7 @@
 /** The tasks in which a member starts without its data, or with data that do not fit. */
 import * as Effect from "effect/Effect"
 import { machineOf } from "../../lab/testing/internal/nodes/cluster.js"
-import { firstOf, health, healthOfAll } from "../convergence.js"
+import { firstOf, health } from "../convergence.js"
 import type { Host } from "../Deployment.js"
 import { type TaskContext, wake } from "./TaskContext.js"
 
@@ -14,9 +14,7 @@ export class DiskTasks {
   loseDisk(disk: "blank" | "damaged"): Effect.Effect<void> {
     const { deployment, run } = this.context
     return Effect.gen(this, function*() {
-      if (
-        this.context.ground.losses(deployment.members.length) === 0 || (yield* healthOfAll(deployment)) !== undefined
-      ) return
+      yield* this.context.allHealthy
       const node = this.context.damaged ?? this.context.anyMember()
       const host = deployment.hostOf(node)
       run.used(`${disk} disk`)
@@ -37,7 +35,7 @@ export class DiskTasks {
     const { configuration: { state, tempo }, draws } = run
     return Effect.gen(this, function*() {
       const { members } = deployment
-      if (!this.context.mayLoseDisk() || (yield* healthOfAll(deployment)) !== undefined) return
+      yield* this.context.allHealthy
       const host = deployment.hostOf(this.context.anyMember())
       const machine = machineOf(host.node)
       const copy = machine.disk.copy()
@@ -66,7 +64,7 @@ export class DiskTasks {
   misconfigure(): Effect.Effect<void> {
     const { deployment, run } = this.context
     return Effect.gen(this, function*() {
-      if (!this.context.mayLoseDisk() || (yield* healthOfAll(deployment)) !== undefined) return
+      yield* this.context.allHealthy
       const [node, disk] = [this.context.anyMember(), run.draws.pick(["same", "blank"])]
       const host = deployment.hostOf(node)
       const restart = (hasWrongStore: boolean) => {

@@ -3,7 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as NodeId from "../../core/NodeId.js"
 import type { Change } from "../../protocols/replication/Types.js"
-import { health, healthOfAll, ofReplicas } from "../convergence.js"
+import { health, ofReplicas } from "../convergence.js"
 import type { Host, Replicated } from "../Deployment.js"
 import { retire, type TaskContext, wake } from "./TaskContext.js"
 
@@ -26,8 +26,7 @@ export class MemberTasks {
 
   /** Replaces all members but one, whose options then name no other member. */
   move(): Effect.Effect<void> {
-    const { damaged, deployment: { members }, run } = this.context
-    if (damaged !== undefined || members.length < 2) return Effect.void
+    const { deployment: { members }, run } = this.context
     return Effect.map(
       Effect.forEach(run.draws.shuffled(members).slice(1), (node) => this.perform("replaced", node)),
       () => run.count("all other members replaced")
@@ -40,7 +39,7 @@ export class MemberTasks {
       const { members } = deployment
       const leaving = task === "added" ? undefined : deployment.hostOf(member)
       const leader = yield* leaving?.replicas[0]?.replica.status ?? Effect.succeed(undefined)
-      if (leaving !== undefined && run.allows("lost machines") && run.draws.chance(0.5)) yield* this.lose(leaving)
+      if (leaving !== undefined && run.allows("lost machines") && run.draws.chance(0.7)) yield* this.lose(leaving)
       const joining = task === "removed" ? undefined : yield* this.startJoining()
       run.used("members")
       const removal: ReadonlyArray<Change> = leaving === undefined ? [] : [{ _tag: "Remove", id: leaving.node.name }]
@@ -63,7 +62,8 @@ export class MemberTasks {
   private lose(host: Host): Effect.Effect<void> {
     const { context } = this
     return Effect.gen(function*() {
-      if (!context.mayLoseDisk() || (yield* healthOfAll(context.deployment)) !== undefined) return
+      if (!context.mayLoseDisk()) return
+      yield* context.allHealthy
       context.run.used("lost machines")
       context.run.count("member lost for good")
       host.isIdle = true
@@ -72,11 +72,11 @@ export class MemberTasks {
   }
 
   /** Makes a node a voter. The removal is part of the same change, or follows it. */
-  private admit({ node: { name: id } }: Host, removal: ReadonlyArray<Change>): Effect.Effect<void> {
+  private admit({ node: { name: id }, start }: Host, removal: ReadonlyArray<Change>): Effect.Effect<void> {
     const { deployment, run } = this.context
     const voter: Change = { _tag: "AddVoter", id }
     const [before, after] = run.draws.pick<readonly [ReadonlyArray<Change>, ReadonlyArray<Change>]>(
-      run.allows("joining by itself")
+      start.joins === "by itself"
         ? [[[], removal]]
         : [[[voter, ...removal], []], [[voter], removal], [[{ _tag: "AddLearner", id, promote: true }], removal]]
     )
@@ -89,18 +89,19 @@ export class MemberTasks {
   }
 
   private startJoining(): Effect.Effect<Host> {
-    const { deployment } = this.context
+    const { deployment, run } = this.context
     const { restoredAt, start: { cluster } } = deployment.hostOf(this.context.anyMember())
-    const start = { node: deployment.newName(), nodes: deployment.members, joins: true, cluster }
+    const joins = run.allows("joining by itself") && run.draws.chance(0.5) ? "by itself" as const : true
+    const start = { node: deployment.newName(), nodes: deployment.members, joins, cluster }
     return Effect.gen(this, function*() {
-      const isTried = this.context.run.allows("foreign history") && !this.context.hasRestored &&
-        this.context.run.draws.chance(0.5)
+      const isTried = run.allows("foreign history") && !this.context.hasRestored &&
+        run.draws.chance(0.5)
       if (!isTried) return yield* deployment.add(start, { restoredAt })
       const host = yield* deployment.add({ ...start, nodes: [start.node], joins: false }, {
         isMisfit: true,
         wasForeign: true
       })
-      yield* this.addForeign(host)
+      yield* this.addForeign(host, joins === "by itself")
       Object.assign(host, { start: { ...start, release: deployment.release }, isJoining: true, isMisfit: false })
       yield* host.node.restart({ disk: "blank" })
       return host
@@ -108,7 +109,7 @@ export class MemberTasks {
   }
 
   /** Adds a node that has begun a cluster of its own. It must never follow the other one. */
-  private addForeign({ node: { name: id } }: Host): Effect.Effect<void> {
+  private addForeign({ node: { name: id } }: Host, willAsk: boolean): Effect.Effect<void> {
     const { deployment, run } = this.context
     const look = ofReplicas(deployment, id, ({ replica }) =>
       Effect.map(replica.status, ({ leader, role }) => {
@@ -123,7 +124,7 @@ export class MemberTasks {
       if (run.draws.chance(0.5)) run.strike(id, "isolation", run.draws.size(1, 3) * run.configuration.tempo)
       yield* Effect.sleep(run.configuration.tempo / 2)
       // a node that joins by itself remains the learner that the operator has made it
-      const change: Change = { _tag: "AddLearner", id, promote: run.allows("joining by itself") }
+      const change: Change = { _tag: "AddLearner", id, promote: willAsk }
       const addition = (replica: Replicated["replica"]) => Effect.flip(replica.changeMembership([change]))
       for (let isDecided = false; !isDecided; yield* Effect.sleep(run.configuration.tempo)) {
         const failures = yield* deployment.withReplicas(
@@ -143,15 +144,14 @@ export class MemberTasks {
     const { deployment, run } = this.context
     return Effect.gen(this, function*() {
       const [stopped, asked, ...leaving] = run.draws.shuffled(deployment.members)
-      if (asked === undefined || leaving.length === 0) return
-      if ((yield* healthOfAll(deployment)) !== undefined) return
+      yield* this.context.allHealthy
       run.used("rash changes")
       const host = deployment.hostOf(stopped!)
       yield* retire(host)
       yield* Effect.sleep(3 * run.configuration.tempo)
       yield* ofReplicas(
         deployment,
-        asked,
+        asked!, // there are at least three members
         ({ replica }) =>
           Effect.match(replica.changeMembership(leaving.map((id) => ({ _tag: "Remove", id: NodeId.make(id) }))), {
             onSuccess: () =>

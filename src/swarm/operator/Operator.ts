@@ -6,7 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as NodeId from "../../core/NodeId.js"
 import { machineOf } from "../../lab/testing/internal/nodes/cluster.js"
-import { firstOf, healthOfAll, ofReplicas } from "../convergence.js"
+import { firstOf, ofReplicas } from "../convergence.js"
 import type { Deployment } from "../Deployment.js"
 import { crash, revive } from "../Watchdog.js"
 import type { Ground, Plan, Run } from "../Workload.js"
@@ -36,19 +36,6 @@ export const rareEvents = [
   "foreign node stopped",
   "change without a live majority refused"
 ]
-
-/** The tasks in which most features meet are drawn more often. */
-const weights: { readonly [task: string]: number } = {
-  "members": 3,
-  "upgrade": 4,
-  "move": 2,
-  "crash": 2,
-  "blank disk": 3,
-  "damaged disk": 4,
-  "older copy": 3,
-  "wrong store": 4,
-  "rash changes": 2
-}
 
 /** Longer than an actor waits for its finalizers. */
 const stallMillis = 6_000
@@ -104,21 +91,34 @@ export class Operator {
     }
   })
 
+  /** Draws one of the tasks that are possible now. Those in which most features meet have the greatest weights. */
   private anyTask(): Effect.Effect<void> {
-    const { allows, draws, tell } = this.run
-    const tasks = Object.entries({
-      "members": () => this.members.changeMembers(),
-      "leadership transfer": () => this.transfer(),
-      "restore": () => this.restore(),
-      "upgrade": () => this.upgrade(),
-      "stop all": () => this.stopAll(),
-      "crash": () => this.crash(),
-      "blank disk": () => this.disks.loseDisk("blank"),
-      "damaged disk": () => this.disks.loseDisk("damaged"),
-      "older copy": () => this.disks.goBack(),
-      ...this.plans[0]?.hasIdentity === true && { "wrong store": () => this.disks.misconfigure() },
-      ...allows("members") && { "rash changes": () => this.members.changeRashly(), "move": () => this.members.move() }
-    }).flatMap((task) => allows(task[0]) ? Array.from({ length: weights[task[0]] ?? 1 }, () => task) : [])
+    const { context, deployment, disks, members, plans, run: { allows, configuration, draws, tell } } = this
+    const size = deployment.members.length
+    const hasSpareDisk = context.ground.losses(size) > 0
+    const ofDisk = configuration.foundation === "shared-log" ? 1 : 3 // its nodes keep nothing
+    const all: ReadonlyArray<readonly [string, () => Effect.Effect<void>, weight: number, isPossible: boolean]> = [
+      ["members", () => members.changeMembers(), 4, true],
+      ["move", () => members.move(), 2, allows("members") && size > 1 && context.damaged === undefined],
+      ["rash changes", () => members.changeRashly(), 1, allows("members") && size > 2],
+      ["leadership transfer", () => this.transfer(), 1, true],
+      [
+        "restore",
+        () => this.restore(),
+        1,
+        plans.length === 1 && plans[0]?.backUp !== undefined && !context.hasRestored
+      ],
+      ["upgrade", () => this.upgrade(), 6, deployment.release < this.latestRelease],
+      ["stop all", () => this.stopAll(), 1, true],
+      ["crash", () => this.crash(), 2, true],
+      ["blank disk", () => disks.loseDisk("blank"), ofDisk, hasSpareDisk],
+      ["damaged disk", () => disks.loseDisk("damaged"), ofDisk, hasSpareDisk],
+      ["older copy", () => disks.goBack(), 3, context.mayLoseDisk()],
+      ["wrong store", () => disks.misconfigure(), 3, plans[0]?.hasIdentity === true && context.mayLoseDisk()]
+    ]
+    const tasks = all.flatMap(([feature, task, weight, isPossible]) =>
+      isPossible && allows(feature) ? Array.from({ length: weight }, () => [feature, task] as const) : []
+    )
     if (tasks.length === 0) return Effect.void
     const [feature, task] = draws.pick(tasks)
     tell(`the operator begins: ${feature}`)
@@ -171,13 +171,16 @@ export class Operator {
     })
   }
 
+  private get latestRelease(): number {
+    return this.run.allows("migration") ? 3 : 2
+  }
+
   private upgrade(): Effect.Effect<void> {
     const { deployment, run } = this
-    const latest = run.allows("migration") ? 3 : 2
     return Effect.gen(this, function*() {
       // the first members must begin with the same initial state
-      if (deployment.release === latest || (yield* healthOfAll(deployment)) !== undefined) return
-      const release = deployment.release = run.draws.between(deployment.release + 1, latest)
+      yield* this.context.allHealthy
+      const release = deployment.release = run.draws.between(deployment.release + 1, this.latestRelease)
       run.used(release === 2 ? "Schema change" : "migration")
       for (const host of run.draws.shuffled(deployment.active)) {
         yield* run.draws.chance(0.7) ? host.node.stop : host.node.kill
@@ -199,10 +202,10 @@ export class Operator {
 
   /** Takes a backup, lets the cluster go on, and then replaces it by a new one. */
   private restore(): Effect.Effect<void> {
-    const { deployment, plans: [plan, ...others], run } = this
+    const { deployment, plans: [plan], run } = this
     const { configuration: { tempo }, draws } = run
     return Effect.gen(this, function*() {
-      if (plan?.backUp === undefined || others.length > 0 || this.context.hasRestored) return
+      if (plan?.backUp === undefined) return
       const backup = Option.getOrUndefined(Option.flatten(yield* deployment.at(this.context.anyMember(), plan.backUp)))
       if (backup === undefined) return
       run.used("restore")

@@ -1,5 +1,6 @@
 /** What the tasks of the operator share. */
 import * as Effect from "effect/Effect"
+import { healthOfAll } from "../convergence.js"
 import type { Deployment, Host } from "../Deployment.js"
 import type { Ground, Run } from "../Workload.js"
 
@@ -21,6 +22,11 @@ export class TaskContext {
       }
     })
   }
+
+  /** Waits until all members vote. */
+  readonly allHealthy: Effect.Effect<void> = Effect.suspend(() =>
+    this.until("all members", healthOfAll(this.deployment))
+  )
 
   anyMember(): string {
     return this.run.draws.pick(this.deployment.members)
