@@ -12,6 +12,7 @@ import type { Batch, View } from "../../../protocols/durable-actors/Rows.js"
 import {
   type Call,
   type Event,
+  isDurable,
   loadedTables,
   type Message,
   type Out,
@@ -52,6 +53,8 @@ export class Driver {
   commits = 0
   /** When the store last refused a batch for lack of room, on the monotonic clock. */
   fullAt = -Infinity
+  /** The partitions whose refused batch had work that returns by itself, such as a send. `Hosting` takes them out. */
+  readonly overflowed = new Set<number>()
   private readonly host: Host.Host<V>
   private readonly out: Out<V>
   private readonly later = new Ring<() => void>()
@@ -209,10 +212,18 @@ export class Driver {
       }
       const results = batches.map((batch, i) => {
         const verdict = exit.value[i] === "Full" && this.uncertain.has(batch) ? "Fenced" : exit.value[i]!
+        if (verdict === "Full" && this.hasOwnWork(batch)) this.overflowed.add(batch.partition)
         return { partition: batch.partition, epoch: batch.epoch, sequence: batch.sequence, verdict }
       })
       this.receive(storeId, { _tag: "Results", results })
     })
+  }
+
+  private hasOwnWork({ partition }: Batch<V>): boolean {
+    const steps = this.state.owned[partition]?.inFlight?.steps ?? []
+    return steps.some(({ answer, ticket, writes }) =>
+      ticket > 0 && writes.length > 0 && (answer === undefined || isDurable(answer.delivery.call.session))
+    )
   }
 
   private load(partition: number, epoch: number): void {

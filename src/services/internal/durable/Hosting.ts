@@ -1,5 +1,6 @@
 /** The actors of the partitions that a node owns. It wakes them for calls and reminders, and lets them sleep. */
 import * as Effect from "effect/Effect"
+import { isDurable } from "../../../protocols/durable-actors/Types.js"
 import { Activation } from "./Activation.js"
 import { Agenda } from "./Agenda.js"
 import { removeDeadLetter } from "./deadLetters.js"
@@ -27,6 +28,11 @@ export class Hosting {
   readonly partitions = new Map<number, Partition>()
   /** The actors that may sleep, from the one whose last message is the oldest. */
   readonly awake = new Set<Activation>()
+  /**
+   * Until when each partition serves only callers. Its sends, reminders and jobs would return at once to a store that is
+   * full, and each refusal would also end the deletions that wait behind them.
+   */
+  private readonly pauses = new Map<number, number>()
   private awakeBytes = 0
   private readonly polled = new Set<Activation>()
   private readonly reminders: Agenda<records.ReminderRow>
@@ -55,10 +61,18 @@ export class Hosting {
     const epoch = new Epoch(this.site, number, count)
     const partition = { epoch, keys: new Keys(epoch), actors: new Map<string, Activation>(), deadline: Infinity }
     this.partitions.set(number, partition)
-    this.jobs.load(epoch)
+    const { driver, settings, tasks } = this.site
+    if (driver.overflowed.delete(number) && !this.pauses.has(number)) {
+      this.pauses.set(number, tasks.now() + settings.lostAfter)
+    }
+    if (!this.pauses.has(number)) this.beginOwnWork(partition)
+  }
+
+  private beginOwnWork(partition: Partition): void {
+    this.jobs.load(partition.epoch)
     for (const { type } of this.site.types.values()) {
       for (const id of type.declared.singletons ?? []) {
-        if (partitionOf(actorKey(type.name, id), this.site.store.partitions) === number) {
+        if (partitionOf(actorKey(type.name, id), this.site.store.partitions) === partition.epoch.partition) {
           this.wake(partition, type.name, id)
         }
       }
@@ -95,6 +109,9 @@ export class Hosting {
     const partition = this.partitions.get(delivery.call.partition)
     if (partition === undefined) return
     const { epoch, keys } = partition
+    if (this.pauses.has(epoch.partition) && isDurable(delivery.call.session)) {
+      return epoch.decline(delivery, "Overloaded", "the store is full")
+    }
     let body: records.Body
     try {
       body = records.body.decode(delivery.call.body)
@@ -180,7 +197,14 @@ export class Hosting {
       actor.subscribers?.expire(now)
       if (actor.canSleep) this.polled.delete(actor)
     }
-    this.reminders.tick(epochs, this.site.settings.maxRemindersPerSecond * seconds)
+    for (const [number, until] of this.pauses) {
+      if (now < until) continue
+      this.pauses.delete(number)
+      const partition = this.partitions.get(number)
+      if (partition !== undefined) this.beginOwnWork(partition)
+    }
+    const unpaused = epochs.filter(({ partition }) => !this.pauses.has(partition))
+    this.reminders.tick(unpaused, this.site.settings.maxRemindersPerSecond * seconds)
     this.expiry.tick(epochs, keysPerSecond * seconds)
     this.putToSleep()
   }
