@@ -15,6 +15,7 @@ import type { Pages } from "../storage/Pages.js"
 import { Storage } from "../storage/Storage.js"
 import { names } from "./configuration.js"
 import { PageUse } from "./judges/PageUse.js"
+import { Traffic } from "./judges/Traffic.js"
 import { type Moment, probedNetwork, probedStorage } from "./probes.js"
 import type { At, Ground, Plan, Run, Start } from "./Workload.js"
 
@@ -58,6 +59,7 @@ export class Deployment {
   release = 1
   listener: Listener | undefined
   private named: number
+  private readonly traffic: Traffic
 
   constructor(
     private readonly run: Run,
@@ -69,6 +71,7 @@ export class Deployment {
     }
   ) {
     this.members = run.configuration.nodes
+    this.traffic = new Traffic(run)
     this.named = this.members.length
   }
 
@@ -156,6 +159,7 @@ export class Deployment {
       this.listener?.onMoment(host, moment, peer)
     }
     const onOversized = (bytes: number) => this.run.tell(`${node} drops a message of ${bytes} bytes`)
+    const admits = () => this.traffic.admits(node)
     const follow = (journal: string | undefined, pages: Pages) => {
       const use = new PageUse(pages)
       host.pageUses.set(journal, use)
@@ -163,7 +167,7 @@ export class Deployment {
     }
     return Layer.effectContext(Effect.map(Effect.all([Network, Storage]), ([network, storage]) => {
       const services = Context.make(Storage, probedStorage(storage, notice, follow)).pipe(
-        Context.add(Network, probedNetwork(network, this.parts.maxMessageBytes, notice, onOversized))
+        Context.add(Network, probedNetwork(network, this.parts.maxMessageBytes, notice, onOversized, admits))
       )
       return restoredAt === undefined
         ? services

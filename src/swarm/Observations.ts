@@ -57,9 +57,10 @@ export class Observations {
     { boundMillis, pauseMillis }: { readonly boundMillis: number; readonly pauseMillis: number }
   ): Effect.Effect<void> {
     return Effect.suspend(() => {
+      const { violations } = this
       let last: string | undefined = "the first attempt has not ended"
       const attempts = Effect.gen(function*() {
-        while ((last = yield* obstacle) !== undefined) yield* Effect.sleep(pauseMillis)
+        while (violations.length === 0 && (last = yield* obstacle) !== undefined) yield* Effect.sleep(pauseMillis)
       })
       const late = Effect.map(Effect.sleep(boundMillis), () => this.violation(property, `${last}`))
       return this.violations.length > 0 ? Effect.void : Effect.raceFirst(Effect.disconnect(attempts), late)

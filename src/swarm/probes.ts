@@ -47,7 +47,8 @@ export const probedNetwork = (
   network: NetworkService,
   maxMessageBytes: number | undefined,
   notice: Notice,
-  onOversized: (bytes: number) => void
+  onOversized: (bytes: number) => void,
+  admits: () => boolean
 ): NetworkService => ({
   ...network,
   maxMessageBytes,
@@ -55,6 +56,7 @@ export const probedNetwork = (
     const joining = network.join<M>({
       ...options,
       receive: (from, message) => {
+        if (!admits()) return
         const moment = momentOf(message)
         if (moment !== undefined) notice(moment, from)
         options.receive(from, message)
