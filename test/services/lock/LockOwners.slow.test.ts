@@ -5,7 +5,9 @@ import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
+import * as MutableRef from "effect/MutableRef"
 import type * as Scope from "effect/Scope"
+import { fiberIds } from "synod/lab/testing/internal/effectGlobals"
 import type { DistributedLockService, LockOptions } from "synod/services/DistributedLock"
 import { DistributedLock } from "synod/services/DistributedLock"
 import { going } from "../support.js"
@@ -217,6 +219,29 @@ for (const [ground, service] of grounds) {
           "done"
         ])
       }))
+
+    type Work = Effect.Effect<unknown, unknown>
+    const forked = (work: Work): Work => Effect.flatMap(Effect.fork(work), Fiber.join)
+    /** As a text, the id of this fiber is greater than those of all later ones. */
+    const early = (work: Work): Work => {
+      const setIds = (id: number) => Effect.sync(() => MutableRef.getAndSet(fiberIds, id))
+      return Effect.acquireUseRelease(setIds(9e8), () => forked(Effect.zipRight(setIds(1e9), work)), setIds)
+    }
+    const bodies: Record<string, (locks: DistributedLockService, work: Work) => Work> = {
+      "a fiber that has entered again": ({ withLock }, work) => withLock("a")(() => forked(withLock("a")(() => work))),
+      "an owner with a name": ({ withLock }, work) => withLock("a", { owner: "one/two" })(() => work),
+      "a much older fiber": ({ withLock }, work) => withLock("c")(() => early(withLock("a")(() => work)))
+    }
+    for (const [body, holding] of Object.entries(bodies)) {
+      law(`a circle through a fork of ${body} ends`, (locks) =>
+        Effect.gen(function*() {
+          const take = (name: string, after: number) =>
+            Effect.delay(forked(locks.withLock(name, { timeout: "5 seconds" })(() => Effect.void)), after)
+          const ways = [holding(locks, take("b", 500)), locks.withLock("b")(() => take("a", 700))]
+          const ends = yield* Effect.all(ways, { concurrency: 2, mode: "either" })
+          expect(ends.filter(({ _tag }) => _tag === "Left")).toMatchObject([{ left: { _tag: "LockDeadlock" } }])
+        }))
+    }
 
     law("bodies that fork the next one do not add up", (locks) =>
       Effect.gen(function*() {

@@ -10,7 +10,7 @@
 import * as Exit from "effect/Exit"
 import { waitsFor } from "../../../protocols/lock/Deadlock.js"
 import type { Owner, State } from "../../../protocols/lock/index.js"
-import { idOf, parentOf } from "./owner.js"
+import { idOf, parentsOf } from "./owner.js"
 import type { LockSession, Port, Request } from "./session.js"
 
 /** The interval between two checks of a waiting request. */
@@ -19,7 +19,7 @@ const lookMillis = 1_000
 /** Ends the request with a deadlock if it is part of one. @internal */
 export const watch = (port: Port, lockSession: LockSession, request: Request): void => {
   const own = { session: lockSession.id, holder: request.wish.holder }
-  if (parentOf(own.holder) === undefined) return
+  if (parentsOf(own.holder).length === 0) return
   const look = (): void => {
     if (request.outcome !== undefined) return
     port.machine.unsafeRead((state) => cycleOf(state, own), (found) => {
@@ -46,24 +46,23 @@ const cycleOf = (state: State, own: Owner): ReadonlyArray<Owner> | undefined => 
   }
   const keyOf = ({ holder, session }: Owner) => `${session} ${idOf(holder)}`
   /** The owners that count as this one: itself, and the bodies around it. */
-  const ends = new Set([keyOf(own)])
+  const ends = new Set([idOf(own.holder), ...parentsOf(own.holder)])
   const others = holdersOf(own.session)
-  for (let at: string | undefined = own.holder; at !== undefined;) {
-    const parent = parentOf(at)
-    if (parent === undefined) break
-    ends.add(keyOf({ session: own.session, holder: parent }))
-    at = others.find((holder) => idOf(holder) === parent)
+  for (const id of ends) {
+    for (const parent of parentsOf(others.find((holder) => idOf(holder) === id) ?? id)) ends.add(parent)
   }
+  /** Only a forked fiber that waits for a lock looks for cycles. */
+  const looks = (one: Owner) => parentsOf(one.holder).length > 0 && waitsFor(table, one).length > 0
   /** Returns the fibers that a body forked, for which it waits. */
   const forkedBy = ({ holder, session }: Owner): ReadonlyArray<Owner> =>
-    holdersOf(session).filter((other) => parentOf(other) === idOf(holder)).map((holder) => ({ session, holder }))
+    holdersOf(session).filter((other) => parentsOf(other).includes(idOf(holder))).map((holder) => ({ session, holder }))
   const seen = new Set<string>()
   const paths: Array<ReadonlyArray<Owner>> = [[own]]
   for (const path of paths) {
     const last = path.at(-1)!
     for (const next of last === own ? waitsFor(table, own) : [...waitsFor(table, last), ...forkedBy(last)]) {
-      if (ends.has(keyOf(next))) {
-        const isFirst = path.every((one) => parentOf(one.holder) === undefined || keyOf(one) <= keyOf(own))
+      if (next.session === own.session && ends.has(idOf(next.holder))) {
+        const isFirst = path.every((one) => !looks(one) || keyOf(one) <= keyOf(own))
         return isFirst ? path : undefined
       }
       if (seen.has(keyOf(next))) continue

@@ -4,7 +4,8 @@
  * Each fiber is an owner. The body of `withLock` has the same owner as the fiber that called it. A fiber that a body
  * forks is a different owner, whose name ends with the id of the body's owner: `#7/#5`. It may re-enter the locks in
  * whose bodies it runs, and no others. The log does not know of this: a lock is released when all fibers have left its
- * section.
+ * section. So the log may not know the body's owner, and the name then also has the nearest owner that it knows:
+ * `#9/#7/#5`.
  *
  * @internal
  */
@@ -79,6 +80,8 @@ export class Section {
 interface Place {
   readonly fiber: number
   readonly holder: string
+  /** The id of the owner of the innermost section around it that was not only re-entered. */
+  readonly logged: string
   /** The owner that was named for this body, or for one around it. */
   readonly named: string | undefined
   readonly section: Section
@@ -105,15 +108,20 @@ export const askerOf = (fiber: AnyFiber, name: string | undefined): Asker => {
 /** Returns the same holder during the whole lifetime of a fiber. */
 const holderOf = (fiber: number, place: Place | undefined): string => {
   if (place === undefined) return `#${fiber}`
-  return place.fiber === fiber ? place.holder : `#${fiber}/${idOf(place.holder)}`
+  if (place.fiber === fiber) return place.holder
+  const parent = idOf(place.holder)
+  return parent === place.logged ? `#${fiber}/${parent}` : `#${fiber}/${parent}/${place.logged}`
 }
 
 /** Returns an owner without the body in which it was forked. @internal */
 export const idOf = (holder: string): string => isNamed(holder) ? holder : holder.split("/", 1)[0]!
 
-/** Returns the id of the owner in whose body this one was forked. @internal */
-export const parentOf = (holder: string): string | undefined =>
-  isNamed(holder) || !holder.includes("/") ? undefined : holder.slice(holder.indexOf("/") + 1)
+/** Returns the ids of the owners in whose bodies this one was forked. @internal */
+export const parentsOf = (holder: string): ReadonlyArray<string> => {
+  if (isNamed(holder) || !holder.includes("/")) return []
+  const rest = holder.slice(holder.indexOf("/") + 1)
+  return [idOf(rest), ...parentsOf(rest)]
+}
 
 /** Returns the bodies around a place that have not ended, and forgets the others. */
 const around = (at: { around: Place | undefined }): Place | undefined => {
@@ -151,6 +159,7 @@ export const runIn = <A, E, R>(
     const here: Place = {
       fiber: id,
       holder: isNamed(holder) ? `#${id}/${holder}` : holder,
+      logged: place === undefined || section.held.holder === holder ? idOf(holder) : place.logged,
       named: isNamed(holder) ? holder : place?.named,
       section,
       around: place,
