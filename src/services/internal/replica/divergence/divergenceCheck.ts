@@ -247,11 +247,19 @@ export class DivergenceCheck<S, C, R> {
 
   /** Whether lenient digests have to confirm a difference. Release 0.2.0 has none, so its reports are final. */
   private needsLeniency(reports: Reports): boolean {
-    const { links, node } = this.port
-    const own = reports.get(node)
-    const isOld = (from: NodeId) => from !== node && (links()?.peer?.(from)?.protocol ?? firstLenient) < firstLenient
+    const own = reports.get(this.port.node)
     return !isLenient(own) && this.allowsLeniency() &&
-      ![...reports].some(([from, { kind }]) => kind === own?.kind && isOld(from))
+      ![...reports].some(([from, { kind }]) => kind === own?.kind && this.lacksLeniency(from))
+  }
+
+  private lacksLeniency(node: NodeId): boolean {
+    return node !== this.port.node && (this.port.links()?.peer?.(node)?.protocol ?? firstLenient) < firstLenient
+  }
+
+  /** Leaves out the exact digests beside a lenient one of this node. Their nodes have restarted, or missed a mark. */
+  private conclusive(reports: Reports): Reports {
+    const own = reports.get(this.port.node)
+    return new Map([...reports].filter(([from, { kind }]) => lenient + kind !== own?.kind || this.lacksLeniency(from)))
   }
 
   private report(report: Report): void {
@@ -294,9 +302,9 @@ export class DivergenceCheck<S, C, R> {
   /** Waits briefly for further reports, so that the message contains all of them. */
   private compare(index: number): void {
     const { alarm, halt, node, now } = this.port
-    const { confirm, own, reports, said } = this.mark(index)
+    const { confirm, own, reports: received, said } = this.mark(index)
     if (own === undefined || this.verdict !== undefined) return
-    const voters = this.voters()
+    const [voters, reports] = [this.voters(), this.conclusive(received)]
     if (now() - own.at < lookMillis && !voters.every((voter) => reports.has(voter))) return
     const report = reports.get(node)
     if (report !== undefined && isConfirmed(report, voters, reports)) confirm?.()
@@ -388,7 +396,8 @@ export class DivergenceCheck<S, C, R> {
     const slowest = Math.max(0, ...Array.from(last?.reports.values() ?? [], ({ millis }) => millis))
     const own = last?.reports.get(node)
     const isUnconfirmed = this.hasDiffered && own !== undefined && !isLenient(own) && this.allowsLeniency()
-    if (isUnconfirmed) return now() - this.ordered >= lookMillis
+    const isMixed = last !== undefined && this.conclusive(last.reports).size < last.reports.size
+    if (isUnconfirmed || isMixed) return now() - this.ordered >= lookMillis
     if (now() - this.ordered < Math.max(isMissed ? patienceMillis : markMillis, rarity * slowest)) return false
     return isMissed || last?.own?.revision !== revision
   }
