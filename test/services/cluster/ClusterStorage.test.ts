@@ -73,6 +73,19 @@ const receive = (...shards: ReadonlyArray<number>) =>
   )
 
 describe("ClusterStorage: messages", () => {
+  story(
+    "a caller reads its reply from the storage if the shard has left since it began to save",
+    (a) =>
+      a(Effect.gen(function*() {
+        const [all, request] = [yield* MessageStorage, yield* question({ text: "where?" })]
+        yield* save(request)
+        yield* all.unregisterShardReplyHandlers(shard(1))
+        const waiting = yield* Effect.fork(Effect.timeout(all.registerReplyHandler(request), 1_000))
+        yield* adjust(1_000)
+        expect((yield* Effect.flip(Fiber.join(waiting)))._tag).toBe("EntityNotAssignedToRunner")
+      }))
+  )
+
   story("are delivered once, in the order in which any node saved them", (a, b) =>
     Effect.gen(function*() {
       for (const text of ["1", "2", "3"]) yield* a(save(yield* question({ text })))

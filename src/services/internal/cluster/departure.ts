@@ -102,6 +102,37 @@ export const withRemoteCalls = (storage: Storage, calls: RemoteCalls): Storage =
   }
 }
 
+/**
+ * Returns a storage that sends a caller to the stored replies if its runner has given up the shard during the save.
+ *
+ * The package decides before the save that a request is local, and a save waits through an outage. The caller would then
+ * wait for a local reply, while another runner handles the request.
+ */
+export const withMovedShards = (storage: Storage): Storage => {
+  const releases = new Map<string, number>()
+  const releasesOf = (shard: EntityAddress["shardId"]) => releases.get(shard.toString()) ?? 0
+  const releasesBefore = new WeakMap<object, number>()
+  return {
+    ...storage,
+    saveRequest: (message) =>
+      Effect.suspend(() => {
+        releasesBefore.set(message, releasesOf(message.envelope.address.shardId))
+        return storage.saveRequest(message)
+      }),
+    unregisterShardReplyHandlers: (shard) =>
+      Effect.suspend(() => {
+        releases.set(shard.toString(), releasesOf(shard) + 1)
+        return storage.unregisterShardReplyHandlers(shard)
+      }),
+    registerReplyHandler: (message) =>
+      Effect.suspend(() => {
+        const { address } = message.envelope
+        const hasMoved = (releasesBefore.get(message) ?? Infinity) < releasesOf(address.shardId)
+        return hasMoved ? new EntityNotAssignedToRunner({ address }) : storage.registerReplyHandler(message)
+      })
+  }
+}
+
 /** Whether a server that closes has caused an interruption. It may be the server of a runner or of an entity. */
 export const isByServer = (cause: Cause.Cause<unknown>): boolean =>
   HashSet.has(Cause.interruptors(cause), fiberIdTransientInterrupt)

@@ -21,7 +21,13 @@ import * as Durations from "../../../time/Durations.js"
 import type { StartError } from "../../ReplicatedStateMachine.js"
 import { Consensus } from "../../ReplicatedStateMachine.js"
 import { messagesMachine } from "./codecs.js"
-import { remoteCallsOf, withoutFalseInterrupts, withRemoteCalls, withResumptions } from "./departure.js"
+import {
+  remoteCallsOf,
+  withMovedShards,
+  withoutFalseInterrupts,
+  withRemoteCalls,
+  withResumptions
+} from "./departure.js"
 import type { Command, CommandOf, Origin, State, Waiting } from "./messages.js"
 import { waitingOf } from "./messages.js"
 import * as Proposals from "./proposals.js"
@@ -195,7 +201,7 @@ export const make = (
         replica.read(({ requests }) => !requests.has(String(id)) || requests.get(String(id))!.key !== undefined),
         () => true
       )
-    const guarded = withRemoteCalls(withRefusals(storage, generator), remoteCallsOf(consensus))
+    const guarded = withRemoteCalls(withRefusals(withMovedShards(storage), generator), remoteCallsOf(consensus))
     return withoutFalseInterrupts(withResumptions(guarded, generator), isRepeatable, now)
   })
 
