@@ -30,10 +30,12 @@ export interface Config {
    * state, so neither with the checker nor with the simulator. Defaults to false.
    */
   readonly isInPlace?: boolean | undefined
+  /** @internal */
+  readonly packRounds?: number | undefined
 }
 
 type Out = Outbox<Words>
-type Settings = { readonly [K in Exclude<keyof Config, "patience">]-?: NonNullable<Config[K]> }
+type Settings = { readonly [K in Exclude<keyof Config, "packRounds" | "patience">]-?: NonNullable<Config[K]> } & Config
 
 /**
  * Maximum number of rounds that a peer may be ahead in the messages that are kept. Later ones are requested when they
@@ -74,7 +76,7 @@ export class Rounds {
     // a single node needs no messages
     const isAlone = self.nodes.length === 1
     const since = isAlone ? round : work.since
-    const sent = withSent(isAlone ? { own: [] } : work, said, this.config.isInPlace)
+    const sent = withSent(isAlone ? { own: [] } : work, said, this.config)
     if (round > 0 && round % this.config.every === 0) {
       out.persist({ _tag: "Kept", checkpoint: { job, round, state: copyOf(state), own: sentAfter(sent, 0), since } })
     }

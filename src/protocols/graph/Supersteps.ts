@@ -45,10 +45,9 @@ type Out = Outbox<Words>
  * @since 0.1.0
  * @category constructors
  */
-export const protocol = (
-  { compute, every = Infinity, isInPlace = false, patience = 1_000 }: Config
-): Protocol<Words> => {
-  const rounds = new Rounds({ compute, every, isInPlace })
+export const protocol = (config: Config): Protocol<Words> => {
+  const { compute, every = Infinity, isInPlace = false, packRounds, patience = 1_000 } = config
+  const rounds = new Rounds({ compute, every, isInPlace, packRounds })
   return {
     name: "supersteps",
     durable: {

@@ -5,10 +5,12 @@
 import type { Column, Said } from "../Computation.js"
 
 /**
- * The messages of `packRounds` rounds. Each is its number of counts, the counts, its number of columns, and the columns.
+ * The messages of some rounds. Each is its number of counts, the counts, its number of columns, and the columns.
  * A column is its class, its length and its elements, or `isLong` for the next one of `long`.
  */
 export interface Pack {
+  /** The same in all packs of a job. */
+  readonly rounds: number
   readonly numbers: Float64Array
   readonly long: ReadonlyArray<Column>
 }
@@ -19,7 +21,6 @@ interface Sent {
   readonly own: ReadonlyArray<Said>
 }
 
-const packRounds = 64
 /** A longer column can take less memory as it is. */
 const longestPacked = 24
 const isLong = -1
@@ -42,10 +43,10 @@ const pack = (messages: ReadonlyArray<Said>): Pack => {
       }
     }
   }
-  return { numbers: new Float64Array(numbers), long }
+  return { rounds: messages.length, numbers: new Float64Array(numbers), long }
 }
 
-const unpack = ({ long, numbers }: Pack): ReadonlyArray<Said> => {
+const unpack = ({ long, numbers, rounds }: Pack): ReadonlyArray<Said> => {
   let at = 0
   let taken = 0
   const next = (): number => numbers[at++]!
@@ -54,14 +55,18 @@ const unpack = ({ long, numbers }: Pack): ReadonlyArray<Said> => {
     const kind = next()
     return kind === isLong ? long[taken++]! : new classes[kind]!(list(next))
   }
-  return Array.from({ length: packRounds }, () => {
+  return Array.from({ length: rounds }, () => {
     const counts = list(next)
     return { columns: list(column), counts }
   })
 }
 
 /** Adds the message of the next round. `isInPlace` appends to the list of packs itself, which saves a copy of it. */
-export const withSent = ({ own, packs = [] }: Sent, said: Said, isInPlace: boolean): Required<Sent> => {
+export const withSent = (
+  { own, packs = [] }: Sent,
+  said: Said,
+  { isInPlace, packRounds = 64 }: { readonly isInPlace: boolean; readonly packRounds?: number | undefined }
+): Required<Sent> => {
   if (own.length < packRounds) return { packs, own: [...own, said] }
   const all = isInPlace ? packs as Array<Pack> : [...packs] // only the latest state uses the list
   let at = 0
@@ -72,6 +77,7 @@ export const withSent = ({ own, packs = [] }: Sent, said: Said, isInPlace: boole
 
 /** Returns the messages without the first `skipped` ones. */
 export const sentAfter = ({ own, packs = [] }: Sent, skipped: number): ReadonlyArray<Said> => {
+  const packRounds = packs[0]?.rounds ?? 1
   const first = Math.min(packs.length, Math.floor(skipped / packRounds))
   return [...packs.slice(first).flatMap(unpack), ...own].slice(skipped - first * packRounds)
 }

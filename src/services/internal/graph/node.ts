@@ -60,7 +60,8 @@ export const make = (
         compute,
         every: checkpointEvery,
         patience: Duration.toMillis(resendInterval),
-        isInPlace: true
+        isInPlace: true,
+        packRounds: options.packRounds
       }),
       node,
       nodes,

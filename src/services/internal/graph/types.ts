@@ -146,4 +146,6 @@ export interface Options {
   readonly patience?: Duration.DurationInput | undefined
   /** How long a node waits before it asks for missing messages. Defaults to 1 second. */
   readonly resendInterval?: Duration.DurationInput | undefined
+  /** @internal */
+  readonly packRounds?: number | undefined
 }

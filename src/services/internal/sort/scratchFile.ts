@@ -4,6 +4,7 @@
  *
  * @internal
  */
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as fsp from "node:fs/promises"
 import * as path from "node:path"
@@ -18,6 +19,13 @@ export interface Scratch {
   readonly close: Effect.Effect<void>
 }
 
+/** What opens the files. A simulation replaces it. */
+export class ScratchFiles extends Context.Reference<ScratchFiles>()("synod/internal/ScratchFiles", {
+  defaultValue: () => ({ open: openFile })
+}) {}
+
+const open = (name: string) => Effect.flatMap(ScratchFiles, (files) => files.open(name))
+
 /** Opens two files, or none. */
 export const openTwo = (name: string): Effect.Effect<readonly [Scratch, Scratch], DatasetError> =>
   Effect.flatMap(open(name), (first) =>
@@ -26,7 +34,7 @@ export const openTwo = (name: string): Effect.Effect<readonly [Scratch, Scratch]
       Effect.tapError(() => first.close)
     ))
 
-const open = (name: string): Effect.Effect<Scratch, DatasetError> => {
+const openFile = (name: string): Effect.Effect<Scratch, DatasetError> => {
   const attempt = <A>(body: () => Promise<A>): Effect.Effect<A, DatasetError> =>
     Effect.tryPromise({
       try: body,

@@ -13,7 +13,8 @@ export const graph = group("graph", [silent], (run) => {
     graph: grid(rows, columns),
     checkpointEvery: draws.pick([undefined, 1, 2, 3]),
     resendInterval: tempo,
-    patience: tempo * draws.size(3, 30)
+    patience: tempo * draws.size(3, 30),
+    packRounds: draws.size(1, 4)
   }
   const distance = (a: number, b: number) =>
     Math.abs(a % columns - b % columns) + Math.abs(Math.floor(a / columns) - Math.floor(b / columns))
