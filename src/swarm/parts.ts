@@ -4,10 +4,15 @@ import { multiPaxos, pbft, raft } from "./foundations/algorithms.js"
 import { sharedLog } from "./foundations/sharedLog.js"
 import type { Configuration, Foundation, Workload } from "./Workload.js"
 import { actors } from "./workloads/actors/actors.js"
+import { crashes } from "./workloads/actors/crashes.js"
 import { commit } from "./workloads/commit.js"
 import { durable } from "./workloads/durable/durable.js"
+import { upkeep } from "./workloads/durable/upkeep.js"
+import { divergence } from "./workloads/groups/divergence.js"
 import { exclusion } from "./workloads/groups/exclusion.js"
 import { graph } from "./workloads/groups/graph.js"
+import { reentry } from "./workloads/groups/reentry.js"
+import { releases } from "./workloads/groups/releases.js"
 import { sort } from "./workloads/groups/sort.js"
 import { http } from "./workloads/http/http.js"
 import { elections } from "./workloads/locks/elections.js"
@@ -41,11 +46,29 @@ export const workloads: ReadonlyArray<Workload> = [
   durable
 ]
 
-/** Services without a replica. One of them runs beside the workloads of every tenth seed. */
-export const groups: ReadonlyArray<Workload> = [exclusion, sort, graph]
+/** Small workloads, most of them on nodes of their own. One of them runs beside the workloads of three seeds in ten. */
+export const groups: ReadonlyArray<Workload> = [
+  exclusion,
+  sort,
+  graph,
+  upkeep,
+  releases,
+  releases,
+  releases,
+  divergence,
+  reentry,
+  crashes
+]
 
 /** Draws at most one of the `groups` that fits beside the main workloads. */
-export const drawGroup = (draws: Draws, shape: Configuration, main: ReadonlyArray<Workload>): ReadonlyArray<Workload> =>
-  (draws.chance(0.1) ? [draws.pick(groups)] : []).filter((group) =>
-    group.fits(shape) && main.every(({ name, service = name }) => service !== group.service)
+export const drawGroup = (
+  draws: Draws,
+  shape: Configuration,
+  main: ReadonlyArray<Workload>
+): ReadonlyArray<Workload> => {
+  // a group with a service runs at the members
+  const fitting = groups.filter(({ fits, service }) =>
+    fits(shape) && (service === undefined || main.every((one) => !one.isAlone && (one.service ?? one.name) !== service))
   )
+  return draws.chance(0.3) ? [draws.pick(fitting)] : []
+}

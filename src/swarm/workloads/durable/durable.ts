@@ -36,7 +36,7 @@ const refTo = (id: string) =>
       declared: site.types.get("Journal")!.type.declared
     }, id))
 
-const drawOptions = ({ allows, configuration: { tempo }, draws }: Run) => ({
+export const drawOptions = ({ allows, configuration: { tempo }, draws }: Run) => ({
   timeout: tempo * draws.size(3, 30),
   lostAfter: tempo * draws.size(2, 12),
   handoverTimeout: draws.size(1, 2 * tempo),

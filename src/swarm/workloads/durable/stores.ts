@@ -22,7 +22,7 @@ export const drawStore = (run: Run): (node: string) => Store => {
   return () => layerWith({ partitions })
 }
 
-const inMemory = (run: Run, partitions: number): (node: string) => Store => {
+export const inMemory = (run: Run, partitions: number) => {
   const { configuration: { options, tempo }, draws } = run
   const [slowest, loss] = [draws.size(1, tempo / 4), draws.pick([0, 0.02, 0.1])]
   const former = new Set<string>()
@@ -36,7 +36,7 @@ const inMemory = (run: Run, partitions: number): (node: string) => Store => {
       const isLost = !run.isHealed() && draws.chance(loss)
       return isLost ? new ActorStore.ActorStoreError({ detail: "the connection has ended" }) : Effect.void
     })
-  return (name) =>
+  return (name: string) =>
     Layer.scoped(
       ActorStore.ActorStore,
       Effect.gen(function*() {
