@@ -36,7 +36,7 @@ const group = (inFlight: number, operations: number): Group => ({
   settings: { "in flight": inFlight, stores: 2, keys },
   implementations: [
     { name: "TwoPhaseCommit", role: "ours", version: versionOf("effect"), start: startSynod(inFlight) },
-    byHand("two PostgreSQL servers and a decision log", inFlight),
+    { ...byHand("two PostgreSQL servers and a decision log", inFlight), share: Math.min(1, 2_000 / operations) },
     { name: "three plain logs", role: "floor", version: process.version, start: startFloor(inFlight) }
   ]
 })
