@@ -44,13 +44,14 @@ export const cancellable = (connection: Connection, cancel: Effect.Effect<void>)
   ...wrap(
     connection,
     (text, execute) =>
-      Effect.uninterruptibleMask((restore) =>
-        Effect.flatMap(Effect.forkDaemon(execute(text)), (fiber) =>
-          Effect.onInterrupt(
-            restore(Effect.fromFiber(fiber)),
-            () => Effect.raceFirst(Effect.interruptible(fiber.await), Effect.interruptible(cancel))
-          ))
-      )
+      Effect.async((resume) => {
+        // a child fiber would copy the FiberRefs of the work, and merge them back
+        const fiber = Effect.runFork(execute(text))
+        fiber.addObserver(resume)
+        return Effect.suspend(() =>
+          Effect.raceFirst(Effect.interruptible(Effect.asVoid(fiber.await)), Effect.interruptible(cancel))
+        )
+      })
   ),
   executeStream: (...all) => connection.executeStream(...all)
 })

@@ -21,6 +21,7 @@ import * as Scope from "effect/Scope"
 import { Socket } from "node:net"
 import type { Duplex } from "node:stream"
 import type * as Pg from "pg"
+import * as Fibers from "../edition/Fibers.js"
 import { execute, executeAll, executeAtomically, loginOf, sqlError } from "../edition/Postgres.js"
 import { codeOf } from "./sql.js"
 
@@ -189,7 +190,7 @@ const ownSession = (client: Pg.PoolClient): Session => {
 export const reserve = (sql: SqlClient): Effect.Effect<Connection, SqlError, Scope.Scope> =>
   Effect.uninterruptibleMask((restore) =>
     // a Scope that is closed already runs the finalizer at once
-    Effect.flatMap(Effect.forkDaemon(sql.reserve), (fiber) => restore(Effect.fromFiber(fiber)))
+    Effect.flatMap(Effect.forkDaemon(sql.reserve), (fiber) => restore(Effect.flatten(Fibers.exitOf(fiber))))
   )
 
 /**

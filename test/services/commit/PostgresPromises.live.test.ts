@@ -173,6 +173,20 @@ describe.skipIf(binaries() === undefined)("the promise of a participant in Postg
       }))
   )
 
+  it.scopedLive.each(["ROLE", "SESSION AUTHORIZATION"])(
+    "a branch belongs to the role of the client, although an earlier user of its connection has set a %s",
+    (setting) =>
+      Effect.gen(function*() {
+        const { admin } = yield* fresh
+        const sql = yield* clientOf("own", server.port, { max: 1 })
+        const participant = yield* participantOf(sql)
+        yield* sql.unsafe(`SET ${setting} tenant`)
+        yield* participant.prepare(txOf(1), [add])
+        expect(yield* admin`SELECT owner FROM pg_prepared_xacts`).toEqual([{ owner: "synod" }])
+        yield* participant.abort(txOf(1))
+      })
+  )
+
   it.scopedLive("a deferred trigger runs with the role of the work", () =>
     Effect.gen(function*() {
       const { admin } = yield* fresh

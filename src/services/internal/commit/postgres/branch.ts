@@ -16,7 +16,7 @@ import * as Durations from "../../../../time/Durations.js"
 import type { TxId } from "../../../AtomicCommit.js"
 import { VoteNo } from "../../../AtomicCommit.js"
 import type { Access } from "./connections.js"
-import { database, Work, written } from "./work.js"
+import { database, instant, Work, written } from "./work.js"
 
 /** SQLSTATEs that matter here. @internal */
 export const code = {
@@ -31,8 +31,7 @@ export const code = {
  * SQL that names a backend during one transaction. The start of the transaction tells it from a later process with the
  * same pid. @internal
  */
-export const backendOf = (pid: string, start: string): string =>
-  `${pid} || ' ' || (extract(epoch FROM ${start}) * 1000000)::bigint`
+export const backendOf = (pid: string, start: string): string => `concat(${pid}, ' ', ${instant(start)})`
 
 const ownBackend = `${backendOf("pg_backend_pid()", "now()")} AS backend`
 
@@ -73,35 +72,62 @@ export interface Branch {
  */
 export const prepare = (access: Access, branch: Branch): Effect.Effect<"Prepared" | "ReadOnly", VoteNo> =>
   Effect.uninterruptibleMask((restore) =>
-    Effect.gen(function*() {
-      const connection = yield* restore(access.admit(branch.name, branch.tx))
-      // a late request to cancel can hit the first attempt, and an open transaction must not return to the pool
-      const rollback = Effect.ignore(Effect.retry(execute(connection, "ROLLBACK"), { times: 2 }))
-      let isStandby = false
-      const backend = yield* Effect.gen(function*() {
-        const [begun] = (yield* executeAll(connection, begin(branch.name))).flat()
-        isStandby = begun?.["standby"] === true
-        access.isReplicated = begun?.["replicated"] === true
-        const own = cancellable(connection, cancelling(access, String(begun?.["backend"])))
-        const work = new Work(access.sql, own, String(begun?.["database"]))
-        const answer = yield* work.run(restore(branch.work), branch.outcome)
-        const isReadOnly = answer === "ReadOnly" && !(yield* hasWritten(connection, begun, work))
-        if (isStandby && !isReadOnly) return yield* new VoteNo({ reason: "the server is a standby" })
-        return isReadOnly ? undefined : yield* restore(conclude(own, begun, branch.role))
-      }).pipe(Effect.onError((cause) =>
-        // the address may lead to the primary by now
-        isStandby || codeOf(Cause.squash(cause)) === readOnly
-          ? Effect.zipRight(rollback, terminateSelf(connection))
-          : rollback
-      ))
-      if (backend === undefined) return yield* Effect.as(execute(connection, "COMMIT"), "ReadOnly" as const)
-      const isPrepared = yield* Effect.tapError(
-        prepareTransaction(connection, branch.name),
-        () => Effect.sync(() => branch.onUnsure(backend))
-      )
-      return isPrepared ? "Prepared" as const : yield* new VoteNo({ reason: rolledBack })
-    })
+    Effect.flatMap(
+      restore(access.admit(branch.name, branch.tx)),
+      (connection) =>
+        Effect.flatMap(runWork(access, branch, connection, restore), (backend) => end(branch, connection, backend))
+    )
   ).pipe(Effect.scoped, Effect.catchAllCause((cause) => Effect.fail(refused(Cause.squash(cause)))))
+
+/**
+ * Begins a transaction, and runs the work in it. Returns its backend, or undefined if there is nothing to prepare. After
+ * a failure the transaction is rolled back.
+ */
+const runWork = (
+  access: Access,
+  branch: Branch,
+  connection: Connection,
+  restore: <A, E>(effect: Effect.Effect<A, E>) => Effect.Effect<A, E>
+): Effect.Effect<string | undefined, unknown> => {
+  let isStandby = false
+  const worked = Effect.flatMap(executeAll(connection, begin(branch.name)), (rows) => {
+    const [begun] = rows.flat()
+    isStandby = begun?.["standby"] === true
+    access.isReplicated = begun?.["replicated"] === true
+    const own = cancellable(connection, Effect.suspend(() => cancelling(access, String(begun?.["backend"]))))
+    const work = new Work(access.sql, own, String(begun?.["database"]))
+    const concluded = (): Effect.Effect<string, SqlError | VoteNo> =>
+      isStandby ? new VoteNo({ reason: "the server is a standby" }) : restore(conclude(own, begun, branch.role))
+    return Effect.flatMap(work.run(restore(branch.work), branch.outcome), (answer) =>
+      answer === "ReadOnly"
+        ? Effect.flatMap(hasWritten(connection, begun, work), (has) => has ? concluded() : Effect.succeed(undefined))
+        : concluded())
+  })
+  return Effect.onError(worked, (cause) => {
+    // a late request to cancel can hit the first attempt, and an open transaction must not return to the pool
+    const rollback = Effect.ignore(Effect.retry(execute(connection, "ROLLBACK"), { times: 2 }))
+    // the address may lead to the primary by now
+    return isStandby || codeOf(Cause.squash(cause)) === readOnly
+      ? Effect.zipRight(rollback, terminateSelf(connection))
+      : rollback
+  })
+}
+
+/** Prepares the transaction of a backend, or commits one that has nothing to prepare. */
+const end = (
+  branch: Branch,
+  connection: Connection,
+  backend: string | undefined
+): Effect.Effect<"Prepared" | "ReadOnly", SqlError | VoteNo> => {
+  if (backend === undefined) return Effect.as(execute(connection, "COMMIT"), "ReadOnly" as const)
+  return Effect.matchEffect(prepareTransaction(connection, branch.name), {
+    onSuccess: (isPrepared) => isPrepared ? Effect.succeed("Prepared" as const) : new VoteNo({ reason: rolledBack }),
+    onFailure: (error) => {
+      branch.onUnsure(backend)
+      return Effect.fail(error)
+    }
+  })
+}
 
 /** Fails if a statement that failed has undone the writes of others. */
 const hasWritten = (
@@ -132,13 +158,18 @@ const conclude = (
     [
       "SET CONSTRAINTS ALL IMMEDIATE",
       ...restoreRole(begun),
-      "SET LOCAL SESSION AUTHORIZATION DEFAULT",
-      `SET LOCAL ROLE ${identifier(role)}`,
+      ...takeRole(begun, role),
       `SELECT ${marks}`
     ]
   ).pipe(Effect.flatMap((row) =>
     row === undefined ? new VoteNo({ reason: rolledBack }) : Effect.succeed(String(row["backend"]))
   ))
+
+/** Follows `restoreRole`, after which most connections have the role already. */
+const takeRole = (begun: Row | undefined, role: string): ReadonlyArray<string> =>
+  begun?.["role"] === "none" && begun["login"] === role
+    ? []
+    : ["SET LOCAL SESSION AUTHORIZATION DEFAULT", `SET LOCAL ROLE ${identifier(role)}`]
 
 /** A function may have set a role for the session, which the next user of the connection would have. */
 const restoreRole = (begun: Row | undefined): ReadonlyArray<string> => [

@@ -162,30 +162,37 @@ export class Branches {
   /** Ends a branch for good. */
   private end(command: Command, tx: TxId): Effect.Effect<void, Transient> {
     const name = this.names.of(tx)
-    return Effect.gen(this, function*() {
+    const sent = Effect.suspend(() => {
       if (this.undecided.delete(tx)) this.remember(tx, command)
-      const isThere = yield* this.send(command, tx)
+      return this.send(command, tx)
+    })
+    const confirmed = Effect.flatMap(sent, (isThere): Effect.Effect<void, SqlError | Transient> => {
       if (isThere) this.prepared.delete(tx)
       const isMissed = !isThere && command === "COMMIT"
-      if ((isMissed || this.access.isReplicated) && this.own(yield* this.access.durable).includes(tx)) {
-        return yield* new Transient({ reason: "it is prepared again, as after a failover" })
+      const finish = (): Effect.Effect<void> => {
+        this.problem = undefined
+        this.ended(tx, command === "COMMIT")
+        return this.prepared.delete(tx) && isMissed ? Effect.logWarning(vanished(name)) : Effect.void
       }
-      this.problem = undefined
-      this.ended(tx, command === "COMMIT")
-      if (this.prepared.delete(tx) && isMissed) yield* Effect.logWarning(vanished(name))
-    }).pipe(
-      Effect.mapError((error) => error instanceof Transient ? error : transient(error)),
-      Effect.tapError((error) => this.report(name, error))
-    )
+      if (!isMissed && !this.access.isReplicated) return finish()
+      return Effect.flatMap(
+        this.access.durable,
+        (all): Effect.Effect<void, Transient> =>
+          this.own(all).includes(tx) ? new Transient({ reason: "it is prepared again, as after a failover" }) : finish()
+      )
+    })
+    return Effect.catchAll(confirmed, (cause) => {
+      const error = cause instanceof Transient ? cause : transient(cause)
+      return Effect.zipRight(this.report(name, error), Effect.fail(error))
+    })
   }
 
-  /** Returns whether the branch existed. */
-  private send(command: Command, tx: TxId): Effect.Effect<boolean, SqlError> {
-    return Effect.exists(this.names.all(tx), (name) =>
-      Effect.matchEffect(endPrepared(this.access, command, name), {
-        onSuccess: () => Effect.succeed(true),
-        onFailure: (error) => codeOf(error) === code.undefinedObject ? Effect.succeed(false) : Effect.fail(error)
-      }))
+  /** Returns whether the branch existed under one of its names. */
+  private send(command: Command, tx: TxId, [name, ...others] = this.names.all(tx)): Effect.Effect<boolean, SqlError> {
+    return name === undefined ? Effect.succeed(false) : Effect.matchEffect(endPrepared(this.access, command, name), {
+      onSuccess: () => Effect.succeed(true),
+      onFailure: (error) => codeOf(error) === code.undefinedObject ? this.send(command, tx, others) : Effect.fail(error)
+    })
   }
 
   private remember(tx: TxId, command: Command): void {

@@ -15,7 +15,7 @@ import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import type * as Exit from "effect/Exit"
 import * as Schedule from "effect/Schedule"
-import type * as Scope from "effect/Scope"
+import * as Scope from "effect/Scope"
 import { randomInt } from "node:crypto"
 import { sqlError } from "../../../../edition/Postgres.js"
 import * as Sides from "../../../../edition/Sides.js"
@@ -136,21 +136,20 @@ export class Access {
   /** Returns a connection for the work of a branch, when there is another one that can end other branches. */
   admit(name: string, tx: TxId): Effect.Effect<Connection, SqlError, Scope.Scope> {
     const branch = { tx, isWorking: true }
-    const enter = Effect.acquireRelease(Effect.sync(() => this.branches.set(name, branch)), () =>
-      Effect.sync(() => {
-        branch.isWorking = false
-        this.spare.settle()
-      }))
-    const ready = Effect.flatMap(
-      enter,
-      () => !this.spare.isHeld && (this.mayWait || this.further !== undefined) ? this.open : Effect.void
-    )
-    // our own connections may have taken a place that the server had for the pool
-    const connection = Effect.retry(reserve(this.sql), {
-      while: (error) => codeOf(error) === tooManyConnections,
-      schedule: Schedule.spaced(20),
-      times: 250
+    const leave = Effect.sync(() => {
+      branch.isWorking = false
+      this.spare.settle()
     })
+    // `acquireRelease` would compare and restore all FiberRefs
+    const ready = Effect.flatMap(Effect.flatMap(Effect.scope, (scope) => Scope.addFinalizer(scope, leave)), () => {
+      this.branches.set(name, branch)
+      return !this.spare.isHeld && (this.mayWait || this.further !== undefined) ? this.open : Effect.void
+    })
+    // our own connections may have taken a place that the server had for the pool
+    const isCrowded = (error: SqlError): boolean => codeOf(error) === tooManyConnections
+    const again = () => Effect.retry(reserve(this.sql), { while: isCrowded, schedule: Schedule.spaced(20), times: 249 })
+    // a schedule is started only when needed, because this costs more than taking a connection
+    const connection = Effect.catchIf(reserve(this.sql), isCrowded, () => Effect.delay(again(), 20))
     return this.inTurn(this.examine.pipe(Effect.zipRight(ready), Effect.zipRight(connection)))
   }
 
@@ -187,8 +186,15 @@ export class Access {
 
   /** Whether work may wait for a branch of another transaction. */
   private get mayWait(): boolean {
-    const all = [...this.branches.values()]
-    return all.some(({ isWorking }) => isWorking) && all.some(({ tx }) => tx !== all[0]!.tx)
+    let first: TxId | undefined
+    let isAnyWorking = false
+    let areSeveral = false
+    for (const { isWorking, tx } of this.branches.values()) {
+      isAnyWorking ||= isWorking
+      areSeveral ||= tx !== (first ??= tx)
+      if (isAnyWorking && areSeveral) return true
+    }
+    return false
   }
 }
 

@@ -19,8 +19,14 @@ import { VoteNo } from "../../../AtomicCommit.js"
 import type { Command } from "./commands.js"
 import { commandsOf } from "./commands.js"
 
+/**
+ * SQL for a time as a text that no setting changes. The server plans the queries of each branch anew, and takes longer
+ * for arithmetic and for `||` than for plain functions.
+ */
+export const instant = (time: string): string => `encode(timestamptz_send(${time}), 'hex')`
+
 /** A column that is equal for all connections to one database of a running server. */
-export const database = "extract(epoch FROM pg_postmaster_start_time()) || ' ' || current_database() AS database"
+export const database = `concat(${instant("pg_postmaster_start_time()")}, ' ', current_database()) AS database`
 
 /**
  * A column that says whether the transaction has written or locked a row. Writes to temporary tables cannot be prepared,
