@@ -10,7 +10,7 @@ import { StateDisk } from "synod/lab/testing/internal/states/StateDisk"
 import * as Network from "synod/network/Network"
 import * as DiskKeyValue from "synod/services/DiskKeyValue"
 import * as DiskMap from "synod/services/DiskMap"
-import { OtherDevice } from "synod/services/internal/replica/disk/lmdb/device"
+import { OtherDevice, type Root } from "synod/services/internal/replica/disk/lmdb/device"
 import { KeyValue } from "synod/services/KeyValue"
 import * as Raft from "synod/services/Raft"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
@@ -101,3 +101,18 @@ it.live("a map that is closed sets no timer", () =>
     timers.mockRestore()
     expect(length).toBe(0)
   })))
+
+it.live("a map collects its changes also between two commits", () =>
+  simulated(Effect.scoped(Effect.gen(function*() {
+    const device = new StateDisk(Choice.random(1), { collectMillis: 100, delayMillis: 20 }).device()
+    const opens = vi.spyOn(device, "open")
+    const { data, write } = yield* Effect.provideService(DiskMap.engine.open("/state"), OtherDevice, device)
+    const root = yield* Effect.promise<Root>(() => opens.mock.results[0]!.value)
+    const commits = vi.spyOn(root, "batch")
+    for (let i = 0; i < 1_000; i++) {
+      write(() => data.set("key", String(i)))
+      yield* Effect.sleep(1)
+    }
+    expect(commits.mock.calls.length).toBeGreaterThan(5)
+    expect(commits.mock.calls.length).toBeLessThanOrEqual(10)
+  }))))

@@ -178,7 +178,8 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
       for (const version of this.lent) this.takeBack(version)
       root.resetReadTxn()
       backlog.closed.splice(0, groups.length)
-      if (backlog.weight > 0) this.beginAfter(0)
+      // each commit writes the upper pages of the trees again, and the journal waits behind its sync
+      if (backlog.weight > 0) this.beginAfter(backlog.closed.length > 0 ? 0 : this.device.collectMillis)
     })
   }
 

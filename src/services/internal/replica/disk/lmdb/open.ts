@@ -95,7 +95,7 @@ export const openRoot = async (path: string, readOnly = false): Promise<Root> =>
 
 /** The package `lmdb` with its files. */
 export const fileDevice: Device = {
-  collectMillis: 50,
+  collectMillis: 250,
   groupWeight,
   pieceBytes: 262_144,
   open: openRoot,
