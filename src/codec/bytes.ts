@@ -356,13 +356,13 @@ export class Reader {
   }
 
   /**
-   * Like `blob`, but returns a view if the bytes are most of an array that is never written again.
+   * Like `blob`, but returns a view if the array is never written again, and is less than `factor` times as long.
    *
    * @internal
    */
-  keptBlob(): Uint8Array {
+  keptBlob(factor = 2): Uint8Array {
     const n = this.varint()
-    return keptOf(this.bytes, this.skip(n), n)
+    return keptOf(this.bytes, this.skip(n), n, factor)
   }
 
   /**

@@ -53,10 +53,11 @@ export const final = <A extends Uint8Array>(bytes: A): A => {
 }
 
 /**
- * Returns a range that stays as it is. It is a view if the array is final, and if that keeps less than twice the length
- * in memory. V8 collects its whole heap after each 64 MB of new arrays, so a copy costs more than copying.
+ * Returns a range that stays as it is. It is a view if the array is final, and if that keeps less than `factor` times the
+ * length in memory. V8 collects its whole heap after each 64 MB of new arrays,
+ * so a copy costs more than copying.
  */
-export const keptOf = (bytes: Uint8Array, at: number, n: number): Uint8Array =>
-  n >= viewedBytes && 2 * n > bytes.buffer.byteLength && finals.has(bytes)
+export const keptOf = (bytes: Uint8Array, at: number, n: number, factor: number): Uint8Array =>
+  n >= viewedBytes && factor * n > bytes.buffer.byteLength && finals.has(bytes)
     ? new Uint8Array(bytes.buffer, bytes.byteOffset + at, n)
     : copyOf(bytes, at, n)

@@ -52,7 +52,7 @@ export interface Pages extends PageReader, PageWriter {
    * at most `bytes`, or one page. Missing pages are skipped.
    */
   readonly preload: (names: ReadonlyArray<PageName>, bytes: number) => Effect.Effect<void>
-  /** Computes the names of long pages outside the event loop, so that a `write` of the same objects takes less time. */
+  /** @deprecated It does nothing. Handing a page to another thread costs more than the hash that `write` computes. */
   readonly prepare: (pages: ReadonlyArray<Page>) => Effect.Effect<void>
   /**
    * Adds a page unless it exists, and returns its name. The page is durable when the next `flush` completes. Writing is

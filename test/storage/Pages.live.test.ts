@@ -212,26 +212,6 @@ describe("pages in files", () => {
       expect(lengths).toEqual([2 * 3_004, 3_004, 3_004])
     }))
 
-  it.scoped("gives prepared pages the names that they have without it, and does not hash them again", () =>
-    Effect.gen(function*() {
-      const made = (children: ReadonlyArray<PageName>) =>
-        [10, 20_000, 20_000, 300_000].map((length, i) => ({ children, bytes: new Uint8Array(length).fill(i) }))
-      const plain = yield* use(
-        fileStorage(yield* temporary),
-        (pages) => Effect.sync(() => made([image(pages, [1])]).map(pages.write))
-      )
-      yield* use(fileStorage(yield* temporary), (pages) =>
-        Effect.gen(function*() {
-          const all = made([image(pages, [1])])
-          yield* pages.prepare(all)
-          expect(all.map(pages.write)).toEqual(plain)
-          expect(plain.map((name) => pages.read(name).bytes.at(-1))).toEqual([0, 1, 2, 3])
-          // only a hash would notice this
-          for (const { bytes } of all) bytes[0] = 9
-          expect(all.map((page, i) => pages.write(page) === plain[i])).toEqual([false, true, true, true])
-        }))
-    }))
-
   it.scoped("a full disk fails the flush with its code, and durable pages can still be read", () =>
     Effect.gen(function*() {
       const directory = yield* temporary

@@ -12,7 +12,7 @@ import type { PageStats } from "../Pages.js"
 import { StorageClosed, StorageCorrupt, StorageFailed } from "../StorageError.js"
 import { codeOf, type FileSystem, setAside, syncDirectory } from "./FileSystem.js"
 import { openPack, type Pack, PackWriter } from "./Pack.js"
-import { bytesOf, contentOf, isUnfinishedPack, nameLater, nameOf, packName, packNumber } from "./PageFormat.js"
+import { bytesOf, contentOf, isUnfinishedPack, nameOf, packName, packNumber } from "./PageFormat.js"
 import { type Indexed, PageIndex } from "./PageIndex.js"
 import type { PageStore } from "./pageStore.js"
 
@@ -30,9 +30,6 @@ const scratchBytes = 262_144
 
 /** Pages that are at most this far apart are preloaded by one read. */
 const gapBytes = 32_768
-
-/** A shorter page is hashed on the event loop, because each task of the thread pool has a cost of its own. */
-const preparedBytes = 16_384
 
 /** More packs are merged, since each is an open file. */
 const maxPacks = 16
@@ -54,7 +51,6 @@ export class FilePages implements PageStore {
   private writtenBytes = 0
   /** Holds the page that is being written, until its pack has copied it. */
   private scratch: Buffer | undefined
-  private readonly prepared = new WeakMap<Page, PageName>()
 
   private constructor(
     private readonly files: FileSystem,
@@ -215,19 +211,10 @@ export class FilePages implements PageStore {
     return Array.from(old, ({ path }) => path)
   }
 
-  private contentOf(page: Page): Buffer {
-    return contentOf(page, this.scratch ??= Buffer.allocUnsafeSlow(scratchBytes))
-  }
-
-  async prepare(pages: ReadonlyArray<Page>): Promise<void> {
-    const long = pages.filter(({ bytes }) => bytes.length >= preparedBytes)
-    await Promise.all(long.map(async (page) => this.prepared.set(page, await nameLater(this.contentOf(page)))))
-  }
-
   write(page: Page): PageName {
     const { children } = page
-    const content = this.contentOf(page)
-    const name = this.prepared.get(page) ?? nameOf(content)
+    const content = contentOf(page, this.scratch ??= Buffer.allocUnsafeSlow(scratchBytes))
+    const name = nameOf(content)
     if (this.dead !== undefined || this.index.has(name)) return name
     const missing = children.find((child) => !this.index.has(child))
     if (missing !== undefined) throw new PageLost(missing, `page ${name} was written before it`)

@@ -9,7 +9,7 @@
  * names.
  */
 import { Buffer } from "node:buffer"
-import { createHash, subtle } from "node:crypto"
+import { createHash } from "node:crypto"
 import type { Page, PageName } from "../../core/Pages.js"
 import { checksum } from "./Checksum.js"
 import { viewOf } from "./Format.js"
@@ -37,10 +37,6 @@ export const contentOf = (page: Page, target?: Buffer): Buffer => {
 
 export const nameOf = (content: Uint8Array): PageName =>
   createHash("sha256").update(content).digest("hex").slice(0, 2 * nameBytes)
-
-/** `nameOf` in the thread pool. It copies the content before it returns. */
-export const nameLater = async (content: Uint8Array): Promise<PageName> =>
-  Buffer.from(await subtle.digest("SHA-256", content)).toString("hex", 0, nameBytes)
 
 /** Reads what `contentOf` made. The bytes are a view of `content`. */
 export const pageOf = (content: Buffer): Page => {

@@ -16,8 +16,6 @@ export interface PageStore {
   readonly readUnchecked: (name: PageName) => Page
   /** Absent if reads never wait. */
   readonly preload?: (names: ReadonlyArray<PageName>, bytes: number) => Promise<void>
-  /** Absent if the store uses no other thread. */
-  readonly prepare?: (pages: ReadonlyArray<Page>) => Promise<void>
   readonly write: (page: Page) => PageName
   readonly room: () => Promise<void>
   readonly flush: () => Promise<void>
@@ -55,7 +53,7 @@ export const pagesOf = (store: PageStore): Pages => {
     readUnchecked: (name) => store.readUnchecked(name),
     preload: (names, bytes) =>
       store.preload === undefined ? Effect.void : Effect.promise(async () => store.preload?.(names, bytes)),
-    prepare: (pages) => store.prepare === undefined ? Effect.void : Effect.promise(async () => store.prepare?.(pages)),
+    prepare: () => Effect.void,
     write: (page) => store.write(page),
     has: (name) => store.has(name),
     sizeOf: (name) => store.sizeOf(name),

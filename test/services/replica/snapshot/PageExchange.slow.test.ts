@@ -113,21 +113,6 @@ describe("a node that lacks the pages of a state", () => {
       assert.deepStrictEqual([...wereLoaded], [true])
     })))
 
-  it.scoped("lets its store prepare each page before it writes it", () =>
-    going(Effect.gen(function*() {
-      const all = yield* meeting
-      const prepared = new Set<object>()
-      const werePrepared = new Set<boolean>()
-      const a = yield* all.start("a")
-      const b = yield* all.start("b", (pages) => ({
-        ...pages,
-        prepare: (some) => Effect.delay(Effect.sync(() => some.forEach((page) => prepared.add(page))), 20),
-        write: (page) => (werePrepared.add(prepared.has(page)), pages.write(page))
-      }))
-      yield* b.exchange.fetch(b.pages, wish(yield* write(a, large), "a"))
-      assert.deepStrictEqual([...werePrepared], [true])
-    })))
-
   it.scoped("fetches them, and later only those that have changed", () =>
     going(Effect.gen(function*() {
       const all = yield* meeting
@@ -137,7 +122,7 @@ describe("a node that lacks the pages of a state", () => {
       assert.strictEqual(fromPages(state, first, b.pages).size, large.size)
       assert.deepStrictEqual([...fromPages(state, first, b.pages)], [...large])
       const before = bytesOf(all)
-      assert.isBelow(Math.max(...all.sent), 400_000)
+      assert.isBelow(Math.max(...all.sent), 600_000)
       assert.match(
         all.told.join("\n"),
         /^receives the state of a: 0 of at most 1000000 bytes\n(.*\n)*received the state of a: /u

@@ -34,7 +34,7 @@ import { type PageMessage, PagesSent, PagesWanted, PartSent, PartWanted } from "
 // Decides which pages of a fetch are requested from which member.
 
 /** Maximum number of simultaneous requests, which limits the pages in transit to 2 MiB. */
-const maxRequests = 8
+const maxRequests = 4
 const leastNames = 4
 const mostNames = 128
 
@@ -109,7 +109,7 @@ class PageRequests {
 }
 
 /** The size of the pages in one answer. A larger page is sent alone, or in parts if it does not fit into a message. */
-const answerBytes = 262_144
+const answerBytes = 524_288
 /** The size of a part, and how often it is requested before the page is requested anew. */
 const partBytes = 1_048_576
 const partAttempts = 4
@@ -252,8 +252,8 @@ export class PageExchange {
    * Fetches the missing pages below a root, and makes them durable. Fails with `PageLost` if a page no longer exists at
    * any member. Call it during a `hold` of the store, which protects the received pages.
    *
-   * A new request follows each answer, and the disk syncs meanwhile. So the sender, the network, this node, its thread
-   * pool and its disk all work at the same time.
+   * A new request follows each answer, and the disk syncs meanwhile. So the sender, the network, this node and its
+   * disk all work at the same time.
    */
   readonly fetch = (pages: Pages, wish: Wish): Effect.Effect<void, PageLost | PagesError> =>
     Effect.gen(this, function*() {
@@ -276,10 +276,7 @@ export class PageExchange {
           this.port.tell(sentence(this.progress))
         }
         for (const request of requests.next(members)) {
-          const answer = this.pagesOf(wish, request).pipe(
-            Effect.tap((sent) => pages.prepare(sent?.pages.map(([, page]) => page) ?? [])),
-            Effect.exit
-          )
+          const answer = Effect.exit(this.pagesOf(wish, request))
           yield* Effect.fork(Effect.map(answer, (exit) => Queue.unsafeOffer(answers, [request, exit])))
         }
         if (requests.open > 0) {

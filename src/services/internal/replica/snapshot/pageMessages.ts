@@ -44,7 +44,9 @@ export type PageMessage = PagesWanted | PagesSent | PartWanted | PartSent
 
 const name: Layout<PageName> = { encode: writeName, decode: readName }
 const names = list(name)
-const page = struct<Page>({ children: names, bytes: blob })
+/** The store copies a page, so a view does not keep its frame in memory for long. */
+const content: Layout<Uint8Array> = { encode: blob.encode, decode: (reader) => reader.keptBlob(32) }
+const page = struct<Page>({ children: names, bytes: content })
 
 const kinds = [
   sideKind(246, PartWanted, { id: varint, root: name, name, offset: varint }),
