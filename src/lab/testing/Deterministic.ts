@@ -39,6 +39,7 @@ import * as Choices from "../../core/Choice.js"
 import * as Tapes from "../../core/Tape.js"
 import * as Html from "../explorer/Html.js"
 import { traceOf } from "./internal/lanes.js"
+import { valid } from "./internal/nodes/validation.js"
 import * as Order from "./internal/Order.js"
 import { perform, type Report, searching } from "./internal/perform.js"
 import { shrink } from "./internal/shrink.js"
@@ -193,7 +194,7 @@ const doubled = 20
 
 /**
  * Runs a program under many seeds until one fails. Returns the number of runs. Fails with a reduced `Counterexample`,
- * or with `NonDeterminism` if a seed gives two different runs.
+ * or with `NonDeterminism` if a seed gives two different runs. Dies with a `RangeError` if an option is invalid.
  *
  * @example
  * ```ts
@@ -217,7 +218,8 @@ export const check = <A, E>(
   options: CheckOptions = {}
 ): Effect.Effect<number, Counterexample | NonDeterminism> =>
   searching(Effect.gen(function*() {
-    const { from = 1, onFailure = printSeed, seeds = 100 } = options
+    // released programs may pass further options, such as those of `it.sim`
+    const { from = 1, onFailure = printSeed, seeds = 100 } = valid("check", options, "ignore")
     for (let seed = from; seed < from + seeds; seed++) {
       const { exit, hash, turns } = yield* run(program, { ...options, seed })
       const runs = seed - from + 1

@@ -91,9 +91,10 @@ export class NonDeterminism extends Data.TaggedError("NonDeterminism")<{
   readonly failure?: Cause.Cause<unknown> | undefined
 }> {
   override get message(): string {
+    const [first, second] = this.hashes
     return `seed ${this.seed} gave two different runs (${
-      this.hashes.join(", ")
-    }): does the program keep state between runs?${
+      first === second ? "with equal schedules" : `${first}, ${second}`
+    }): does the program keep state between runs? It may also draw from node:crypto.${
       this.failure === undefined ? "" : `\none of them failed: ${summary(this.failure)}`
     }`
   }

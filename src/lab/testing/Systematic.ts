@@ -40,6 +40,7 @@ import type * as Scope from "effect/Scope"
 import { createHash } from "node:crypto"
 import * as Choice from "../../core/Choice.js"
 import { Deliveries, observeActors, type Turn } from "./internal/Deliveries.js"
+import { valid } from "./internal/nodes/validation.js"
 import { perform, searching } from "./internal/perform.js"
 import { lines, summary } from "./internal/story.js"
 import type { Entry } from "./internal/Transcript.js"
@@ -124,15 +125,16 @@ const coverageOf = (counts: Omit<Coverage, "summary">): Coverage => {
  */
 export const explore = <A, E>(
   program: Effect.Effect<A, E, Scope.Scope>,
-  { maxDelays = Number.POSITIVE_INFINITY, maxRuns = 10_000, maxTurns }: Options = {}
+  options: Options = {}
 ): Effect.Effect<Coverage, FailingOrder | NonDeterminism> => {
+  const { maxDelays = Number.POSITIVE_INFINITY, maxRuns = 10_000, maxTurns } = options
   const run = (delays: ReadonlyArray<Turn>, isTold: boolean) => {
     const order = new Deliveries(delays)
     const setup = { seed: 1, choice: Choice.benign, order, stallMillis: 0, maxTurns, isTold }
     return Effect.map(perform(program, setup), (report) => ({ ...report, order }))
   }
   const search = Effect.gen(function*() {
-    if (!(maxDelays >= 0 && maxRuns >= 1)) throw new RangeError("maxDelays must be at least 0, and maxRuns at least 1")
+    valid("explore", options)
     const orders = new Set<string>()
     const schedules: Array<ReadonlyArray<Turn>> = [[]]
     let deliveries = 0

@@ -50,6 +50,7 @@ let idOutside = 0
 export const enter = (next: World | undefined): void => {
   if (world === undefined) idOutside = MutableRef.get(fiberIds)
   MutableRef.set(fiberIds, next === undefined ? idOutside : firstFiberId)
+  numbered.clear()
   world = next
 }
 
@@ -59,9 +60,14 @@ export const fiberCount = (): number => fiberIds.current
 /** Returns the current simulation. */
 export const current = (): World | undefined => world
 
+/** The timers of this run that the program has converted to numbers. These lie above the numbers of real timers. */
+const numbered = new Map<number, Handle>()
+const firstTimerId = 2 ** 30
+
 /** The result of `setTimeout` and similar functions. */
 class Handle {
   private timer: Cancellable | undefined
+  private id: number | undefined
 
   constructor(private readonly set: () => Cancellable | undefined) {
     this.timer = set()
@@ -88,6 +94,16 @@ class Handle {
 
   hasRef(): boolean {
     return true
+  }
+
+  [Symbol.toPrimitive](): number {
+    this.id ??= firstTimerId + numbered.size
+    numbered.set(this.id, this)
+    return this.id
+  }
+
+  [Symbol.dispose](): void {
+    this.close()
   }
 }
 
@@ -127,7 +143,8 @@ const immediate = (real: Soon): Soon => (run, ...args) => {
 }
 
 const clear = (real: Stop): Stop => (handle) => {
-  if (handle instanceof Handle) handle.close()
+  const own = typeof handle === "number" || typeof handle === "string" ? numbered.get(Number(handle)) : handle
+  if (own instanceof Handle) own.close()
   else real(handle)
 }
 
@@ -207,6 +224,27 @@ export const replace = <F extends object>(target: object, key: string, make: (re
   }
 }
 
+/** Replaces the result of a getter during runs, and returns a function that restores it. */
+const replaceGetter = <A>(target: object, key: string, make: (real: A) => A): () => void => {
+  const before = Object.getOwnPropertyDescriptor(target, key)
+  const real = before?.get
+  if (before === undefined || real === undefined) return () => {} // a test environment has its own object
+  Object.defineProperty(target, key, {
+    get(this: object) {
+      return world === undefined ? real.call(this) : make(real.call(this))
+    }
+  })
+  return () => void Object.defineProperty(target, key, before)
+}
+
+type Format = (this: unknown, date?: unknown) => unknown
+
+/** Without a date, `Intl` formats the present time. */
+const formatting = (real: Format): Format =>
+  function(date = world?.now()) {
+    return real.call(this, date)
+  }
+
 const millis = (target: object, clock: "now" | "monotonic") => (real: () => number) => () =>
   world === undefined ? real.call(target) : world[clock]()
 
@@ -231,6 +269,10 @@ const replaceAll = (): ReadonlyArray<() => void> => {
     () => stopHooks(),
     replace(Date, "now", millis(Date, "now")),
     replace(globalThis, "Date", dates),
+    replace(Date.prototype, "constructor", () => Date),
+    replaceGetter(Intl.DateTimeFormat.prototype, "format", formatting),
+    replace(Intl.DateTimeFormat.prototype, "formatToParts", formatting),
+    replaceGetter(Object.getPrototypeOf(performance), "timeOrigin", () => 0),
     replace(performance, "now", millis(performance, "monotonic")),
     replace(process, "hrtime", hrtime),
     replace(process, "uptime", (real: () => number) => () => world === undefined ? real() : world.monotonic() / 1_000),

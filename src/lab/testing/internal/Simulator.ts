@@ -69,6 +69,8 @@ const grace = 20
  */
 const noPriority = undefined as unknown as number
 
+const unhandled = "Fiber terminated with an unhandled error"
+
 const runs = () => "runs"
 
 const textOf = (message: unknown): string =>
@@ -98,6 +100,8 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   readonly search: Search | undefined
   readonly transcript = new Transcript()
   readonly timers = new Timers()
+  /** The fibers whose failure goes to a caller. Effect logs it as unhandled even so. */
+  readonly awaited = new WeakSet<object>()
   turns = 0
   private readonly ready = new Ring<Task>()
   private readonly fibers = new Roster()
@@ -170,7 +174,9 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
 
   private readonly logger = Logger.make<unknown, void>(({ cause, message }) => {
     this.quota += logged
-    this.tell(Fibers.current(), "log", () => {
+    const fiber = Fibers.current()
+    if (fiber !== undefined && this.awaited.has(fiber) && message === unhandled && !Cause.isDie(cause)) return
+    this.tell(fiber, "log", () => {
       return textOf([message, Cause.prettyErrors(cause).map((error) => error.message)].flat())
     })
   })
@@ -259,6 +265,13 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** Ends the run with a defect. */
   fail(defect: unknown): void {
     this.defect ??= Cause.die(defect)
+  }
+
+  /** Makes a defect the result of a run that would pass. Nobody may have joined the fiber that had it. */
+  forbidSuccess(cause: Cause.Cause<unknown>): void {
+    this.atEnd(() => {
+      if (this.exit?._tag === "Success" && Cause.isDie(cause)) this.fail(Cause.squash(cause))
+    })
   }
 
   /** Adds a check that may call `fail` after the run, however it has ended. */

@@ -3,7 +3,8 @@ import * as Cause from "effect/Cause"
 import { type Entry, isChange } from "./Transcript.js"
 
 export const summary = (cause: Cause.Cause<unknown>): string =>
-  Cause.prettyErrors(cause).map(({ message, name }) => name === "Error" ? message : `${name}: ${message}`).join("\n")
+  Cause.prettyErrors(cause).map(({ message, name }) => name === "Error" ? message : `${name}: ${message}`).join("\n") ||
+  (Cause.isInterrupted(cause) ? "the fiber was interrupted" : "")
 
 /** Returns an error, its `cause`, the cause of that, and so on. */
 export const chainOf = (error: unknown): ReadonlyArray<unknown> => {

@@ -288,6 +288,7 @@ export class Machine {
       begin: (runtime) => {
         const fiber = present.process.fork(Runtime.updateContext(runtime, (own) => Context.merge(context, own)), effect)
         call.fiber = fiber
+        this.surroundings.simulation.awaited.add(fiber)
         fiber.addObserver((exit) => {
           present.calls.delete(call)
           const isStopped = present.isStopping && Exit.isInterrupted(exit)

@@ -7,6 +7,7 @@ import * as Layer from "effect/Layer"
 import type * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../../../core/NodeId.js"
+import * as Fibers from "../../../../edition/Fibers.js"
 import * as Network from "../../../../network/Network.js"
 import type { Simulation } from "../Simulator.js"
 import { Defects } from "./Defects.js"
@@ -148,6 +149,9 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
       }),
       nemesis: (options) =>
         Effect.suspend(() => {
+          Fibers.current()?.addObserver((exit) => {
+            if (exit._tag === "Failure") simulation.forbidSuccess(exit.cause)
+          })
           if (simulation.search !== undefined) {
             return Effect.dieMessage("a nemesis needs a seed: use it with it.sim or Deterministic")
           }

@@ -1,4 +1,4 @@
-/** Checks the arguments of nodes. Test runners do not check types, and an option that is ignored is a missing fault. */
+/** Checks the arguments of tests. Test runners do not check types, and an option that is ignored is a missing fault. */
 import * as Duration from "effect/Duration"
 import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
@@ -60,7 +60,24 @@ const links = Struct({
   delay: optional(delay)
 })
 
+const positive = number("a number above 0", (value) => value > 0)
+
 const schemas = {
+  "check": Struct({
+    seeds: optional(positive),
+    from: optional(number("a safe integer", Number.isSafeInteger)),
+    seed: optional(satisfying("`from` and `seeds: 1` in its place", (value) => value === undefined)),
+    strategy: optional(oneOf("random", "pct")),
+    depth: optional(positive),
+    preemption: optional(probability),
+    stall: optional(Struct({ chance: probability, upTo: finiteDuration })),
+    maxTurns: optional(positive)
+  }),
+  "explore": Struct({
+    maxDelays: optional(number("a number of at least 0", (count) => count >= 0)),
+    maxRuns: optional(number("a number of at least 1", (count) => count >= 1)),
+    maxTurns: optional(positive)
+  }),
   "Nodes.make": Struct({
     links: optional(links),
     disks: optional(Struct({
@@ -102,9 +119,13 @@ const schemas = {
 }
 
 /** Returns the argument of a call. Throws a RangeError that names the first invalid or unknown option. */
-export const valid = <A>(call: keyof typeof schemas, argument: A): A => {
+export const valid = <A>(
+  call: keyof typeof schemas,
+  argument: A,
+  onExcessProperty: "error" | "ignore" = "error"
+): A => {
   const schema: Schema.Schema.AnyNoContext = schemas[call]
-  const result = ParseResult.decodeUnknownEither(schema)(argument, { onExcessProperty: "error" })
+  const result = ParseResult.decodeUnknownEither(schema)(argument, { onExcessProperty })
   if (Either.isRight(result)) return argument
   const { message, path } = ParseResult.ArrayFormatter.formatIssueSync(Sides.left(result))[0]! // each issue has a message
   throw new RangeError([call, path.join("."), message].filter(Boolean).join(": "))
