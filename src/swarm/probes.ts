@@ -56,17 +56,17 @@ export const probedNetwork = (
     const joining = network.join<M>({
       ...options,
       receive: (from, message) => {
-        if (!admits()) return
         const moment = momentOf(message)
         if (moment !== undefined) notice(moment, from)
         options.receive(from, message)
       }
     })
-    return maxMessageBytes === undefined ? joining : Effect.map(joining, (endpoint) => ({
+    return Effect.map(joining, (endpoint) => ({
       ...endpoint,
       send: (to: NodeId, message: M) => {
-        const bytes = sizeOf(options, message)
-        if (bytes > maxMessageBytes && to !== options.node) onOversized(bytes)
+        if (!admits()) return
+        const bytes = maxMessageBytes === undefined ? 0 : sizeOf(options, message)
+        if (bytes > (maxMessageBytes ?? 0) && to !== options.node) onOversized(bytes)
         else endpoint.send(to, message)
       }
     }))

@@ -1,7 +1,7 @@
 /** Notices nodes whose messages multiply. Such a run would take minutes to reach its limit of turns. */
 import type { Run } from "../Workload.js"
 
-/** The workloads cause far fewer messages to one node within one tempo. */
+/** The workloads cause far fewer messages of one node within one tempo. */
 const maxMessages = 5_000
 
 export class Traffic {
@@ -21,7 +21,7 @@ export class Traffic {
     this.counts.set(node, count)
     if (count === maxMessages) {
       this.isFlooded = true
-      violation("no flood", `${node} has received ${count} messages within ${tempo} ms`)
+      violation("no flood", `${node} has sent ${count} messages within ${tempo} ms`)
     }
     return !this.isFlooded
   }

@@ -145,7 +145,7 @@ export class Operator {
     const { context, deployment, run } = this
     const member = context.anyMember()
     run.used("crash")
-    // with a short tempo, so many heartbeats would pass meanwhile that the run would take several times as long
+    // with a short tempo, the heartbeats during the stall would multiply the cost of the run
     if (!run.allows("slow disk") || run.configuration.tempo < 300 || run.draws.chance(0.5)) {
       return crash(deployment, member)
     }

@@ -182,8 +182,11 @@ class Client {
         (state, revision) => ({ revision, found: view(() => bank.keys(state), (key) => bank.get(state, key)) }),
         { level }
       )).pipe(Effect.match({
-        onSuccess: ({ found, revision }) =>
-          void check(found, (state) => view(() => state.keys(), (key) => state.get(key)), revision),
+        onSuccess: ({ found, revision }) => {
+          // a blank member has only the initial state of its own release
+          if (revision === 0 && level === "stale" && this.run.allows("new initial state")) return undefined
+          return void check(found, (state) => view(() => state.keys(), (key) => state.get(key)), revision)
+        },
         onFailure: ({ message }) => message
       }))
   }
