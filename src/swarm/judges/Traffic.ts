@@ -1,8 +1,8 @@
 /** Notices nodes whose messages multiply. Such a run would take minutes to reach its limit of turns. */
 import type { Run } from "../Workload.js"
 
-/** The workloads cause far fewer messages of one node within one tempo. */
-const maxMessages = 5_000
+/** A busy node sends a few hundred messages within one tempo at most. */
+const maxMessages = 1_000
 
 export class Traffic {
   private readonly counts = new Map<string, number>()

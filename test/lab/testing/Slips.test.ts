@@ -17,7 +17,6 @@ describe("a test that checks less than it says does not pass", () => {
     { seeds: Number.NaN },
     { seeds: [3, 4] },
     { from: Number.NaN },
-    { seed: 417 },
     { strategy: "dfs" },
     { preemption: -1 },
     { stall: { upTo: 5 } },

@@ -66,7 +66,6 @@ const schemas = {
   "check": Struct({
     seeds: optional(positive),
     from: optional(number("a safe integer", Number.isSafeInteger)),
-    seed: optional(satisfying("`from` and `seeds: 1` in its place", (value) => value === undefined)),
     strategy: optional(oneOf("random", "pct")),
     depth: optional(positive),
     preemption: optional(probability),
