@@ -81,10 +81,14 @@ const runtimeTests = async () => {
   return vitest(...editionTests(false), ...files)
 }
 
-/** Leaves out the workload that runs the server of the command, which stays on Effect 3. */
+/** Leaves out the workloads that run the server of the command and Effect Cluster, which stay on Effect 3. */
 const withoutServer = {
   name: "without the server",
-  setup: (bundler) => bundler.onLoad({ filter: /workloads.http.http\.ts$/ }, () => ({ contents: "export let http" }))
+  setup: (bundler) =>
+    bundler.onLoad(
+      { filter: /workloads.(http.http|cluster.cluster|expectedLogs)\.ts$/ },
+      () => ({ contents: "export let http, cluster, expectingLogs" })
+    )
 }
 
 const swarm = async (seeds) => {

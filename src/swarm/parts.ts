@@ -5,6 +5,7 @@ import { sharedLog } from "./foundations/sharedLog.js"
 import type { Configuration, Foundation, Workload } from "./Workload.js"
 import { actors } from "./workloads/actors/actors.js"
 import { crashes } from "./workloads/actors/crashes.js"
+import { cluster } from "./workloads/cluster/cluster.js"
 import { commit } from "./workloads/commit.js"
 import { durable } from "./workloads/durable/durable.js"
 import { upkeep } from "./workloads/durable/upkeep.js"
@@ -51,6 +52,7 @@ export const groups: ReadonlyArray<Workload> = [
   exclusion,
   sort,
   graph,
+  cluster,
   upkeep,
   releases,
   releases,

@@ -23,10 +23,10 @@ import * as Choice from "synod/core/Choice"
 import * as ClusterStorage from "synod/services/ClusterStorage"
 import type { ConsensusService } from "synod/services/ReplicatedStateMachine"
 import { Consensus } from "synod/services/ReplicatedStateMachine"
+import { makeConnections } from "../../../src/swarm/workloads/cluster/connections.js"
 import { seedsTo } from "../../scale.js"
 import { soleConsensus } from "../soleConsensus.js"
 import { going, quiet } from "../support.js"
-import { makeConnections } from "./runnerConnections.js"
 
 const payload = { id: Schema.String, millis: Schema.Int }
 const keyed = { payload, success: Schema.String, primaryKey: ({ id }: { readonly id: string }) => id }

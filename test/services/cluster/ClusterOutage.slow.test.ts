@@ -14,10 +14,10 @@ import * as Choice from "synod/core/Choice"
 import * as ClusterStorage from "synod/services/ClusterStorage"
 import type { ConsensusService } from "synod/services/ReplicatedStateMachine"
 import { Consensus, Unavailable } from "synod/services/ReplicatedStateMachine"
+import { makeConnections } from "../../../src/swarm/workloads/cluster/connections.js"
 import { seedsTo } from "../../scale.js"
 import { soleConsensus } from "../soleConsensus.js"
 import { going, quiet } from "../support.js"
-import { makeConnections } from "./runnerConnections.js"
 
 const workflow = (name: string) =>
   Workflow.make({ name, payload: { id: Schema.String }, success: Schema.String, idempotencyKey: ({ id }) => id })

@@ -18,22 +18,26 @@ const inboxOf = <A>(handle: (message: A) => Effect.Effect<void>) =>
     (inbox) => Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.flatMap(inbox.take, handle))))
   )
 
-/** Returns the layer of `Sharding` for each port. */
-export const makeConnections = () => {
+/** Returns the layer of `Sharding` for each port. `onKills` gets a function that ends the connections to a port. */
+export const makeConnections = (onKills?: (end: (port: number) => void) => void) => {
   const servers = new Map<number, Mailbox.Mailbox<readonly [number, FromClientEncoded]>>()
   const clients: Array<{ readonly port: number; readonly inbox: Mailbox.Mailbox<FromServerEncoded> }> = []
   const error = new RpcClientError({ reason: "Protocol", message: "the connection is closed" })
   const features = { supportsAck: true, supportsTransferables: false }
 
+  const end = (port: number): void => {
+    servers.delete(port)
+    for (const client of clients) {
+      if (client.port === port) client.inbox.unsafeOffer({ _tag: "ClientProtocolError", error })
+    }
+  }
+  onKills?.(end)
+
   const listen = (port: number) =>
     RpcServer.Protocol.make((write) =>
       Effect.gen(function*() {
         servers.set(port, yield* inboxOf(([id, request]: readonly [number, FromClientEncoded]) => write(id, request)))
-        yield* Effect.addFinalizer(() => {
-          servers.delete(port)
-          const connected = clients.filter((client) => client.port === port)
-          return Effect.forEach(connected, ({ inbox }) => inbox.offer({ _tag: "ClientProtocolError", error }))
-        })
+        yield* Effect.addFinalizer(() => Effect.sync(() => end(port)))
         return {
           ...features,
           disconnects: yield* Mailbox.make<number>(),
