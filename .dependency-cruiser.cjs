@@ -112,6 +112,7 @@ const shared = {
   ],
   "services/internal/actor-store/(memory|server|types)": ["swarm/"],
   "lab/testing/internal/": ["swarm/"],
+  "services/internal/sort/scratchFile": ["swarm/"],
   "services/internal/sort/replaceFile": ["cli/internal/output/"],
   "lab/model/internal/Hooks": ["lab/(checker|explorer|simulation)/"],
   "lab/model/internal/(?!Hooks)": ["lab/checker/"]

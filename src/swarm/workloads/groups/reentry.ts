@@ -5,7 +5,6 @@
  * the same token. Each program ends, so each deadlock is found. Afterwards its locks are free.
  */
 import * as Effect from "effect/Effect"
-import * as Fiber from "effect/Fiber"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
 import { DistributedLock } from "../../../services/DistributedLock.js"
@@ -44,7 +43,7 @@ interface Body {
 class Program {
   private readonly names: ReadonlyArray<string>
   private readonly inside = new Set<Body>()
-  private readonly stragglers: Array<Fiber.Fiber<void>> = []
+  private readonly stragglers: Array<Effect.Effect<void>> = []
 
   constructor(private readonly run: Run, private readonly draws: Draws, private readonly number: number) {
     this.names = [`p${number}`, `q${number}`]
@@ -52,7 +51,7 @@ class Program {
 
   readonly perform = Effect.scoped(Effect.gen(this, function*() {
     yield* together(["a", "b"].map((owner) => this.lock(`${this.number}${owner}`, [], 3)))
-    for (const fiber of this.stragglers) yield* Fiber.join(fiber)
+    for (const end of this.stragglers) yield* end
     yield* (yield* DistributedLock).acquireAll(this.names)
   }))
 
@@ -107,7 +106,7 @@ class Program {
     this.run.count(outlives)
     return Effect.flatMap(
       Effect.forkScoped(inner(way)),
-      (fiber) => (this.stragglers.push(fiber), this.lock(path, around, 0))
+      (fiber) => (this.stragglers.push(Effect.flatten(fiber.await)), this.lock(path, around, 0))
     )
   }
 }
