@@ -2,9 +2,13 @@
 import * as Effect from "effect/Effect"
 import { grid } from "../../../protocols/graph/Generators.js"
 import * as DistributedGraph from "../../../services/DistributedGraph.js"
+import { injected } from "../../Watchdog.js"
 import { group } from "./group.js"
 
 const silent = "graph: a job fails because a node is silent"
+
+/** The supervision of a node gives up after more. */
+const maxCrashes = 3
 
 export const graph = group("graph", [silent], (run) => {
   const { configuration: { tempo }, draws } = run
@@ -16,6 +20,7 @@ export const graph = group("graph", [silent], (run) => {
     patience: tempo * draws.size(3, 30),
     packRounds: draws.size(1, 4)
   }
+  let crashes = 0
   const distance = (a: number, b: number) =>
     Math.abs(a % columns - b % columns) + Math.abs(Math.floor(a / columns) - Math.floor(b / columns))
   return {
@@ -23,6 +28,10 @@ export const graph = group("graph", [silent], (run) => {
     operation: (draws) =>
       Effect.gen(function*() {
         const source = draws.between(0, rows * columns - 1)
+        if (run.allows("crash") && !run.isHealed() && crashes++ < maxCrashes) {
+          const { crash } = yield* DistributedGraph.DistributedGraph
+          yield* Effect.fork(Effect.delay(crash(injected), draws.size(5, tempo / 2)))
+        }
         const found = draws.chance(0.5)
           ? yield* DistributedGraph.shortestPaths(source)
           : (yield* DistributedGraph.breadthFirstSearch(source)).distances
