@@ -53,6 +53,8 @@ export const groups: ReadonlyArray<Workload> = [
   sort,
   graph,
   cluster,
+  cluster,
+  cluster,
   upkeep,
   releases,
   releases,
