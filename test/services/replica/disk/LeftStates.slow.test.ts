@@ -57,3 +57,25 @@ it("a member that is killed during each copy collects no states, and an idle one
     )
   }
 })
+
+it("a member that stops while it opens the state for a copy has no defect", () =>
+  simulate(
+    Effect.gen(function*() {
+      const cluster = yield* Nodes.make({ states: { pieceBytes: 64, delayMillis: 20 } } as Nodes.Options)
+      const [a, , c] = yield* Effect.forEach(
+        nodes,
+        (node) => cluster.start(node, Layer.provide(DiskKeyValue.layer, Raft.layer({ ...options, node })))
+      )
+      const folders = () => [...machineOf(c!).disk.states["paths"].keys()]
+      yield* c!.run(KeyValue.put("first", "x"))
+      yield* c!.stop
+      for (let i = 0; i < 12; i++) yield* a!.run(KeyValue.put(`k${i}`, "x".repeat(100)))
+      for (let stops = 0; stops < 4; stops++) {
+        const before = folders()
+        yield* c!.restart()
+        yield* until(() => folders().some((folder) => !before.includes(folder)))
+        expect(yield* c!.stop).toEqual({ fibers: [], timers: [] })
+      }
+    }),
+    1
+  ))

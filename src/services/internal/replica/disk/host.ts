@@ -162,6 +162,8 @@ export class DiskHost<T> implements Disk<Held<T>> {
       })
       // also a state that is received later closes only after its users, which would take that for a failure of the disk
       this.scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+      // a state that is being opened would be closed before its first read
+      yield* Effect.addFinalizer(() => this.changing.withPermits(1)(Effect.sync(() => this.scope = undefined)))
       yield* Effect.forkScoped(Effect.interruptible(this.exchange.expiring))
       for (const one of this.damaged.keys()) if (!this.found.includes(one)) this.damaged.delete(one)
       const needsFirst = this.found.length === 0 || this.lacksFirst
