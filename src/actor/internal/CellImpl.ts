@@ -60,6 +60,8 @@ export class CellImpl implements Cell, Runnable {
   notes = 0
   hasThrown = false
   isHere = false
+  /** Whether the fiber has left the end of its batch to the dispatcher. */
+  private isBatchOpen = false
   /** The number of messages that may still be handled in this batch. */
   private left = 0
   /** Resumes the parked fiber on interruption. Reused, because the garbage collector would copy a new function. */
@@ -323,6 +325,7 @@ export class CellImpl implements Cell, Runnable {
   // ---- running, in the actor's fiber
 
   next(): Effect.Effect<unknown, unknown, unknown> {
+    this.isBatchOpen = this.isHere
     if (this.isHere) {
       const effect = this.take()
       this.status = BUSY
@@ -341,7 +344,8 @@ export class CellImpl implements Cell, Runnable {
   private register(resume: Resume): void {
     interruptBy(this.fiber!, this.interruptor ??= resume)
     if (this.isHere) this.status = RUNNING
-    else if (this.mailbox.length > 0 || this.isDone()) { // Effect may have run other fibers since `next`
+    else if (this.isBatchOpen || this.mailbox.length > 0 || this.isDone()) {
+      // Effect may have run other fibers since `next`
       this.status = READY
       this.dispatch.schedule(this)
     } else this.status = IDLE
