@@ -41,6 +41,7 @@ import * as Globals from "./internal/Globals.js"
 import * as Clusters from "./internal/nodes/cluster.js"
 import type { Cluster, EventuallyOptions, Options } from "./internal/nodes/types.js"
 import { valid } from "./internal/nodes/validation.js"
+import { checkInterruptible } from "./internal/scheduling.js"
 import { Simulator } from "./internal/Simulator.js"
 import { NoProgress } from "./SimulationError.js"
 
@@ -89,7 +90,7 @@ export const eventually = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
   options: EventuallyOptions
 ): Effect.Effect<A, NoProgress, R> =>
-  Effect.suspend(() => {
+  checkInterruptible((isInterruptible) => {
     const { interval = 50, within } = valid("eventually", options)
     let attempts = 0
     let last: Cause.Cause<unknown> | undefined
@@ -99,7 +100,9 @@ export const eventually = <A, E, R>(
       last = Exit.isFailure(exit) ? exit.cause : Cause.fail("the result was false")
       return Effect.delay(attempt, Math.max(1, Duration.toMillis(interval)))
     })
-    return Effect.timeoutFail(Effect.disconnect(Effect.interruptible(attempt)), {
+    const detached = Effect.disconnect(Effect.interruptible(attempt))
+    // only where it is needed, because a further operation changes the schedule of every seed
+    return Effect.timeoutFail(isInterruptible ? detached : Effect.interruptible(detached), {
       duration: within,
       onTimeout: () => new NoProgress({ withinMillis: Duration.toMillis(within), attempts, last })
     })

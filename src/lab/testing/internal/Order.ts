@@ -37,7 +37,7 @@ export interface Search {
   readonly attach: (stage: Stage) => void
   /** Called between two turns. Returns whether the run should be abandoned. */
   readonly isBlocked: (ready: Ring<Task>) => boolean
-  /** Takes a message of the network that is due. */
+  /** Takes a message of the network that is due, or the end of a sync. */
   readonly transmit: (link: string, text: string, deliver: () => void) => void
 }
 

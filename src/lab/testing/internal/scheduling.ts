@@ -88,3 +88,6 @@ export const watchFibers = (): void => {
       real.call(this, message, cause, level)
     })
 }
+
+/** Like `Effect.suspend`, and tells whether the fiber can be interrupted. */
+export const checkInterruptible = Effect.checkInterruptible

@@ -6,8 +6,8 @@ import * as DiskFaults from "../../../../storage/DiskFaults.js"
 import * as MemoryDisk from "../../../../storage/MemoryDisk.js"
 import type { Journal, StorageService } from "../../../../storage/Storage.js"
 import type { Process } from "../Process.js"
+import type { Simulation } from "../Simulator.js"
 import { StateDisk, type StateDiskOptions } from "../states/StateDisk.js"
-import type { Timers } from "../Timers.js"
 import type { Options } from "./types.js"
 
 /** How many of the unsynced frames of a journal can survive a kill. */
@@ -31,7 +31,11 @@ export class Disk {
   private readonly ids = new Set<NodeId>()
   private stalledUntil = 0
 
-  constructor(private readonly timers: Timers, private readonly options: DiskOptions, private readonly choice: Choice) {
+  constructor(
+    private readonly simulation: Simulation,
+    private readonly options: DiskOptions,
+    private readonly choice: Choice
+  ) {
     this.memory = this.blank()
     this.states = this.blankStates()
     const open: StorageService["open"] = (options) =>
@@ -54,8 +58,13 @@ export class Disk {
       ...disks,
       sync: (sync) => {
         const { user } = this
+        const { search } = this.simulation
+        // a search fires no timer while a delivery is pending, so every sync would come last
+        if (search !== undefined && user !== undefined) {
+          return search.transmit(`the disk of ${user.name}`, "sync", () => user.enter(sync))
+        }
         const millis = this.stallMillis + choice.below(1 + maxSyncMillis, "sync")
-        this.timers.after(millis, () => user === undefined ? sync() : user.enter(sync))
+        this.simulation.timers.after(millis, () => user === undefined ? sync() : user.enter(sync))
       }
     })
   }
@@ -71,11 +80,11 @@ export class Disk {
 
   /** No sync that begins within this time ends before it is over. */
   stall(millis: number): void {
-    this.stalledUntil = this.timers.now + millis
+    this.stalledUntil = this.simulation.timers.now + millis
   }
 
   private get stallMillis(): number {
-    return Math.max(0, this.stalledUntil - this.timers.now)
+    return Math.max(0, this.stalledUntil - this.simulation.timers.now)
   }
 
   /** A failure that is certain also affects the states on disk. */

@@ -66,6 +66,8 @@ export class Machine {
   starts = 0
   /** What was last damaged on the present disk. */
   damage: Damage | undefined
+  /** The faults that the test has set. The nemesis restores them after its own. */
+  byHand: { skew: Skew; disk: DiskFaults.Faults } = { skew: {}, disk: {} }
   private hasDiskFaults = false
   private isDiskFailing = false
   private readonly clock: MachineClock

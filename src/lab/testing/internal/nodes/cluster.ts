@@ -54,8 +54,9 @@ const nodeOf = <A>(machine: Machine): Node<A> => {
         machine.restart(disk, layer && program)
         return node
       }),
-    skew: (skew) => Effect.sync(() => machine.skew(valid("skew", skew))),
-    setDiskFaults: (faults) => Effect.sync(() => machine.setDiskFaults(valid("setDiskFaults", faults)))
+    skew: (skew) => Effect.sync(() => machine.skew(machine.byHand.skew = valid("skew", skew))),
+    setDiskFaults: (faults) =>
+      Effect.sync(() => machine.setDiskFaults(machine.byHand.disk = valid("setDiskFaults", faults)))
   }
   machinesOfNodes.set(node, machine)
   return node
@@ -122,7 +123,7 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
         Effect.map(programOf(layer), (program) => {
           valid("start", layer)
           if (machines.has(name)) throw new RangeError(`the cluster already has a node ${name}: use its \`restart\``)
-          const disk = new Disk(simulation.timers, options, choice.fork("disks").fork(name))
+          const disk = new Disk(simulation, options, choice.fork("disks").fork(name))
           const id = NodeId.make(name)
           const machine = new Machine(id, surroundings, disk, new Defects(id, simulation, options), program)
           machines.set(name, machine)
@@ -142,6 +143,7 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
         const healed = wires.heal()
         if (healed !== undefined) report({ node: healed, kind: "link", text: "all links are healed" })
         for (const machine of machines.values()) {
+          machine.byHand = { skew: {}, disk: {} }
           machine.skew({})
           machine.setDiskFaults({})
           if (machine.status === "paused") machine.resume()

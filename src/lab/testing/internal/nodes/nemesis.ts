@@ -124,11 +124,11 @@ const episodes: { readonly [F in Fault]: (stage: Stage) => Episode } = {
   "skew": ({ choice, maxDrift, maxSkew, victim }) => {
     const offsetMillis = Math.max(0 - victim.now, Math.round(signed(choice, "offset") * maxSkew))
     victim.skew({ offsetMillis, rate: 1 + signed(choice, "rate") * maxDrift })
-    return { end: () => victim.skew({}) }
+    return { end: () => victim.skew(victim.byHand.skew) }
   },
   "slow-disk": ({ millis, victim }) => {
     victim.setDiskFaults({ delay: { min: 0, max: millis } })
-    return { end: () => victim.setDiskFaults({}) }
+    return { end: () => victim.setDiskFaults(victim.byHand.disk) }
   },
   "failing-disk": ({ choice, victim }) => {
     const code = codes[choice.below(codes.length, "code")]!
@@ -136,7 +136,7 @@ const episodes: { readonly [F in Fault]: (stage: Stage) => Episode } = {
     const restart = unlessOverruled(victim, () => victim.restart())
     return {
       end: () => {
-        victim.setDiskFaults({})
+        victim.setDiskFaults(victim.byHand.disk)
         // a process that somebody else has started meanwhile has met the same disk
         if (["failed", "running", "starting"].includes(victim.status)) quietly(victim, () => victim.restart())
         else restart()
