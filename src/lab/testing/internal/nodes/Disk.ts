@@ -30,6 +30,7 @@ export class Disk {
   /** The node ids under which journals were opened. */
   private readonly ids = new Set<NodeId>()
   private stalledUntil = 0
+  private delay: DiskFaults.Faults["delay"]
 
   constructor(
     private readonly simulation: Simulation,
@@ -60,10 +61,11 @@ export class Disk {
         const { user } = this
         const { search } = this.simulation
         // a search fires no timer while a delivery is pending, so every sync would come last
-        if (search !== undefined && user !== undefined) {
+        if (search !== undefined && user !== undefined && this.delay === undefined) {
           return search.transmit(`the disk of ${user.name}`, "sync", () => user.enter(sync))
         }
-        const millis = this.stallMillis + choice.below(1 + maxSyncMillis, "sync")
+        const { max, min } = this.delay ?? { min: 0, max: maxSyncMillis }
+        const millis = this.stallMillis + Math.ceil(min) + choice.below(1 + Math.floor(max - min), "sync")
         this.simulation.timers.after(millis, () => user === undefined ? sync() : user.enter(sync))
       }
     })
@@ -88,7 +90,8 @@ export class Disk {
   }
 
   /** A failure that is certain also affects the states on disk. */
-  setFaults(faults: DiskFaults.Faults): void {
+  setFaults({ delay, ...faults }: DiskFaults.Faults): void {
+    this.delay = delay // `DiskFaults` would delay only the acknowledgement, and no kill would lose the frame
     const { code, probability = 1 } = faults.failure ?? {}
     Effect.runSync(this.faults.setFaults(faults))
     this.states.failure = code === undefined || probability < 1 ? undefined : code === "ENOSPC" ? code : "EIO"

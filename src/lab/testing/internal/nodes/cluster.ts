@@ -89,7 +89,8 @@ const disturber = ({ report, wires }: Surroundings): Disturb => (from, to, fault
 export const make = (simulation: Simulation, options: DiskOptions): Effect.Effect<Cluster, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { states: _private, ...given } = options
-    const { links = simulation.search === undefined ? latency : {}, onEvent } = valid("Nodes.make", given)
+    const { onEvent } = valid("Nodes.make", given)
+    const links = { ...simulation.search === undefined && latency, ...given.links }
     const choice = simulation.addCluster()
     const hub = yield* Layer.build(Network.layerMemory({ serialise: true, schedule: (deliver) => deliver() }))
     const wires = new Wires(simulation, Context.get(hub, Network.Network), choice, links)
