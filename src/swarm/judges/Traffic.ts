@@ -1,28 +1,28 @@
 /** Notices nodes whose messages multiply. Such a run would take minutes to reach its limit of turns. */
 import type { Run } from "../Workload.js"
 
-/** A busy node sends a few hundred messages within one tempo at most. */
-const maxMessages = 1_000
+/** A busy node sends fewer messages within one tempo, on average. */
+const rate = 500
+
+/** The messages beyond that rate that make a flood. A view change of PBFT alone can take some thousands. */
+const burst = 10_000
 
 export class Traffic {
-  private readonly counts = new Map<string, number>()
-  private period = 0
+  /** A leaky bucket for each node. */
+  private readonly buckets = new Map<string, { readonly level: number; readonly at: number }>()
   private isFlooded = false
 
   constructor(private readonly run: Pick<Run, "configuration" | "now" | "violation">) {}
 
   /** Counts a message. After a flood it returns false, and no message is delivered. */
   admits(node: string): boolean {
+    if (this.isFlooded) return false
     const { configuration: { tempo }, now, violation } = this.run
-    const period = Math.floor(now() / tempo)
-    if (period !== this.period) this.counts.clear()
-    this.period = period
-    const count = 1 + (this.counts.get(node) ?? 0)
-    this.counts.set(node, count)
-    if (count === maxMessages) {
-      this.isFlooded = true
-      violation("no flood", `${node} has sent ${count} messages within ${tempo} ms`)
-    }
-    return !this.isFlooded
+    const before = this.buckets.get(node) ?? { level: 0, at: 0 }
+    const level = 1 + Math.max(0, before.level - rate * (now() - before.at) / tempo)
+    this.buckets.set(node, { level, at: now() })
+    this.isFlooded = level > burst
+    if (this.isFlooded) violation("no flood", `${node} keeps sending more than ${rate} messages in ${tempo} ms`)
+    return true
   }
 }
