@@ -250,6 +250,20 @@ describe("Client", () => {
     expect(it.ended).toEqual(["a: Unavailable NoLeader"])
   })
 
+  it("a command that expires behind others is Overloaded while the leader answers them", () => {
+    const it = opened()
+    for (const command of ["a", "b", "c"]) {
+      it.propose(command)
+      it.turn()
+    }
+    it.asked[0]!.answer(applied(12, ["ok"]))
+    it.turn()
+    it.propose("soon", 50)
+    it.propose("later", 500)
+    for (const now of [50, 500]) it.tick(now)
+    expect(it.ended.slice(1)).toEqual(["soon: Unavailable Overloaded", "later: Unavailable NoLeader"])
+  })
+
   it("law: if one attempt was not certainly refused, the command fails with OutcomeUnknown", () => {
     for (
       const reply of [undefined, { _tag: "LeadershipLost" }, {

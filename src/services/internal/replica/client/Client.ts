@@ -116,6 +116,7 @@ export class Client<S, C, R> {
   private readonly patience: Patience
   private pending = 0
   private refusal: Unavailable["reason"] = "NoLeader"
+  private appliedAt = -Infinity
 
   constructor(
     private readonly port: Port<S, C, R>,
@@ -322,7 +323,8 @@ export class Client<S, C, R> {
 
   private applied(flight: Flight<C, R>, index: number, { results }: Results<R>): void {
     this.end(flight)
-    this.patience.answered(this.port.now() - flight.begun)
+    this.appliedAt = this.port.now()
+    this.patience.answered(this.appliedAt - flight.begun)
     this.reads.saw(index)
     const { operations } = flight
     const { copyOf } = this.port
@@ -405,7 +407,11 @@ export class Client<S, C, R> {
       if (!flight.isDone && flight.due <= now) this.attempt(flight)
     }
     for (const operation of [...this.short.expire(now), ...this.long.expire(now)]) {
-      this.settle(operation, unavailable(this.refusal))
+      // a leader that answers earlier commands is only too slow
+      this.settle(
+        operation,
+        unavailable(now - this.appliedAt < this.options.attemptMillis ? "Overloaded" : this.refusal)
+      )
     }
     this.pump()
     this.reads.tick(now)

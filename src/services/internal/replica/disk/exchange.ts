@@ -159,7 +159,9 @@ export class DiskExchange {
         const sent = yield* next
         if (sent.isEnd) return sent.bytes && (yield* digestIn(sent.bytes, sum, from))
         if (sent.bytes === undefined) {
-          return yield* Effect.fail(lost(from, "it has ended the copy, because its state is damaged or was replaced"))
+          return yield* Effect.fail(
+            lost(from, "it has ended the copy: it has restarted, or its state is damaged or was replaced")
+          )
         }
         bytes += sent.bytes.length
         sum = checksum(sent.bytes, sum)
