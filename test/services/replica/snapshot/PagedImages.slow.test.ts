@@ -13,7 +13,6 @@ import { PersistentMap } from "synod/core/PersistentMap"
 import * as Codec from "synod/network/Codec"
 import * as Network from "synod/network/Network"
 import { readPages, schemasIn, versionIn, withReports } from "synod/services/internal/replica/divergence/messages"
-import { limitsOf } from "synod/services/internal/replica/limits"
 import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Pbft from "synod/services/Pbft"
 import * as Raft from "synod/services/Raft"
@@ -198,25 +197,6 @@ describe.each(algorithms)("large images over %s", (name, algorithm) => {
       assert.isBelow(pages, 50)
       assert.closeTo(state.bytes, 20_000, 1_500)
     }))))
-
-  it.scoped.skipIf(name === "PBFT")(
-    "an idle node takes a snapshot of a long log, and none of a short one",
-    () =>
-      quiet(goingOn(Effect.gen(function*() {
-        const { last, start } = yield* host(algorithm, { portions: { ...limitsOf(), logBytes: 2_000 } })
-        const replica = yield* start(map)
-        const writesPages = (key: number, length: number) =>
-          Effect.gen(function*() {
-            const before = last.pages!.stats().writtenBytes
-            yield* replica.propose({ key, value: "x".repeat(length) })
-            yield* Effect.sleep(5_000)
-            return last.pages!.stats().writtenBytes > before
-          })
-        assert.isTrue(yield* writesPages(0, 160_000))
-        assert.isFalse(yield* writesPages(1, 6_000))
-        assert.isTrue(yield* writesPages(2, 6_000))
-      })))
-  )
 
   it.scoped("parts of a state that were removed from memory are read again when they are needed", () =>
     quiet(goingOn(Effect.gen(function*() {

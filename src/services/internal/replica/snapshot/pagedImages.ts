@@ -128,11 +128,6 @@ export class PagedImages {
    */
   constructor(readonly threshold = Infinity, private readonly loadedBytes = Infinity) {}
 
-  /** The cost of the latest known snapshot. `undefined` if it is not in pages. */
-  get cost(): number | undefined {
-    return this.current?.cost
-  }
-
   /** Opens the pages of a journal, before any of its records is read. */
   readonly open = ({ pages }: Journal): Effect.Effect<void, OpenError, Scope.Scope> =>
     pages === undefined ? Effect.void : Effect.acquireRelease(

@@ -29,7 +29,6 @@ import type { Machine } from "../machine.js"
 import type { StatusLog } from "../status/logMessages.js"
 import { PromptSnapshot } from "../upgrade/PromptSnapshot.js"
 import { stageAt } from "../upgrade/stages.js"
-import { IdleSnapshot, type Progress } from "./IdleSnapshot.js"
 import * as Snapshots from "./imageRequests.js"
 import { PagedImages } from "./pagedImages.js"
 import * as Arriving from "./receiver.js"
@@ -106,7 +105,7 @@ export interface SnapshotKeeper extends Pick<Receiver, "progress" | "received"> 
   readonly applied: (index: number, batch: Pick<Batch<unknown>, "foreign">) => void
   /** Called with the state after each batch of steps. */
   readonly see: (
-    state: Pick<Replicating<unknown, unknown, unknown>["state"], "applied" | "arrived" | "machine"> & Progress
+    state: Pick<Replicating<unknown, unknown, unknown>["state"], "applied" | "arrived" | "machine">
   ) => void
   /** Whether calls wait for the snapshot of values that this node has converted. */
   readonly isSaving: () => boolean
@@ -158,14 +157,21 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       { request, crash, answered, stalled: () => prompt.failed(), isAwaited: () => prompt.isSaving, mayPage, now },
       digests
     )
-    const tell = (text: string) => statusLog.tell(text)
-    const warn = (text: string) => statusLog.warn(text)
     const receiver = yield* Arriving.make(
       machine,
       layout,
       images,
       size,
-      { request, crash, links, members, limits, tell, warn, now },
+      {
+        request,
+        crash,
+        links,
+        members,
+        limits,
+        tell: (text) => statusLog.tell(text),
+        warn: (text) => statusLog.warn(text),
+        now
+      },
       digests
     )
     const measure = yield* makeMeasure(machine, size, () => {
@@ -173,7 +179,6 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       return host.state()
     }, now)
     const tidy = yield* makeTidy(machine, host, status)
-    const idle = new IdleSnapshot(limits)
     return {
       heard: (event) => {
         if (event._tag === "SnapshotInstalled") prompt.abandoned()
@@ -185,8 +190,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
         if (foreign?.isConverted === true) prompt.noteFilled(index)
         imageWriter.applied = index
       },
-      see: (state) => {
-        const { applied, arrived, machine: { version } } = state
+      see: ({ applied, arrived, machine: { version } }) => {
         // a replay would run the migration of the release that replays
         if (stage !== undefined && version >= stage.until) prompt.need({ reason: "Converted", index: applied })
         stage = stageAt(machine, version)
@@ -194,8 +198,6 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
         noteUnsaved()
         prompt.see(applied)
         tidy()
-        const cost = isSelfChecking === true ? undefined : images.cost
-        if (cost !== undefined && idle.isDue(state, cost, now())) request({ _tag: "TakeSnapshot" }, () => {})
       },
       isSaving: () => {
         noteUnsaved()
