@@ -48,7 +48,7 @@ export const probedNetwork = (
   maxMessageBytes: number | undefined,
   notice: Notice,
   onOversized: (bytes: number) => void,
-  admits: () => boolean
+  admits: () => boolean = () => true
 ): NetworkService => ({
   ...network,
   maxMessageBytes,

@@ -95,7 +95,7 @@ export const entryOverhead = 24
  */
 export const sizeOf = <C>(config: Pick<Limits<C>, "sizeOf">) => (entry: Entry<C>): number => {
   if (entry._tag === "Command") return entryOverhead + config.sizeOf(entry.command)
-  if (entry._tag === "NoOp" || entry._tag === "Seal") return entryOverhead
+  if (entry._tag !== "Configuration" && entry._tag !== "StopSign") return entryOverhead
   // names of members and ids of changes, of which a character has at most three bytes
   return entryOverhead + 3 * JSON.stringify({ ...entry, term: 0 }).length
 }
