@@ -1,4 +1,4 @@
-/** Decorators of the services of a node. They notice its delicate moments, and change nothing but the size of messages. */
+/** Decorators of the services of a node. They notice its delicate moments, and drop oversized messages and floods. */
 import * as Effect from "effect/Effect"
 import type { NodeId } from "../core/NodeId.js"
 import { encodeSync } from "../network/Codec.js"
