@@ -61,7 +61,9 @@ export const fromEnvironment = (options: SimOptions, environment: Environment = 
 }
 
 /** Quotes a test name for the shell, and as the regular expression that vitest expects. */
-const quoted = (name: string): string => `"${name.replaceAll(/[^\w ,:-]/g, ".")}"`
+const quoted = (name: string): string => `"${name.replaceAll(/^-|[^\w ,:-]/g, ".")}"`
+
+const shellWord = (path: string): string => /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`
 
 /**
  * Returns the shell command that runs a failed test again with the seed that failed.
@@ -70,7 +72,7 @@ const quoted = (name: string): string => `"${name.replaceAll(/[^\w ,:-]/g, ".")}
  * @category accessors
  */
 export const replayLine = (seed: number, file: string, name: string): string =>
-  `SYNOD_SEED=${seed} npx vitest run ${file} -t ${quoted(name)}`
+  `SYNOD_SEED=${seed} npx vitest run ${shellWord(file)} -t ${quoted(name)}`
 
 const sim: Sim = (name, options, program) =>
   // the timeout of vitest is off, because it would replace the report of a failure that is being reduced

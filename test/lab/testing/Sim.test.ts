@@ -24,6 +24,12 @@ describe("it.sim", () => {
     )
   })
 
+  it("a replay command has no name that looks like a flag, and no file that the shell splits", () => {
+    expect(replayLine(1, "ann's (old)/a.test.ts", "-1 is not-valid")).toBe(
+      String.raw`SYNOD_SEED=1 npx vitest run 'ann'\''s (old)/a.test.ts' -t ".1 is not-valid"`
+    )
+  })
+
   it("the seeds from the environment override those of the test", () => {
     const options = { seeds: 7, preemption: 0 }
     expect(fromEnvironment(options, { SYNOD_SEEDS: "" })).toBe(options)
