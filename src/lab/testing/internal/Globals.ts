@@ -10,7 +10,7 @@ import type * as Fiber from "effect/Fiber"
 import * as MutableRef from "effect/MutableRef"
 import { syncBuiltinESMExports } from "node:module"
 import { promiseHooks } from "node:v8"
-import { fiberIds, hashes } from "./effectGlobals.js"
+import { fiberIds, generator, hashes } from "./effectGlobals.js"
 import { replaceTimers } from "./nodeTimers.js"
 import type { Cancellable } from "./Timers.js"
 
@@ -22,6 +22,8 @@ export interface World {
   readonly monotonic: () => number
   /** Returns an integer in [0, 2^32). */
   readonly random: () => number
+  /** Returns a number in [0, 1) for the default `Random` of Effect. */
+  readonly fraction: () => number
   /** Returns the hash of an object that Effect compares by identity. */
   readonly hash: () => number
   /** `origin` is the callback of the program, or the fiber that sleeps. */
@@ -278,6 +280,7 @@ const replaceAll = (): ReadonlyArray<() => void> => {
     replace(process, "uptime", (real: () => number) => () => world === undefined ? real() : world.monotonic() / 1_000),
     replace(process, "nextTick", tick(queueMicrotask)),
     replace(Math, "random", (real: () => number) => () => world === undefined ? real() : world.random() / 0x100000000),
+    replace(generator, "number", (real: () => number) => () => world?.fraction() ?? real.call(generator)),
     replace(hashes, "has", hashed),
     replace(crypto, "randomUUID", uuid(crypto)),
     replace(crypto, "getRandomValues", fill(crypto)),

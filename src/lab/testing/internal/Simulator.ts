@@ -108,6 +108,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   private readonly coordinators = new Coordinators()
   private readonly prng: Prng.Prng
   private readonly hashes: Prng.Prng
+  private readonly fractions: Prng.Prng
   private readonly stalls: Choice
   private readonly held = process.getActiveResourcesInfo()
   /** The maximum number of operations in the current turn. */
@@ -142,6 +143,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   ) {
     this.prng = Prng.make(setup.seed, "program")
     this.hashes = Prng.make(setup.seed, "hashes")
+    this.fractions = Prng.make(setup.seed, "fractions")
     this.stalls = setup.choice.fork("stalls")
     this.maxTurns = setup.maxTurns ?? maxTurns
     this.search = setup.order.search
@@ -364,6 +366,8 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   readonly now = (): number => this.process?.clock.timeOfDay ?? this.timers.now
   readonly monotonic = (): number => this.process?.monotonic ?? this.timers.now
   readonly random = (): number => this.prng.next()
+  /** It has 53 bits, because Effect takes its integers from the lowest ones. */
+  readonly fraction = (): number => (this.fractions.next() * 2 ** 21 + (this.fractions.next() >>> 11)) / 2 ** 53
   readonly hash = (): number => this.hashes.next() >> 2
   readonly after = (millis: number, run: () => void, origin: unknown): Cancellable =>
     this.process?.after(millis, run, origin) ?? this.timers.after(millis, run)

@@ -9,3 +9,6 @@ export const release = (_fiber: object): void => {}
 export const fiberIds = MutableRef.make(0)
 
 export const hashes = new WeakMap<object, number>()
+
+/** The default `Random` of Effect 4 calls `Math.random`. */
+export const generator: object = { number: () => 0 }
