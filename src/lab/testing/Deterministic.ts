@@ -39,7 +39,7 @@ import * as Choices from "../../core/Choice.js"
 import * as Tapes from "../../core/Tape.js"
 import * as Html from "../explorer/Html.js"
 import { traceOf } from "./internal/lanes.js"
-import { valid } from "./internal/nodes/validation.js"
+import { valid, warnOfIgnored } from "./internal/nodes/validation.js"
 import * as Order from "./internal/Order.js"
 import { perform, type Report, searching } from "./internal/perform.js"
 import { shrink } from "./internal/shrink.js"
@@ -218,8 +218,8 @@ export const check = <A, E>(
   options: CheckOptions = {}
 ): Effect.Effect<number, Counterexample | NonDeterminism> =>
   searching(Effect.gen(function*() {
-    // released programs may pass further options, such as those of `it.sim`
     const { from = 1, onFailure = printSeed, seeds = 100 } = valid("check", options, "ignore")
+    warnOfIgnored(options)
     for (let seed = from; seed < from + seeds; seed++) {
       const { exit, hash, turns } = yield* run(program, { ...options, seed })
       const runs = seed - from + 1

@@ -81,7 +81,7 @@ export const make = (options: Options = {}): Effect.Effect<Cluster, never, Scope
 /**
  * Repeats an effect until it succeeds with a value other than `false`, and returns that value. Failures and defects,
  * such as those of `expect`, lead to another attempt. Fails with `NoProgress` at the limit, and interrupts an attempt
- * that is still running.
+ * that is still running. Dies if the value is a promise.
  *
  * @since 0.3.0
  * @category assertions
@@ -92,9 +92,13 @@ export const eventually = <A, E, R>(
 ): Effect.Effect<A, NoProgress, R> =>
   checkInterruptible((isInterruptible) => {
     const { interval = 50, within } = valid("eventually", options)
+    if (!Effect.isEffect(effect)) throw new RangeError("eventually: expected an Effect, such as Effect.sync(() => ...)")
     let attempts = 0
     let last: Cause.Cause<unknown> | undefined
     const attempt: Effect.Effect<A, never, R> = Effect.flatMap(Effect.exit(effect), (exit) => {
+      if (Exit.isSuccess(exit) && exit.value instanceof Promise) {
+        return Effect.die(new RangeError("eventually: the result is a promise: wait for it with Effect.promise"))
+      }
       if (Exit.isSuccess(exit) && exit.value !== false) return Effect.succeed(exit.value)
       attempts++
       last = Exit.isFailure(exit) ? exit.cause : Cause.fail("the result was false")

@@ -1,9 +1,9 @@
-import { Effect, Layer } from "effect"
+import { Effect, Layer, Random } from "effect"
 import { Actor, ActorRef, ActorSystem } from "synod"
 import * as Deterministic from "synod/lab/testing/Deterministic"
 import * as Nodes from "synod/lab/testing/Nodes"
 import * as Systematic from "synod/lab/testing/Systematic"
-import { describe, expect, it } from "vitest"
+import { describe, expect, it, onTestFinished, vi } from "vitest"
 import { failureOf, simulate } from "./nodesSupport.js"
 
 const oneNode = Effect.flatMap(Nodes.make(), (cluster) => cluster.start("a", Layer.empty))
@@ -20,10 +20,58 @@ describe("a test that checks less than it says does not pass", () => {
     { strategy: "dfs" },
     { preemption: -1 },
     { stall: { upTo: 5 } },
-    { maxTurns: Number.NaN }
+    { maxTurns: Number.NaN },
+    { reduceFor: "soon" }
   ])("check refuses %o", async (options) => {
     await expect(Effect.runPromise(Deterministic.check(Effect.void, options))).rejects
       .toThrow(`check: ${Object.keys(options)[0]}`)
+  })
+
+  it.each<[object, ReadonlyArray<string>]>([
+    [{ seed: 5, stal: {} }, ["seed", "stal"]],
+    [{ depth: 5, preemption: 1 }, ["depth"]],
+    [{ strategy: "pct", depth: 5, preemption: 1 }, ["preemption"]],
+    [{ timeout: 5, page: "run.html", depth: undefined, reduceFor: 0, onFailure: () => {} }, []]
+  ])("check names the options that it ignores in %o", async (options, names) => {
+    const write = vi.spyOn(process.stderr, "write").mockReturnValue(true)
+    onTestFinished(() => write.mockRestore())
+    await Effect.runPromise(Deterministic.check(Effect.void, { seeds: 2, ...options }))
+    expect(write.mock.calls.map(([line]) => /ignores the option `(\w+)`/.exec(String(line))?.[1])).toEqual(names)
+  })
+
+  it("eventually refuses a function", async () => {
+    // @ts-expect-error test runners do not check types
+    const program = Nodes.eventually<boolean, never, never>(() => true, { within: 100 })
+    expect(await failureOf(program)).toMatch(/^eventually: expected an Effect/)
+  })
+
+  it("eventually does not take a promise for a success", async () => {
+    const program = Nodes.eventually(Effect.sync(() => Promise.resolve(false)), { within: 100 })
+    expect(await failureOf(program)).toMatch(/^eventually: the result is a promise/)
+  })
+
+  it.each(["start", "resume"])("onEvent fails the run if it throws at a %s by the nemesis", async (kind) => {
+    const program = Effect.gen(function*() {
+      let count = 0
+      const cluster = yield* Nodes.make({
+        onEvent: (event) => {
+          if (event.kind === kind && ++count === 2) throw new Error("a broken law")
+        }
+      })
+      yield* cluster.start("a", Layer.empty)
+      yield* cluster.nemesis({ duration: 30_000, faults: ["kill", "pause"] })
+    })
+    expect(await failureOf(program)).toBe("a broken law")
+  })
+
+  it("the nemesis draws no fault for which allows returns nothing", async () => {
+    const options: object = { allows: (fault: string) => fault === "pause" || undefined }
+    const drawn = await simulate(Effect.gen(function*() {
+      const cluster = yield* Nodes.make()
+      yield* cluster.start("a", Layer.empty)
+      return yield* cluster.nemesis({ duration: 30_000, faults: ["kill", "pause"], ...options })
+    }))
+    expect([...new Set(drawn)]).toEqual(["pause"])
   })
 
   it("explore refuses an unknown option", async () => {
@@ -74,6 +122,14 @@ describe("plain JavaScript", () => {
     const real = read()
     expect(await simulate(Effect.delay(Effect.sync(read), 5))).toEqual(["1970", "1970", 0, "2001"])
     expect(read()).toEqual(real)
+  })
+
+  it("gets the Random of another runtime from the seed", async () => {
+    const draw = () => Effect.runSync(Effect.all([Random.next, Random.nextIntBetween(0, 1e9)]))
+    const first = await simulate(Effect.sync(draw), 1)
+    expect(await simulate(Effect.sync(draw), 1)).toEqual(first)
+    expect(await simulate(Effect.sync(draw), 2)).not.toEqual(first)
+    expect(draw()).not.toEqual(draw())
   })
 
   it("recognises a date by its constructor", async () => {

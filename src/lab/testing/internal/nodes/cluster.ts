@@ -97,7 +97,11 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
     const report = (event: Event): void => {
       if (!surroundings.isOpen) return
       simulation.note(event.node, event.kind, () => event.text)
-      if (onEvent !== undefined) simulation.within(undefined, () => onEvent(event))
+      try {
+        if (onEvent !== undefined) simulation.within(undefined, () => onEvent(event))
+      } catch (defect) { // the caller may be a fiber that nobody joins
+        simulation.fail(defect)
+      }
     }
     const surroundings: Surroundings = { simulation, wires, report, isOpen: true }
     const disturb = disturber(surroundings)

@@ -189,7 +189,7 @@ export const nemesis = (
       }
       const isOfOne = !ofLinks.has(fault) && fault !== "kill-all"
       const victim = isOfOne ? free[choice.below(free.length, "victim")]! : machines[0]!
-      if (options.allows?.(fault, isOfOne ? victim.name : undefined) === false) return Effect.void
+      if (options.allows !== undefined && !options.allows(fault, isOfOne ? victim.name : undefined)) return Effect.void
       const millis = 1 + choice.below(4 * interval, "length")
       const episode = episodes[fault]({ choice, disturb, machines, victim, millis, maxSkew, maxDrift })
       const end = () => {

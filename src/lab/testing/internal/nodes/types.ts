@@ -32,7 +32,7 @@ export interface Options {
   readonly disks?: Omit<MemoryDisk.Options, "sync"> | undefined
   /** The longest duration of a sync in milliseconds. A kill in this time can lose the write. Defaults to 3. */
   readonly maxSyncMillis?: number | undefined
-  /** Called synchronously for each event, before the node or the test continues. */
+  /** Called synchronously for each event, before the node or the test continues. If it throws, the run fails. */
   readonly onEvent?: ((event: Event) => void) | undefined
   /**
    * Called for each defect inside a node that does not reach the caller of `run`. The run fails unless this returns

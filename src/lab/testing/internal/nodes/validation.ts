@@ -70,6 +70,8 @@ const schemas = {
     depth: optional(positive),
     preemption: optional(probability),
     stall: optional(Struct({ chance: probability, upTo: finiteDuration })),
+    reduceFor: optional(duration("a duration of at least 0, such as 50 or \"2 seconds\"", (value) => value >= 0)),
+    onFailure: optional(callback),
     maxTurns: optional(positive)
   }),
   "explore": Struct({
@@ -128,4 +130,18 @@ export const valid = <A>(
   if (Either.isRight(result)) return argument
   const { message, path } = ParseResult.ArrayFormatter.formatIssueSync(Sides.left(result))[0]! // each issue has a message
   throw new RangeError([call, path.join("."), message].filter(Boolean).join(": "))
+}
+
+/** Names the options of `check` that have no effect. Released programs may pass them, so they are not refused. */
+export const warnOfIgnored = (options: { readonly strategy?: string }): void => {
+  const { strategy = "random" } = options
+  const unused = strategy === "pct" ? "preemption" : "depth"
+  const used = Object.keys(schemas.check.fields).filter((name) => name !== unused)
+  const known = new Set([...used, "timeout", "page"]) // a program may pass the options of `it.sim`
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined || known.has(name)) continue
+    process.stderr.write(
+      `the simulation ignores the option \`${name}\`: the strategy ${strategy} takes ${used.join(", ")}\n`
+    )
+  }
 }
