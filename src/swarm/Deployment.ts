@@ -90,8 +90,14 @@ export class Deployment {
     )
   }
 
+  get nextName(): string {
+    return names[this.named] ?? `n${this.named + 1}`
+  }
+
   newName(): string {
-    return names[this.named++] ?? `n${this.named}`
+    const name = this.nextName
+    this.named++
+    return name
   }
 
   add(

@@ -2,7 +2,7 @@
 import type { DiskOptions } from "../lab/testing/internal/nodes/Disk.js"
 import type { Portions } from "../services/internal/replica/limits.js"
 import type { Draws } from "./Draws.js"
-import type { Configuration, Foundation } from "./Workload.js"
+import type { Configuration, Foundation, Run } from "./Workload.js"
 
 type Allows = (feature: string) => boolean
 
@@ -12,6 +12,10 @@ const tempos = [100, 100, 100, 200, 200, 300, 300, 300, 1_000, 2_000]
 const sizes = [1, 2, 3, 3, 3, 3, 4, 4, 5]
 
 export const names = "abcdefghijklmnopqrstuvwxyz".split("")
+
+/** The nodes whose addresses the clients know from the start. The operator keeps one of them as a member. */
+export const knownNames = ({ allows, configuration: { nodes } }: Run): ReadonlyArray<string> =>
+  names.slice(0, nodes.length + (allows("members") ? 6 : 0) + (allows("restore") ? 3 : 0))
 
 /** Draws the part of a configuration that decides which workloads fit. */
 export const drawShape = (draws: Draws, foundation: Foundation): Configuration => ({

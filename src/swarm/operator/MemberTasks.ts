@@ -3,6 +3,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as NodeId from "../../core/NodeId.js"
 import type { Change } from "../../protocols/replication/Types.js"
+import { knownNames } from "../configuration.js"
 import { health, ofReplicas } from "../convergence.js"
 import type { Host, Replicated } from "../Deployment.js"
 import { retire, type TaskContext, wake } from "./TaskContext.js"
@@ -38,6 +39,10 @@ export class MemberTasks {
     return Effect.gen(this, function*() {
       const { members } = deployment
       const leaving = task === "added" ? undefined : deployment.hostOf(member)
+      const isKnown = (node: string) => node !== member && knownNames(run).includes(node)
+      if (leaving !== undefined && !members.some(isKnown) && !(task === "replaced" && isKnown(deployment.nextName))) {
+        return
+      }
       const leader = yield* leaving?.replicas[0]?.replica.status ?? Effect.succeed(undefined)
       if (leaving !== undefined && run.allows("lost machines") && run.draws.chance(0.7)) yield* this.lose(leaving)
       const joining = task === "removed" ? undefined : yield* this.startJoining()

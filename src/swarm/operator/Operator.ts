@@ -6,6 +6,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as NodeId from "../../core/NodeId.js"
 import { machineOf } from "../../lab/testing/internal/nodes/cluster.js"
+import { knownNames } from "../configuration.js"
 import { firstOf, ofReplicas } from "../convergence.js"
 import type { Deployment } from "../Deployment.js"
 import { crash, revive } from "../Watchdog.js"
@@ -205,7 +206,7 @@ export class Operator {
     const { deployment, plans: [plan], run } = this
     const { configuration: { tempo }, draws } = run
     return Effect.gen(this, function*() {
-      if (plan?.backUp === undefined) return
+      if (plan?.backUp === undefined || !knownNames(run).includes(deployment.nextName)) return
       const backup = Option.getOrUndefined(Option.flatten(yield* deployment.at(this.context.anyMember(), plan.backUp)))
       if (backup === undefined) return
       run.used("restore")

@@ -5,7 +5,7 @@ import * as Effect from "effect/Effect"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as Client from "../../../client/Client.js"
-import { names } from "../../configuration.js"
+import { knownNames } from "../../configuration.js"
 import type { Draws } from "../../Draws.js"
 import type { Run } from "../../Workload.js"
 import { callers } from "../callers.js"
@@ -144,10 +144,8 @@ export class Visitors {
   /** A client also knows the addresses that new members will have. */
   private client(holder: keyof typeof secrets): Effect.Effect<Client.ClientService, never, Scope.Scope> {
     return Effect.flatMap(this.way.http, (http) => {
-      const { allows, configuration: { nodes, tempo }, draws } = this.run
-      const known = draws.shuffled(
-        names.slice(0, nodes.length + (allows("members") ? 6 : 0) + (allows("restore") ? 3 : 0))
-      )
+      const { configuration: { tempo }, draws } = this.run
+      const known = draws.shuffled(knownNames(this.run))
       return Client.make({
         endpoints: known.map(this.way.originOf),
         token: this.hasTokens ? secrets[holder] : undefined,
