@@ -7,9 +7,12 @@ import * as Activity from "@effect/workflow/Activity"
 import * as DurableClock from "@effect/workflow/DurableClock"
 import * as Workflow from "@effect/workflow/Workflow"
 import * as Effect from "effect/Effect"
+import * as ExecutionStrategy from "effect/ExecutionStrategy"
+import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import * as Scope from "effect/Scope"
 import * as Choice from "synod/core/Choice"
 import * as ClusterStorage from "synod/services/ClusterStorage"
 import type { ConsensusService } from "synod/services/ReplicatedStateMachine"
@@ -41,10 +44,12 @@ interface Outage {
   readonly millis: number
   readonly canRead: boolean
   readonly begins: (command: string) => boolean
+  /** Whether the runners stop during the outage, and start again after it. */
+  readonly restarts?: boolean
 }
 
 /** Returns the orders that have not ended some time after the outage. */
-const stalledBy = ({ begins, canRead, millis, orders, runners }: Outage) =>
+const stalledBy = ({ begins, canRead, millis, orders, restarts, runners }: Outage) =>
   Effect.gen(function*() {
     const [shared, shardingAt, clock] = [soleConsensus(), makeConnections(), yield* Effect.clock]
     let [end, isArmed] = [undefined as number | undefined, false]
@@ -63,7 +68,7 @@ const stalledBy = ({ begins, canRead, millis, orders, runners }: Outage) =>
             })
         }))
     }
-    const [first] = yield* Effect.forEach([1, 2].slice(0, runners), (port) =>
+    const start = Effect.forEach([1, 2].slice(0, runners), (port) =>
       application.pipe(
         Layer.provideMerge(ClusterWorkflowEngine.layer),
         Layer.provideMerge(shardingAt(port)),
@@ -81,20 +86,28 @@ const stalledBy = ({ begins, canRead, millis, orders, runners }: Outage) =>
         Layer.provide(Layer.succeed(Consensus, consensus)),
         Layer.build
       ))
+    const scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
+    let [first] = yield* Scope.extend(start, scope)
     yield* Effect.sleep("4 seconds")
-    return yield* Effect.gen(function*() {
-      const ids = Array.from({ length: orders }, (_, id) => String(id))
-      let open = yield* Effect.forEach(ids, (id) => Effect.delay(Order.execute({ id }, { discard: true }), 500))
-      isArmed = true
-      yield* Effect.repeat(Effect.sleep(500), { until: () => end !== undefined && !isOut() })
-      for (let round = 0; round < 12 && open.length > 0; round++) {
-        yield* Effect.sleep("5 seconds")
-        const isOpen = (id: string) =>
-          Effect.map(Order.poll(id), (result) => result?._tag !== "Complete" || result.exit._tag !== "Success")
-        open = yield* Effect.filter(open, isOpen)
-      }
-      return open
-    }).pipe(Effect.provide(first!))
+    const ids = Array.from({ length: orders }, (_, id) => String(id))
+    let open = yield* Effect.forEach(ids, (id) => Effect.delay(Order.execute({ id }, { discard: true }), 500)).pipe(
+      Effect.provide(first!)
+    )
+    isArmed = true
+    yield* Effect.repeat(Effect.sleep(500), { until: () => end !== undefined })
+    if (restarts) {
+      yield* Scope.close(scope, Exit.void)
+      expect(isOut(), "the stop ends during the outage").toBe(true)
+    }
+    while (isOut()) yield* Effect.sleep(500)
+    if (restarts) [first] = yield* start
+    for (let round = 0; round < 12 && open.length > 0; round++) {
+      yield* Effect.sleep("5 seconds")
+      const isOpen = (id: string) =>
+        Effect.map(Order.poll(id), (result) => result?._tag !== "Complete" || result.exit._tag !== "Success")
+      open = yield* Effect.provide(Effect.filter(open, isOpen), first!)
+    }
+    return open
   })
 
 const story = (says: string, outage: Outage) =>
@@ -110,6 +123,14 @@ describe("A workflow continues after an outage", () => {
   story("that takes the shards from it and its child", {
     ...one,
     millis: 15_000,
+    begins: (text) => text.includes("charge")
+  })
+
+  story("during which the runner of its child stops", {
+    ...one,
+    millis: 60_000,
+    canRead: false,
+    restarts: true,
     begins: (text) => text.includes("charge")
   })
 

@@ -17,7 +17,7 @@ import type { IncomingRequest } from "@effect/cluster/Message"
 import { OutgoingRequest } from "@effect/cluster/Message"
 import type { MessageStorage } from "@effect/cluster/MessageStorage"
 import { Sharding } from "@effect/cluster/Sharding"
-import type { Generator, Snowflake } from "@effect/cluster/Snowflake"
+import { type Generator, Snowflake } from "@effect/cluster/Snowflake"
 import * as Headers from "@effect/platform/Headers"
 import * as Rpc from "@effect/rpc/Rpc"
 import { fiberIdTransientInterrupt } from "@effect/rpc/RpcServer"
@@ -28,6 +28,7 @@ import * as Exit from "effect/Exit"
 import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
 import type { ConsensusService } from "../../ReplicatedStateMachine.js"
+import { isStopping } from "./retry.js"
 import type { AnyRpc } from "./rpc.js"
 import { workflowOf } from "./workflows.js"
 
@@ -192,8 +193,12 @@ const Resume = Rpc.make("resume", { payload: {}, primaryKey: () => "" })
  * A child that ends or is interrupted looks for that request, and sends it if it is missing. It cannot be interrupted
  * meanwhile, and waits until the shard of the parent is held. After an outage its runner acquires no shard before all
  * its entities have stopped, so each would wait for the other.
+ *
+ * The child also repeats this until it succeeds, so its runner could not stop without a quorum. A child that the stop has
+ * interrupted runs again, and resumes its parent then. So it is told that the request exists and has no reply yet.
  */
 export const withResumptions = (storage: Storage, ids: Generator["Type"]): Storage => {
+  const postponed = Snowflake(0n)
   const resume = (address: EntityAddress) => {
     const requestId = ids.unsafeNext()
     const payload = Resume.payloadSchema.make({})
@@ -215,11 +220,20 @@ export const withResumptions = (storage: Storage, ids: Generator["Type"]): Stora
       Effect.contextWithEffect((services: Context.Context<never>) => {
         const { address, tag } = key
         const isResume = tag === Resume._tag && workflowOf({ address, payload: undefined }) !== undefined
-        return Effect.flatMap(
-          storage.requestIdForPrimaryKey(key),
-          (id) => isResume && Option.isNone(id) && hasLostShard(services) ? resume(address) : Effect.succeed(id)
-        )
-      })
+        if (!isResume) return storage.requestIdForPrimaryKey(key)
+        return Effect.gen(function*() {
+          const sharding = Context.getOption(services, Sharding)
+          if (Option.isSome(sharding) && (yield* sharding.value.isShutdown) && (yield* isStopping)) {
+            return Option.some(postponed)
+          }
+          const id = yield* storage.requestIdForPrimaryKey(key)
+          return Option.isNone(id) && hasLostShard(services) ? yield* resume(address) : id
+        })
+      }),
+    repliesForUnfiltered: (requests) => {
+      const stored = [...requests].filter((id) => id !== postponed)
+      return stored.length === 0 ? Effect.succeed([]) : storage.repliesForUnfiltered(stored)
+    }
   }
 }
 

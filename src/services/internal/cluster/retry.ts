@@ -37,7 +37,7 @@ export const whileRefused = <A, E extends { readonly cause: unknown }>(
   return attempt(firstPauseMillis)
 }
 
-const isStopping = Effect.map(
+export const isStopping = Effect.map(
   Effect.descriptor,
   ({ interruptors }) => HashSet.size(HashSet.remove(interruptors, fiberIdClientInterrupt)) > 0
 )
