@@ -111,8 +111,10 @@ const settle = (run: Run, at: At<OwnReplica>, fleet: Fleet<Bug, OwnReplica>, tex
         else if (view.value.includes(verdict)) stopped.add(node)
         else return `${node}: ${view.value}`
       }
-      if (new Set(views.map(({ text }) => text)).size === 1) return undefined
-      if (views.length === 2 && views.every(({ isSplit }) => isSplit)) return void run.count(split)
+      const states = new Set(views.map(({ text }) => text)).size
+      if (states === 1) return undefined
+      // a third state arises when a correct replica continues from a snapshot of the wrong one
+      if (states === views.length && views.every(({ isSplit }) => isSplit)) return void run.count(split)
       return yield* Effect.as(Effect.sleep(2_000), JSON.stringify(views))
     })
     yield* Effect.sleep(Math.max(0, comparedMillis - run.now()))
