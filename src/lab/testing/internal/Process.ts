@@ -61,8 +61,8 @@ class ProcessTimer implements Cancellable {
   constructor(
     private readonly process: Process,
     readonly at: number,
-    private readonly run: () => void,
-    readonly origin: unknown
+    private run: (() => void) | undefined,
+    public origin: unknown
   ) {}
 
   arm(): void {
@@ -73,17 +73,23 @@ class ProcessTimer implements Cancellable {
 
   cancel(): boolean {
     this.timer?.cancel()
+    this.timer = this.run = this.origin = undefined // old tables of the set keep this object until a full collection
     return this.process.timers.delete(this)
   }
 
   private readonly onTime = (): void => {
     if (this.process.clock.elapsed < this.at) this.arm()
-    else this.process.enter(() => this.process.timers.delete(this) && this.run())
+    else this.process.enter(() => this.fire())
+  }
+
+  private fire(): void {
+    const { run } = this
+    if (this.cancel()) run?.()
   }
 }
 
 /** Fibers that have ended are removed from a process only when it has more than this number. */
-const tolerated = 256
+const tolerated = 16
 
 export class Process {
   state: "running" | "paused" | "ended" = "running"
