@@ -77,13 +77,16 @@ export const onStatusTimer = <S, C, R>(
 /**
  * Repeats waiting orders: those of own clients to all replicas, so that all observe the primary, and those of others to
  * the primary.
+ *
+ * A replica behind a stable checkpoint repeats none, because the others may have executed them. The repetitions would
+ * cause further checkpoints, and each of these starts its transfer again.
  */
 const bringAgain = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, out: Out<S, C, R>): void => {
   if (draft.waiting.length === 0) return
   const primary = primaryOf(config, draft.durable.view)
   const before = oldest(draft.waiting)
   const waiting: Array<Waiting<C, R>> = []
-  let left = most
+  let left = (draft.transfer?.checkpoint.sequence ?? 0) > draft.executed ? 0 : most
   for (const one of draft.waiting) {
     const { age, order, reply } = one
     if (reply !== undefined && age >= patienceForAnswers) {
