@@ -73,7 +73,9 @@ const human = (report: Report, cpuMillis: number): void => {
   const { events, features, pairs, rareEvents, seeds, traceHash, violations, virtualMillis } = report
   const missing = Object.keys(rareEvents).filter((name) => rareEvents[name] === 0)
   const kinds = Object.keys(rareEvents).length
-  printLine(`${seeds} seeds, ${events} events, ${Math.round(virtualMillis / 1_000)} virtual seconds`)
+  printLine(
+    `${seeds} ${seeds === 1 ? "seed" : "seeds"}, ${events} events, ${Math.round(virtualMillis / 1_000)} virtual seconds`
+  )
   printLine(`${(1_000 * seeds / cpuMillis).toFixed(1)} seeds a CPU second, trace ${traceHash}`)
   printLine(`${Object.keys(features).length} features took effect, and ${Object.keys(pairs).length} pairs of them met`)
   printLine(`${kinds - missing.length} of ${kinds} kinds of rare events happened; --json counts each`)

@@ -152,6 +152,7 @@ export class Watchdog implements Listener {
         const node = hosts.get(name)?.node
         if (node === undefined || run.isHealed() || (yield* node.status) !== "running") return
         const others = [...hosts.values()].flatMap((host) => host.node === node ? [] : host.node ?? [])
+        if (fault === "isolation" && others.length === 0) return
         run.count(`long ${fault}`)
         run.used("long faults")
         yield* fault === "pause" ? node.pause : cluster.cut(node, others)

@@ -41,7 +41,6 @@ import * as Globals from "./internal/Globals.js"
 import * as Clusters from "./internal/nodes/cluster.js"
 import type { Cluster, EventuallyOptions, Options } from "./internal/nodes/types.js"
 import { valid } from "./internal/nodes/validation.js"
-import { checkInterruptible } from "./internal/scheduling.js"
 import { Simulator } from "./internal/Simulator.js"
 import { NoProgress } from "./SimulationError.js"
 
@@ -90,7 +89,7 @@ export const eventually = <A, E, R>(
   effect: Effect.Effect<A, E, R>,
   options: EventuallyOptions
 ): Effect.Effect<A, NoProgress, R> =>
-  checkInterruptible((isInterruptible) => {
+  Effect.suspend(() => {
     const { interval = 50, within } = valid("eventually", options)
     if (!Effect.isEffect(effect)) throw new RangeError("eventually: expected an Effect, such as Effect.sync(() => ...)")
     let attempts = 0
@@ -105,8 +104,7 @@ export const eventually = <A, E, R>(
       return Effect.delay(attempt, Math.max(1, Duration.toMillis(interval)))
     })
     const detached = Effect.disconnect(Effect.interruptible(attempt))
-    // only where it is needed, because a further operation changes the schedule of every seed
-    return Effect.timeoutFail(isInterruptible ? detached : Effect.interruptible(detached), {
+    return Effect.timeoutFail(Effect.interruptible(detached), {
       duration: within,
       onTimeout: () => new NoProgress({ withinMillis: Duration.toMillis(within), attempts, last })
     })

@@ -26,6 +26,7 @@ const slips: ReadonlyArray<readonly [message: string, slip: Slip]> = [
   ["oneway: is unexpected", (cluster, a, b) => cluster.cut(a, b, wrong({ oneway: true }))],
   ["has returned, got \"a\"", (cluster) => cluster.cut(wrong("a"), wrong("b"))],
   ["no link between", (cluster, a) => cluster.cut(a, a)],
+  ["no link between [a] and []", (cluster, a) => cluster.cut(a, [])],
   ["another cluster", (_, a, b) => Effect.scoped(Effect.flatMap(Nodes.make(), (other) => other.cut(a, b)))],
   ["within: is missing", () => Nodes.eventually(Effect.void, wrong({}))],
   ["has returned, got \"a\"", nemesis({ nodes: ["a"] })],

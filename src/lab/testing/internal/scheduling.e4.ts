@@ -156,8 +156,3 @@ export const obstacleOf = (fiber: AnyFiber, others: ReadonlyArray<string>): stri
     ? `the end of ${others.join(", ")}`
     : obstacles.find(([is]) => is(blockers.get(fiber)))?.[1] ??
       "something that no fiber provides, such as a latch, a callback or the end of other fibers"
-
-/** Like `Effect.suspend`, and tells whether the fiber can be interrupted. */
-export const checkInterruptible = <A, E, R>(
-  use: (isInterruptible: boolean) => Effect.Effect<A, E, R>
-): Effect.Effect<A, E, R> => Effect.withFiber((fiber) => use(Reflect.get(fiber, "interruptible") === true))

@@ -88,6 +88,3 @@ export const watchFibers = (): void => {
       real.call(this, message, cause, level)
     })
 }
-
-/** Like `Effect.suspend`, and tells whether the fiber can be interrupted. */
-export const checkInterruptible = Effect.checkInterruptible

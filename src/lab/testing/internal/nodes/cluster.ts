@@ -110,7 +110,7 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
       Effect.sync(() => {
         const namesOf = (group: Group) => membersOf(machines, group).map(({ name }) => name)
         const [senders, receivers] = [namesOf(from), namesOf(to)]
-        if (senders.length > 0 && receivers.length > 0 && new Set([...senders, ...receivers]).size === 1) {
+        if (senders.length === 0 || receivers.length === 0 || new Set([...senders, ...receivers]).size === 1) {
           throw new RangeError(`there is no link between [${senders.join(", ")}] and [${receivers.join(", ")}]`)
         }
         disturb(senders, receivers, faults(), valid("direction", direction).oneWay === true)
