@@ -9,6 +9,7 @@ import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import type * as ActorSystem from "synod/actor/ActorSystem"
 import * as Mailbox from "synod/actor/Mailbox"
+import * as Receptionist from "synod/actor/Receptionist"
 import * as Choice from "synod/core/Choice"
 import * as Codec from "synod/network/Codec"
 import * as FaultInjection from "synod/network/FaultInjection"
@@ -233,6 +234,21 @@ describe("what a node drops itself", () => {
     const sizes: Array<number> = []
     return { full, here, there, sizes, far: sent(yield* there.spawn(store(sizes)), here) }
   })
+
+  it.scoped.each(["n", "名".repeat(100)])(
+    "a listing that is larger than a message arrives (%#)",
+    (name) =>
+      Effect.gen(function*() {
+        const { far, here, there } = yield* narrow
+        const key = Receptionist.key("k", store([]))
+        for (let i = 0; i < 400; i++) {
+          yield* there.receptionist.register(key, yield* there.spawn(store([]), { name: `${name}${i}` }))
+        }
+        yield* tell(far, new Put({ text: "" }))
+        yield* pass("2 seconds")
+        expect((yield* here.receptionist.find(key)).length).toBe(400)
+      })
+  )
 
   it.effect.prop(
     "a message that is too large is a dead letter, and takes no other with it",

@@ -24,6 +24,7 @@ import type { SystemImpl } from "../SystemImpl.js"
 import type { ActorRef } from "../types.js"
 import { addressOf, exported, locationOf } from "./addressCodec.js"
 import type { Frame, Of } from "./frames.js"
+import type { Host } from "./Link.js"
 import { threadToward } from "./threadNames.js"
 
 type Announcement = Of<"Changes"> | Of<"Listing">
@@ -31,8 +32,10 @@ type Change = Of<"Changes">["entries"][number]
 
 /** The maximum number of unconfirmed frames. */
 const window = 32
-/** The number of characters of keys and paths after which a frame is complete. */
-const batchLength = 16_384
+/** The maximum size of the changes in a frame, unless the network has a lower limit or there is only one. */
+const batchBytes = 65_536
+/** What a change takes at most beside its key and its path, whose characters take up to three bytes each. */
+const changeBytes = 16
 /** The maximum number of frames that are held back. The other node repeats the rest. */
 const maxHeld = 1_024
 
@@ -66,7 +69,7 @@ export class Directory {
   private readonly waiters = new Set<{ readonly number: number; readonly resume: () => void }>()
 
   constructor(
-    private readonly host: { readonly system: SystemImpl; readonly isThreadLink: boolean },
+    private readonly host: Host,
     private readonly peer: Connection
   ) {}
 
@@ -83,13 +86,13 @@ export class Directory {
 
   /** Called at the start of a session and at each heartbeat. */
   repeat(): void {
-    const { host: { isThreadLink, system }, peer } = this
+    const { host: { isThreadLink, maxMessageBytes = Infinity, system }, peer } = this
     if (!peer.isReachable) return
     // before its first frame, the other node may be replaced by one of another release
     if (this.announcer === undefined || this.announcer instanceof ChangeAnnouncer !== peer.isCurrent) {
       if (this.announcer !== undefined) system.receptionist.observers.delete(this.announcer.observer)
       this.announcer = peer.isCurrent
-        ? new ChangeAnnouncer(system, peer, isThreadLink)
+        ? new ChangeAnnouncer(system, peer, isThreadLink, Math.min(batchBytes, maxMessageBytes / 2))
         : new ListAnnouncer(system, peer)
       system.receptionist.observers.add(this.announcer.observer)
     }
@@ -169,7 +172,8 @@ class ChangeAnnouncer implements Announcer {
   constructor(
     private readonly system: SystemImpl,
     private readonly peer: Connection,
-    private readonly isThreadLink: boolean
+    private readonly isThreadLink: boolean,
+    private readonly maxBytes: number
   ) {
     system.receptionist.replay((key, ref, _, source) => this.isAnnounced(source) && this.add(key, ref, true))
   }
@@ -214,14 +218,14 @@ class ChangeAnnouncer implements Announcer {
 
   private sendBatch(): void {
     const entries: Array<Change> = []
-    let length = 0
+    let bytes = 0
     for (const [id, { isListed, key, ref }] of this.waiting) {
-      this.waiting.delete(id)
       const { incarnation, path } = locationOf(ref.address, this.system.node)
+      bytes += changeBytes + 3 * (key.length + path.length)
+      if (bytes > this.maxBytes && entries.length > 0 && !this.isThreadLink) break
+      this.waiting.delete(id)
       if (isListed) exported(ref)
       entries.push({ key, path, incarnation, isListed })
-      length += key.length + path.length
-      if (length >= batchLength && !this.isThreadLink) break
     }
     const frame: Of<"Changes"> = { _tag: "Changes", number: ++this.sent, entries }
     this.unconfirmed.push(frame)
