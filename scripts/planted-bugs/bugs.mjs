@@ -1,6 +1,7 @@
 // Faults that Synod has had. `at` is a text of the file, in which «» mark the expression that has fixed the fault, and
 // `bug` replaces that expression. `needs` names what a seed must draw to meet the fault, or after "no" must not draw.
 // The expression must run in each seed, and not only when its module is loaded.
+const actor = "src/actor/internal"
 const replica = "src/services/internal/replica"
 
 export const bugs = [
@@ -367,6 +368,133 @@ export const bugs = [
     at: "«batch.epoch !== partition.epoch»",
     bug: "false",
     needs: ["durable actors", "long faults"]
+  },
+  {
+    // a side takes a new number each time that it gives up on the other, and when it sees a new number of the other
+    name: "sessions-are-renewed-in-turn",
+    file: `${actor}/remote/Peer.ts`,
+    at: "new Tells(«this»)",
+    bug: `host.isThreadLink ? this : Object.assign(this, {
+      step: (request) => {
+        if (request._tag === "Repeat") this.attend()
+        if (request._tag === "Lose" && !this.isOpen) this.state = { ...this.state, own: this.state.own + 1 }
+        Peer.prototype.step.call(this, request)
+      },
+      receive: (envelope) => {
+        const [{ frame, session, to }, { former, own, theirs }] = [envelope, this.state]
+        const plain = frame._tag === "Hello" ? { _tag: "Ready" } : frame
+        const isNew = frame._tag !== "Over" && (to === 0 || to === own) && session !== theirs && session !== former
+        Peer.prototype.receive.call(this, { ...envelope, frame: plain, to: isNew ? 0 : to })
+      }
+    })`,
+    needs: ["actors", "long faults"]
+  },
+  {
+    name: "remote-tell-never-waits",
+    file: `${actor}/remote/Peer.ts`,
+    at: "«this.tells.offer(to, message)»",
+    bug: "void this.tells.tell(to, message)",
+    needs: ["actors", "floods"]
+  },
+  {
+    name: "close-sends-nothing",
+    file: `${actor}/remote/Remote.ts`,
+    at: "«remote?.close» ?? Effect.void",
+    bug: "remote && Effect.suspend(() => (remote.isClosed = true, remote.peers.clear(), interruptAll(remote.timers)))",
+    needs: ["actors", "passing nodes"]
+  },
+  {
+    name: "own-drop-is-silent",
+    file: `${actor}/remote/Remote.ts`,
+    at: "if («parcel === undefined») return",
+    bug: "true",
+    needs: ["actors", "small messages"]
+  },
+  {
+    name: "router-is-only-local",
+    file: `${actor}/remote/Arrivals.ts`,
+    at: "«this.route(cell, written, origin, 0, written.bytes.length)»",
+    bug:
+      "cell.extras?.route ? [this.decode(cell, undefined, written, origin, 0, 0)] : this.route(cell, written, origin, 0, written.bytes.length)",
+    needs: ["actors", "remote pools"]
+  },
+  {
+    name: "router-chooses-unreachable-routees",
+    file: `${actor}/Route.ts`,
+    at: "|| «routee.isReachable»",
+    bug: "true",
+    needs: ["actors", "group routers", "partition"]
+  },
+  {
+    name: "ref-is-new-in-each-message",
+    file: `${actor}/SystemImpl.ts`,
+    at: "«this.refs.get(text)»",
+    bug: "undefined",
+    needs: ["actors"]
+  },
+  {
+    name: "declared-failure-changes",
+    file: `${actor}/remote/outcomes.ts`,
+    at: "(«!isCurrent || error.address.incarnation === incarnation»)",
+    bug: "true",
+    needs: ["actors"]
+  },
+  {
+    name: "trace-stops-at-the-border",
+    file: `${actor}/remote/Peer.ts`,
+    at: "«span === undefined || version < currentVersion»",
+    bug: "true",
+    needs: ["actors", "tracing"]
+  },
+  {
+    name: "ref-prints-its-system",
+    file: `${actor}/remote/addressCodec.ts`,
+    at: "return «textOf(this.address)»",
+    bug: "{ ...this }",
+    needs: ["actors"]
+  },
+  {
+    name: "backoff-resets-itself",
+    file: `${actor}/Restarts.ts`,
+    at: "    this.runningSince = «this.now()»",
+    bug: "this.crashes.toArray().at(-1)",
+    needs: ["actors", "lifetimes"]
+  },
+  {
+    name: "expired-ask-keeps-its-place",
+    file: `${actor}/Capacity.ts`,
+    at: "if («ask.place !== \"held\"») return",
+    bug: "true",
+    needs: ["actors", "lifetimes"]
+  },
+  {
+    name: "departed-node-is-polled",
+    file: `${actor}/remote/Remote.ts`,
+    at: "if («this.configured.has(peer.node)») return",
+    bug: "this.configured.add(peer.node)",
+    needs: ["actors", "passing nodes"]
+  },
+  {
+    name: "registration-sends-the-whole-list",
+    file: `${actor}/remote/Peer.ts`,
+    at: "new Directory(host, «this»)",
+    bug:
+      "host.isThreadLink ? this : Object.create(this, { isCurrent: { value: false }, send: { value: (frame) => this.send(frame) }, awaitLink: { value: () => this.awaitLink() } })",
+    needs: ["actors", "registrations"]
+  },
+  {
+    name: "listing-exceeds-a-message",
+    file: `${actor}/remote/Directory.ts`,
+    at: "«Math.min(batchBytes, maxMessageBytes / 2)»",
+    bug: "batchBytes",
+    needs: ["actors", "registrations", "small messages"]
+  },
+  {
+    name: "actors-stop-one-by-one",
+    file: `${actor}/Lifecycle.ts`,
+    at: "if («!isIndependent(youngest)»)",
+    bug: "true",
+    needs: ["actors", "lifetimes"]
   }
 ]
 

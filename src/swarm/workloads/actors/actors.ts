@@ -3,11 +3,13 @@
  * and end them. Workers on threads do the same. `Witness` judges what the actors see.
  *
  * After the healing, each node lists all desks and can ask them. Floods, streams and publications arrive completely.
- * Each watch fires when its worker has ended, and no actor is left of a stream.
+ * Each watch fires when its worker has ended, and no actor is left of a stream. The bytes of registrations are linear in
+ * their number, and no node keeps looking for one that has left.
  */
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import type * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import * as ActorRef from "../../../actor/ActorRef.js"
@@ -18,6 +20,8 @@ import * as Receptionist from "../../../actor/Receptionist.js"
 import * as Router from "../../../actor/Router.js"
 import * as Topic from "../../../actor/Topic.js"
 import { Threads } from "../../../lab/testing/internal/nodes/threads.js"
+import { Network } from "../../../network/Network.js"
+import { makeStopwatch } from "../../../time/Durations.js"
 import type { Draws } from "../../Draws.js"
 import { injected } from "../../Watchdog.js"
 import type { At, Run, Workload } from "../../Workload.js"
@@ -40,6 +44,9 @@ import {
   visitors,
   worker
 } from "./cast.js"
+import { Lifetime } from "./Lifetime.js"
+import { endsAtAnySize, inTrace, keepsFailures, keepsTrace } from "./transparency.js"
+import { Wiretap } from "./Wiretap.js"
 import { nameOf, rareEvents, Witness } from "./Witness.js"
 import { workshop } from "./workshop.js"
 
@@ -54,6 +61,9 @@ const events = {
   MailboxFull: "actors: an ask finds a full mailbox"
 }
 
+/** A node that no member has in its options. It opens an actor system for each job. */
+const passer = "passer"
+
 const brokenStream = "actors: a stream fails"
 const deadThread = "actors: a thread dies"
 
@@ -66,9 +76,14 @@ export const actors: Workload = {
       const { configuration: { tempo }, draws } = run
       const witness = new Witness(run)
       const office = new Office(run, witness)
-      const options = { heartbeat: draws.size(tempo / 4, tempo), lostAfter: draws.size(tempo / 2, 6 * tempo) }
+      const options = {
+        heartbeat: draws.size(tempo / 4, tempo),
+        lostAfter: draws.size(tempo / 2, 6 * tempo),
+        tracing: run.allows("tracing")
+      }
       const mailbox = Mailbox.bounded(draws.size(2, 64))
       run.onEvent(({ kind, node }) => {
+        if (kind === "pause") office.pauses.push(node)
         if (kind === "kill") witness.onProcessEnd(node)
         if (kind === "kill" || kind === "stop") office.threadsOf(node).running.forEach((kill) => kill())
       })
@@ -97,11 +112,37 @@ export const actors: Workload = {
           Layer.suspend(() =>
             Layer.provideMerge(
               Layer.scoped(Process, open(node)),
-              ActorSystem.layer({ ...options, node, nodes: run.members() })
+              Layer.provide(ActorSystem.layer({ ...options, node, nodes: run.members() }), office.wiretap.layer())
             )
           ),
+        guests: {
+          names: run.allows("passing nodes") ? [passer] : [],
+          layer: () =>
+            Layer.merge(
+              ActorSystem.layerLocal(),
+              Layer.scoped(
+                Process,
+                Effect.flatMap(Network, (network) => {
+                  office.jobLayer = Layer.provide(
+                    ActorSystem.layer({ ...options, node: passer }),
+                    Layer.succeed(Network, network)
+                  ).pipe(Layer.orDie)
+                  return Effect.scope
+                })
+              )
+            )
+        },
         clients: (at) =>
-          callers(run, draws.between(2, 4), (draws) => at(draws.pick(run.members()), office.visit(draws))),
+          callers(run, draws.between(2, 4), (draws, caller) => {
+            if (caller === 0 && run.allows("passing nodes") && draws.chance(0.3)) return office.job(at, draws)
+            if (run.allows("long faults") && draws.chance(0.05)) {
+              const untilLost = 2 * options.heartbeat + options.lostAfter
+              run.strike(draws.pick(run.members()), draws.pick(["pause", "isolation"]), draws.between(1, 4) * untilLost)
+            }
+            const visit = office.visit(draws)
+            if (options.tracing) run.used("tracing")
+            return at(draws.pick(run.members()), options.tracing && draws.chance(0.3) ? inTrace(visit) : visit)
+          }),
         settle: (at) => office.settle(at),
         judge: () => {}
       })
@@ -109,6 +150,11 @@ export const actors: Workload = {
 }
 
 class Office {
+  readonly wiretap = new Wiretap()
+  /** The node of each pause so far. */
+  readonly pauses: Array<string> = []
+  /** An actor system on the network of the present process of `passer`. Set when that starts. */
+  jobLayer!: Layer.Layer<ActorSystem.ActorSystem>
   /** All workers, by their addresses. */
   private readonly workers: Array<Worker["address"]> = []
   private readonly threads = new Map<string, Threads>()
@@ -154,7 +200,12 @@ class Office {
           "floods",
           () => Effect.ignore(Effect.timeout(this.flood(target, draws.size(30, 400)), this.patience(draws)))
         ),
-        ...optional("registrations", () => this.register(draws)),
+        ...optional(
+          "registrations",
+          () => this.register(draws.size(2, 60), draws.pick([0, 200]), draws.size(1, this.run.configuration.tempo))
+        ),
+        ...optional("lifetimes", () => Effect.repeatN(this.live(draws), 1)),
+        ...optional("small messages", () => endsAtAnySize(target, this.patience(draws))),
         ...optional("supervised groups", () => workshop(this.run, ++this.numbers, draws)),
         ...optional(
           "threads",
@@ -162,6 +213,24 @@ class Office {
         ),
         ...optional("threads", () => this.sendOut(draws))
       ])()
+    })
+  }
+
+  private live(draws: Draws): Effect.Effect<void, never, System> {
+    return Effect.gen(this, function*() {
+      const [{ node }, { length }] = [yield* ActorSystem.ActorSystem, this.pauses]
+      yield* new Lifetime(this.run, draws, yield* makeStopwatch, () => this.pauses.includes(node, length)).perform()
+    })
+  }
+
+  /** A node opens an actor system, tells a desk 20 notes, and closes the system at once. Returns the sender. */
+  job(at: At<System>, draws: Draws): Effect.Effect<Option.Option<number>> {
+    return Effect.flatMap(at(draws.pick(this.run.members()), Receptionist.find(desks)), (found) => {
+      if (found._tag === "None" || found.value.length === 0) return Effect.succeedNone
+      const { address } = draws.pick(found.value)
+      const tell = Effect.flatMap(ActorSystem.ActorSystem, ({ refAt }) => this.flood(refAt(address) as Desk, 20))
+      this.run.used("passing nodes")
+      return at(passer, Effect.suspend(() => Effect.provide(tell, this.jobLayer)))
     })
   }
 
@@ -272,24 +341,48 @@ class Office {
   }
 
   /** Registers many actors for a short time. */
-  private register(draws: Draws): Effect.Effect<unknown, never, System> {
+  private register(count: number, nameLength: number, millis: number): Effect.Effect<unknown, never, System> {
     const one = Effect.acquireRelease(
-      Effect.orDie(ActorSystem.spawn(worker(this.witness))),
+      Effect.orDie(ActorSystem.spawn({ ...worker(this.witness), name: "visitor".padEnd(nameLength, "s") })),
       (ref) => ActorSystem.stop(ref)
     )
     return Effect.flatMap(one, (ref) => Receptionist.register(visitors, ref)).pipe(
-      Effect.repeatN(draws.size(1, 40)),
-      Effect.zipRight(Effect.sleep(draws.size(1, this.run.configuration.tempo))),
+      Effect.repeatN(count - 1),
+      Effect.zipRight(Effect.sleep(millis)),
       Effect.scoped
     )
+  }
+
+  /** Compares the bytes of few registrations with those of many. */
+  private growth(): Effect.Effect<string | undefined, never, System> {
+    const { run: { configuration: { tempo } }, wiretap } = this
+    const cost = (count: number) =>
+      Effect.suspend(() => {
+        const { bytes } = wiretap
+        return Effect.map(Effect.zipRight(this.register(count, 0, tempo / 4), Effect.sleep(tempo / 4)), () =>
+          wiretap.bytes - bytes)
+      })
+    return Effect.zipWith(
+      cost(10),
+      cost(50),
+      (few, many) => many <= 8 * few ? undefined : `10 take ${few} bytes, and 50 take ${many}`
+    )
+  }
+
+  /** Waits for at least three heartbeats. A node that was lost is contacted less and less often. */
+  private silence(): Effect.Effect<string | undefined> {
+    return Effect.gen(this, function*() {
+      const before = this.wiretap.contactsOf(passer)
+      yield* Effect.sleep(3 * this.run.configuration.tempo)
+      return this.wiretap.contactsOf(passer) === before ? undefined : `${passer} is still contacted`
+    })
   }
 
   /** Requires that an effect makes a number of notes arrive. It returns their sender. */
   private arrive(
     property: string,
     count: number,
-    send: Effect.Effect<number, never, System>,
-    at: At<System>,
+    send: (member: string) => Effect.Effect<Option.Option<number>>,
     after: (node: string) => Effect.Effect<void> = () => Effect.void
   ): Effect.Effect<void> {
     const { run, witness } = this
@@ -298,7 +391,7 @@ class Office {
       property,
       Effect.gen(function*() {
         const node = run.draws.pick(run.members())
-        const sender = yield* at(node, send)
+        const sender = yield* send(node)
         yield* after(node)
         if (sender._tag === "None") return "the sender is down"
         const missing = () => count - witness.arrivalsOf(sender.value)
@@ -309,7 +402,12 @@ class Office {
   }
 
   /** Returns why there was no answer. */
-  private ask(target: ActorRef.ActorRef<Echo>, draws: Draws, forwardTo?: string): Effect.Effect<string | undefined> {
+  private ask(
+    target: ActorRef.ActorRef<Echo>,
+    draws: Draws,
+    forwardTo?: string,
+    onLost?: (node: string) => void
+  ): Effect.Effect<string | undefined> {
     const { run } = this
     const [text, fails] = [`request ${++this.numbers}`.padEnd(draws.size(1, 500)), draws.chance(0.2)]
     const answered = (answer: string, isFailure: boolean) => {
@@ -321,6 +419,7 @@ class Office {
       onFailure: (error) => {
         if (typeof error === "string") return answered(error, true)
         run.count(events[error._tag])
+        if (error._tag === "ActorTerminated" && error.reason._tag === "NodeLost") onLost?.(error.address.node)
         return error.message
       }
     })
@@ -342,6 +441,9 @@ class Office {
       const system = yield* ActorSystem.ActorSystem
       const worker = yield* ActorRef.ask(employer, new Hire(), { timeout: this.patience(draws) })
       this.workers.push(worker.address)
+      if (JSON.stringify(worker) !== `"${nameOf(worker.address)}"`) {
+        this.run.violation("a ref prints as its address", nameOf(worker.address))
+      }
       yield* ActorRef.tell(watcher, new Follow({ worker }))
       const watch = this.witness.onWatch(system.node, worker.address)
       yield* Effect.forkIn(
@@ -363,9 +465,25 @@ class Office {
   private route(draws: Draws): Effect.Effect<unknown, never, ActorSystem.ActorSystem> {
     return Effect.acquireUseRelease(
       Effect.orDie(Router.group(desks, { strategy: "round-robin" })),
-      (router) => Effect.repeatN(Effect.suspend(() => this.ask(router, draws)), 2),
+      (router) => Effect.repeatN(this.askRouter(router, draws), 2),
       (router) => ActorSystem.stop(router)
     )
+  }
+
+  /** A router that has the desk of its own node chooses none behind a broken link. */
+  private askRouter(router: Desk, draws: Draws): Effect.Effect<unknown, never, ActorSystem.ActorSystem> {
+    const { run, wiretap, witness } = this
+    return Effect.flatMap(Receptionist.find(desks), (found) => {
+      const [{ node }, began] = [router.address, run.now()]
+      const own = found.find(({ address }) => address.node === node)
+      const cut = found.map(({ address }) => address.node).filter((other) => wiretap.isCut(node, other))
+      return this.ask(router, draws, undefined, (lost) => {
+        const isStillCut = run.now() === began && cut.some((other) => other === lost && wiretap.isCut(node, other))
+        if (isStillCut && own !== undefined && witness.isAlive(own.address)) {
+          run.violation("a router prefers reachable routees", `${node} has chosen ${lost}`)
+        }
+      })
+    })
   }
 
   settle(at: At<System>): Effect.Effect<void> {
@@ -395,12 +513,27 @@ class Office {
     })
     const ifAllowed = (feature: string, check: () => Effect.Effect<void>) =>
       run.allows(feature) ? Effect.suspend(check) : Effect.void
+    const atAnyMember = (property: string, check: Effect.Effect<string | undefined, never, System>) =>
+      atEachMember({ ...run, members: () => [run.draws.pick(run.members())] }, at, property, check)
+    const afar = (property: string, check: typeof keepsTrace) =>
+      atAnyMember(property, Effect.flatMap(farDesk, (one) => check(one, 10 * run.configuration.tempo)))
     return Effect.all([
       atEachMember(run, at, "each node lists all desks", listing),
       atEachMember(run, at, "each node can ask each desk", this.askAll(desks)),
+      afar("a declared failure arrives unchanged", keepsFailures),
+      afar("an ask of any size ends", endsAtAnySize),
+      ifAllowed("tracing", () => afar("a trace follows its message", keepsTrace)),
+      ifAllowed("registrations", () => atAnyMember("the cost of registrations is linear", this.growth())),
+      ifAllowed("passing nodes", () => this.arrive("the notes of a job arrive", 20, () => this.job(at, run.draws))),
+      ifAllowed("passing nodes", () => run.eventually("a node that has left is forgotten", this.silence())),
       ifAllowed(
         "floods",
-        () => this.arrive("a flood arrives", 200, Effect.flatMap(farDesk, (one) => this.flood(one, 200)), at)
+        () =>
+          this.arrive(
+            "a flood arrives",
+            200,
+            (node) => at(node, Effect.flatMap(farDesk, (one) => this.flood(one, 200)))
+          )
       ),
       ifAllowed("threads", () => {
         const send = Effect.suspend(() => {
@@ -408,9 +541,12 @@ class Office {
           const flood = Effect.map(Effect.flatMap(farDesk, (one) => this.flood(one, 300)), (number) => sender = number)
           return Effect.map(this.onThread(flood, 20 * run.configuration.tempo), () => sender)
         })
-        return this.arrive("the flood of a thread arrives", 300, send, at)
+        return this.arrive("the flood of a thread arrives", 300, (node) => at(node, send))
       }),
-      ifAllowed("topics", () => this.arrive("each subscriber gets a publication", run.members().length, notice, at)),
+      ifAllowed(
+        "topics",
+        () => this.arrive("each subscriber gets a publication", run.members().length, (node) => at(node, notice))
+      ),
       ifAllowed(
         "streams of actors",
         () => atEachMember(run, at, "a stream arrives", Effect.flatMap(farDesk, (one) => this.read(one, run.draws)))
@@ -425,7 +561,7 @@ class Office {
         if (run.members().length === 1) return Effect.void
         run.used("goodbye")
         const send = Effect.flatMap(farDesk, (one) => this.farewell(one, 20))
-        return this.arrive("the last notes of a node arrive", 20, send, at, run.restart)
+        return this.arrive("the last notes of a node arrive", 20, (node) => at(node, send), run.restart)
       })
     ], { discard: true })
   }

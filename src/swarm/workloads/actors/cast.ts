@@ -3,11 +3,13 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Stream from "effect/Stream"
 import * as Actor from "../../../actor/Actor.js"
+import { ActorTerminated, AskTimeout, MailboxFull } from "../../../actor/ActorError.js"
 import * as ActorRef from "../../../actor/ActorRef.js"
 import type { ActorSystem } from "../../../actor/ActorSystem.js"
 import * as Receptionist from "../../../actor/Receptionist.js"
 import * as Supervision from "../../../actor/Supervision.js"
 import * as Topic from "../../../actor/Topic.js"
+import * as NodeId from "../../../core/NodeId.js"
 import { injected } from "../../Watchdog.js"
 import type { Witness } from "./Witness.js"
 
@@ -71,11 +73,29 @@ export class Compare
   extends Actor.Request("Compare", { payload: { one: WorkerRef, other: WorkerRef }, success: Schema.Boolean })
 {}
 
+const third = { node: NodeId.make("elsewhere"), path: "/third", incarnation: 1 }
+
+/** A handler that has asked a third actor may fail with these. */
+export const failures = [
+  new ActorTerminated({ address: third, reason: { _tag: "Stopped" } }),
+  new AskTimeout({ address: third, millis: 1 }),
+  new MailboxFull({ address: third, capacity: 1 })
+]
+
+/** The answer is the trace of the handler, or the one of `failures` with this index. */
+export class Inspect extends Actor.Request("Inspect", {
+  payload: { failure: Schema.optional(Schema.Int), padding: Schema.optional(Schema.String) },
+  success: Schema.String,
+  failure: Schema.Unknown
+}) {}
+
+const currentTrace = Effect.match(Effect.currentSpan, { onSuccess: ({ traceId }) => traceId, onFailure: () => "" })
+
 class Gone extends Actor.Message("Gone", { watch: Schema.Int, reason: Schema.String }) {}
 
 /** Each process has one desk, which it registers. */
 export const desk = (witness: Witness) =>
-  Actor.make("desk", { messages: [Note, Echo, Count, Hire, Follow, Compare, Gone], initial: () => null }).on((
+  Actor.make("desk", { messages: [Note, Echo, Count, Hire, Follow, Compare, Inspect, Gone], initial: () => null }).on((
     self
   ) => ({
     ...common(witness, self.ref),
@@ -89,6 +109,10 @@ export const desk = (witness: Witness) =>
         }
       ),
     Compare: (state, { one, other }) => Actor.reply(one === other, state),
+    Inspect: (state, { failure }) =>
+      failure === undefined
+        ? Effect.map(currentTrace, (trace) => Actor.reply(trace, state))
+        : Effect.fail(failures[failure]),
     Hire: (state) =>
       Effect.matchEffect(self.spawn(worker(witness), { supervision: Supervision.stop }), {
         onSuccess: (ref) => {
@@ -111,7 +135,7 @@ export const desk = (witness: Witness) =>
 
 export const desks = Receptionist.key("desks", desk(undefined as never))
 
-export type Desk = ActorRef.ActorRef<Compare | Count | Echo | Follow | Hire | Note>
+export type Desk = ActorRef.ActorRef<Compare | Count | Echo | Follow | Hire | Inspect | Note>
 
 /** Each process also registers a router over a pool of workers. */
 export const pools = Receptionist.key("pools", worker(undefined as never))

@@ -1,0 +1,47 @@
+/** Notes what the actor systems ask of the network, and tells them of the frames that are too large, as TCP does. */
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import type { NodeId } from "../../../core/NodeId.js"
+import { encodeSync } from "../../../network/Codec.js"
+import { type JoinOptions, Network } from "../../../network/Network.js"
+
+export class Wiretap {
+  /** The size of all frames so far. */
+  bytes = 0
+  private readonly contacts = new Map<string, number>()
+  private readonly links = new Map<string, (to: NodeId) => boolean>()
+
+  /** How often any node has sent a frame to this one, or has looked for its link. */
+  contactsOf(node: string): number {
+    return this.contacts.get(node) ?? 0
+  }
+
+  isCut(from: string, to: NodeId): boolean {
+    return this.links.get(from)?.(to) === false
+  }
+
+  layer(): Layer.Layer<Network, never, Network> {
+    const contact = (to: NodeId) => this.contacts.set(to, this.contactsOf(to) + 1)
+    return Layer.effect(
+      Network,
+      Effect.map(Network, (network) => ({
+        ...network,
+        join: <M>(options: JoinOptions<M>) =>
+          Effect.map(network.join(options), (endpoint) => {
+            this.links.set(options.node, endpoint.reachable)
+            return {
+              ...endpoint,
+              reachable: (to: NodeId) => (contact(to), endpoint.reachable(to)),
+              send: (to: NodeId, frame: M) => {
+                const { length } = encodeSync(options.codec, frame)
+                contact(to)
+                this.bytes += length
+                if (length > (network.maxMessageBytes ?? Infinity)) options.onDrop?.(to, frame, "oversized")
+                else endpoint.send(to, frame)
+              }
+            }
+          })
+      }))
+    )
+  }
+}
