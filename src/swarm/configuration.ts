@@ -45,6 +45,19 @@ export const drawOptions = (
   restarts: { intensity: 1_000 }
 })
 
+/**
+ * Fits the options to workloads that keep these bytes and never stop writing. A PBFT replica catches up only if it can
+ * receive a whole state between two checkpoints.
+ */
+export const withRoomFor = (bytes: number, { foundation, options }: Configuration): Configuration["options"] => ({
+  ...options,
+  maxStateBytes: options.maxStateBytes && options.maxStateBytes + bytes,
+  ...foundation === "pbft" && bytes > 0 && options.pagedImageBytes === undefined && {
+    snapshotEvery: Math.max(32, options.snapshotEvery ?? 0),
+    portions: options.portions && { ...options.portions, chunkBytes: 4_096 }
+  }
+})
+
 const drawPortions = (draws: Draws): Portions => ({
   batchBytes: draws.size(32, 4_096),
   messageBytes: draws.size(64, 4_096),

@@ -9,7 +9,7 @@ import * as Deterministic from "../lab/testing/Deterministic.js"
 import * as Globals from "../lab/testing/internal/Globals.js"
 import type { Simulator } from "../lab/testing/internal/Simulator.js"
 import * as Nodes from "../lab/testing/Nodes.js"
-import { drawHardware, drawOptions, drawShape } from "./configuration.js"
+import { drawHardware, drawOptions, drawShape, withRoomFor } from "./configuration.js"
 import { equality, healthOfAll, leadership } from "./convergence.js"
 import { Deployment } from "./Deployment.js"
 import { Draws } from "./Draws.js"
@@ -134,10 +134,9 @@ const draw = (draws: Draws, observations: Observations, options: Options) => {
   observations.exclude([foundation, ...workloads].flatMap(({ excludes = [] }) => excludes))
   if (!workloads.some(({ hasReleases }) => hasReleases)) observations.exclude(["upgrade"])
   if (!workloads.every(({ isPassive }) => isPassive)) observations.exclude(["foreign history"])
-  const drawn = drawOptions(draws, shape, observations.allows)
   const lastingBytes = workloads.reduce((sum, { quotaBytes = 0 }) => sum + quotaBytes, 0)
-  const maxStateBytes = drawn.maxStateBytes && drawn.maxStateBytes + lastingBytes
-  const configuration = { ...shape, options: { ...drawn, maxStateBytes } }
+  const drawn = { ...shape, options: drawOptions(draws, shape, observations.allows) }
+  const configuration = { ...shape, options: withRoomFor(lastingBytes, drawn) }
   const hardware = drawHardware(draws, configuration, observations.allows)
   for (const { name } of [foundation, ...workloads]) observations.used(name)
   observations.used(`state: ${shape.state}`)
