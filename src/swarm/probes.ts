@@ -66,8 +66,9 @@ export const probedNetwork = (
       send: (to: NodeId, message: M) => {
         if (!admits()) return
         const bytes = maxMessageBytes === undefined ? 0 : sizeOf(options, message)
-        if (bytes > (maxMessageBytes ?? 0) && to !== options.node) onOversized(bytes)
-        else endpoint.send(to, message)
+        if (bytes <= (maxMessageBytes ?? 0) || to === options.node) return endpoint.send(to, message)
+        onOversized(bytes)
+        options.onDrop?.(to, message, "oversized")
       }
     }))
   }

@@ -1,4 +1,4 @@
-/** Notes what the actor systems ask of the network, and tells them of the frames that are too large, as TCP does. */
+/** Notes what the actor systems ask of the network. */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type { NodeId } from "../../../core/NodeId.js"
@@ -36,8 +36,7 @@ export class Wiretap {
                 const { length } = encodeSync(options.codec, frame)
                 contact(to)
                 this.bytes += length
-                if (length > (network.maxMessageBytes ?? Infinity)) options.onDrop?.(to, frame, "oversized")
-                else endpoint.send(to, frame)
+                endpoint.send(to, frame)
               }
             }
           })

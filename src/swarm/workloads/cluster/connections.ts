@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Mailbox from "effect/Mailbox"
 import * as Option from "effect/Option"
+import * as Scope from "effect/Scope"
 
 /** A mailbox whose messages a fiber of the current Scope handles. */
 const inboxOf = <A>(handle: (message: A) => Effect.Effect<void>) =>
@@ -62,10 +63,22 @@ export const makeConnections = (onKills?: (end: (port: number) => void) => void)
       })
     )
 
+  /** If two calls connect at once, Effect's `RcMap` forgets one connection. It ends with its runner, as a socket would. */
+  const connector = Effect.map(
+    Effect.scope,
+    (runner) => (address: { readonly port: number }) =>
+      Effect.scopeWith((own) =>
+        Effect.zipRight(
+          Scope.addFinalizerExit(runner, (exit) => Scope.close(own as Scope.CloseableScope, exit)), // of `RcMap`
+          connect(address)
+        )
+      )
+  )
+
   return (port: number) =>
     Layer.provide(RunnerServer.layerWithClients, [
       Layer.scoped(RpcServer.Protocol, listen(port)),
-      Layer.succeed(RpcClientProtocol, connect),
+      Layer.scoped(RpcClientProtocol, connector),
       RunnerHealth.layerNoop
     ])
 }
