@@ -1,11 +1,13 @@
 /** Sorts on simulated nodes that restart or lose their links. */
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Layer from "effect/Layer"
 import { Reader } from "synod/network/Bytes"
 import * as Datasets from "synod/services/Datasets"
 import * as DistributedSort from "synod/services/DistributedSort"
 import { it, Nodes } from "synod/testing"
 import { expect } from "vitest"
+import { ScratchFiles } from "../../../src/services/internal/sort/scratchFile.js"
 
 const names = ["a", "b", "c"]
 const numbers = (first: number) => Float64Array.from({ length: 60 }, (_, i) => first + (i * 7) % 60)
@@ -102,5 +104,44 @@ it.sim(
       new Reader(new Uint8Array(101)).raw(101) // short copies share an array
       yield* a.run(DistributedSort.run({ kind: "float64", input: "100", output: "out", algorithm: "merge" }))
     }
+  })
+)
+
+it.sim(
+  "a worker that still opens the files of one job when the next one begins sorts the next one, and closes all files",
+  { seeds: 2 },
+  Effect.gen(function*() {
+    const input = (first: number) => Float64Array.from({ length: 600 }, (_, i) => first - i)
+    const datasets = Datasets.memory([1_000, 2_000].map((first) => [`${first}`, new Uint8Array(input(first).buffer)]))
+    const delays = [500]
+    const files = new Set<Uint8Array>()
+    const open = Effect.sync(() => {
+      const file = new Uint8Array(10_000)
+      files.add(file)
+      return {
+        read: (at: number, bytes: Uint8Array) => Effect.sync(() => bytes.set(file.subarray(at, at + bytes.length))),
+        write: (at: number, bytes: Uint8Array) => Effect.sync(() => file.set(bytes, at)),
+        clear: Effect.void,
+        close: Effect.sync(() => void files.delete(file))
+      }
+    })
+    const cluster = yield* Nodes.make()
+    const [a] = yield* Effect.forEach(["a", "b"], (node) =>
+      cluster.start(
+        node,
+        Layer.provide(
+          DistributedSort.layer({ node, nodes: ["a", "b"], datasets, memory: 2_048 }),
+          Layer.succeed(ScratchFiles, { open: () => Effect.delay(open, node === "b" ? delays.pop() ?? 0 : 0) })
+        )
+      ))
+    const sort = (input: string) => a!.run(DistributedSort.run({ kind: "float64", input, output: "out" }))
+    yield* Effect.fork(Effect.ignore(sort("1000")))
+    yield* Effect.sleep(100)
+    yield* a!.stop
+    yield* a!.restart()
+    yield* sort("2000")
+    expect(new Float64Array((yield* datasets.read("out", 0, 4_800)).slice().buffer)).toEqual(input(2_000).sort())
+    yield* Effect.sleep("1 second")
+    expect(files.size).toBe(0)
   })
 )

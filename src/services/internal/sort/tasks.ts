@@ -94,6 +94,7 @@ export const make = (
 /** The tasks in progress. */
 class Tasks {
   private readonly works = new Map<string, Worker.Work>()
+  private readonly changing = Effect.unsafeMakeSemaphore(1)
 
   constructor(private readonly options: Pick<Options, "folder" | "tell">) {}
 
@@ -110,15 +111,26 @@ class Tasks {
 
   /** Forgets the task of a coordinator, and closes its files. */
   release(coordinator: string): Effect.Effect<void> {
+    return this.alone(this.close(coordinator))
+  }
+
+  /** A task replaces the one before it at once, while that one may still open or close files. */
+  private alone<A, E>(change: Effect.Effect<A, E>): Effect.Effect<A, E> {
+    return Effect.uninterruptible(this.changing.withPermits(1)(change))
+  }
+
+  private close(coordinator: string): Effect.Effect<void> {
     return Effect.suspend(() => {
       const files = this.works.get(coordinator)?.files ?? []
       this.works.delete(coordinator)
       return Effect.forEach(files, (file) => file.close, { discard: true })
-    }).pipe(Effect.uninterruptible)
+    })
   }
 
   get releaseAll(): Effect.Effect<void> {
-    return Effect.suspend(() => Effect.forEach([...this.works.keys()], (one) => this.release(one), { discard: true }))
+    return this.alone(
+      Effect.suspend(() => Effect.forEach([...this.works.keys()], (one) => this.close(one), { discard: true }))
+    )
   }
 
   /** Carries out a task, and reports its result to the coordinator. */
@@ -129,14 +141,16 @@ class Tasks {
       task._tag === "Sample" ? this.begin(coordinator, order) : Effect.succeed(this.works.get(coordinator))
     ).pipe(
       Effect.flatMap((work) =>
-        work === undefined ? Effect.void : Effect.flatMap(
-          task._tag === "Sample"
-            ? Worker.sample(place, work)
-            : task._tag === "Shuffle"
-            ? Worker.shuffle(place, work, task.cuts)
-            : Worker.write(place, work, task.counts),
-          report
-        )
+        work?.order.job !== order.job || work.order.attempt !== order.attempt ?
+          report({ _tag: "Forgotten" }) :
+          Effect.flatMap(
+            task._tag === "Sample"
+              ? Worker.sample(place, work)
+              : task._tag === "Shuffle"
+              ? Worker.shuffle(place, work, task.cuts)
+              : Worker.write(place, work, task.counts),
+            report
+          )
       ),
       // the coordinator may still hear that peer
       Effect.catchTag("PeerSilent", () => report({ _tag: "Forgotten" })),
@@ -151,7 +165,7 @@ class Tasks {
     const { input, isExternal, kind, length, output } = Schema.decodeSync(Details)(order.details)
     const name = path.join(this.options.folder, `synod-sort-${order.job}-${order.attempt}`) // `openTwo` makes it unique
     const files = isExternal ? Scratch.openTwo(name) : Effect.succeed(undefined)
-    return Effect.map(Effect.zipRight(this.release(coordinator), files), (files) => {
+    return this.alone(Effect.map(Effect.zipRight(this.close(coordinator), files), (files) => {
       const work: Worker.Work = {
         coordinator,
         order,
@@ -168,7 +182,7 @@ class Tasks {
       }
       this.works.set(coordinator, work)
       return work
-    }).pipe(Effect.uninterruptible)
+    }))
   }
 
   private report(coordinator: NodeId, order: Order<Plain>, result: Result<Plain>): Effect.Effect<void> {
