@@ -208,6 +208,21 @@ describe("an engine that refuses for a while", () => {
       })))
   )
 
+  it.effect("a node that can append, but cannot ask for the head, appends most commands once", () =>
+    run(quiet(Effect.gen(function*() {
+      const engine = refusing()
+      const { store } = yield* start(engine, "a")
+      yield* store.put("k", "1")
+      yield* engine.memory.setFaults({ delay: 2 })
+      yield* engine.refuse("a", "head", "Away")
+      const commands = yield* logOf(engine, "commands")
+      const before = yield* commands.head
+      yield* Effect.fork(Effect.ignore(store.get("k")))
+      const write = (i: number) => Effect.delay(Effect.repeatN(store.put("k", "2"), 9), i)
+      yield* Effect.forEach([1, 2, 3, 4], write, { concurrency: 4 })
+      expect((yield* commands.head) - before).toBeLessThan(50)
+    }))))
+
   it.effect("a note that cannot be read does not keep a node from the later ones", () =>
     run(quiet(Effect.gen(function*() {
       const engine = refusing()

@@ -98,7 +98,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const separation: Separation<P> | undefined = yield* separate(settings, machine, algorithm, host, statusLog)
     const port = { node: settings.node, disk: machine.disk, limits: capacity.limits, statusLog, now }
     const repair: Repair<S, C, R, P> | undefined = yield* makeRepair<S, C, R, P>(algorithm, host, port)
-    const changes = new Changes(status, () => client.kick())
+    const changes = new Changes(status, now, () => client.kick())
     const divergence = algorithm.isSelfChecking ? undefined : yield* oversee(machine, {
       node: settings.node,
       members: host.members,
