@@ -80,7 +80,7 @@ export class Watchdog implements Listener {
       disk.hasFailed ||= disk.isFailing
     } else if (kind === "fail") {
       run.count(damageOf(host) === "journal" ? "damaged journal" : "failed start")
-      if (!this.isExcused(host)) run.violation("nodes start", text)
+      if (!this.isExcused(host) && !text.includes(injected)) run.violation("nodes start", text)
     }
     // Effect does not cancel a sleep whose fiber is interrupted just as it begins. The fiber of any other one is listed.
     const leaked = [...leaks?.fibers ?? [], ...leaks?.timers.filter((timer) => !timer.startsWith("a sleep")) ?? []]
