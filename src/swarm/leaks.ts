@@ -17,7 +17,10 @@ export const leaks = (
       const states = files.filter((file) => !file.includes(".damaged-"))
       const onDisk = replicas.filter(({ machine }) => machine.disk !== undefined).length
       if (pending > 0) return `${pending} calls are pending`
-      if (states.length > onDisk) return `the disk has the states ${states.join(", ")}`
+      // an unused state stays if it is damaged
+      if (states.length > onDisk && machineOf(simulated).damage === undefined) {
+        return `the disk has the states ${states.join(", ")}`
+      }
       // each open state reads its present version
       if (!mayHaveListings && readers > onDisk) return `the states on disk have ${readers} readers`
       return [...pageUses.values()].map((use) => use.leak()).find((leak) => leak !== undefined)
