@@ -196,6 +196,7 @@ export const join = <H>(options: BulkOptions<H>): Effect.Effect<Bulk<H>, Network
         const link = linkTo(to)
         if (holds(link)) return Effect.void
         const progress = Effect.async<void, PeerSilent>((resume) => {
+          if (holds(link)) return resume(Effect.void) // Effect may have run other fibers in between
           const wake = (isAlive: boolean): void =>
             resume(isAlive ? Effect.void : Effect.fail(new PeerSilent({ peer: to, millis })))
           link.waiting.add(wake)

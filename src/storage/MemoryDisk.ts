@@ -361,6 +361,7 @@ class MemoryJournal implements OpenDisk {
     return Effect.zipRight(
       Effect.async<void>((resume) => {
         this.waiters.push({ upTo, done: () => resume(Effect.void) })
+        this.wake() // Effect may have run other fibers in between
       }),
       replacing
     )

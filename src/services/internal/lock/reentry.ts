@@ -43,7 +43,7 @@ export const entering = (
         : undefined
       return full === undefined
         ? acquire(restore, ask, who.holder)
-        : afterwards(restore, ask, who, leaving.get(join(" ", who.holder, full))!)
+        : afterwards(restore, ask, who, join(" ", who.holder, full))
     })
 
   const again = (restore: Restore, ask: Ask, who: Asker, sections: ReadonlyArray<Section>): Holding => {
@@ -79,11 +79,15 @@ export const entering = (
   }
 
   /** The owner has left, and fibers that it had forked are still inside under its name. */
-  const afterwards = (restore: Restore, ask: Ask, who: Asker, waiting: Array<() => void>): Holding => {
+  const afterwards = (restore: Restore, ask: Ask, who: Asker, key: string): Holding => {
     if (ask.isTry === true) return Effect.fail("Busy")
     const visit = new Visit(client.port.now)
     const { timeout } = ask.options
-    const empty = Effect.async<void>((resume) => void waiting.push(() => resume(Effect.void)))
+    const empty = Effect.async<void>((resume) => {
+      const waiting = leaving.get(key)
+      if (waiting === undefined) resume(Effect.void) // Effect may have run other fibers in between
+      else waiting.push(() => resume(Effect.void))
+    })
     const patient = timeout === undefined ? Effect.asSome(empty) : Effect.timeoutOption(empty, timeout)
     return Effect.flatMap(
       Effect.onInterrupt(restore(patient), () => Effect.sync(() => visit.answered(false))),

@@ -121,7 +121,7 @@ export class Feed<C, R> {
           return Effect.succeed(Chunk.unsafeFromArray(some))
         }
         if (this.isClosed) return Effect.fail(Option.none())
-        return Effect.zipRight(this.more, pull)
+        return Effect.zipRight(this.until(next), pull)
       })
       return Stream.repeatEffectChunkOption(pull)
     })
@@ -155,11 +155,14 @@ export class Feed<C, R> {
     }
   }
 
-  private readonly more: Effect.Effect<void> = Effect.async<void>((resume) => {
-    const wake = () => resume(Effect.void)
-    this.waiting.add(wake)
-    return Effect.sync(() => this.waiting.delete(wake))
-  })
+  private until(revision: number): Effect.Effect<void> {
+    return Effect.async<void>((resume) => {
+      const wake = () => resume(Effect.void)
+      if (revision <= this.last || this.isClosed) return wake() // Effect may have run other fibers in between
+      this.waiting.add(wake)
+      return Effect.sync(() => this.waiting.delete(wake))
+    })
+  }
 
   /** The rest of the batch that contains a revision, which is kept. */
   private slice(revision: number): Array<Applied<C, R>> {
