@@ -57,11 +57,13 @@ export const redirect = (calls: RemoteCalls): Effect.Effect<void> =>
  * read and the next one, without messages.
  */
 export const withRemoteCalls = (storage: Storage, calls: RemoteCalls): Storage => {
-  const hasRefused = Effect.unsafeMakeLatch()
+  let hasRefused = Effect.unsafeMakeLatch()
   let isNextReadSkipped = false
   const skipReads = Effect.suspend(() => {
     isNextReadSkipped = true
-    return hasRefused.release
+    const ofPresentRead = hasRefused // it stays open, because that read may not wait for it yet
+    hasRefused = Effect.unsafeMakeLatch()
+    return ofPresentRead.open
   })
 
   const register = <R extends AnyRpc>(message: IncomingRequest<R>, { isShutdown }: Sharding["Type"]) => {
