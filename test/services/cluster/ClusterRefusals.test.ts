@@ -8,7 +8,8 @@ it.sim(
   "a runner that stops and refuses a call also ends a read of the messages that has just begun",
   { seeds: 20 },
   Effect.gen(function*() {
-    const storage = withRemoteCalls({ unprocessedMessages: () => Effect.never } as never, new Set())
+    const silent = { unprocessedMessages: () => Effect.never, unregisterReplyHandler: () => Effect.void }
+    const storage = withRemoteCalls(silent as never, new Set())
     const read = yield* Effect.fork(storage.unprocessedMessages([]))
     yield* Effect.yieldNow()
     yield* Effect.exit(storage.registerReplyHandler({ _tag: "IncomingRequest", envelope: {} } as never))
