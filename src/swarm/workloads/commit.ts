@@ -108,6 +108,9 @@ const crash = (run: Run, draws: Draws): Effect.Effect<void, never, Services> =>
 
 const accounts = ["ada", "alan"]
 
+/** A read of a replicated store is a command, which may have only 1 KiB. */
+const keysPerRead = 50
+
 class Bank {
   readonly stores: ReadonlyArray<string>
   private readonly transfers: Array<Transfer> = []
@@ -205,7 +208,15 @@ class Bank {
 
   private read(id: string): Effect.Effect<ReadonlyMap<string, number>, Error, Stores> {
     const keys = [...accounts, ...this.transfers.map(({ key }) => key)]
-    return Effect.flatMap(Stores, (stores) => stores.find((store) => store.id === id)!.getAll(keys)).pipe(
+    const parts = Array.from(
+      { length: Math.ceil(keys.length / keysPerRead) },
+      (_, i) => keys.slice(i * keysPerRead, (i + 1) * keysPerRead)
+    )
+    return Effect.flatMap(
+      Stores,
+      (stores) => Effect.forEach(parts, (part) => stores.find((store) => store.id === id)!.getAll(part))
+    ).pipe(
+      Effect.map((values) => values.flat()),
       Effect.timeout("5 seconds"),
       Effect.map((values) => new Map(keys.map((key, i) => [key, Number(Option.getOrElse(values[i]!, () => 0))])))
     )
