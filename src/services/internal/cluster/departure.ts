@@ -50,6 +50,18 @@ export const remoteCallsOf = (consensus: ConsensusService): RemoteCalls => {
 export const redirect = (calls: RemoteCalls): Effect.Effect<void> =>
   Effect.suspend(() => Effect.all(Array.from(calls), { discard: true }))
 
+const againMillis = 10
+
+/** Repeats `unregister` until the calls have ended. It misses a call that has not registered its handler yet. */
+const untilEnded = (unregister: Effect.Effect<void>, calls: ReadonlyArray<Effect.Latch>): Effect.Effect<void> =>
+  calls.length === 0 ? unregister : Effect.zipRight(
+    unregister,
+    Effect.raceFirst(
+      Effect.interruptible(Effect.forEach(calls, (ended) => ended.await, { discard: true })),
+      Effect.interruptible(Effect.forever(Effect.delay(unregister, againMillis)))
+    )
+  )
+
 /**
  * Returns a storage that records the remote calls, and refuses them once its runner has begun to stop.
  *
@@ -70,7 +82,7 @@ export const withRemoteCalls = (storage: Storage, calls: RemoteCalls): Storage =
     const { address, requestId } = message.envelope
     const ended = Effect.unsafeMakeLatch()
     // the runners of several clusters may share a consensus
-    const end = Effect.all([skipReads, storage.unregisterReplyHandler(requestId), ended.await]).pipe(
+    const end = Effect.all([skipReads, untilEnded(storage.unregisterReplyHandler(requestId), [ended])]).pipe(
       Effect.whenEffect(isShutdown),
       Effect.asVoid
     )
@@ -115,6 +127,8 @@ export const withMovedShards = (storage: Storage): Storage => {
   const releases = new Map<string, number>()
   const releasesOf = (shard: EntityAddress["shardId"]) => releases.get(shard.toString()) ?? 0
   const releasesBefore = new WeakMap<object, number>()
+  /** The calls that wait for a local reply, with their shards. Each latch opens at the end of its call. */
+  const waiting = new Map<Effect.Latch, string>()
   return {
     ...storage,
     saveRequest: (message) =>
@@ -125,14 +139,16 @@ export const withMovedShards = (storage: Storage): Storage => {
     unregisterShardReplyHandlers: (shard) =>
       Effect.suspend(() => {
         releases.set(shard.toString(), releasesOf(shard) + 1)
-        return storage.unregisterShardReplyHandlers(shard)
+        const calls = [...waiting.keys()].filter((call) => waiting.get(call) === shard.toString())
+        return untilEnded(storage.unregisterShardReplyHandlers(shard), calls)
       }),
     registerReplyHandler: (message) =>
-      Effect.suspend(() => {
+      Effect.acquireUseRelease(Effect.makeLatch(), (ended) => {
         const { address } = message.envelope
+        waiting.set(ended, address.shardId.toString())
         const hasMoved = (releasesBefore.get(message) ?? Infinity) < releasesOf(address.shardId)
         return hasMoved ? new EntityNotAssignedToRunner({ address }) : storage.registerReplyHandler(message)
-      })
+      }, (ended) => (waiting.delete(ended), ended.open))
   }
 }
 
