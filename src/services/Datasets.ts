@@ -147,8 +147,8 @@ export const files: Datasets = {
       (bytes) => bytes !== undefined,
       () => new DatasetError({ name, code: "EOF" })
     ),
-  // opened for appending, which makes the file and never shortens it
-  allocate: (name, bytes) => withFile(name, "a", (file) => file.truncate(bytes)),
+  // opened for appending, which makes the file and never shortens it; a `remove` after an interruption must find it
+  allocate: (name, bytes) => Effect.uninterruptible(withFile(name, "a", (file) => file.truncate(bytes))),
   write: (name, at, bytes) =>
     withFile(name, "r+", async (file) => {
       let done = 0

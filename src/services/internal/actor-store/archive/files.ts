@@ -46,8 +46,10 @@ export const write = <E, R>(
       return real ?? path
     })
     const temporary = `${target}.${yield* Random.nextIntBetween(0, 2 ** 31)}.tmp`
-    const file = yield* open(path, () => fsp.open(temporary, "wx", 0o600))
-    yield* Effect.addFinalizer(() => Effect.ignore(attempt(path, () => fsp.rm(temporary, { force: true }))))
+    const file = yield* Effect.acquireRelease(
+      open(path, () => fsp.open(temporary, "wx", 0o600)),
+      () => Effect.ignore(attempt(path, () => fsp.rm(temporary, { force: true })))
+    )
     yield* Stream.runForEach(bytes, (piece) => attempt(path, () => file.writeFile(piece)))
     yield* attempt(path, async () => {
       await file.sync()
