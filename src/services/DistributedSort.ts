@@ -50,6 +50,7 @@ import * as Sort from "../protocols/sort/Sort.js"
 import { ascending, type Plain } from "../protocols/sort/Splitters.js"
 import type { Algorithm, Words } from "../protocols/sort/Words.js"
 import * as Storage from "../storage/Storage.js"
+import { makeMutex } from "../time/Waits.js"
 import type { DatasetError, Datasets } from "./Datasets.js"
 import { codecs, Details } from "./internal/sort/codec.js"
 import * as Tasks from "./internal/sort/tasks.js"
@@ -325,7 +326,7 @@ const make = (
         own.onProgress?.({ attempt, task: task._tag, done: lead.results.size, workers: workers.length })
       }
     })
-    const turn = yield* Effect.makeSemaphore(1)
+    const inTurn = makeMutex()
     const runInto = (written: string, job: Job): Effect.Effect<Report, SortFailed> => {
       const begin = Effect.sync(() => {
         own.onProgress = job.onProgress
@@ -335,7 +336,7 @@ const make = (
         datasets.remove(written)
       )
       const sorted = sortInto(written, job, { begin, datasets, hosted, memory, nodes: nodes.length })
-      return turn.withPermits(1)(Effect.onError(sorted, () => abort)).pipe(
+      return inTurn(Effect.onError(sorted, () => abort)).pipe(
         Effect.mapError((error) =>
           error._tag === "SortFailed" ? error : new SortFailed({ input: job.input, reason: error.message })
         )

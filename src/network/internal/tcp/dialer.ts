@@ -10,6 +10,7 @@ import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import type { NodeId } from "../../../core/NodeId.js"
 import { makeStopwatch, sleep } from "../../../time/Durations.js"
+import { cancellable } from "../../../time/Waits.js"
 import type { Address } from "../../TcpOptions.js"
 import { declarationOf } from "../channels/declarations.js"
 import { converse, type Link } from "./connection.js"
@@ -75,7 +76,7 @@ const heardOf = ({ awaited }: Host, peer: NodeId): Effect.Effect<void> =>
 
 /** Ends when the connection has ended. Returns true if it was ever established. */
 const dial = (host: Host, peer: NodeId, address: Address): Effect.Effect<boolean> =>
-  Effect.async((resume) => {
+  cancellable((resume) => {
     const attempts = new Set<Link>()
     const onEnd = (wasEstablished: boolean): void => {
       if (attempts.size > 0) return

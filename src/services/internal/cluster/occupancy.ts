@@ -14,6 +14,7 @@ import * as Headers from "@effect/platform/Headers"
 import * as Rpc from "@effect/rpc/Rpc"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
+import { makeMutex } from "../../../time/Waits.js"
 
 /** The request that a busy entity sends to itself. It never leaves its runner. */
 export const Occupy = Rpc.make("synod/ActorEntity/Occupy")
@@ -52,7 +53,7 @@ export const make = (
       isOccupied = isBusy()
       return isOccupied ? Effect.zipRight(progress, untilIdle) : Effect.void
     })
-    const alone = Effect.unsafeMakeSemaphore(1).withPermits(1)
+    const alone = makeMutex()
     return {
       occupy: alone(Effect.map(Effect.unless(Effect.exit(request), () => isOccupied), () => isOccupied)),
       handler: () => {

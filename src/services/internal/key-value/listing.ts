@@ -16,6 +16,7 @@ import { KeyOrder } from "../../../protocols/key-value/KeyOrder.js"
 import type { Store } from "../../../protocols/key-value/KeyValue.js"
 import * as Durations from "../../../time/Durations.js"
 import { turn } from "../../../time/EventLoop.js"
+import { makeMutex } from "../../../time/Waits.js"
 import type { ReadOptions, Unavailable } from "../../ReplicatedStateMachine.js"
 import { Compacted } from "../../ReplicatedStateMachine.js"
 import { rereading } from "../replica/repair/retry.js"
@@ -102,7 +103,7 @@ export class KeyListing {
   private latest: Held<Version> | undefined
   /** The versions that have further pages, by revision. */
   private readonly kept = new Map<number, Held<Version>>()
-  private readonly oneAtATime = Effect.unsafeMakeSemaphore(1)
+  private readonly oneAtATime = makeMutex()
 
   constructor(private readonly read: Read) {}
 
@@ -129,7 +130,7 @@ export class KeyListing {
       this.read((store, revision) => ({ store, revision }), options),
       (found): Effect.Effect<Version, Compacted> =>
         wanted === undefined || wanted === found.revision
-          ? this.oneAtATime.withPermits(1)(this.ordered(found))
+          ? this.oneAtATime(this.ordered(found))
           : Effect.fail(new Compacted({ wanted, floor: found.revision - 1 }))
     )
   }

@@ -31,6 +31,7 @@ import {
   standby,
   waitsForStandby
 } from "../../../../postgres/sql.js"
+import { makeMutex } from "../../../../time/Waits.js"
 import type { TxId } from "../../../AtomicCommit.js"
 
 const timeoutMillis = 10_000
@@ -76,9 +77,9 @@ export class Access {
   private source: Sessions
   /** Further connections, for the time when the spare one is in use. Undefined without a driver. */
   private further: Sessions | undefined
-  private readonly examination = Effect.unsafeMakeSemaphore(1)
-  /** The branches that wait for a connection. Only the first latch is open. */
-  private readonly queue: Array<Effect.Latch> = []
+  private readonly examination = makeMutex()
+  /** No branch overtakes another, or it could wait for a transaction whose second branch waits for its connection. */
+  private readonly inTurn = makeMutex()
   private readonly sessions: Sessions = (...all) =>
     ((this.spare.isBusy ? this.further : undefined) ?? this.spare.sessions)(...all)
 
@@ -123,7 +124,7 @@ export class Access {
 
   /** Chooses the connections, once. */
   readonly examine: Effect.Effect<void, SqlError> = Effect.suspend(() =>
-    this.isExamined ? Effect.void : this.examination.withPermits(1)(Effect.gen(this, function*() {
+    this.isExamined ? Effect.void : this.examination(Effect.gen(this, function*() {
       if (this.isExamined) return
       const driver = yield* driverOf(this.sql)
       this.isExamined = true
@@ -151,19 +152,6 @@ export class Access {
     // a schedule is started only when needed, because this costs more than taking a connection
     const connection = Effect.catchIf(reserve(this.sql), isCrowded, () => Effect.delay(again(), 20))
     return this.inTurn(this.examine.pipe(Effect.zipRight(ready), Effect.zipRight(connection)))
-  }
-
-  /** No branch overtakes another, or it could wait for a transaction whose second branch waits for its connection. */
-  private inTurn<A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
-    return Effect.acquireUseRelease(
-      Effect.sync(() => this.queue[this.queue.push(Effect.unsafeMakeLatch(this.queue.length === 0)) - 1]!),
-      (latch) => latch.whenOpen(effect),
-      (latch) =>
-        Effect.sync(() => {
-          this.queue.splice(this.queue.indexOf(latch), 1)
-          this.queue[0]?.unsafeOpen()
-        })
-    )
   }
 
   /** Notes a branch that an earlier process has prepared. */

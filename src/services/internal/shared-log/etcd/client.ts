@@ -13,6 +13,7 @@ import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
 import * as Stream from "effect/Stream"
 import * as Sides from "../../../../edition/Sides.js"
+import { makeMutex } from "../../../../time/Waits.js"
 import { LogOutcomeUnknown, LogRefused, LogUnavailable } from "../../../SharedLogError.js"
 import { type Answers, type Method, resultOf, txnMessage, type WatchMessage } from "./messages.js"
 import type { Options } from "./options.js"
@@ -90,7 +91,7 @@ class Login {
   token: string | undefined
   /** Whether the first login is still to come. Without a token, etcd takes the name of a certificate for the user. */
   isDue: boolean
-  private readonly turn = Effect.unsafeMakeSemaphore(1)
+  private readonly inTurn = makeMutex()
   private refusal: LogRefused | undefined
 
   constructor(
@@ -111,7 +112,7 @@ class Login {
   renew(at: number, stale: string | undefined): Effect.Effect<void, LogRefused | Unanswered> {
     const { refusal: before, user } = this
     if (user === undefined) return Effect.fail(refusal("Authentication", "etcd requires a user and a password"))
-    return this.turn.withPermits(1)(Effect.gen(this, function*() {
+    return this.inTurn(Effect.gen(this, function*() {
       if (this.token !== stale) return
       if (this.refusal !== before) return yield* this.refusal!
       const answer = yield* Effect.either(this.authenticate(at, { name: user.user, password: user.password }))

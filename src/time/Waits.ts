@@ -1,0 +1,37 @@
+/**
+ * Waits that stay correct when Effect interrupts a fiber between any two operations.
+ *
+ * @internal
+ */
+import * as Effect from "effect/Effect"
+
+/**
+ * Returns a function that runs effects one at a time, in the order of their arrival. The semaphore of Effect 3 loses its
+ * permit if a fiber is interrupted just after it has taken it.
+ */
+export const makeMutex = () => {
+  /** Only the first latch is open. */
+  const queue: Array<Effect.Latch> = []
+  return <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+    Effect.acquireUseRelease(
+      Effect.sync(() => queue[queue.push(Effect.unsafeMakeLatch(queue.length === 0)) - 1]!),
+      (latch) => latch.whenOpen(effect),
+      (latch) =>
+        Effect.sync(() => {
+          queue.splice(queue.indexOf(latch), 1)
+          queue[0]?.unsafeOpen()
+        })
+    )
+}
+
+/**
+ * `Effect.async` for work that an interruption must cancel. Effect 3 installs the result of `start` one operation after
+ * the call, so it skips that result if the fiber is interrupted in between.
+ */
+export const cancellable = <A, E = never>(
+  start: (resume: (result: Effect.Effect<A, E>) => void) => Effect.Effect<void>
+): Effect.Effect<A, E> =>
+  Effect.suspend(() => {
+    let cancel: Effect.Effect<void> = Effect.void
+    return Effect.onInterrupt(Effect.async<A, E>((resume) => void (cancel = start(resume))), () => cancel)
+  })
