@@ -63,12 +63,12 @@ export const atEachStart = <S>(run: Run, at: At<S>, effect: Effect.Effect<unknow
   })
 
 /** Runs an effect at one member after the other, each time until it ends or the member is removed. */
-export const visiting = <S>(run: Run, at: At<S>, effect: Effect.Effect<void, never, S>): Effect.Effect<never> => {
+export const visiting = <S>(run: Run, at: At<S>, effect: () => Effect.Effect<void, never, S>): Effect.Effect<never> => {
   const { configuration: { tempo }, draws, members } = run
   const visit = Effect.suspend(() => {
     const node = draws.pick(members())
     const removal = Effect.repeat(Effect.sleep(2 * tempo), { while: () => members().includes(node) })
-    return Effect.raceFirst(at(node, effect), removal)
+    return Effect.raceFirst(at(node, effect()), removal)
   })
   return Effect.forever(Effect.zipRight(visit, Effect.sleep(tempo / 2)))
 }

@@ -52,7 +52,7 @@ export const machine: Workload = {
         clients: (at) =>
           Effect.all([
             Clients.atEachStart(run, at, client.readAll("stale")),
-            run.allows("watches") ? Effect.forkScoped(Clients.visiting(run, at, client.watch)) : Effect.void,
+            run.allows("watches") ? Effect.forkScoped(Clients.visiting(run, at, () => client.watch)) : Effect.void,
             Clients.runClients(run, at, client.operations)
           ], { discard: true }),
         settle: (at) =>

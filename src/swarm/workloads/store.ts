@@ -43,7 +43,7 @@ export const store: Workload = {
         clients: (at) =>
           Effect.all([
             Clients.atEachStart(run, at, client.readAll("stale")),
-            Effect.forEach(watchers, (watcher) => Effect.forkScoped(Clients.visiting(run, at, watcher.watch))),
+            Effect.forEach(watchers, (watcher) => Effect.forkScoped(Clients.visiting(run, at, watcher.visit))),
             Clients.runClients(run, at, isEphemeral ? client.ephemeral : client.operations)
           ], { discard: true }),
         settle: (at) => settle(run, at, client, watchers),

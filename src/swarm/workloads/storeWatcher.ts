@@ -10,32 +10,43 @@ import { prefixes, type StoreLedger } from "./storeClient.js"
 export class Watcher {
   /** The revision up to which it has all changes. `undefined` if it must list the keys first. */
   private revision: number | undefined = 0
+  private visits = 0
   private readonly prefix: string
 
   constructor(private readonly run: Run, private readonly ledger: StoreLedger) {
     this.prefix = run.draws.pick(prefixes)
   }
 
-  readonly watch = Effect.gen(this, function*() {
-    const { prefix, run } = this
-    const store = yield* KeyValue
-    const isResumed = this.revision !== undefined && this.revision > 0
-    this.revision ??= (yield* store.list(prefix, { limit: 1 })).revision
-    let isFirst = true
-    yield* Stream.runForEach(store.watch({ prefix, from: this.revision + 1 }), (change) => {
-      if (isResumed && isFirst) run.count("watch resumed")
-      isFirst = false
-      run.used("watches")
-      this.check(change)
-      return run.isHealed() || run.draws.chance(0.9) ? Effect.void : Effect.sleep(run.configuration.tempo)
-    })
-  }).pipe(Effect.catchAll(({ _tag }) =>
-    Effect.sync(() => {
-      if (_tag !== "Compacted") return
-      this.run.count("watch compacted")
-      this.revision = undefined
-    })
-  ))
+  /** Replaces the last visit. That one may deliver some more changes, if its node was paused. */
+  readonly visit = () => {
+    const visit = ++this.visits
+    return this.watch(() => visit === this.visits)
+  }
+
+  private readonly watch = (isCurrent: () => boolean) =>
+    Effect.gen(this, function*() {
+      const { prefix, run } = this
+      const store = yield* KeyValue
+      const isResumed = this.revision !== undefined && this.revision > 0
+      const known = this.revision ?? (yield* store.list(prefix, { limit: 1 })).revision
+      if (!isCurrent()) return
+      this.revision = known
+      let isFirst = true
+      yield* Stream.runForEach(store.watch({ prefix, from: this.revision + 1 }), (change) => {
+        if (!isCurrent()) return Effect.void
+        if (isResumed && isFirst) run.count("watch resumed")
+        isFirst = false
+        run.used("watches")
+        this.check(change)
+        return run.isHealed() || run.draws.chance(0.9) ? Effect.void : Effect.sleep(run.configuration.tempo)
+      })
+    }).pipe(Effect.catchAll(({ _tag }) =>
+      Effect.sync(() => {
+        if (_tag !== "Compacted" || !isCurrent()) return
+        this.run.count("watch compacted")
+        this.revision = undefined
+      })
+    ))
 
   /** Returns the next change according to the model, or "restore" if the watcher must not get any further one. */
   private next(): Change | "restore" | undefined {

@@ -77,7 +77,7 @@ export const durable: Workload = {
         },
         clients: (at) =>
           Effect.zipRight(
-            Effect.forkScoped(visiting(run, at, subscribe(run, appends, subscriber))),
+            Effect.forkScoped(visiting(run, at, () => subscribe(run, appends, subscriber))),
             clients(run, at, appends, rooms)
           ),
         settle: (at) => settle(run, at, appends, rooms, subscriber),
