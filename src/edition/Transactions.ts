@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import * as FiberRef from "effect/FiberRef"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import * as Waits from "./Waits.js"
 
 /** Decides whether a statement is executed, and with which text. */
 export type Guard = <A>(
@@ -44,7 +45,7 @@ export const cancellable = (connection: Connection, cancel: Effect.Effect<void>)
   ...wrap(
     connection,
     (text, execute) =>
-      Effect.async((resume) => {
+      Waits.cancellable((resume) => {
         // a child fiber would copy the FiberRefs of the work, and merge them back
         const fiber = Effect.runFork(execute(text))
         fiber.addObserver(resume)

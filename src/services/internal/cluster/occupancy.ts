@@ -14,7 +14,7 @@ import * as Headers from "@effect/platform/Headers"
 import * as Rpc from "@effect/rpc/Rpc"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import { makeMutex } from "../../../time/Waits.js"
+import { makeMutex } from "../../../edition/Waits.js"
 
 /** The request that a busy entity sends to itself. It never leaves its runner. */
 export const Occupy = Rpc.make("synod/ActorEntity/Occupy")

@@ -10,6 +10,7 @@ import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import * as path from "node:path"
 import type { NodeId } from "../../../core/NodeId.js"
+import { makeMutex } from "../../../edition/Waits.js"
 import * as BulkFrames from "../../../network/BulkFrames.js"
 import type { Network, NetworkJoinError } from "../../../network/Network.js"
 import * as Kinds from "../../../protocols/sort/Kinds.js"
@@ -94,7 +95,7 @@ export const make = (
 /** The tasks in progress. */
 class Tasks {
   private readonly works = new Map<string, Worker.Work>()
-  private readonly changing = Effect.unsafeMakeSemaphore(1)
+  private readonly changing = makeMutex()
 
   constructor(private readonly options: Pick<Options, "folder" | "tell">) {}
 
@@ -116,7 +117,7 @@ class Tasks {
 
   /** A task replaces the one before it at once, while that one may still open or close files. */
   private alone<A, E>(change: Effect.Effect<A, E>): Effect.Effect<A, E> {
-    return Effect.uninterruptible(this.changing.withPermits(1)(change))
+    return Effect.uninterruptible(this.changing(change))
   }
 
   private close(coordinator: string): Effect.Effect<void> {

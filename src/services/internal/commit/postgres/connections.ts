@@ -19,6 +19,7 @@ import * as Scope from "effect/Scope"
 import { randomInt } from "node:crypto"
 import { sqlError } from "../../../../edition/Postgres.js"
 import * as Sides from "../../../../edition/Sides.js"
+import { makeMutex } from "../../../../edition/Waits.js"
 import { driverOf, sharing } from "../../../../postgres/driver.js"
 import { Runner } from "../../../../postgres/runner.js"
 import type { Done, Rows, Session, Sessions } from "../../../../postgres/sessions.js"
@@ -31,7 +32,6 @@ import {
   standby,
   waitsForStandby
 } from "../../../../postgres/sql.js"
-import { makeMutex } from "../../../../time/Waits.js"
 import type { TxId } from "../../../AtomicCommit.js"
 
 const timeoutMillis = 10_000

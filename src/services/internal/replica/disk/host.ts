@@ -18,6 +18,7 @@ import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { PageLost } from "../../../../core/Pages.js"
+import { makeMutex } from "../../../../edition/Waits.js"
 import type { Codec, Reader } from "../../../../network/Codec.js"
 import { statesName } from "../../../../storage/internal/FileStorage.js"
 import { codeOf } from "../../../../storage/internal/FileSystem.js"
@@ -96,7 +97,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
   /** The highest folder that was dropped. Its deletion may be in progress, so no later copy takes its number. */
   private dropped = 0
   /** Held while a folder is opened or deleted. The next lifetime would otherwise open it meanwhile. */
-  private readonly changing = Effect.unsafeMakeSemaphore(1)
+  private readonly changing = makeMutex()
   private readonly exchange = new DiskExchange(() => {
     const held = this.held ?? this.initial
     return this.damageOf(held) === undefined ? this.opened.get(held.folder)?.ledger.state : undefined
@@ -158,12 +159,12 @@ export class DiskHost<T> implements Disk<Held<T>> {
         this.opened.clear()
         const { unused } = this
         const removal = unused === undefined ? Effect.void : this.files(() => medium.removeAll(unused))
-        return this.changing.withPermits(1)(Effect.ignore(removal))
+        return this.changing(Effect.ignore(removal))
       })
       // also a state that is received later closes only after its users, which would take that for a failure of the disk
       this.scope = yield* Scope.fork(yield* Effect.scope, ExecutionStrategy.sequential)
       // a state that is being opened would be closed before its first read
-      yield* Effect.addFinalizer(() => this.changing.withPermits(1)(Effect.sync(() => this.scope = undefined)))
+      yield* Effect.addFinalizer(() => this.changing(Effect.sync(() => this.scope = undefined)))
       yield* Effect.forkScoped(Effect.interruptible(this.exchange.expiring))
       for (const one of this.damaged.keys()) if (!this.found.includes(one)) this.damaged.delete(one)
       const needsFirst = this.found.length === 0 || this.lacksFirst
@@ -172,7 +173,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       for (const one of this.found) {
         if (this.damaged.has(one)) continue
         yield* Effect.catchTag(
-          this.changing.withPermits(1)(this.openFolder(one)),
+          this.changing(this.openFolder(one)),
           "StorageCorrupt",
           (error) =>
             error instanceof JournalOutdated ? error : Effect.sync(() => this.damaged.set(one, asDamage(error)))
@@ -206,7 +207,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
       const path = `${this.root}/${folder}`
       if (!this.medium.exists(path)) return undefined
       return yield* this.files(() => this.medium.setAside(path, `${this.root}-${folder}`))
-    }).pipe(Effect.uninterruptible, this.changing.withPermits(1))
+    }).pipe(Effect.uninterruptible, this.changing)
   }
 
   /** An interruption waits, because the operation would go on after the journal has released its lock. */
@@ -362,7 +363,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
     try {
       yield Effect.gen(this, function*() {
         // `release` deletes only a state that was opened
-        const ledger = yield* this.changing.withPermits(1)(Effect.uninterruptible(this.openFolder(folder)))
+        const ledger = yield* this.changing(Effect.uninterruptible(this.openFolder(folder)))
         const lost = (reason: string) => Effect.fail(new PageLost(`of the state of ${from}`, reason))
         const expected = yield* this.exchange.fetch(from, bytes, ledger.state.add)
         yield* ledger.received(expected !== undefined)
@@ -419,7 +420,7 @@ export class DiskHost<T> implements Disk<Held<T>> {
         Scope.close(state.scope, Exit.void),
         this.damaged.has(folder) ? Effect.void : this.files(() => this.medium.removeAll(`${this.root}/${folder}`))
       )
-    }).pipe(Effect.uninterruptible, this.changing.withPermits(1))
+    }).pipe(Effect.uninterruptible, this.changing)
   }
 }
 

@@ -287,7 +287,7 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
   readonly searching: Effect.Effect<never> = Effect.forever(Effect.gen(this, function*() {
     yield* this.work.await
     const state = this.adopter()
-    if (this.offers === undefined || state === undefined || this.lost === undefined) return yield* this.work.close
+    if (this.offers === undefined || state === undefined || this.lost === undefined) return void this.work.unsafeClose()
     if (this.ending === undefined) {
       yield* Effect.catchAllDefect(
         this.search(this.offers, state),
