@@ -10,13 +10,14 @@ export const leaks = (
   node: string,
   mayHaveListings: boolean
 ): Effect.Effect<string | undefined> =>
-  ofReplicas(deployment, node, ({ replica }) =>
-    Effect.map(replica.stats, ({ pending }) => {
+  ofReplicas(deployment, node, ({ machine: { name }, replica }) =>
+    Effect.zipWith(replica.stats, replica.status, ({ pending }, { role }) => {
       const { node: simulated, pageUses, replicas } = deployment.hostOf(node)
       const { files, readers } = machineOf(simulated).disk.states
       const states = files.filter((file) => !file.includes(".damaged-"))
       const onDisk = replicas.filter(({ machine }) => machine.disk !== undefined).length
-      if (pending > 0) return `${pending} calls are pending`
+      // the leader of the locks reads for each keep-alive, and these reads may overlap without a gap
+      if (pending > 0 && !(name === "locks" && role === "leader")) return `${pending} calls are pending`
       // an unused state stays if it is damaged
       if (states.length > onDisk && machineOf(simulated).damage === undefined) {
         return `the disk has the states ${states.join(", ")}`
