@@ -12,6 +12,7 @@ import { DistributedLock } from "synod/services/DistributedLock"
 import * as MemoryDisk from "synod/storage/MemoryDisk"
 import { it } from "synod/testing"
 import { Feed } from "../../src/services/internal/replica/client/Feed.js"
+import { Listeners } from "../../src/services/internal/replica/listeners.js"
 
 const [a, b] = [NodeId.make("a"), NodeId.make("b")]
 const options = { seeds: 8, preemption: 1, reduceFor: 0 }
@@ -68,4 +69,21 @@ it.sim(
     disk.sync(a)
     yield* Fiber.join(checkpoint)
   })))
+)
+
+it.sim(
+  "a stream of events delivers the last one",
+  options,
+  Effect.gen(function*() {
+    const listeners = new Listeners<Effect.Latch>()
+    yield* Effect.fork(Stream.runForEach(listeners.stream, (arrived) => arrived.open))
+    yield* rounds(Effect.repeatN(
+      Effect.gen(function*() {
+        const arrived = yield* Effect.zipRight(someTurns, Effect.makeLatch())
+        listeners.tell(arrived)
+        yield* arrived.await
+      }),
+      3
+    ))
+  })
 )

@@ -4,6 +4,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
+import * as Streams from "../../edition/Streams.js"
 import type { Cell } from "./Cell.js"
 import type { Pace } from "./Pace.js"
 import { textOf } from "./remote/addressCodec.js"
@@ -85,23 +86,15 @@ export class Listings implements ReceptionistService {
   }
 
   changes<M>(key: Key<M>): Stream.Stream<ReadonlyArray<ActorRef<M>>> {
-    const signals = Stream.asyncPush<true>(
-      (emit) =>
-        Effect.acquireRelease(
-          Effect.sync(() => {
-            const listener = () => void emit.single(true)
-            this.open(key.id).listeners.add(listener)
-            listener()
-            return listener
-          }),
-          (listener) =>
-            Effect.sync(() => {
-              this.byKey.get(key.id)?.listeners.delete(listener)
-              this.tidy(key.id)
-            })
-        ),
-      { bufferSize: 1, strategy: "sliding" }
-    )
+    const signals = Streams.sliding<true>(1, (push) => {
+      const listener = () => push(true)
+      this.open(key.id).listeners.add(listener)
+      listener()
+      return () => {
+        this.byKey.get(key.id)?.listeners.delete(listener)
+        this.tidy(key.id)
+      }
+    })
     // the list is built when the subscriber takes it, not for each change
     const lists = Stream.mapEffect(
       Stream.mapChunks(signals, () => Chunk.of(this.members(key.id).length)),

@@ -6,8 +6,9 @@ import type * as Clock from "effect/Clock"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import * as Stream from "effect/Stream"
+import type * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
+import * as Streams from "../../edition/Streams.js"
 import { sleep, stopwatch } from "../../time/Durations.js"
 import { AskTimeout, SpawnError } from "../ActorError.js"
 import type { DeadLetter, DeadLetterReason } from "../DeadLetters.js"
@@ -53,14 +54,7 @@ printAsAddress(RemoteRef)
  */
 class Feed<A> {
   private readonly listeners = new Set<(value: A) => void>()
-  readonly stream: Stream.Stream<A> = Stream.asyncPush<A>(
-    (emit) =>
-      Effect.acquireRelease(
-        Effect.sync(() => this.listen((value) => void emit.single(value))),
-        Effect.sync
-      ),
-    { bufferSize: 1_024, strategy: "sliding" }
-  )
+  readonly stream: Stream.Stream<A> = Streams.sliding(1_024, (push) => this.listen(push))
 
   get isHeard(): boolean {
     return this.listeners.size > 0

@@ -3,8 +3,8 @@
  *
  * @internal
  */
-import * as Effect from "effect/Effect"
-import * as Stream from "effect/Stream"
+import type * as Stream from "effect/Stream"
+import * as Streams from "../../../edition/Streams.js"
 
 interface Listener<A> {
   readonly onEvent: (event: A) => void
@@ -35,12 +35,5 @@ export class Listeners<A> {
   }
 
   /** The events from now on. */
-  readonly stream: Stream.Stream<A> = Stream.asyncPush<A>(
-    (emit) =>
-      Effect.acquireRelease(
-        Effect.sync(() => this.add({ onEvent: (event) => void emit.single(event), onEnd: () => emit.end() })),
-        (remove) => Effect.sync(remove)
-      ),
-    { bufferSize: 1_024, strategy: "sliding" }
-  )
+  readonly stream: Stream.Stream<A> = Streams.sliding(1_024, (onEvent, onEnd) => this.add({ onEvent, onEnd }))
 }

@@ -3,9 +3,9 @@
  *
  * @internal
  */
-import * as Effect from "effect/Effect"
-import * as Stream from "effect/Stream"
+import type * as Stream from "effect/Stream"
 import type { NodeId } from "../../../../core/NodeId.js"
+import * as Streams from "../../../../edition/Streams.js"
 import type { Status } from "../../../ReplicaStatus.js"
 
 /**
@@ -52,17 +52,13 @@ export class Changes {
     for (const listener of this.listeners) listener(status)
   }
 
-  readonly stream: Stream.Stream<Status> = Stream.asyncPush<Status>((emit) =>
-    Effect.acquireRelease(
-      Effect.sync(() => {
-        const listener = (status: Status) => {
-          emit.single(status)
-          if (status.role === "stopped") emit.end()
-        }
-        this.listeners.add(listener)
-        listener(this.status())
-        return listener
-      }),
-      (listener) => Effect.sync(() => this.listeners.delete(listener))
-    ), { bufferSize: 64, strategy: "sliding" })
+  readonly stream: Stream.Stream<Status> = Streams.sliding(64, (push, end) => {
+    const listener = (status: Status) => {
+      push(status)
+      if (status.role === "stopped") end()
+    }
+    this.listeners.add(listener)
+    listener(this.status())
+    return () => void this.listeners.delete(listener)
+  })
 }
