@@ -10,19 +10,20 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Mailbox from "effect/Mailbox"
 import * as Option from "effect/Option"
+import * as Queue from "effect/Queue"
 import * as Scope from "effect/Scope"
 
-/** A mailbox whose messages a fiber of the current Scope handles. */
+/** A queue whose messages a fiber of the current Scope handles. The reader of a `Mailbox` can miss its wake-up. */
 const inboxOf = <A>(handle: (message: A) => Effect.Effect<void>) =>
   Effect.tap(
-    Mailbox.make<A>(),
+    Queue.unbounded<A>(),
     (inbox) => Effect.forkScoped(Effect.interruptible(Effect.forever(Effect.flatMap(inbox.take, handle))))
   )
 
 /** Returns the layer of `Sharding` for each port. `onKills` gets a function that ends the connections to a port. */
 export const makeConnections = (onKills?: (end: (port: number) => void) => void) => {
-  const servers = new Map<number, Mailbox.Mailbox<readonly [number, FromClientEncoded]>>()
-  const clients: Array<{ readonly port: number; readonly inbox: Mailbox.Mailbox<FromServerEncoded> }> = []
+  const servers = new Map<number, Queue.Queue<readonly [number, FromClientEncoded]>>()
+  const clients: Array<{ readonly port: number; readonly inbox: Queue.Queue<FromServerEncoded> }> = []
   const error = new RpcClientError({ reason: "Protocol", message: "the connection is closed" })
   const features = { supportsAck: true, supportsTransferables: false }
 
