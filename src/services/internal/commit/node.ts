@@ -139,6 +139,7 @@ export const hostOf = <R, A extends { readonly _tag: string }>(
         // it is unknown whether the promise is on disk, and the restarted node will say it
         else insistently({ _tag: "Recovered", transactions: [transaction] }, () => onHeard(true))
       }),
+    recover: (transactions) => insist(endpoint, { _tag: "Recovered", transactions }),
     done: (transaction, onHeard) => {
       const done = { _tag: "Done", transaction } as const
       endpoint.unsafeAsk(done, (reply) => typeof reply === "string" ? insistently(done, onHeard) : onHeard())
@@ -197,6 +198,7 @@ export const start = (
       cluster: `${settings.cluster}/two-phase-commit`,
       channel: "two-phase-commit",
       codecs: { message: messageCodec, record: recordCodec, durable: durableCodec },
+      onOpen: () => participants.resume,
       onEvent: (event) => {
         const told = tellable(event)
         if (told !== undefined) events.tell(told)
@@ -214,7 +216,7 @@ export const start = (
     fork(open(node.unsafeState()?.epoch ?? 0))
     yield* Effect.addFinalizer(() => Effect.sync(() => events.end()))
     yield* Effect.forkScoped(Effect.zipRight(node.await, Effect.sync(() => events.end())))
-    if (recovered.length > 0) yield* insist(endpoint, { _tag: "Recovered", transactions: recovered })
+    yield* participants.report(recovered)
     return { settings, decider, participants, events, state: node.unsafeState, ...endpoint, crash: node.crash }
   })
 

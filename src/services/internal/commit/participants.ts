@@ -2,7 +2,7 @@
  * The participants of a node as a commit protocol sees them: they are asked to prepare, and told the decision. Each
  * call that needs a fiber has its own, and calls for one transaction never overlap.
  *
- * This file knows no protocol. `Host` is what the node does with the answers. A branch survives a crash of the
+ * This file knows no protocol. `Host` is what the node does with the answers. A promise survives a crash of the
  * protocol's actor, and is found again in the stores after a crash of the process.
  *
  * @internal
@@ -26,13 +26,15 @@ import { callOf } from "./direct.js"
 import { layoutOf } from "./payloads.js"
 
 /**
- * What a node does with the answers of its participants. Both functions continue until the node has received the
+ * What a node does with the answers of its participants. The functions continue until the node has received the
  * answer, and then confirm it.
  */
 export interface Host {
   /** `false` means that nothing was promised, and no decision will be asked for. */
   readonly vote: (tx: TxId, vote: Vote, refusal: Refusal | undefined, onHeard: (isPromised: boolean) => void) => void
   readonly done: (tx: TxId, onHeard: () => void) => void
+  /** Makes the node repeat its decisions. It aborts the transactions that it has not promised. */
+  readonly recover: (transactions: ReadonlyArray<TxId>) => Effect.Effect<unknown>
 }
 
 interface Ballot {
@@ -46,6 +48,8 @@ type Running = ReturnType<Fork>
 /** A transaction at this node. */
 class Branch {
   ballot: Ballot | undefined
+  /** Whether the node has received its vote, or has heard that a store holds it. */
+  isReported = false
   decision: Decision | undefined
   /** The participants that have not answered, and how to stop them. */
   readonly preparing = new Map<string, Running | undefined>()
@@ -119,13 +123,31 @@ export class Participants {
     )
   ).pipe(Effect.map(() => [...this.branches.keys()]))
 
-  /** Asks all participants at once. If the answer was lost, the same vote is repeated. */
-  prepare(tx: TxId, work: Work): void {
-    const before = this.branches.get(tx)
-    if (before !== undefined) {
-      if (before.ballot !== undefined) this.vote(tx, before.ballot)
-      return
+  /** Tells the node of transactions that the stores hold. */
+  report(transactions: ReadonlyArray<TxId>): Effect.Effect<void> {
+    if (transactions.length === 0) return Effect.void
+    const branches = transactions.flatMap((tx) => this.branches.get(tx) ?? [])
+    return Effect.map(this.host.recover(transactions), () => branches.forEach((one) => one.isReported = true))
+  }
+
+  /** Runs before each lifetime of the actor. The last one may have stored an abort, and crashed before it could tell. */
+  readonly resume: Effect.Effect<void> = Effect.sync(() => {
+    const waiting: Array<TxId> = []
+    for (const tx of Array.from(this.branches.keys())) {
+      const branch = this.branches.get(tx)
+      if (branch === undefined || branch.decision !== undefined) continue
+      if (branch.isReported) waiting.push(tx)
+      else if (branch.ballot === undefined && branch.preparing.size > 0) this.decide(tx, "abort")
     }
+    if (waiting.length > 0) this.fork(this.report(waiting))
+  })
+
+  /**
+   * Asks all participants at once. A branch votes only once, even if a restarted actor asks again: a vote that was lost
+   * aborts the branch, so a second one would promise work that the stores give up.
+   */
+  prepare(tx: TxId, work: Work): void {
+    if (this.branches.get(tx) !== undefined) return
     const branch = new Branch(work.map(({ participant }) => participant))
     this.branches.set(tx, branch)
     for (const { participant } of work) branch.preparing.set(participant, undefined)
@@ -166,11 +188,9 @@ export class Participants {
       if (branch.preparing.size > 0) return
       branch.ballot = { vote: branch.participants.length === 0 ? "read-only" : "yes" }
     }
-    this.vote(tx, branch.ballot)
-  }
-
-  private vote(tx: TxId, { refusal, vote }: Ballot): void {
+    const { refusal, vote } = branch.ballot
     this.host.vote(tx, vote, refusal, (isPromised) => {
+      branch.isReported = true
       if (vote === "read-only") this.decide(tx, "commit")
       else if (!isPromised) this.decide(tx, "abort")
     })

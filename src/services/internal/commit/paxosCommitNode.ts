@@ -24,7 +24,7 @@ import { Listeners } from "../replica/listeners.js"
 import { withOrigin } from "../replica/origin.js"
 import type { Work } from "./codec.js"
 import type { CommitNode, Question, Settings, View } from "./node.js"
-import { ask, endpointOf, hostOf, insist } from "./node.js"
+import { ask, endpointOf, hostOf } from "./node.js"
 import { Participants } from "./participants.js"
 import { durableCodec, messageCodec, recordCodec } from "./paxosCommitCodec.js"
 
@@ -66,6 +66,7 @@ export const start = (
       nodes: settings.nodes,
       cluster: `${settings.cluster}/paxos-commit`,
       channel: "paxos-commit",
+      onOpen: () => participants.resume,
       onEvent: (event) => {
         const told = tellable(event)
         if (told !== undefined) events.tell(told)
@@ -77,7 +78,7 @@ export const start = (
     own.node = node
     yield* Effect.addFinalizer(() => Effect.sync(() => events.end()))
     yield* Effect.forkScoped(Effect.zipRight(node.await, Effect.sync(() => events.end())))
-    if (recovered.length > 0) yield* insist(endpoint, { _tag: "Recovered", transactions: recovered })
+    yield* participants.report(recovered)
     return {
       settings,
       decider: undefined,
