@@ -15,7 +15,7 @@ import * as TwoPhaseCommit from "../../services/TwoPhaseCommit.js"
 import type { Draws } from "../Draws.js"
 import { injected } from "../Watchdog.js"
 import type { At, Plan, Run, Workload } from "../Workload.js"
-import { callers } from "./callers.js"
+import { callers, together } from "./callers.js"
 
 /** The stores that a node hosts. */
 class Stores
@@ -44,6 +44,9 @@ const events = {
   refused: "commit: a coordinator is unavailable"
 }
 
+/** More crashes could exceed what a supervisor restarts. */
+const maxCrashes = 5
+
 export const commit: Workload = {
   name: "commit",
   rareEvents: Object.values(events),
@@ -53,15 +56,17 @@ export const commit: Workload = {
   draw: (run, use) =>
     Effect.sync(() => {
       const bank = new Bank(run)
+      let crashes = 0
       return use<Services>({
         layer: layerOf(run, bank.stores.includes(replicated)),
         clients: (at) =>
           callers(run, run.draws.between(1, 4), (draws) => {
             const node = draws.pick(run.members())
-            return at(
-              node,
-              draws.chance(0.03) && run.allows("crash of an actor") ? crash(run, draws) : bank.transfer(draws, node)
-            )
+            const transfer = at(node, bank.transfer(draws, node))
+            if (crashes === maxCrashes || !run.allows("crash of an actor") || draws.chance(0.7)) return transfer
+            crashes++
+            const fault = at(draws.pick(run.members()), crash(run, draws))
+            return together([transfer, Effect.delay(fault, draws.size(1, run.configuration.tempo / 5))])
           }),
         settle: (at) => bank.settle(at),
         judge: () => {}
@@ -75,7 +80,7 @@ const layerOf = (run: Run, hasReplicated: boolean): Plan<Services>["layer"] => {
   const f = draws.between(0, (nodes.length - 1) >> 1)
   const thresholds = {
     prepareTimeout: draws.size(tempo / 4, 8 * tempo),
-    retryInterval: draws.size(tempo / 5, tempo),
+    retryInterval: draws.size(tempo / 20, tempo),
     maxTransactions: draws.pick([4, 16, 65_536])
   }
   run.used(kind)
