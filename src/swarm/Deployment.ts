@@ -36,6 +36,8 @@ export class Host {
   isMisfit = false
   /** Whether it has begun a cluster of its own, and has not yet been seen healthy with a blank disk. */
   wasForeign = false
+  /** The time until which its disk does not answer. A stop does not wait that long, and leaves its finalizers behind. */
+  stalledUntil = 0
   /** The pages of the present process, by journal. */
   pageUses = new Map<string | undefined, { readonly leak: () => string | undefined }>()
   /** The revision of the backup with which its cluster began. */

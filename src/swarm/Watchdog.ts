@@ -84,7 +84,7 @@ export class Watchdog implements Listener {
     }
     // Effect does not cancel a sleep whose fiber is interrupted just as it begins. The fiber of any other one is listed.
     const leaked = [...leaks?.fibers ?? [], ...leaks?.timers.filter((timer) => !timer.startsWith("a sleep")) ?? []]
-    if (leaked.length > 0 && deployment.parts.ground.isStalled?.() !== true) {
+    if (leaked.length > 0 && run.now() >= host.stalledUntil && deployment.parts.ground.isStalled?.() !== true) {
       run.violation("no leak", `${node} has left behind: ${leaked.join("; ")}`)
     }
   }

@@ -151,7 +151,9 @@ export class Operator {
       return crash(deployment, member)
     }
     return Effect.gen(function*() {
-      machineOf(deployment.hostOf(member).node).disk.stall(run.configuration.tempo + stallMillis)
+      const [host, millis] = [deployment.hostOf(member), run.configuration.tempo + stallMillis]
+      machineOf(host.node).disk.stall(millis)
+      host.stalledUntil = run.now() + millis
       yield* Effect.delay(crash(deployment, member), run.configuration.tempo)
       run.count("crash on a stalled disk")
     })
