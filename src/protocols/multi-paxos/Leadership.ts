@@ -62,10 +62,12 @@ export const onBeat = <S, C, R>(config: Config<S, C, R>, state: State<S, C, R>, 
 }
 
 /**
- * Gives up the election, because the application needs a long time to restore the adopted image. Another node with a
- * further log can lead immediately.
+ * Gives up the election, because the application needs a long time to restore the adopted image, or cannot. Another
+ * node with a further log can lead immediately.
+ *
+ * @internal
  */
-const yieldToOthers = <S, C, R>(draft: Draft<S, C, R>, out: Out<S, C, R>): void => {
+export const yieldToOthers = <S, C, R>(draft: Draft<S, C, R>, out: Out<S, C, R>): void => {
   stepDown(draft, undefined, out)
   draft.election = Elections.yielding(draft.election)
 }

@@ -10,7 +10,7 @@ import type { Image } from "../replication/Types.js"
 import { hasReachedEpoch, headOf } from "./Applying.js"
 import type { Config } from "./Config.js"
 import { install } from "./Images.js"
-import { adopt } from "./Leadership.js"
+import { adopt, yieldToOthers } from "./Leadership.js"
 import type { Out } from "./Node.js"
 import { copy } from "./Node.js"
 import type { Snapshot, State } from "./Types.js"
@@ -33,6 +33,11 @@ export const onReport = <S, C, R>(
     return state
   }
   const draft = copy(state)
+  const isLost = report._tag === "SnapshotLost" && report.index === state.arrived?.snapshot.index
+  if (isLost && state.role._tag === "Preparing") { // it would ask the same node again, whose state may be damaged
+    yieldToOthers(draft, out)
+    return onReport(config, draft, id, report, out)
+  }
   const installed = (snapshot: Snapshot, image: Image<S, R>) => {
     install(config, draft, snapshot, image, out)
     draft.source = undefined // the next node of a later configuration is asked for the rest

@@ -3,6 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { raft } from "synod/catalogue/checked/Raft"
 import { checkSystem } from "synod/lab/checker/Checker"
 import * as NetworkModel from "synod/lab/model/NetworkModel"
+import type { State } from "synod/protocols/multi-paxos/Types"
 import type { Cluster } from "./clusters.js"
 import { answer, clusters, open, restore } from "./clusters.js"
 
@@ -120,6 +121,22 @@ describe.each(Object.entries(clusters))("a snapshot of %s that arrives", (_, mak
     assert.strictEqual(cluster.of("c").arrived?.snapshot.index, cluster.of("a").durable.snapshot?.index)
     assert.isAbove(cluster.of("c").arrived!.snapshot.index, index)
   })
+})
+
+it("a candidate of Multi-Paxos that cannot restore the image that it has adopted lets another node lead", () => {
+  const cluster = behind(Object.entries(clusters).find(([name]) => /paxos/i.test(name))![1])
+  const state = () => cluster.of("c") as unknown as State<unknown, unknown, unknown>
+  const { arrived, durable: { promised }, election } = state()
+  Object.assign(state(), {
+    role: { _tag: "Preparing", promises: [], source: "a" },
+    election: { ...election, own: promised, isServed: true }
+  })
+  cluster.ask("c", { _tag: "SnapshotLost", index: arrived!.snapshot.index })
+  assert.deepStrictEqual([state().role._tag, state().election.isServed, state().arrived], [
+    "Follower",
+    false,
+    undefined
+  ])
 })
 
 it("every claim about Raft holds in every state in which a snapshot arrives, is restored and is written, with a crash before any of them", () => {
