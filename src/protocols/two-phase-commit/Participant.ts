@@ -174,13 +174,20 @@ class Participant<W> {
     if (isLong && this.rules.config.decision === "log") {
       out.emit({ _tag: "Proposed", transaction, decision: "abort", participants: [] })
     }
+    // Twice this value is about the time in doubt, so it goes on growing when the waits have reached their limit. A model
+    // whose waits never grow keeps no time.
+    const next = wait > before
+      ? wait
+      : isLong || wait === this.rules.config.inquireInterval
+      ? before
+      : before + Math.ceil(wait / 2)
     const others = isLong && this.rules.config.decision === "own"
       ? peers.filter(({ node }) => node !== coordinator && node !== state.self.id)
       : []
     return [{ node: coordinator, life: 0 }, ...others].reduce(
       (state, { life: incarnation, node }) =>
         this.rules.tell(state, node, { _tag: "Inquire", transaction, life: incarnation }, out, out.now),
-      wait === before ? state : changed(state, { doubts: set(state.doubts, transaction, wait) })
+      next === before ? state : changed(state, { doubts: set(state.doubts, transaction, next) })
     )
   }
 

@@ -241,7 +241,7 @@ export interface State<W = unknown> {
   readonly lives: ReadonlyMap<NodeId, number>
   readonly deliveries: ReadonlyMap<TxId, Delivery>
   readonly asked: ReadonlyMap<TxId, Asked>
-  /** The delay before the next inquiry about each promise. */
+  /** The delay before the next inquiry about each promise, without the limit `maxInterval` until the doubt is long. */
   readonly doubts: ReadonlyMap<TxId, Millis>
   /** Transactions that the application was told to commit and has not confirmed. */
   readonly committing: ReadonlySet<TxId>
