@@ -51,6 +51,8 @@ class Branch {
   /** Whether the node has received its vote, or has heard that a store holds it. */
   isReported = false
   decision: Decision | undefined
+  /** How often the node has told the decision. */
+  timesTold = 0
   /** The participants that have not answered, and how to stop them. */
   readonly preparing = new Map<string, Running | undefined>()
 
@@ -160,6 +162,7 @@ export class Participants {
   /** For an unknown transaction every store is informed. Stores that do not know it ignore this. */
   decide(tx: TxId, decision: Decision): void {
     const branch = this.branches.get(tx) ?? new Branch([...this.known.keys()])
+    branch.timesTold++
     if (branch.decision !== undefined) return
     this.branches.set(tx, branch)
     branch.decision = decision
@@ -191,7 +194,8 @@ export class Participants {
     const { refusal, vote } = branch.ballot
     this.host.vote(tx, vote, refusal, (isPromised) => {
       branch.isReported = true
-      if (vote === "read-only") this.decide(tx, "commit")
+      if (branch.decision !== undefined) return
+      if (vote === "read-only") this.branches.delete(tx)
       else if (!isPromised) this.decide(tx, "abort")
     })
   }
@@ -244,12 +248,15 @@ export class Participants {
     })
   }
 
-  private end(tx: TxId, { ballot, decision, participants }: Branch): void {
+  private end(tx: TxId, branch: Branch): void {
+    const { decision, participants, timesTold } = branch
     const forget = (): void => {
+      // a restarted actor ignores a `done` that comes before it has learned the decision again
+      if (branch.timesTold > timesTold) return this.end(tx, branch)
       this.branches.delete(tx)
       if (participants.some((id) => this.known.get(id)?.forget !== undefined)) this.fork(this.forget(tx, participants))
     }
-    if (decision === "commit" && ballot?.vote !== "read-only") this.host.done(tx, forget)
+    if (decision === "commit") this.host.done(tx, forget)
     else forget()
   }
 
