@@ -21,7 +21,7 @@ import type { Codec } from "../../../../network/Codec.js"
 import { NodeHalted, RecoveryFailed } from "../../../../node/NodeError.js"
 import type { Arrived } from "../../../../protocols/replication/Types.js"
 import type { OpenError } from "../../../../storage/StorageError.js"
-import { StorageCorrupt } from "../../../../storage/StorageError.js"
+import { StorageCorrupt, StorageFailed } from "../../../../storage/StorageError.js"
 import type { RepairStatus } from "../../../ReplicaStatus.js"
 import type { Algorithm, Replicating } from "../algorithm.js"
 import type { Versioned } from "../batch.js"
@@ -240,6 +240,10 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
 
   /** Crashes the node. Errors that come from damage end a lifetime once, and do not stop the node. */
   crash(defect: unknown): void {
+    // a state that has met damage also fails its sync
+    if (defect instanceof StorageFailed && defect.cause instanceof StateDamaged && this.ending !== undefined) {
+      return this.crash(defect.cause)
+    }
     if (defect instanceof StateDamaged) this.met(defect)
     const isOfDamage = defect === this.ending || defect instanceof PageLost || defect instanceof StorageCorrupt
     if (this.ending === undefined || !isOfDamage) this.host.crashNode(defect)
