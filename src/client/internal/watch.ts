@@ -40,7 +40,8 @@ export const watch = (
   Stream.suspend(() => {
     let next = from
     /**
-     * The number of consecutive members without the next revision. A member that has just started has few revisions.
+     * The number of members that were asked since one lacked the next revision, even if they did not answer. A member
+     * that has just started has few revisions.
      */
     let without = 0
     const advance = (revision: number): void => {
@@ -62,14 +63,16 @@ export const watch = (
           })
         case "compacted":
           return Effect.flatMap(readCompacted(event), (error) =>
-            ++without < members.all.length ? Effect.succeedNone : Effect.fail(error))
+            (without ||= 1) < members.all.length ? Effect.succeedNone : Effect.fail(error))
         default:
           return Effect.succeedNone
       }
     }
-    const asked = () => ({
-      path: "/watch",
-      urlParams: { key, prefix, from: next }
-    })
+    const asked = () => {
+      if (without > 0) {
+        without++
+      }
+      return { path: "/watch", urlParams: { key, prefix, from: next } }
+    }
     return Stream.filterMap(Stream.mapEffect(serverEvents(members, asked), take), identity)
   })
