@@ -41,6 +41,7 @@ import * as path from "node:path"
 import process from "node:process"
 import * as ActorSystem from "../actor/ActorSystem.js"
 import * as NodeId from "../core/NodeId.js"
+import type { Protocol } from "../core/Protocol.js"
 import { makeMutex } from "../edition/Waits.js"
 import { configured } from "../network/internal/config.js"
 import type { Network } from "../network/Network.js"
@@ -288,6 +289,18 @@ const largestHeld = 1024 ** 3
 /** The number of elements in the smallest run. */
 const fewestInRun = 32
 
+/** The protocol answers only `Sort`, and a node keeps each request until its answer. Nobody reads the other answers. */
+const protocolOf = (config: Sort.Config<Plain>): Protocol<Words<Plain>> => {
+  const protocol = Sort.protocol(config)
+  return {
+    ...protocol,
+    onRequest: (state, id, request, out) => {
+      if (request._tag !== "Sort") out.reply(id, { _tag: "Busy" })
+      return protocol.onRequest!(state, id, request, out)
+    }
+  }
+}
+
 const make = (
   node: NodeId.NodeId,
   nodes: ReadonlyArray<NodeId.NodeId>,
@@ -313,7 +326,7 @@ const make = (
     })
     const jobOffset = yield* Random.nextIntBetween(0, 2 ** 52)
     const hosted = own.node = yield* ProtocolNode.make<Words<Plain>>({
-      protocol: Sort.protocol<Plain>({ order: ascending, interval: Duration.toMillis(interval), jobOffset, patience }),
+      protocol: protocolOf({ order: ascending, interval: Duration.toMillis(interval), jobOffset, patience }),
       node,
       nodes,
       cluster: "sort",
