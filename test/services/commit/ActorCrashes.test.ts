@@ -2,12 +2,16 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as FiberSet from "effect/FiberSet"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
+import * as NodeId from "synod/core/NodeId"
+import * as TxId from "synod/protocols/two-phase-commit/TxId"
 import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import { it, Nodes } from "synod/testing"
 import { expect } from "vitest"
+import { Participants } from "../../../src/services/internal/commit/participants.js"
 
 class Store extends Context.Tag("Store")<Store, TransactionalStore.TransactionalStore>() {}
 
@@ -114,5 +118,99 @@ it.sim(
     yield* b.setDiskFaults({ delay: { min: 300, max: 300 } }) // the decision is repeated during the first write
     const outcome = yield* Effect.timeout(a.run(TwoPhaseCommit.run(work, { await: "allAcked" })), "5 seconds")
     expect(outcome._tag).toBe("Committed")
+  })
+)
+
+it.sim(
+  "law: a transaction in one phase gets no id that a crash lets the node use again",
+  { seeds: 2, reduceFor: 0 },
+  Effect.gen(function*() {
+    const cluster = yield* Nodes.make()
+    const alone: Other = { ...reader, commitOnePhase: () => Effect.void }
+    const a = yield* cluster.start("a", TwoPhaseCommit.layer({ node: "a", nodes: ["a"], participants: [alone] }))
+    yield* a.setDiskFaults({ delay: { min: 300, max: 300 } })
+    const ids: Array<string> = []
+    for (let life = 0; life < 5; life++) {
+      yield* a.restart()
+      ids.push((yield* a.run(TwoPhaseCommit.run([TwoPhaseCommit.enlist(alone, [])]))).tx)
+    }
+    expect(ids).toEqual([...new Set(ids)])
+  })
+)
+
+for (const isPaxos of [false, true]) {
+  it.sim(
+    `law: a store does not prepare again what a restart has aborted${isPaxos ? ", with Paxos Commit" : ""}`,
+    { seeds: 1, reduceFor: 0 },
+    Effect.gen(function*() {
+      const calls: Array<string> = []
+      const note = (call: string) => Effect.sync(() => void calls.push(call))
+      const writer: Other = {
+        ...reader,
+        id: "writer",
+        prepare: () => Effect.as(Effect.zipRight(note("prepare"), Effect.sleep(200)), "Prepared"),
+        abort: () => note("abort")
+      }
+      const cluster = yield* Nodes.make({ allowsDefect: () => true })
+      const a = yield* cluster.start("a", layerOf("a", isPaxos))
+      const b = yield* cluster.start("b", layerOf("b", isPaxos, writer))
+      yield* Effect.fork(Effect.delay(b.run(crash), 100))
+      const work = [TwoPhaseCommit.enlist({ node: "b", id: "writer", payload }, [])]
+      const outcome = yield* a.run(TwoPhaseCommit.run(work))
+      expect(calls).toEqual(["prepare", "abort"])
+      expect(outcome).toMatchObject({ reason: "VotedNo", culprit: { node: "b" } })
+    })
+  )
+}
+
+it.sim(
+  "law: the presumed abort of a commit that a restarted actor has finished and forgotten reaches no store",
+  { seeds: 1, reduceFor: 0 },
+  Effect.scoped(Effect.gen(function*() {
+    const tx = TxId.make(NodeId.make("a"), 1, 1)
+    const aborted: Array<string> = []
+    const store: Other = { ...reader, recover: Stream.make(tx), abort: () => Effect.sync(() => void aborted.push(tx)) }
+    const participants = new Participants(
+      [store],
+      { vote: () => {}, done: (_, onHeard) => onHeard(), recover: () => Effect.void },
+      yield* FiberSet.makeRuntime<never, void, never>()
+    )
+    yield* Effect.zipRight(participants.recovered, participants.resume)
+    for (const decision of ["commit", "abort"] as const) {
+      participants.decide(tx, decision)
+      yield* Effect.sleep(10)
+    }
+    expect(aborted).toEqual([])
+  }))
+)
+
+it.sim(
+  "law: with Paxos Commit, a restarted coordinator learns that all participants have committed",
+  { seeds: 1, reduceFor: 0 },
+  Effect.gen(function*() {
+    const three = ["a", "b", "c"]
+    const cluster = yield* Nodes.make({ allowsDefect: () => true })
+    const committed = new Set<string>()
+    const all = yield* Effect.forEach(three, (node) => {
+      const writer: Other = {
+        ...reader,
+        prepare: () => Effect.as(Effect.sleep(node === "b" ? 200 : 0), "Prepared"),
+        commit: () => Effect.delay(Effect.sync(() => void committed.add(node)), 3_000)
+      }
+      const participants = [TwoPhaseCommit.shared(writer, payload)]
+      return cluster.start(node, TwoPhaseCommit.layerPaxosCommit({ node, nodes: three, participants }))
+    })
+    const [a, b, c] = [all[0]!, all[1]!, all[2]!]
+    const work = nodes.map((node) => TwoPhaseCommit.enlist({ node, id: "reader", payload }, []))
+    const running = yield* Effect.fork(a.run(TwoPhaseCommit.run(work, { await: "allAcked" })))
+    yield* Effect.sleep(100)
+    // the coordinator misses the vote of b and every ballot, so it writes nothing as an acceptor
+    yield* cluster.cut([b, c], a, { oneWay: true })
+    yield* Effect.sleep(1_500)
+    yield* cluster.heal
+    yield* Effect.sleep(1_500)
+    yield* a.run(crash)
+    expect((yield* Effect.timeout(Fiber.join(running), "1 minute"))._tag).toBe("Committed")
+    expect([...committed].sort()).toEqual(nodes)
   })
 )

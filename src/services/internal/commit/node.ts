@@ -84,6 +84,8 @@ export type Question = Request<Work> & { readonly _tag: "Begin" | "Leave" | "Ask
 /** What the service sees of a running node. */
 export interface View {
   readonly epoch: number
+  /** Whether the epoch is durable. */
+  readonly isOpen: boolean
   readonly committing: ReadonlySet<TxId>
   readonly durable: {
     readonly prepared: ReadonlyMap<TxId, ReadonlyArray<{ readonly node: NodeId }>>

@@ -63,6 +63,9 @@ class Branch {
 /** The delay until the next attempt while a store does not answer: 50 ms, doubling up to 5 s. */
 const patience = Schedule.union(Schedule.exponential(50), Schedule.spaced(5_000))
 
+/** The number of branches that a node remembers from its restarts. */
+const maxInherited = 65_536
+
 const stop = (running: Running) => Effect.zipRight(Effect.sync(() => Fibers.interrupt(running)), Fibers.exitOf(running))
 
 const refusalOf = (cause: Cause.Cause<unknown>): VoteNo => {
@@ -73,6 +76,8 @@ const refusalOf = (cause: Cause.Cause<unknown>): VoteNo => {
 /** @internal */
 export class Participants {
   private readonly branches = new TransientMap<TxId, Branch>()
+  /** The branches that a lifetime of the actor began with, also after their end. The actor may have no record of them. */
+  private readonly inherited = new Map<TxId, Branch>()
   private readonly known: ReadonlyMap<string, Participant<unknown>>
   /** The codecs of participants that other nodes may enlist. */
   readonly codecs: ReadonlyMap<string, SharedParticipant["payload"]>
@@ -137,7 +142,10 @@ export class Participants {
     const waiting: Array<TxId> = []
     for (const tx of Array.from(this.branches.keys())) {
       const branch = this.branches.get(tx)
-      if (branch === undefined || branch.decision !== undefined) continue
+      if (branch === undefined) continue
+      this.inherited.set(tx, branch)
+      if (this.inherited.size > maxInherited) this.inherited.delete(this.inherited.keys().next().value!)
+      if (branch.decision !== undefined) continue
       if (branch.isReported) waiting.push(tx)
       else if (branch.ballot === undefined && branch.preparing.size > 0) this.decide(tx, "abort")
     }
@@ -150,6 +158,12 @@ export class Participants {
    */
   prepare(tx: TxId, work: Work): void {
     if (this.branches.get(tx) !== undefined) return
+    const former = this.inherited.get(tx)
+    if (former?.decision === "abort" && former.ballot?.vote !== "read-only") {
+      // the abort may still reach a store, or have released the promise of another node in a replicated one
+      const refusal = former.ballot?.refusal ?? { detail: "a restart of the node aborted its part" }
+      return this.host.vote(tx, "no", refusal, () => {})
+    }
     const branch = new Branch(work.map(({ participant }) => participant))
     this.branches.set(tx, branch)
     for (const { participant } of work) branch.preparing.set(participant, undefined)
@@ -161,6 +175,8 @@ export class Participants {
 
   /** For an unknown transaction every store is informed. Stores that do not know it ignore this. */
   decide(tx: TxId, decision: Decision): void {
+    // the branch has ended, and this abort may only be presumed: another node may have a promise in a replicated store
+    if (decision === "abort" && this.inherited.has(tx) && this.branches.get(tx) === undefined) return
     const branch = this.branches.get(tx) ?? new Branch([...this.known.keys()])
     branch.timesTold++
     if (branch.decision !== undefined) return

@@ -8,11 +8,15 @@ import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
 import type * as Scope from "effect/Scope"
 import type { ActorSystem } from "../../../actor/ActorSystem.js"
+import { TransientMap } from "../../../core/internal/TransientMap.js"
+import type { NodeId } from "../../../core/NodeId.js"
+import type { Protocol } from "../../../core/Protocol.js"
 import type { Network } from "../../../network/Network.js"
 import type { ProtocolNode } from "../../../node/ProtocolNode.js"
 import * as Node from "../../../node/ProtocolNode.js"
+import { outcome } from "../../../protocols/paxos-commit/Durable.js"
 import { protocol } from "../../../protocols/paxos-commit/PaxosCommit.js"
-import type { Event, Reply, Request, Words } from "../../../protocols/paxos-commit/Words.js"
+import type { Config, Event, Reply, Request, Words } from "../../../protocols/paxos-commit/Words.js"
 import type { Remembering } from "../../../protocols/replication/Origin.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
@@ -23,7 +27,7 @@ import type { StartError } from "../../ReplicatedStateMachine.js"
 import { Listeners } from "../replica/listeners.js"
 import { withOrigin } from "../replica/origin.js"
 import type { Work } from "./codec.js"
-import type { CommitNode, Question, Settings, View } from "./node.js"
+import type { CommitNode, Endpoint, Question, Settings, View } from "./node.js"
 import { ask, endpointOf, hostOf } from "./node.js"
 import { Participants } from "./participants.js"
 import { durableCodec, messageCodec, recordCodec } from "./paxosCommitCodec.js"
@@ -37,7 +41,25 @@ export const start = (
     const fork = yield* FiberSet.makeRuntime<never, void, never>()
     const events = new Listeners<TxEvent>()
     const own: { node: ProtocolNode<Remembering<Words<Work>>> | undefined } = { node: undefined }
+    /** The commits that callers were told, until they end. This node's disk may have no record of them. */
+    const unended = new TransientMap<string, ReadonlyArray<NodeId>>()
     const endpoint = endpointOf(own)
+    const forCallers: Endpoint<Request<Work>, Reply> = {
+      unsafeAsk: (request, onReply) =>
+        endpoint.unsafeAsk(request, (reply) => {
+          if ((request._tag === "Begin" || request._tag === "Settle") && typeof reply !== "string") {
+            const { participants, transaction } = request
+            const isCommitted = reply._tag === "Decided" && reply.decision === "commit"
+            if (isCommitted && own.node?.unsafeState()?.open.has(transaction)) unended.set(transaction, participants)
+          }
+          onReply(reply)
+        })
+    }
+    const resumeCommits = Effect.sync(() => {
+      for (const transaction of Array.from(unended.keys())) {
+        endpoint.unsafeAsk({ _tag: "Settle", transaction, participants: unended.get(transaction)! }, () => {})
+      }
+    })
     const host = hostOf<Request<Work>, Reply>(
       endpoint,
       fork,
@@ -50,7 +72,7 @@ export const start = (
     const { config } = settings
     const hosted = {
       name: `paxos commit with f = ${f}`, // together with the nodes, f determines the acceptors
-      protocol: protocol<Work>({
+      protocol: protocolOf({
         f,
         carriesOut: true,
         ...(config.maxTransactions === undefined ? {} : { maxTransactions: config.maxTransactions }),
@@ -66,12 +88,13 @@ export const start = (
       nodes: settings.nodes,
       cluster: `${settings.cluster}/paxos-commit`,
       channel: "paxos-commit",
-      onOpen: () => participants.resume,
+      onOpen: () => Effect.zipRight(participants.resume, resumeCommits),
       onEvent: (event) => {
         const told = tellable(event)
         if (told !== undefined) events.tell(told)
         if (event._tag === "VoteWanted") participants.prepare(txOf(event), event.work ?? [])
         else if (event._tag === "Decided") participants.decide(txOf(event), event.decision)
+        else if (event._tag === "Ended") unended.delete(event.transaction)
       },
       seed: settings.seed
     })
@@ -86,15 +109,36 @@ export const start = (
       events,
       state: () => viewOf(node),
       unsafeAsk: (question, onReply) =>
-        endpoint.unsafeAsk(asked(question), (reply) => onReply(typeof reply === "string" ? reply : answered(reply))),
+        forCallers.unsafeAsk(asked(question), (reply) => onReply(typeof reply === "string" ? reply : answered(reply))),
       settle: (transaction, participants) =>
         Effect.map(
-          ask(endpoint, { _tag: "Settle", transaction, participants }),
+          ask(forCallers, { _tag: "Settle", transaction, participants }),
           (reply) => reply._tag === "Decided" ? reply.decision : "abort"
         ),
       crash: node.crash
     }
   })
+
+/**
+ * `Settle` also opens a commit again that this node knows only as a participant. The node then repeats the decision, as
+ * a restarted acceptor does, and `Ended` follows when all have carried it out.
+ */
+const protocolOf = (config: Partial<Config>): Protocol<Words<Work>> => {
+  const plain = protocol<Work>(config)
+  return {
+    ...plain,
+    onRequest: (before, id, request, out) => {
+      const state = plain.onRequest!(before, id, request, out)
+      if (request._tag !== "Settle") return state
+      const { participants, transaction } = request
+      if (state.open.has(transaction) || outcome(state.durable, transaction) !== "commit") return state
+      out.setTimer(["lead", transaction], 1)
+      const roster = { coordinator: state.self.id, participants }
+      const open = { roster, yes: new Set<NodeId>(), lead: undefined, round: 0, client: undefined }
+      return { ...state, open: state.open.set(transaction, open) }
+    }
+  }
+}
 
 /** Only valid ids are started here, and the codec reads no others. */
 const txOf = ({ transaction }: { readonly transaction: string }): TxId => transaction as TxId
@@ -104,6 +148,7 @@ const viewOf = (node: ProtocolNode<Remembering<Words<Work>>>): View | undefined 
   if (state === undefined) return undefined
   return {
     epoch: node.unsafeIncarnation(),
+    isOpen: true,
     committing: new Set(),
     get durable() {
       const { heuristics, prepared } = state.durable

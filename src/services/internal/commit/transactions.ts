@@ -13,7 +13,7 @@ import type { Enlisted, InDoubt, Outcome, RunOptions } from "../../AtomicCommit.
 import { Aborted, CoordinatorUnavailable, IllegalTransaction } from "../../AtomicCommit.js"
 import type { Part, Work } from "./codec.js"
 import type { CommitNode } from "./node.js"
-import { pause } from "./node.js"
+import { ask, pause } from "./node.js"
 import type { Elsewhere } from "./onePhase.js"
 import { onePhase } from "./onePhase.js"
 import type { Completion } from "./outcome.js"
@@ -76,11 +76,14 @@ export class Runs {
       const { isOnePhase, node: at = this.node.settings.node, participant, payload } = only
       const own = at === this.node.settings.node ? this.node.participants.find(participant) : undefined
       if (own?.commitOnePhase !== undefined) {
-        return Effect.flatMap(epochOf(this.node), (epoch) => onePhase(own, at, this.nextId(epoch, true), payload))
+        return Effect.flatMap(
+          durableEpochOf(this.node),
+          (epoch) => onePhase(own, at, this.nextId(epoch, true), payload)
+        )
       }
       return isOnePhase && own === undefined && this.elsewhere.isReachable(at)
         ? Effect.flatMap(
-          epochOf(this.node),
+          durableEpochOf(this.node),
           (epoch) => this.elsewhere.run(at, this.nextId(epoch, true), parts[0]!.work[0]!, options)
         )
         : this.begin(parts, options)
@@ -171,6 +174,20 @@ const epochOf = (node: CommitNode): Effect.Effect<number, CoordinatorUnavailable
     return node.events.isOver
       ? Effect.fail(new CoordinatorUnavailable({ reason: "Stopped" }))
       : Effect.zipRight(pause, epochOf(node))
+  })
+
+/** For an id that leaves without the protocol. After a crash, the node repeats an epoch that was not durable. */
+const durableEpochOf = (node: CommitNode): Effect.Effect<number, CoordinatorUnavailable> =>
+  Effect.suspend(() => {
+    const state = node.state()
+    if (state?.isOpen === true) return Effect.succeed(state.epoch)
+    return Effect.flatMap(epochOf(node), (epoch) => {
+      if (node.state()?.isOpen === true) return durableEpochOf(node)
+      // the answer waits for the disk
+      const transaction = TxIds.make(node.settings.node, epoch, TxIds.firstAlone)
+      const written = Effect.catchAll(ask(node, { _tag: "Ask", transaction }), () => pause)
+      return Effect.zipRight(written, durableEpochOf(node))
+    })
   })
 
 /** Refuses invalid requests before any participant is asked. */
