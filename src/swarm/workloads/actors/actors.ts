@@ -84,7 +84,7 @@ export const actors: Workload = {
       const mailbox = Mailbox.bounded(draws.size(2, 64))
       run.onEvent(({ kind, node }) => {
         if (kind === "pause") office.pauses.push(node)
-        if (kind === "kill") witness.onProcessEnd(node)
+        if (kind === "kill" || kind === "stop") witness.onProcessEnd(node) // a desk can begin a watch during the stop
         if (kind === "kill" || kind === "stop") office.threadsOf(node).running.forEach((kill) => kill())
       })
       const strategy = draws.pick(["round-robin", "random", { hash: ({ _tag }: { readonly _tag: string }) => _tag }])
