@@ -65,6 +65,9 @@ const isGreeting = ({ _tag, wish }: Message): boolean => _tag === "Known" || (_t
 
 const isAdmission = ({ _tag }: Message): boolean => _tag === "Hello" || _tag === "Known" || _tag === "Welcome"
 
+/** A member without data answers it with a greeting. All members in its options may have left the cluster. */
+const isHeartbeat = ({ _tag }: Message): boolean => _tag === "Heartbeat" || _tag === "Beat"
+
 /** Whether only a member that takes part in a cluster sends the message. */
 const isWork = (message: Message): boolean => message._tag !== undefined && !isAdmission(message)
 
@@ -83,6 +86,7 @@ export class Identity {
   /** That of the channel of the declarations. */
   private endpoint: Pick<Endpoint<never>, "peer" | "reachable"> | undefined
   private readonly declarations = new Map<string, { readonly text: string; readonly declared: Declared }>()
+  private hasGreeted = false
 
   constructor(
     private readonly config: Config,
@@ -120,25 +124,29 @@ export class Identity {
     return declared
   }
 
-  private passes(other: Declared, message: Message): boolean {
+  private passes(other: Declared, message: Message, isForNewcomer: boolean): boolean {
     const { own } = this
     if (differenceOf(own, other) !== undefined) {
       // a new cluster needs an answer of each member, also of one that will end
       return isGreeting(message) && differenceOf(own, { ...other, store: undefined }) === undefined
     }
+    if (isForNewcomer && isHeartbeat(message)) return true
     const isUnsettled = (own.isBlank === true || other.isBlank === true) && (own.backup ?? other.backup) !== undefined
     return !isUnsettled || isAdmission(message) || message instanceof Probe || message instanceof ProbeAnswer
   }
 
   private sends(to: NodeId.NodeId, message: Message): boolean {
     if (this.stored.isBlank === true && isWork(message)) this.change({ isBlank: undefined })
-    return to === this.config.id || this.passes(this.of(to), message)
+    if (to === this.config.id) return true
+    this.hasGreeted ||= message._tag === "Hello"
+    const other = this.of(to)
+    return this.passes(other, message, other.isBlank === true)
   }
 
   private receives(from: NodeId.NodeId, message: Message): boolean {
     if (from === this.config.id) return true
     const other = this.of(from)
-    if (!this.passes(other, message)) return false
+    if (!this.passes(other, message, this.stored.isBlank === true && this.hasGreeted)) return false
     if (this.stored.isBlank === true && message._tag === "Welcome" && other.backup !== undefined) {
       // the backup is on the disk before any of its data; the next greeting gets another welcome
       Queue.unsafeOffer(this.changes, { isBlank: undefined, backup: other.backup })

@@ -1,0 +1,34 @@
+import { expect, it } from "@effect/vitest"
+import * as Effect from "effect/Effect"
+import * as Queue from "effect/Queue"
+import * as Schema from "effect/Schema"
+import * as NodeId from "synod/core/NodeId"
+import * as Codec from "synod/network/Codec"
+import * as Network from "synod/network/Network"
+import { Identity } from "../../src/server/identity.js"
+import { settle } from "../virtualTime.js"
+
+it.scoped("a blank member that greets in vain hears the heartbeats of a restored cluster, and none of its data", () =>
+  Effect.gen(function*() {
+    const network = yield* Network.Network
+    const heard: Array<string> = []
+    const start = (name: string, stored: object) =>
+      Effect.gen(function*() {
+        const node = NodeId.make(name)
+        const identity = new Identity({ id: node } as never, stored, yield* Queue.unbounded<object>())
+        yield* identity.declare(network)
+        const codec = Codec.fromSchema(Schema.Struct({ _tag: Schema.String }))
+        return yield* identity.filter(network).join({ node, codec, receive: (_, { _tag }) => void heard.push(_tag) })
+      })
+    const leader = yield* start("leader", { backup: { sha256: "0".repeat(64), revision: 1, members: ["gone"] } })
+    const blank = yield* start("blank", { isBlank: true })
+    const lead = Effect.suspend(() => {
+      for (const _tag of ["Heartbeat", "Append", "Beat"]) leader.send(NodeId.make("blank"), { _tag })
+      return settle
+    })
+    yield* lead
+    expect(heard).toEqual([]) // it may be a cluster of one node
+    blank.send(NodeId.make("gone"), { _tag: "Hello" })
+    yield* lead
+    expect(heard).toEqual(["Heartbeat", "Beat"])
+  }).pipe(Effect.scoped, Effect.provide(Network.layerMemory())))
