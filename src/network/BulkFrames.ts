@@ -192,17 +192,13 @@ export const join = <H>(options: BulkOptions<H>): Effect.Effect<Bulk<H>, Network
     yield* Effect.addFinalizer(() => Effect.sync(() => outgoing.forEach((link) => link.giveUp())))
 
     const until = (to: NodeId, holds: (link: Outgoing<H>) => boolean): Effect.Effect<void, PeerSilent> =>
-      Effect.suspend(() => {
+      Effect.async((resume) => {
         const link = linkTo(to)
-        if (holds(link)) return Effect.void
-        const progress = Effect.async<void, PeerSilent>((resume) => {
-          if (holds(link)) return resume(Effect.void) // Effect may have run other fibers in between
-          const wake = (isAlive: boolean): void =>
-            resume(isAlive ? Effect.void : Effect.fail(new PeerSilent({ peer: to, millis })))
-          link.waiting.add(wake)
-          return Effect.sync(() => link.waiting.delete(wake))
-        })
-        return Effect.zipRight(progress, until(to, holds))
+        if (holds(link)) return resume(Effect.void)
+        const wake = (isAlive: boolean): void =>
+          resume(isAlive ? until(to, holds) : Effect.fail(new PeerSilent({ peer: to, millis })))
+        link.waiting.add(wake)
+        return Effect.sync(() => link.waiting.delete(wake))
       })
     const push = (to: NodeId, header: H, data: Elements): void => {
       linkTo(to).push(header, data, now())
