@@ -32,7 +32,9 @@ export const withCheck = (code, fileName) => {
     if (bindings === undefined) return common.has(name) ? line : ""
     if (common.has(name) && bindings.startsWith("*")) return line
     const whole = `effect$$${count++}`
-    const pattern = bindings.startsWith("*") ? bindings.slice("* as ".length) : bindings.replaceAll(" as ", ": ")
+    const pattern = bindings.startsWith("*")
+      ? bindings.slice("* as ".length)
+      : bindings.replaceAll(/([\w$]+) as ([\w$]+)/g, "$1: $2")
     return common.has(name)
       ? `import * as ${whole} from 'effect/${name}'; const ${pattern} = ${whole};`
       : `import * as ${whole} from 'effect'; const ${pattern} = ${whole}.${name};`
