@@ -38,7 +38,7 @@ export const found = <S, C, R, P extends Vocabulary, E>(
     yield* images.open(journal)
     if (machine.disk !== undefined) yield* machine.disk.open(journal, node)
     const { revision, state } = yield* fill
-    if (machine.disk !== undefined) yield* machine.disk.flush
+    if (machine.disk !== undefined) yield* machine.disk.restored
     const image = { state: { state, revision, version: 1 }, sessions: [] }
     const making = images.make(imageCodec(machine, layout), image, layout.text, {
       expected: Infinity,

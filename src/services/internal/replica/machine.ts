@@ -50,6 +50,8 @@ export interface Disk<S> {
   readonly confirm: (state: S) => void
   /** Makes everything durable that was executed so far. A snapshot names the state only afterwards. */
   readonly flush: Effect.Effect<void, StorageFailed>
+  /** The initial state was filled from a backup. Makes it durable, as the state after the first log entry. */
+  readonly restored: Effect.Effect<void, StorageFailed>
   /** Whether the node has started with this usable state, and has found others: replaced ones, or unfinished copies. */
   readonly hasRemains: (state: S) => boolean
   /** Deletes these other states. */

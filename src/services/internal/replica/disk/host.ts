@@ -326,6 +326,11 @@ export class DiskHost<T> implements Disk<Held<T>> {
     return this.opened.get(this.current)?.ledger.flush ?? Effect.void
   })
 
+  readonly restored: Effect.Effect<void, StorageFailed> = Effect.suspend(() => {
+    this.initial.ledger.restored()
+    return this.flush
+  })
+
   /** Deletes the states that were replaced, and those that were not received completely before the last start. */
   private readonly clean: Effect.Effect<void, StorageFailed> = Effect.suspend(() => {
     const { current, found, opened } = this

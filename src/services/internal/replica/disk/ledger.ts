@@ -71,6 +71,12 @@ export class DiskLedger<out T> {
     this.isDoubtNoted = true
   }
 
+  /** A backup counts as the first entry. With position 0, an empty state would pass for the restored one. */
+  restored(): void {
+    this.position = 1
+    this.note("none")
+  }
+
   /** A comparison has confirmed the data. */
   confirm(): void {
     if (this.doubt !== "none") this.note("none")
