@@ -166,6 +166,29 @@ describe("older data of Raft", () => {
       yield* older.put("x", "2", { timeout: "20 seconds" })
     })))
 
+  it.scoped("a member of a new cluster does not take a snapshot of the first entry for a backup", () =>
+    going(Effect.gen(function*() {
+      const { all, start } = yield* world(Raft.layer)
+      const stores = yield* all(abc)
+      const first = abc.indexOf((yield* until(stores[0]!, ({ leader }) => leader !== undefined)).leader!)
+      const [leader, one] = [0, 1].map((i) => ({ ...stores[(first + i) % 3]!, name: abc[(first + i) % 3]! }))
+      yield* one!.stop
+      yield* leader!.put("x", "1")
+      yield* leader!.stop
+      yield* Effect.sleep("5 seconds") // its successor steps down
+      // the data of a member that has heard of the first leader only after its election
+      const algorithm = raftAtRest(machine, { pagedImageBytes: 4_194_304, snapshotEvery: 4_096 })
+      const founded: typeof algorithm.founded = (nodes, data) => ({
+        ...algorithm.founded(nodes, data),
+        disks: [[id(one!.name), 1]]
+      })
+      const data = yield* disk
+      const fill = Effect.succeed({ state: machine.initial, revision: 0 })
+      yield* Effect.provide(found(settings(one!.name), machine, { ...algorithm, founded }, fill), data)
+      const again = yield* start(one!.name, abc, data)
+      expect(yield* again.get("x", { timeout: "20 seconds" })).toEqual(Option.some("1"))
+    })))
+
   it.scoped("a member that was restored again elects nobody who lacks an acknowledged command", () =>
     going(Effect.gen(function*() {
       const { leader, one, other, start } = yield* begin

@@ -19,12 +19,14 @@ import type { Protocol } from "../../../../core/Protocol.js"
 import { newest } from "../../../../protocols/raft/Membership.js"
 import { copy } from "../../../../protocols/raft/Node.js"
 import type { Raft, State } from "../../../../protocols/raft/Types.js"
+import { diskOf } from "../../../../protocols/replication/Admission.js"
 
-/** Whether the log is that of `founded`, and the node has not voted. */
-const hasOnlyBackup = ({ durable: { log, votedFor }, membership }: State<unknown, unknown, unknown>): boolean => {
+/** Whether the log is that of `founded`, and the node has not voted. Only a disk that was blank has a number. */
+const hasOnlyBackup = ({ durable, membership, self }: State<unknown, unknown, unknown>): boolean => {
+  const { disks, log, votedFor } = durable
   const { configuration, index } = newest(membership)
   return log.floor === 1 && log.last === 1 && votedFor === undefined && index === 0 &&
-    configuration.voters.length % 2 === 1
+    diskOf(disks, self) === undefined && configuration.voters.length % 2 === 1
 }
 
 /** A blank node ignores its timers, so none of them may have work left. */
