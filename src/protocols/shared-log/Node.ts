@@ -82,7 +82,12 @@ export const refuse = <S, C, R>(
     if (isOver(look)) { for (const id of look.reads) out.reply(id, { _tag: "NotLeader", leader: undefined }) }
   }
   const isOpen = (open: Open): boolean => !isOver(open)
-  if (!draft.appends.every(isOpen)) draft.appends = draft.appends.filter(isOpen)
+  if (!draft.appends.every(isOpen)) {
+    draft.appends = draft.appends.filter(isOpen)
+    // clients repeat their commands faster than appends fail, so the copies would pile up during an outage
+    for (const { id } of draft.forming) out.reply(id, { _tag: "NotLeader", leader: undefined })
+    draft.forming = []
+  }
   if (!draft.looks.every(isOpen)) draft.looks = draft.looks.filter(isOpen)
   if (draft.saving === undefined || isOpen(draft.saving)) return
   for (const asker of draft.saving.askers) out.reply(asker, { _tag: "SnapshotUnwanted" })

@@ -2,6 +2,7 @@
 import { expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
+import * as Layer from "effect/Layer"
 import { Runner } from "synod/postgres/runner"
 import { obstacleOf } from "synod/services/internal/replica/status/obstacle"
 import * as MemoryLog from "synod/services/MemoryLog"
@@ -39,3 +40,28 @@ it.live("a statement that gets no connection from PostgreSQL says why", () =>
     const result = yield* Effect.either(runner.run("SELECT 1"))
     expect(Either.isLeft(result) && result.left.message).toContain("no connection is ready (too many connections)")
   }))
+
+it.effect("the repetitions of a command do not pile up while the engine is paused", () =>
+  quiet(story(
+    Effect.gen(function*() {
+      const engine = MemoryLog.make({ limits: { appendEntries: 1 }, timeout: 4_000 })
+      let appends = 0
+      const counted = (log: SharedLog.Log): SharedLog.Log => ({
+        ...log,
+        append: (entries) => Effect.tap(log.append(entries), () => log.name.includes("commands") && appends++)
+      })
+      const { stores } = yield* logCluster((node) => {
+        const logs = engine.connect(node)
+        return Layer.succeed(SharedLog.SharedLog, { ...logs, open: (name) => Effect.map(logs.open(name), counted) })
+      })
+      yield* stores.a.put("k", "1")
+      appends = 0
+      yield* engine.pause
+      yield* Effect.forkScoped(Effect.delay(engine.resume, "1 minute"))
+      yield* stores.a.put("k", "2", { timeout: "2 minutes" })
+      yield* Effect.sleep("5 seconds")
+      expect(appends).toBeGreaterThan(0)
+      expect(appends).toBeLessThan(10)
+    }),
+    100
+  )))
