@@ -31,6 +31,7 @@ import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Stream from "effect/Stream"
+import { provideMerge } from "../edition/Layers.js"
 import { configured } from "../network/internal/config.js"
 import type { Network } from "../network/Network.js"
 import * as Heartbeat from "../protocols/failure-detector/Heartbeat.js"
@@ -118,7 +119,7 @@ export const layerAdaptive = (
   const most = options.most === undefined ? 60 * heartbeat.interval : Duration.toMillis(options.most)
   const detector = Heartbeat.adaptive({ ...heartbeat, most })
   const own = Layer.scoped(FailureDetector, detect("adaptive", place, detector, heartbeatCodecs))
-  return Layer.merge(own, Layer.provide(Layer.effect(EventuallyPerfect, FailureDetector), own))
+  return provideMerge(Layer.effect(EventuallyPerfect, FailureDetector), own)
 }
 
 /**

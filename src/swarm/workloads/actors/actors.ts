@@ -19,6 +19,7 @@ import * as Mailbox from "../../../actor/Mailbox.js"
 import * as Receptionist from "../../../actor/Receptionist.js"
 import * as Router from "../../../actor/Router.js"
 import * as Topic from "../../../actor/Topic.js"
+import { provideMerge } from "../../../edition/Layers.js"
 import { Threads } from "../../../lab/testing/internal/nodes/threads.js"
 import { Network } from "../../../network/Network.js"
 import { makeStopwatch } from "../../../time/Durations.js"
@@ -110,7 +111,7 @@ export const actors: Workload = {
       return use<System>({
         layer: ({ node }) =>
           Layer.suspend(() =>
-            Layer.provideMerge(
+            provideMerge(
               Layer.scoped(Process, open(node)),
               Layer.provide(ActorSystem.layer({ ...options, node, nodes: run.members() }), office.wiretap.layer())
             )

@@ -14,6 +14,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as Layer from "effect/Layer"
 import * as Schema from "effect/Schema"
+import { provideMerge } from "../../../edition/Layers.js"
 import type { Draws } from "../../Draws.js"
 import type { Run } from "../../Workload.js"
 import { attempt } from "./calls.js"
@@ -75,7 +76,7 @@ export class Trips {
         return 0
       })
     )
-    return Layer.provideMerge(Layer.merge(trip, Booking.toLayer(() => activity)), ClusterWorkflowEngine.layer)
+    return provideMerge(Layer.merge(trip, Booking.toLayer(() => activity)), ClusterWorkflowEngine.layer)
   }
 
   private approve(id: string, progress: Progress) {

@@ -10,6 +10,7 @@ import type { WorkflowEngine } from "@effect/workflow/WorkflowEngine"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import { provideMerge } from "../../../edition/Layers.js"
 import * as ClusterStorage from "../../../services/ClusterStorage.js"
 import type { Draws } from "../../Draws.js"
 import type { At, Run, Workload } from "../../Workload.js"
@@ -92,7 +93,7 @@ export const cluster: Workload = {
           return application.pipe(
             Layer.merge(storeOf === undefined ? Layer.empty : Layer.provide(orders.durableLayer(), storeOf(node))),
             Layer.updateService(Sharding, lingering.counting),
-            Layer.provideMerge(shardingAt(portOf(node))),
+            (entities) => provideMerge(entities, shardingAt(portOf(node))),
             Layer.updateService(RunnerStorage, (storage) => shards.judged(node, storage)),
             Layer.provide(ClusterStorage.layer({ maxBytes })),
             Layer.provide(ShardingConfig.layer({ ...config, runnerAddress })),

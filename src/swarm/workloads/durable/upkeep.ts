@@ -6,10 +6,10 @@
  * removed once. A damaged archive is refused. `onWake` comes first, and in the end the singleton is awake once.
  */
 import * as Effect from "effect/Effect"
-import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
+import { provideMerge } from "../../../edition/Layers.js"
 import * as ActorArchive from "../../../services/ActorArchive.js"
 import type { ActorStore } from "../../../services/ActorStore.js"
 import * as DurableActor from "../../../services/DurableActor.js"
@@ -83,7 +83,7 @@ class Bank implements Surroundings {
       if (version === undefined) return stores[store]!(node)
       const type = vaultOf(run, this, version, node)
       this.hosts.set(node, { type, version })
-      return Layer.provideMerge(DurableActors.layer([type], options), stores[store]!(node))
+      return provideMerge(DurableActors.layer([type], options), stores[store]!(node))
     })
     run.onEvent(({ kind, node }) => {
       for (const keeper of this.keepers) if (kind === "kill" && keeper.node === node) this.keepers.delete(keeper)

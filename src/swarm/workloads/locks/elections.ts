@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
+import { provideMerge } from "../../../edition/Layers.js"
 import * as FailureDetector from "../../../services/FailureDetector.js"
 import * as LeaderElection from "../../../services/LeaderElection.js"
 import * as ReplicatedStateMachine from "../../../services/ReplicatedStateMachine.js"
@@ -38,10 +39,10 @@ export const elections: Workload = {
       const interval = run.draws.size(run.configuration.tempo / 3, run.configuration.tempo)
       const leaders = new Leaders(run)
       run.used(isOmega ? "election by a detector" : "election by terms")
-      const byTerms = Layer.provideMerge(LeaderElection.layerConsensus(Office), Office.layer)
+      const byTerms = provideMerge(LeaderElection.layerConsensus(Office), Office.layer)
       return use<LeaderElection.LeaderElection | Office>({
         layer: ({ node, nodes }) =>
-          Layer.provideMerge(
+          provideMerge(
             Layer.scopedDiscard(Effect.forkScoped(Effect.ignore(leaders.serve(node)))),
             isOmega
               ? Layer.merge(
