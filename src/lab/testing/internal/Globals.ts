@@ -10,7 +10,7 @@ import type * as Fiber from "effect/Fiber"
 import * as MutableRef from "effect/MutableRef"
 import { syncBuiltinESMExports } from "node:module"
 import { promiseHooks } from "node:v8"
-import { fiberIds, generator, hashes } from "./effectGlobals.js"
+import { fiberIds, generator, globalScope, hashes } from "./effectGlobals.js"
 import { replaceTimers } from "./nodeTimers.js"
 import type { Cancellable } from "./Timers.js"
 
@@ -46,12 +46,13 @@ let world: World | undefined
 
 /** Programs put ids into names and messages, so each run counts from the same one. */
 const firstFiberId = 1_000_000
-let idOutside = 0
+let outside = { fiberId: 0, roots: new Set<unknown>() }
 
 /** Sets the current simulation. `undefined` restores the behaviour of the process. */
 export const enter = (next: World | undefined): void => {
-  if (world === undefined) idOutside = MutableRef.get(fiberIds)
-  MutableRef.set(fiberIds, next === undefined ? idOutside : firstFiberId)
+  if (world === undefined) outside = { fiberId: MutableRef.get(fiberIds), roots: globalScope().roots }
+  MutableRef.set(fiberIds, next === undefined ? outside.fiberId : firstFiberId)
+  globalScope().roots = next === undefined ? outside.roots : new Set()
   numbered.clear()
   world = next
 }

@@ -8,7 +8,6 @@ import type * as Fiber from "effect/Fiber"
 import * as FiberRef from "effect/FiberRef"
 import type * as Runtime from "effect/Runtime"
 import * as Fibers from "../../../edition/Fibers.js"
-import { release } from "./effectGlobals.js"
 import type { Cancellable, Timer, Timers } from "./Timers.js"
 
 type AnyFiber = Fiber.RuntimeFiber<unknown, unknown>
@@ -156,7 +155,7 @@ export class Process {
   }
 
   adopt(fiber: AnyFiber): void {
-    if (this.state === "ended") return release(fiber)
+    if (this.state === "ended") return
     if (this.fibers.add(fiber).size < this.sweepAt) return
     this.sweepAt = tolerated + 2 * this.liveFibers().length
   }
@@ -185,7 +184,6 @@ export class Process {
     this.state = "ended"
     this.held = []
     for (const timer of this.timers) timer.cancel()
-    for (const fiber of this.fibers) release(fiber)
     this.fibers.clear()
   }
 }

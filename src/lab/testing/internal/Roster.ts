@@ -6,7 +6,6 @@ import type * as Fiber from "effect/Fiber"
 import { actorOf } from "../../../actor/internal/actorFiber.js"
 import { BUSY } from "../../../actor/internal/Status.js"
 import * as Fibers from "../../../edition/Fibers.js"
-import { release } from "./effectGlobals.js"
 import { currentProcess } from "./Process.js"
 import { blockersOf, obstacleOf } from "./scheduling.js"
 
@@ -26,11 +25,6 @@ export class Roster {
   /** Removes a fiber that has ended. */
   forget(fiber: AnyFiber): void {
     this.numbers.delete(fiber)
-  }
-
-  /** Called at the end of the run. Fibers that still wait will never continue. */
-  releaseAll(): void {
-    for (const fiber of this.numbers.keys()) release(fiber)
   }
 
   /** Returns the node of a fiber, its number, and its actor or span. */

@@ -164,7 +164,6 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   abandon(): void {
     this.isOver = true
     for (const process of this.processes) process.end()
-    this.fibers.releaseAll()
   }
 
   private inside(program: Effect.Effect<A, E, Scope.Scope>): Effect.Effect<A, E> {

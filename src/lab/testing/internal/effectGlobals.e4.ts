@@ -4,7 +4,7 @@
  */
 import * as MutableRef from "effect/MutableRef"
 
-export const release = (_fiber: object): void => {}
+export const globalScope = () => ({ roots: new Set<unknown>() })
 
 export const fiberIds = MutableRef.make(0)
 

@@ -99,13 +99,23 @@ interface Connection {
 
 export class Wires {
   static make(run: Run): Effect.Effect<Wires, never, Scope.Scope> {
-    return Effect.map(makeHost, (host) => new Wires(run, host))
+    return Effect.tap(
+      Effect.map(makeHost, (host) => new Wires(run, host)),
+      ({ close }) => Effect.addFinalizer(() => close)
+    )
   }
 
   private readonly listeners = new Map<string, Listener>()
   /** What waits for each member that is cut off. */
   private readonly held = new Map<string, Array<() => void>>()
   private readonly delay: number
+  private readonly ends: Array<End> = []
+
+  /** `node:http` keeps the parser of an open connection, and with it the whole run. A killed server closes none. */
+  private readonly close: Effect.Effect<void> = Effect.suspend(() => {
+    for (const end of this.ends) end.destroy()
+    return Effect.sleep(1)
+  })
 
   /** The clients run in `outside`. */
   private constructor(private readonly run: Run, private readonly outside: Host) {
@@ -147,14 +157,14 @@ export class Wires {
   private connect(node: string): End {
     const { draws } = this.run
     const cut = (length: number) => draws.chance(0.05) ? draws.between(0, length) : length
-    const client = new End(cut)
+    const [client, accepted] = [new End(cut), new End(cut)]
+    this.ends.push(client, accepted)
     const listener = this.listeners.get(node)
     const toClient = this.lane(node, this.outside)
     if (listener?.isAccepting !== true) {
       toClient(() => client.destroy(errorOf("ECONNREFUSED", "connect")))
       return client
     }
-    const accepted = new End(cut)
     const toServer = this.lane(node, listener.host)
     const connection = { client, resetServer: () => toServer(() => accepted.reset()) }
     client.send = (task) => toServer(() => task(accepted))

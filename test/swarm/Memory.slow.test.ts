@@ -1,0 +1,36 @@
+/** A long search needs no more memory than a short one. */
+import * as Effect from "effect/Effect"
+import { setTimeout } from "node:timers/promises"
+import { setFlagsFromString } from "node:v8"
+import { runInNewContext } from "node:vm"
+import { expect, it } from "vitest"
+import { runRange } from "../../src/swarm/run.js"
+import type { Workload } from "../../src/swarm/Workload.js"
+import { http } from "../../src/swarm/workloads/http/http.js"
+import { simulate } from "../lab/testing/nodesSupport.js"
+
+const countSurvivors = async (references: ReadonlyArray<WeakRef<object>>) => {
+  setFlagsFromString("--expose-gc")
+  await setTimeout(1) // a reference is strong during the turn that creates it
+  runInNewContext("gc")()
+  return references.filter((reference) => reference.deref() !== undefined).length
+}
+
+it("a fiber of another runtime does not outlive its run", async () => {
+  const fiber = await simulate(Effect.sync(() => new WeakRef(Effect.runFork(Effect.async(() => {})))))
+  await simulate(Effect.void)
+  expect(await countSurvivors([fiber])).toBe(0)
+})
+
+it("the connections of killed servers do not outlive their runs", async () => {
+  const runs: Array<WeakRef<object>> = []
+  const workload: Workload = {
+    ...http,
+    draw: (run, use) => Effect.tap(http.draw(run, use), () => runs.push(new WeakRef(run)))
+  }
+  for (let seed = 1; runs.length < 8; seed++) {
+    await Effect.runPromise(runRange({ from: seed, to: seed }, { workloads: [workload] }))
+  }
+  // a collection need not free everything
+  expect(await countSurvivors(runs)).toBeLessThan(4)
+}, 120_000)
