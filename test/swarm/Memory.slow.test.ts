@@ -1,6 +1,5 @@
 /** A long search needs no more memory than a short one. */
 import * as Effect from "effect/Effect"
-import { setTimeout } from "node:timers/promises"
 import { setFlagsFromString } from "node:v8"
 import { runInNewContext } from "node:vm"
 import { expect, it } from "vitest"
@@ -11,13 +10,13 @@ import { simulate } from "../lab/testing/nodesSupport.js"
 
 const countSurvivors = async (references: ReadonlyArray<WeakRef<object>>) => {
   setFlagsFromString("--expose-gc")
-  await setTimeout(1) // a reference is strong during the turn that creates it
+  await Effect.runPromise(Effect.sleep(1)) // a reference is strong during the turn that creates it
   runInNewContext("gc")()
   return references.filter((reference) => reference.deref() !== undefined).length
 }
 
 it("a fiber of another runtime does not outlive its run", async () => {
-  const fiber = await simulate(Effect.sync(() => new WeakRef(Effect.runFork(Effect.async(() => {})))))
+  const fiber = await simulate(Effect.sync(() => new WeakRef(Effect.runFork(Effect.never))))
   await simulate(Effect.void)
   expect(await countSurvivors([fiber])).toBe(0)
 })
