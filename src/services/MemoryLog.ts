@@ -9,9 +9,9 @@ import * as Deferred from "effect/Deferred"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
-import * as Queue from "effect/Queue"
 import * as Stream from "effect/Stream"
 import * as Choice from "../core/Choice.js"
+import * as Streams from "../edition/Streams.js"
 import { campaign } from "./internal/shared-log/lease.js"
 import { Ledger } from "./internal/shared-log/memory.js"
 import type { Limits, Log, SharedLogService } from "./internal/shared-log/types.js"
@@ -132,13 +132,10 @@ export const make = (options: Options = {}): MemoryLog => {
       append: (entries) => connections.ask(client, Effect.suspend(() => reader.append(entries)), unknown),
       head: request(() => reader.head()),
       read: (after, limit) => request(() => reader.read(after, limit)),
-      news: Stream.unwrapScoped(Effect.map(
-        Effect.acquireRelease(
-          Effect.tap(Queue.sliding<number>(1), (queue) => Effect.sync(() => ledger.listeners.add(queue))),
-          (queue) => Effect.sync(() => ledger.listeners.delete(queue))
-        ),
-        (queue) => Stream.filter(Stream.fromQueue(queue), () => !connections.cuts.has(client))
-      )),
+      news: Streams.sliding<number>(1, (push) => {
+        ledger.listeners.add(push)
+        return () => ledger.listeners.delete(push)
+      }).pipe(Stream.filter(() => !connections.cuts.has(client))),
       campaign: (candidate) => {
         const millis = Duration.toMillis(options.lease ?? "3 seconds")
         const leased = <A>(f: (now: number) => A) => request(() => Effect.map(now, f))

@@ -2,6 +2,7 @@
 import { describe, expect, it } from "@effect/vitest"
 import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
+import * as Stream from "effect/Stream"
 import * as Choice from "synod/core/Choice"
 import * as MemoryLog from "synod/services/MemoryLog"
 import { going } from "../support.js"
@@ -95,3 +96,16 @@ describe("MemoryLog", () => {
       expect(yield* readAll(b)).toHaveLength(4)
     })))
 })
+
+it.scoped("a slow listener hears of the latest position", () =>
+  going(Effect.gen(function*() {
+    const log = yield* MemoryLog.make().connect("a").open("log")
+    const heard: Array<number> = []
+    yield* Effect.forkScoped(
+      Stream.runForEach(log.news, (one) => Effect.delay(Effect.sync(() => heard.push(one)), 500))
+    )
+    yield* Effect.sleep(1)
+    yield* Effect.repeatN(log.append([Uint8Array.of(1)]), 4)
+    yield* Effect.sleep("3 seconds")
+    expect(heard.at(-1)).toBe(yield* log.head)
+  })))

@@ -4,7 +4,6 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import * as Queue from "effect/Queue"
 import type { Choice } from "../../../core/Choice.js"
 import { LogCompacted, LogRefused, LogWentBack } from "../../SharedLogError.js"
 import type { Appended, Entry, Limits, Page } from "./types.js"
@@ -21,7 +20,7 @@ interface Lease {
 }
 
 export class Ledger {
-  readonly listeners = new Set<Queue.Queue<number>>()
+  readonly listeners = new Set<(position: number) => void>()
   snapshot: Saved | undefined
   private entries: ReadonlyArray<Entry> = []
   /** The positions to which the log went back. */
@@ -65,7 +64,7 @@ export class Ledger {
             const added = data.map((one) => ({ position: this.next(), data: one }))
             this.entries = [...this.entries, ...added]
             saw(this.head)
-            for (const listener of this.listeners) Queue.unsafeOffer(listener, this.head)
+            for (const listener of this.listeners) listener(this.head)
             return Effect.succeed({ positions: added.map(({ position }) => position), previous })
           })
         ),

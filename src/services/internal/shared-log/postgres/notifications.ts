@@ -12,7 +12,8 @@ import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
-import * as Stream from "effect/Stream"
+import type * as Stream from "effect/Stream"
+import * as Streams from "../../../../edition/Streams.js"
 import type { Listen } from "../../../../postgres/listen.js"
 import type { Runner } from "../../../../postgres/runner.js"
 import { reasonOf } from "../../../../postgres/sql.js"
@@ -33,7 +34,7 @@ interface Server {
 }
 
 export class Notifications {
-  private readonly listeners = new Map<string, Set<Queue.Queue<number>>>()
+  private readonly listeners = new Map<string, Set<(position: number) => void>>()
   private readonly waiting = new Map<string, number>()
   private isHeard = false
   /** Whether a notification has arrived since the connection was opened. */
@@ -65,15 +66,12 @@ export class Notifications {
   }
 
   of(log: string): Stream.Stream<number> {
-    const queues = this.listeners.get(log) ?? new Set()
-    this.listeners.set(log, queues)
-    return Stream.unwrapScoped(Effect.map(
-      Effect.acquireRelease(
-        Effect.tap(Queue.sliding<number>(1), (queue) => Effect.sync(() => queues.add(queue))),
-        (queue) => Effect.sync(() => queues.delete(queue))
-      ),
-      (queue) => Stream.fromQueue(queue)
-    ))
+    const listeners = this.listeners.get(log) ?? new Set()
+    this.listeners.set(log, listeners)
+    return Streams.sliding(1, (push) => {
+      listeners.add(push)
+      return () => listeners.delete(push)
+    })
   }
 
   /** A notification may be lost, so it does not wait for the disk, on which appends wait too. */
@@ -109,7 +107,7 @@ export class Notifications {
       this.isAsked = true
       Queue.unsafeOffer(this.due, undefined)
     }
-    for (const queue of this.listeners.get(log ?? "") ?? []) Queue.unsafeOffer(queue, Number(position))
+    for (const push of this.listeners.get(log ?? "") ?? []) push(Number(position))
   }
 
   /** Ends with the reason when a test notification did not arrive. */
