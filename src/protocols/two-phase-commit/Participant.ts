@@ -37,11 +37,16 @@ export const participant = <W>(rules: Rules<W>): Participant<W> => new Participa
 class Participant<W> {
   constructor(private readonly rules: Rules<W>) {}
 
-  /** Only a coordinator can release its outcomes, and it may stay silent. So they do not count against the others. */
+  /**
+   * Only a coordinator can release its outcomes and read-only votes, and it may stay silent. So they do not count against
+   * the others.
+   */
   private isFull({ asked, durable }: State<W>, coordinator: NodeId): boolean {
     const room = this.rules.config.maxTransactions - asked.size - durable.prepared.size
-    return durable.outcomes.size >= room &&
-      [...durable.outcomes.keys()].filter((one) => coordinatorOf(one) === coordinator).length >= room
+    if (durable.outcomes.size < room) return false
+    const isOwn = (transaction: TxId) => coordinatorOf(transaction) === coordinator
+    const exempt = [...asked].filter(([transaction, { isReadOnly }]) => isReadOnly && !isOwn(transaction)).length
+    return [...durable.outcomes.keys()].filter(isOwn).length >= room + exempt
   }
 
   onPrepare(state: State<W>, from: NodeId, message: Message<W> & Of<"Prepare">, out: Out<W>): State<W> {
@@ -155,12 +160,14 @@ class Participant<W> {
     const answer = (state: State<W>, decision: Decision): State<W> =>
       this.rules.tell(state, from, { _tag: "Decision", transaction, decision }, out)
     const outcome = committing.has(transaction) ? "commit" : durable.outcomes.get(transaction)
+    // a former lifetime may have voted read-only, and then an abort here concerns only a repeated request
+    if (outcome !== "commit" && epoch !== 1 && epoch !== incarnation) return state
     if (outcome !== undefined) return answer(state, outcome)
     if (durable.prepared.has(transaction) || !state.self.nodes.includes(from)) return state
     const isFresh = asked.has(transaction)
       ? asked.get(transaction)?.isReadOnly === false
       : !isBelowFloor(durable, transaction) && !this.isFull(state, coordinatorOf(transaction))
-    return isFresh && (epoch === 1 || epoch === incarnation) ? answer(refuse(state, transaction, out), "abort") : state
+    return isFresh ? answer(refuse(state, transaction, out), "abort") : state
   }
 
   inquire(state: State<W>, transaction: TxId, out: Out<W>): State<W> {

@@ -180,9 +180,21 @@ describe("a participant", () => {
       expect(ask(reader.restarted(), 0).sent).toEqual([])
     })
 
+    it("does not pass on its no to a repeated request, if it may have voted read-only before a restart", () => {
+      const restarted = new Node(b).prepare(tx(1)).ask(vote("read-only")).restarted()
+      expect(ask(restarted.prepare(tx(1)).ask(vote("no")), 0).sent).toEqual([])
+    })
+
     it("also refuses after a restart, if the coordinator knew of the restart when the transaction began", () => {
       expect(ask(new Node(b).restarted(), 2).sent).toEqual([[c, "abort"]])
     })
+  })
+
+  it("counts its read-only votes only against their own coordinator, which may stay silent", () => {
+    const node = new Node(b, { maxTransactions: 2 })
+    for (const sequence of [1, 2]) node.prepare(tx(sequence)).ask(vote("read-only", sequence))
+    expect(node.prepare(tx(3)).sent).toEqual([[a, "no"]])
+    expect(node.prepare(tx(1, 1, c)).events).toEqual(["PrepareWanted"])
   })
 
   it("accepts an operator's decision, and reports if it was wrong", () => {
