@@ -11,6 +11,7 @@ import * as TransactionalStore from "synod/services/TransactionalStore"
 import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import { it, Nodes } from "synod/testing"
 import { expect } from "vitest"
+import { hostOf } from "../../../src/services/internal/commit/node.js"
 import { Participants } from "../../../src/services/internal/commit/participants.js"
 
 class Store extends Context.Tag("Store")<Store, TransactionalStore.TransactionalStore>() {}
@@ -213,4 +214,96 @@ it.sim(
     expect((yield* Effect.timeout(Fiber.join(running), "1 minute"))._tag).toBe("Committed")
     expect([...committed].sort()).toEqual(nodes)
   })
+)
+
+for (const isPaxos of [false, true]) {
+  const variant = isPaxos ? ", with Paxos Commit" : ""
+  const work = [TwoPhaseCommit.enlist({ node: "b", id: "reader", payload }, [])]
+
+  it.sim(
+    `law: an aborted transaction has no id that a crash lets the node use again${variant}`,
+    { seeds: 1, reduceFor: 0 },
+    Effect.gen(function*() {
+      const a = yield* (yield* Nodes.make()).start("a", layerOf("a", isPaxos))
+      yield* a.setDiskFaults({ delay: { min: 300, max: 300 } })
+      const ids: Array<string> = []
+      for (let life = 0; life < 5; life++) {
+        yield* a.restart()
+        ids.push((yield* a.run(TwoPhaseCommit.run(work, { prepareTimeout: 10 }))).tx)
+      }
+      expect(ids).toEqual([...new Set(ids)])
+    })
+  )
+
+  it.sim(
+    `law: a restarted actor gets a vote from a branch that is still aborting${variant}`,
+    { seeds: 1, reduceFor: 0 },
+    Effect.gen(function*() {
+      const slow: Other = { ...reader, prepare: () => Effect.never, abort: () => Effect.sleep("3 seconds") }
+      const cluster = yield* Nodes.make({ allowsDefect: () => true })
+      const a = yield* cluster.start("a", layerOf("a", isPaxos))
+      const b = yield* cluster.start("b", layerOf("b", isPaxos, slow))
+      yield* Effect.fork(Effect.delay(b.run(crash), 100))
+      expect(yield* a.run(TwoPhaseCommit.run(work))).toMatchObject({ reason: "VotedNo", culprit: { node: "b" } })
+    })
+  )
+
+  it.sim(
+    `law: a failed write ends the events and the store, until the process starts again${variant}`,
+    { seeds: 1, reduceFor: 0 },
+    Effect.gen(function*() {
+      const cluster = yield* Nodes.make()
+      const a = yield* cluster.start("a", layerOf("a", isPaxos))
+      const b = yield* cluster.start("b", layerOf("b", isPaxos))
+      const write = TwoPhaseCommit.run([TwoPhaseCommit.enlist({ node: "b", id: "b", payload }, [])])
+      yield* Effect.sleep(100)
+      yield* b.setDiskFaults({ failure: { code: "ENOSPC" } })
+      yield* a.run(write)
+      yield* b.setDiskFaults({})
+      yield* b.run(Effect.flatMap(TwoPhaseCommit.TwoPhaseCommit, ({ events }) => Stream.runDrain(events)))
+      expect(yield* Effect.flip(b.run(write))).toMatchObject({ reason: "Stopped" })
+      expect((yield* Effect.flip(b.run(Effect.flatMap(Store, (store) => store.getAll([])))))._tag).toBe("Transient")
+      yield* b.restart()
+      expect((yield* a.run(write))._tag).toBe("Committed")
+    })
+  )
+}
+
+for (const [answer, votes] of [["Prepared", ["yes", "no"]], ["ReadOnly", ["read-only", "read-only"]]] as const) {
+  it.sim(
+    `law: an actor that asks again before it hears of a lost ${votes[0]} vote gets a ${votes[1]} vote`,
+    { seeds: 1, reduceFor: 0 },
+    Effect.scoped(Effect.gen(function*() {
+      const tx = TxId.make(NodeId.make("a"), 1, 1)
+      const cast: Array<string> = []
+      const participants = new Participants(
+        [{ ...reader, prepare: () => Effect.succeed(answer) }],
+        { vote: (_, vote) => void cast.push(vote), done: () => {}, recover: () => Effect.void },
+        yield* FiberSet.makeRuntime<never, void, never>()
+      )
+      for (let life = 0; life < 2; life++) {
+        yield* participants.resume
+        participants.prepare(tx, [{ participant: "reader", payload: { value: [] } }])
+        yield* Effect.sleep(10)
+      }
+      participants.decide(tx, "abort")
+      expect(cast).toEqual(votes)
+    }))
+  )
+}
+
+it.sim(
+  "law: a vote is repeated until an overloaded actor takes it",
+  { seeds: 1, reduceFor: 0 },
+  Effect.scoped(Effect.gen(function*() {
+    const requests: Array<unknown> = []
+    const host = hostOf<string, { readonly _tag: "Noted" }>(
+      { unsafeAsk: (request, onReply) => onReply(requests.push(request) < 3 ? "overloaded" : { _tag: "Noted" }) },
+      yield* FiberSet.makeRuntime<never, void, never>(),
+      (_, vote) => vote
+    )
+    host.vote(TxId.make(NodeId.make("a"), 1, 1), "yes", undefined, () => {})
+    yield* Effect.sleep("1 second")
+    expect(requests).toEqual(["yes", "yes", "yes"])
+  }))
 )

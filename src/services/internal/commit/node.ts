@@ -134,10 +134,11 @@ export const hostOf = <R, A extends { readonly _tag: string }>(
   const insistently = (request: Told, onHeard: () => void): void => {
     fork(Effect.map(insist(endpoint, request), onHeard))
   }
-  return {
+  const host: Host = {
     vote: (transaction, vote, refusal, onHeard) =>
       endpoint.unsafeAsk(answer(transaction, vote, refusal), (reply) => {
         if (typeof reply !== "string") onHeard(reply._tag === "Noted")
+        else if (reply === "overloaded") fork(Effect.map(pause, () => host.vote(transaction, vote, refusal, onHeard)))
         // it is unknown whether the promise is on disk, and the restarted node will say it
         else insistently({ _tag: "Recovered", transactions: [transaction] }, () => onHeard(true))
       }),
@@ -147,6 +148,7 @@ export const hostOf = <R, A extends { readonly _tag: string }>(
       endpoint.unsafeAsk(done, (reply) => typeof reply === "string" ? insistently(done, onHeard) : onHeard())
     }
   }
+  return host
 }
 
 /** The answers of participants to a node of any protocol. */

@@ -50,6 +50,8 @@ class Branch {
   ballot: Ballot | undefined
   /** Whether the node has received its vote, or has heard that a store holds it. */
   isReported = false
+  /** Whether a restarted actor has asked for a vote. It keeps the transaction in memory until it gets one. */
+  isAskedAgain = false
   decision: Decision | undefined
   /** How often the node has told the decision. */
   timesTold = 0
@@ -153,16 +155,16 @@ export class Participants {
   })
 
   /**
-   * Asks all participants at once. A branch votes only once, even if a restarted actor asks again: a vote that was lost
+   * Asks all participants at once. A branch votes yes only once, even if a restarted actor asks again: a vote that was lost
    * aborts the branch, so a second one would promise work that the stores give up.
    */
   prepare(tx: TxId, work: Work): void {
-    if (this.branches.get(tx) !== undefined) return
+    const present = this.branches.get(tx)
+    if (present !== undefined) return this.answerAgain(tx, present)
     const former = this.inherited.get(tx)
     if (former?.decision === "abort" && former.ballot?.vote !== "read-only") {
       // the abort may still reach a store, or have released the promise of another node in a replicated one
-      const refusal = former.ballot?.refusal ?? { detail: "a restart of the node aborted its part" }
-      return this.host.vote(tx, "no", refusal, () => {})
+      return this.answerAgain(tx, former)
     }
     const branch = new Branch(work.map(({ participant }) => participant))
     this.branches.set(tx, branch)
@@ -171,6 +173,15 @@ export class Participants {
       const fiber = this.prepareOne(tx, branch, part)
       if (branch.preparing.has(part.participant)) branch.preparing.set(part.participant, fiber)
     }
+  }
+
+  /** Answers a restarted actor. An undecided branch waits, because its first vote may still arrive. */
+  private answerAgain(tx: TxId, branch: Branch): void {
+    if (branch.ballot?.vote === "read-only") this.host.vote(tx, "read-only", undefined, () => {})
+    else if (branch.decision === "abort") {
+      const refusal = branch.ballot?.refusal ?? { detail: "a restart of the node aborted its part" }
+      this.host.vote(tx, "no", refusal, () => {})
+    } else branch.isAskedAgain = true
   }
 
   /** For an unknown transaction every store is informed. Stores that do not know it ignore this. */
@@ -182,6 +193,7 @@ export class Participants {
     if (branch.decision !== undefined) return
     this.branches.set(tx, branch)
     branch.decision = decision
+    if (branch.isAskedAgain) this.answerAgain(tx, branch)
     const { participants } = branch
     let left = participants.length
     if (left === 0) this.end(tx, branch)

@@ -67,7 +67,7 @@ export class Runs {
       if (parts instanceof Unfit) {
         const { culprit } = parts
         return Effect.map(
-          epochOf(this.node),
+          durableEpochOf(this.node),
           (epoch) => new Aborted({ tx: this.nextId(epoch, false), reason: "VotedNo", culprit })
         )
       }
@@ -117,7 +117,7 @@ export class Runs {
       Effect.flatMap(
         restore(this.unreachable(work, options)),
         (gone) =>
-          Effect.flatMap(restore(epochOf(this.node)), (epoch) => {
+          Effect.flatMap(restore(durableEpochOf(this.node)), (epoch) => {
             const tx = this.nextId(epoch, false)
             if (gone !== undefined) {
               this.node.unsafeAsk({ _tag: "Leave", transaction: tx }, () => undefined) // so that its outcome is known
@@ -176,7 +176,7 @@ const epochOf = (node: CommitNode): Effect.Effect<number, CoordinatorUnavailable
       : Effect.zipRight(pause, epochOf(node))
   })
 
-/** For an id that leaves without the protocol. After a crash, the node repeats an epoch that was not durable. */
+/** The epoch for a new id. After a crash, the node repeats an epoch that was not durable. */
 const durableEpochOf = (node: CommitNode): Effect.Effect<number, CoordinatorUnavailable> =>
   Effect.suspend(() => {
     const state = node.state()
