@@ -117,7 +117,7 @@ const crash = (run: Run, draws: Draws): Effect.Effect<void, never, Services> =>
 /** A failed write stops a coordinator or a local store until the next process. The watchdog sees only replicas. */
 const restartHalted = (run: Run, at: At<Services>, nodes: ReadonlySet<string>): Effect.Effect<void> =>
   Effect.gen(function*() {
-    for (const node of nodes) {
+    for (const node of run.members().filter((member) => nodes.has(member))) {
       if (Option.getOrElse(yield* at(node, isHalted), () => false)) yield* run.restart(node)
     }
   })
