@@ -8,7 +8,7 @@ import * as Schema from "effect/Schema"
 import type * as Scope from "effect/Scope"
 import type { Command } from "synod/services/internal/cluster/messages"
 import type { ConsensusService } from "synod/services/ReplicatedStateMachine"
-import { Unavailable } from "synod/services/ReplicatedStateMachine"
+import { OutcomeUnknown, Unavailable } from "synod/services/ReplicatedStateMachine"
 import { soleConsensus } from "../soleConsensus.js"
 import { going, quiet } from "../support.js"
 import { start } from "./clusterRunner.js"
@@ -23,7 +23,7 @@ type Reply = Extract<Command, { readonly _tag: "Reply" }>
 /** A consensus that proposes the commands of `before` ahead of each reply. */
 const intercepted = (
   shared: ConsensusService,
-  before: (reply: Reply) => Effect.Effect<ReadonlyArray<Reply>, Unavailable>
+  before: (reply: Reply) => Effect.Effect<ReadonlyArray<Reply>, Unavailable | OutcomeUnknown>
 ): ConsensusService => ({
   ...shared,
   replicate: (machine) =>
@@ -53,6 +53,20 @@ describe("A reply", () => {
         expect(yield* (yield* start(shared, 1, bankOf("second"))).run(ask)).toBe("second")
       })
   )
+
+  for (const error of [new Unavailable({ reason: "NoLeader" }), new OutcomeUnknown({ reason: "Deadline" })]) {
+    story(`is not proposed again after a timeout (${error.reason}) if its runner stops`, () =>
+      Effect.gen(function*() {
+        const shared = soleConsensus()
+        let attempts = 0
+        const timeOut = () => (attempts++, Effect.delay(error, "40 seconds"))
+        const first = yield* start(intercepted(shared, timeOut), 1, bankOf("first"))
+        yield* first.run(Effect.flatMap(Bank.client, (bank) => bank("one").Ask({}, { discard: true })))
+        yield* Effect.zipRight(Effect.sleep("5 seconds"), first.leave)
+        expect(attempts).toBe(1)
+        expect(yield* (yield* start(shared, 1, bankOf("second"))).run(ask)).toBe("second")
+      }))
+  }
 
   story("of another runner that was stored first reaches the caller", () =>
     Effect.gen(function*() {

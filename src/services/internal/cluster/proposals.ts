@@ -11,6 +11,7 @@ import type { OutcomeUnknown, Replica } from "../../ReplicatedStateMachine.js"
 import { Unavailable } from "../../ReplicatedStateMachine.js"
 import type { Command, Result, State, Store } from "./messages.js"
 import { messageOf, textOf, withText } from "./messages.js"
+import { isFull, isGivenUp, isTransient, isUnknown } from "./retry.js"
 import { isRun } from "./workflows.js"
 
 export type Messages = Replica<State, Command, Result>
@@ -66,11 +67,10 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
     // The package repeats a reply with another id, which the machine takes for the reply of another run. The same
     // command is harmless.
     const store = (command: Store): Proposal =>
-      Effect.catchIf(
-        attempt(command),
-        isUnknown,
-        (unknown) => Effect.mapError(Effect.retry(attempt(command), { times: 2, while: isTransient }), () => unknown)
-      )
+      Effect.catchIf(attempt(command), isUnknown, (unknown) => {
+        const again = Effect.retry(attempt(command), { times: 2, while: isTransient, until: isGivenUp })
+        return Effect.flatMap(isGivenUp(unknown), (isOver) => isOver ? unknown : Effect.mapError(again, () => unknown))
+      })
 
     yield* Effect.ignore(sweep(replica)).pipe(
       Effect.catchAllDefect((defect) => Effect.logWarning("ClusterStorage could not sweep, and tries again", defect)),
@@ -84,16 +84,6 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
 
 const isUnsupported = (error: Unavailable | OutcomeUnknown): boolean =>
   error._tag === "Unavailable" && error.reason === "Unsupported"
-
-const isUnknown = (error: Unavailable | OutcomeUnknown): boolean =>
-  error._tag === "OutcomeUnknown" && error.reason !== "Stopped"
-
-/** Whether the same command may succeed later. */
-export const isTransient = (error: Unavailable | OutcomeUnknown): boolean =>
-  isUnknown(error) || error.reason === "NoLeader" || error.reason === "Overloaded"
-
-/** Whether the state has reached `maxStateBytes`. */
-export const isFull = (error: Unavailable | OutcomeUnknown): boolean => error.reason === "Full"
 
 const isTooLarge = (error: Unavailable | OutcomeUnknown): boolean =>
   error._tag === "Unavailable" && error.reason === "TooLarge"

@@ -17,7 +17,7 @@ import { ReplyWithContext } from "@effect/cluster/Reply"
 import type { Generator } from "@effect/cluster/Snowflake"
 import * as Effect from "effect/Effect"
 import { Unavailable } from "../../ReplicatedStateMachine.js"
-import { whileRefused } from "./retry.js"
+import { isGivenUp, whileRefused } from "./retry.js"
 import type { AnyRpc } from "./rpc.js"
 import { annotationsOf } from "./rpc.js"
 
@@ -70,7 +70,14 @@ export const withRefusals = (storage: Storage, ids: Generator["Type"]): Storage 
           )
         })
       })
-    return new IncomingRequest({ envelope, lastSentReply, respond })
+    // the package repeats a reply that has failed, also during a stop
+    let failure: MalformedMessage | PersistenceError | undefined
+    const respondOrGiveUp = (reply: ReplyWithContext<R>) =>
+      Effect.gen(function*() {
+        if (failure !== undefined && (yield* isGivenUp(failure.cause))) return yield* failure
+        yield* Effect.tapError(respond(reply), (error) => Effect.sync(() => void (failure = error)))
+      })
+    return new IncomingRequest({ envelope, lastSentReply, respond: respondOrGiveUp })
   }
 
   return {

@@ -11,10 +11,19 @@ import * as Effect from "effect/Effect"
 import * as HashSet from "effect/HashSet"
 import * as Durations from "../../../time/Durations.js"
 import { OutcomeUnknown, Unavailable } from "../../ReplicatedStateMachine.js"
-import { isFull, isTransient } from "./proposals.js"
 
 const firstPauseMillis = 200
 const longestPauseMillis = 3_200
+
+export const isUnknown = (error: Unavailable | OutcomeUnknown): boolean =>
+  error._tag === "OutcomeUnknown" && error.reason !== "Stopped"
+
+/** Whether the same command may succeed later. */
+export const isTransient = (error: Unavailable | OutcomeUnknown): boolean =>
+  isUnknown(error) || error.reason === "NoLeader" || error.reason === "Overloaded"
+
+/** Whether the state has reached `maxStateBytes`. */
+export const isFull = (error: Unavailable | OutcomeUnknown): boolean => error.reason === "Full"
 
 /**
  * Repeats an operation until its error is permanent, or its entity stops. The package stores replies without
@@ -41,3 +50,10 @@ export const isStopping = Effect.map(
   Effect.descriptor,
   ({ interruptors }) => HashSet.size(HashSet.remove(interruptors, fiberIdClientInterrupt)) > 0
 )
+
+/** Whether an entity that stops has waited a whole timeout in vain. Each further attempt would delay the stop as long. */
+export const isGivenUp = (cause: unknown): Effect.Effect<boolean> =>
+  (cause instanceof Unavailable && cause.reason === "NoLeader") ||
+    (cause instanceof OutcomeUnknown && cause.reason === "Deadline")
+    ? isStopping
+    : Effect.succeed(false)
