@@ -45,17 +45,10 @@ export const drawOptions = (
   restarts: { intensity: 1_000 }
 })
 
-/**
- * Fits the options to workloads that keep these bytes and never stop writing. A PBFT replica catches up only if it can
- * receive a whole state between two checkpoints.
- */
-export const withRoomFor = (bytes: number, { foundation, options }: Configuration): Configuration["options"] => ({
+/** Fits the options to workloads that keep these bytes. */
+export const withRoomFor = (bytes: number, { options }: Configuration): Configuration["options"] => ({
   ...options,
-  maxStateBytes: options.maxStateBytes && options.maxStateBytes + bytes,
-  ...foundation === "pbft" && bytes > 0 && options.pagedImageBytes === undefined && {
-    snapshotEvery: Math.max(32, options.snapshotEvery ?? 0),
-    portions: options.portions && { ...options.portions, chunkBytes: 4_096 }
-  }
+  maxStateBytes: options.maxStateBytes && options.maxStateBytes + bytes
 })
 
 const drawPortions = (draws: Draws): Portions => ({

@@ -152,12 +152,10 @@ export const adopt = <S, C, R>(
   if (sequence <= draft.durable.checkpoint.sequence) return
   const own = draft.images.find((one) => one.sequence === sequence && one.digests.includes(checkpoint.digest))
   if (own?.data !== undefined) return moveTo(config, draft, checkpoint, own.data, out)
-  // a replica that restores a state installs it first; otherwise it would never catch up with a busy cluster
-  if (draft.arrived !== undefined) return
+  // a replica that fetches or restores a state installs it first; otherwise it would never catch up with a busy cluster
+  if (draft.arrived !== undefined || (draft.transfer?.age ?? 0) > 0) return
   if (draft.transfer !== undefined && draft.transfer.checkpoint.sequence >= sequence) return
-  // not from the first source again, which may have been too slow for the last checkpoint
-  const { age, source } = draft.transfer ?? { age: 0, source: 0 }
-  draft.transfer = { checkpoint, source, received: 0, chunks: [], isMoving: false, age }
+  draft.transfer = { checkpoint, source: 0, received: 0, chunks: [], isMoving: false, age: 0 }
   requestImage(config, draft, out)
 }
 

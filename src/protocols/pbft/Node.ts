@@ -66,6 +66,7 @@ export const copy = <S, C, R>(state: State<S, C, R>): Draft<S, C, R> => ({
   due: state.due,
   transfer: state.transfer,
   arrived: state.arrived,
+  lent: state.lent,
   failures: state.failures,
   told: state.told
 })

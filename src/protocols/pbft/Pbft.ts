@@ -106,6 +106,7 @@ const start = <S, C, R>(
     due: undefined,
     transfer: isLost ? { checkpoint, source: 0, received: 0, chunks: [], isMoving: false, age: 0 } : undefined,
     arrived: undefined,
+    lent: [],
     failures: 0,
     told: -1
   }
@@ -173,7 +174,7 @@ const onMessage = <S, C, R>(
     case "Executed":
       return onExecuted(config, state, from, message, out)
     case "Stable":
-      return onStable(config, state, message, out)
+      return onStable(config, state, message, out, from)
     case "FetchBatch":
       return onFetchBatch(config, state, from, message, out)
     case "Fetched":

@@ -13,7 +13,7 @@ import { committedAt, execute, fetchMissing } from "./Executing.js"
 import type { Draft, Out } from "./Node.js"
 import { broadcast, copy, count, keepPatience, knownBatch, oldest, persist, proposalAt, sayWhere } from "./Node.js"
 import { prepareAll } from "./Ordering.js"
-import { goOn } from "./Transfers.js"
+import { ageLoans, followSource, goOn } from "./Transfers.js"
 import type { Message, State, Waiting } from "./Types.js"
 import { leaveInDoubt } from "./Views.js"
 
@@ -59,6 +59,7 @@ export const onStatusTimer = <S, C, R>(
   sayWhere(config, state, isAsking, out)
   const draft = copy(state)
   draft.told = executed
+  ageLoans(draft)
   if (durable.leaving !== undefined) broadcast(config, draft, { _tag: "ViewChange", change: durable.leaving }, out)
   if (isAsking) {
     const signed = draft.checkpoints.filter(({ signer }) => signer === self)
@@ -79,7 +80,7 @@ export const onStatusTimer = <S, C, R>(
  * the primary.
  *
  * A replica behind a stable checkpoint repeats none, because the others may have executed them. The repetitions would
- * cause further checkpoints, and each of these starts its transfer again.
+ * cause further batches, and leave it further behind.
  */
 const bringAgain = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, out: Out<S, C, R>): void => {
   if (draft.waiting.length === 0) return
@@ -137,7 +138,8 @@ const answerTo = <S, C, R>(
   if (leaving === undefined && entered !== undefined && (view < entered.view || (view === entered.view && !isActive))) {
     out.send(from, { _tag: "NewView", newView: entered })
   }
-  if (!isAsking) return
+  // a newer checkpoint from its source would start the transfer of that replica again
+  if (!isAsking || state.lent.some(({ node, sequence }) => node === from && sequence > reached)) return
   if (reached < checkpoint.sequence) return out.send(from, { _tag: "Stable", checkpoint })
   const last = Math.min(reached + most, checkpoint.sequence + slots.length)
   for (let sequence = reached + 1; sequence <= last; sequence++) repeat(config, state, from, sequence, out)
@@ -238,11 +240,13 @@ export const onStable = <S, C, R>(
   config: Config<S, C, R>,
   state: State<S, C, R>,
   { checkpoint }: Msg<C, "Stable">,
-  out: Out<S, C, R>
+  out: Out<S, C, R>,
+  from?: NodeId
 ): State<S, C, R> => {
   const known = Math.max(state.durable.checkpoint.sequence, state.transfer?.checkpoint.sequence ?? 0)
   if (checkpoint.sequence <= known || !isStable(config, checkpoint)) return state
   const draft = copy(state)
   adopt(config, draft, checkpoint, out)
+  followSource(config, draft, from, checkpoint, out)
   return draft
 }

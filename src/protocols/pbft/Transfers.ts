@@ -2,6 +2,8 @@
  * The transfer of a state to a replica whose missing batches were removed. A stable checkpoint certifies the state, so
  * a source that lies is found out.
  *
+ * A transfer that has begun outlasts later checkpoints: the source keeps the image, and only the source can replace it.
+ *
  * @since 0.2.0
  */
 import type { NodeId } from "../../core/NodeId.js"
@@ -11,7 +13,7 @@ import type { Image, SnapshotLost, SnapshotRestored } from "../replication/Types
 import { moveTo } from "./Checkpoints.js"
 import type { Config } from "./Config.js"
 import { execute, lastIndexOf, resume } from "./Executing.js"
-import { isComparing } from "./Images.js"
+import { isComparing, requestImage } from "./Images.js"
 import type { Draft, Out } from "./Node.js"
 import { copy, keepPatience, oldest, sayWhere } from "./Node.js"
 import type { Checkpoint, Message, State, Transfer } from "./Types.js"
@@ -20,6 +22,9 @@ type Msg<C, Tag extends string> = Extract<Message<C>, { readonly _tag: Tag }>
 
 /** The number of status timers after which the first source is too slow. */
 const patienceWithSource = 256
+
+/** The number of status timers without a request after which a source no longer keeps an image. */
+const patienceWithReceiver = 8
 
 /** Whether a transfer of this age needs another source. Each further source has as much time as all before it. */
 const isTimeUp = (age: number): boolean => age >= patienceWithSource && (age & (age - 1)) === 0 // a power of two
@@ -33,29 +38,66 @@ const isTimeUp = (age: number): boolean => age >= patienceWithSource && (age & (
 export const goOn = <S, C, R>(config: Config<S, C, R>, draft: Draft<S, C, R>, out: Out<S, C, R>): void => {
   const { transfer } = draft
   if (transfer === undefined || isComparing(config, draft)) return
+  // it has executed its whole window, and may continue when its own image is made
+  if (draft.due !== undefined && draft.executed === draft.durable.checkpoint.sequence + config.window) return
   const { isMoving, source } = transfer
   const older = { ...transfer, age: transfer.age + 1 }
-  if (isTimeUp(older.age)) return tryNext(draft, older, out)
+  if (isTimeUp(older.age)) return tryNext(config, draft, older, out)
   if (draft.arrived !== undefined) {
     draft.transfer = older
     return
   }
   draft.transfer = { ...older, isMoving: false, source: isMoving ? source : source + 1 }
-  if (!isMoving) ask(draft, draft.transfer, out)
+  if (!isMoving) ask(config, draft, draft.transfer, out)
 }
 
-/** Returns one of the replicas that signed the checkpoint. */
-const sourceOf = ({ checkpoint: { vouchers }, source }: Transfer): NodeId | undefined =>
-  vouchers[source % vouchers.length]?.signer
+/** Returns one of the other replicas. */
+const sourceOf = <S, C, R>({ voters }: Config<S, C, R>, self: NodeId, { source }: Transfer): NodeId | undefined =>
+  voters.filter((voter) => voter !== self)[source % (voters.length - 1)]
 
-const ask = <S, C, R>({ self }: Draft<S, C, R>, transfer: Transfer, out: Out<S, C, R>): void => {
-  const source = sourceOf(transfer)
-  if (source === undefined || source === self) return
+const ask = <S, C, R>(
+  config: Config<S, C, R>,
+  { self }: Draft<S, C, R>,
+  transfer: Transfer,
+  out: Out<S, C, R>
+): void => {
+  const source = sourceOf(config, self, transfer)
+  if (source === undefined) return
   out.now.send(source, { _tag: "FetchImage", sequence: transfer.checkpoint.sequence, offset: transfer.received })
 }
 
 /**
- * Sends the part of an image that another replica requests. A replica with a newer image says so.
+ * Starts the transfer again if this newer checkpoint comes from the source, which then lacks the requested image.
+ *
+ * @internal
+ */
+export const followSource = <S, C, R>(
+  config: Config<S, C, R>,
+  draft: Draft<S, C, R>,
+  from: NodeId | undefined,
+  checkpoint: Checkpoint,
+  out: Out<S, C, R>
+): void => {
+  const { arrived, self, transfer } = draft
+  if (transfer === undefined || transfer.checkpoint.sequence >= checkpoint.sequence) return
+  if (arrived !== undefined || from !== sourceOf(config, self, transfer)) return
+  draft.transfer = { ...transfer, checkpoint, received: 0, chunks: [] }
+  requestImage(config, draft, out)
+  if (!isComparing(config, draft)) ask(config, draft, draft.transfer, out)
+}
+
+/**
+ * Drops the images that their receivers no longer request.
+ *
+ * @internal
+ */
+export const ageLoans = <S, C, R>(draft: Draft<S, C, R>): void => {
+  draft.lent = draft.lent.flatMap((one) => one.idle < patienceWithReceiver ? [{ ...one, idle: one.idle + 1 }] : [])
+}
+
+/**
+ * Sends the part of an image that another replica requests, and keeps the image for the further parts. A replica that
+ * has only a newer image says so, and begins to send that one: it may be gone before the next request arrives.
  *
  * @internal
  */
@@ -67,15 +109,22 @@ export const onFetchImage = <S, C, R>(
   out: Out<S, C, R>
 ): State<S, C, R> => {
   const { checkpoint, image } = state.durable
+  const send = (via: Pick<Out<S, C, R>, "send">, sequence: number, data: Uint8Array, offset: number) => {
+    const end = offset + config.imageChunk
+    // beyond the end it is empty, and tells the other replica the true size
+    via.send(from, { _tag: "Image", sequence, size: data.length, offset, data: data.subarray(offset, end) })
+    const others = state.lent.filter(({ node }) => node !== from)
+    const draft = copy(state)
+    draft.lent = end < data.length ? [...others, { node: from, sequence, data, idle: 0 }] : others
+    return draft
+  }
   const data = checkpoint.sequence === sequence
     ? image
-    : state.images.find((one) => one.sequence === sequence)?.data
-  if (data !== undefined && offset >= 0) {
-    // beyond the end it is empty, and tells the other replica the true size
-    const chunk = data.subarray(offset, offset + config.imageChunk)
-    out.now.send(from, { _tag: "Image", sequence, size: data.length, offset, data: chunk })
-  } else if (checkpoint.sequence > sequence) out.send(from, { _tag: "Stable", checkpoint })
-  return state
+    : [...state.lent, ...state.images].find((one) => one.sequence === sequence)?.data
+  if (data !== undefined && offset >= 0) return send(out.now, sequence, data, offset)
+  if (checkpoint.sequence <= sequence || image === undefined) return state
+  out.send(from, { _tag: "Stable", checkpoint })
+  return send(out, checkpoint.sequence, image, 0)
 }
 
 /**
@@ -91,18 +140,18 @@ export const onImage = <S, C, R>(
   out: Out<S, C, R>
 ): State<S, C, R> => {
   const { transfer } = state
-  if (transfer === undefined || transfer.checkpoint.sequence !== sequence || from !== sourceOf(transfer)) return state
-  if (state.arrived !== undefined) return state
+  if (transfer === undefined || transfer.checkpoint.sequence !== sequence) return state
+  if (from !== sourceOf(config, state.self, transfer) || state.arrived !== undefined) return state
   if (offset !== transfer.received || size > config.maxImageBytes) return state
   const received = offset + data.length
   const draft = copy(state)
   if (received > size || (data.length === 0 && size > 0)) { // this source or an earlier one lied about the size
-    tryNext(draft, transfer, out)
+    tryNext(config, draft, transfer, out)
     return draft
   }
   const next: Transfer = { ...transfer, received, chunks: [...transfer.chunks, data], isMoving: true }
   draft.transfer = next
-  if (received < size) ask(draft, next, out)
+  if (received < size) ask(config, draft, next, out)
   else install(config, draft, next, out)
   return draft
 }
@@ -116,21 +165,26 @@ const install = <S, C, R>(
 ): void => {
   const { checkpoint: { digest, sequence: index }, chunks, received } = transfer
   const data = join(chunks, received)
-  const from = sourceOf(transfer)
+  const from = sourceOf(config, draft.self, transfer)
   if (config.snapshotsBy === "application" && from !== undefined) {
     draft.transfer = { ...transfer, chunks: [] }
     draft.arrived = { snapshot: { index, data }, layout: undefined, from }
     return out.now.emit({ _tag: "SnapshotArrived", index, data, layout: undefined, from, digest })
   }
-  if (!config.rules.isImage(config.authenticator.hash(data), digest)) return tryNext(draft, transfer, out)
+  if (!config.rules.isImage(config.authenticator.hash(data), digest)) return tryNext(config, draft, transfer, out)
   take(config, draft, transfer.checkpoint, config.machine.decode(data), data, out)
 }
 
 /** A source lied or was too slow, so the transfer starts again with another source. */
-const tryNext = <S, C, R>(draft: Draft<S, C, R>, transfer: Transfer, out: Out<S, C, R>): void => {
+const tryNext = <S, C, R>(
+  config: Config<S, C, R>,
+  draft: Draft<S, C, R>,
+  transfer: Transfer,
+  out: Out<S, C, R>
+): void => {
   draft.arrived = undefined
   draft.transfer = { ...transfer, source: transfer.source + 1, received: 0, chunks: [], isMoving: true }
-  ask(draft, draft.transfer, out)
+  ask(config, draft, draft.transfer, out)
 }
 
 /**
@@ -162,7 +216,7 @@ export const onRestoration = <S, C, R>(
     !config.rules.isImage(restored.digest, checkpoint.digest)
   ) {
     out.now.reply(id, { _tag: "SnapshotUnwanted" })
-    tryNext(draft, transfer, out)
+    tryNext(config, draft, transfer, out)
   } else {
     take(config, draft, checkpoint, restored.image, restored.data, out)
     out.reply(id, { _tag: "SnapshotKept" })

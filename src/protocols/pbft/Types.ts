@@ -372,6 +372,10 @@ export interface State<S, C, R> {
   readonly transfer: Transfer | undefined
   /** The state for it, which the application restores. */
   readonly arrived: Arrived<{ readonly index: number; readonly data: Uint8Array }> | undefined
+  /** The image that each other replica is fetching. `idle` counts the status timers since its last request. */
+  readonly lent: ReadonlyArray<
+    { readonly node: NodeId; readonly sequence: number; readonly data: Uint8Array; readonly idle: number }
+  >
   /** The number of views that failed since the last progress. Each doubles the patience with the next one. */
   readonly failures: number
   /** The value of `executed` when the status timer last fired. */

@@ -253,6 +253,20 @@ describe("the state of another replica", () => {
     expect(cluster.at(3).executed).toBe(8)
   })
 
+  it("is not fetched while the replica waits for its own image at the high watermark", () => {
+    const cluster = start()
+    for (const from of [0, 4, 8]) {
+      load(cluster, from)
+      for (const place of [0, 1, 2]) make(cluster, place, "Tree")
+      cluster.settle()
+    }
+    for (let i = 0; i < 4; i++) {
+      cluster.fire(3, "status")
+      cluster.settle()
+    }
+    expect(cluster.at(3)).toMatchObject({ executed: 8, transfer: { checkpoint: { sequence: 12 } }, arrived: undefined })
+  })
+
   it("is not installed if the replica has reached the checkpoint meanwhile", () => {
     const cluster = start()
     const late: Array<Letter> = []

@@ -50,10 +50,14 @@ export class Cluster {
   private asked = 0
 
   /** `ids` has the id of each position. A repeated id is a replica with a twin. */
-  constructor(ids: ReadonlyArray<NodeId>, options: Partial<Options> = {}) {
+  constructor(
+    ids: ReadonlyArray<NodeId>,
+    options: Partial<Options> = {},
+    make: (config: ReturnType<typeof configOf>) => Protocol<Words> = Pbft.protocol
+  ) {
     const nodes = [...new Set(ids)]
     for (const id of ids) {
-      const protocol = Pbft.protocol(configOf(id, { nodes, ...options }))
+      const protocol = make(configOf(id, { nodes, ...options }))
       const place: Place = { id, protocol, state: undefined as unknown as Words["state"] }
       this.places.push(place)
       this.timers.push({})

@@ -21,6 +21,7 @@ import { SchemaReader } from "../upgrade/schemaReader.js"
 import type { Keys } from "./identity.js"
 import { identify } from "./identity.js"
 import { inParts } from "./messageParts.js"
+import { withBacklog } from "./pbftBacklog.js"
 import { durableCodec, messageCodec, recordCodec } from "./pbftCodec.js"
 import { leadershipOf } from "./pbftLeadership.js"
 import { PbftReadiness } from "./pbftReadiness.js"
@@ -96,10 +97,11 @@ export const pbft = <S, C, R>(
     encodeCommand: ({ bytes }) => bytes,
     encodeResult: (result) => encodeSync(results, result)
   })
+  const protocol = withBacklog(Protocol.protocol(config), config, (one) => encodeSync(message, one).length)
   const readiness = new PbftReadiness(config.quorum, faults)
   return {
     name: faults === Math.floor((nodes.length - 1) / 3) ? "pbft" : `pbft with f = ${faults}`,
-    protocol: sealed(readiness.protocol(guard.protocol(Protocol.protocol(config))), {
+    protocol: sealed(readiness.protocol(guard.protocol(protocol)), {
       codec: message,
       needsSeal,
       // an answer refers to a request of its receiver, and could be mistaken for an answer to another node's request
