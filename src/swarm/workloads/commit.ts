@@ -9,7 +9,6 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
-import * as Stream from "effect/Stream"
 import * as NodeId from "../../core/NodeId.js"
 import * as TransactionalStore from "../../services/TransactionalStore.js"
 import * as TwoPhaseCommit from "../../services/TwoPhaseCommit.js"
@@ -58,8 +57,6 @@ export const commit: Workload = {
     Effect.sync(() => {
       const bank = new Bank(run)
       let crashes = 0
-      const failedDisks = new Set<string>()
-      run.onEvent(({ kind, node, text }) => void (kind === "disk" && text.includes("failure") && failedDisks.add(node)))
       return use<Services>({
         layer: layerOf(run, bank.stores.includes(replicated)),
         clients: (at) =>
@@ -71,7 +68,7 @@ export const commit: Workload = {
             const fault = at(draws.pick(run.members()), crash(run, draws))
             return together([transfer, Effect.delay(fault, draws.size(1, run.configuration.tempo / 5))])
           }),
-        settle: (at) => Effect.zipRight(restartHalted(run, at, failedDisks), bank.settle(at)),
+        settle: (at) => bank.settle(at),
         judge: () => {}
       })
     })
@@ -113,21 +110,6 @@ const crash = (run: Run, draws: Draws): Effect.Effect<void, never, Services> =>
     run.used("crash of an actor")
     yield* draws.pick([yield* TwoPhaseCommit.TwoPhaseCommit, ...yield* Stores]).crash(new Error(injected))
   })
-
-/** A failed write stops a coordinator or a local store until the next process. The watchdog sees only replicas. */
-const restartHalted = (run: Run, at: At<Services>, nodes: ReadonlySet<string>): Effect.Effect<void> =>
-  Effect.gen(function*() {
-    for (const node of run.members().filter((member) => nodes.has(member))) {
-      if (Option.getOrElse(yield* at(node, isHalted), () => false)) yield* run.restart(node)
-    }
-  })
-
-const isHalted: Effect.Effect<boolean, never, Services> = Effect.gen(function*() {
-  const { events } = yield* TwoPhaseCommit.TwoPhaseCommit
-  const [local] = yield* Stores
-  return Option.isSome(yield* Effect.timeoutOption(Stream.runDrain(events), 1)) ||
-    (yield* Effect.isFailure(Effect.timeoutOption(local!.getAll([]), 1)))
-})
 
 const accounts = ["ada", "alan"]
 

@@ -3,14 +3,17 @@ import { Nodes } from "synod/testing"
 import { expect, it } from "vitest"
 import { simulate } from "./nodesSupport.js"
 
-it("the nemesis leaves no process running that has met a failing disk, whoever has started it", async () => {
+it.each(["running", "paused"])("the nemesis leaves no process %s that has met a failing disk", async (status) => {
   const kinds: Array<string> = []
   await simulate(Effect.gen(function*() {
     const cluster = yield* Nodes.make({ onEvent: ({ kind }) => void kinds.push(kind) })
     const node = yield* cluster.start("a", Layer.empty)
     const nemesis = yield* Effect.fork(cluster.nemesis({ duration: 1_000, interval: 50, faults: ["failing-disk"] }))
     while ((yield* nemesis.poll)._tag === "None") {
-      if (kinds.filter((kind) => kind === "disk").length % 2 === 1) yield* node.restart()
+      if (kinds.filter((kind) => kind === "disk").length % 2 === 1) {
+        yield* node.restart()
+        if (status === "paused") yield* node.pause
+      }
       yield* Effect.sleep(1)
     }
     kinds.push("healed")

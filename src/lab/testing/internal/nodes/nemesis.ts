@@ -138,8 +138,10 @@ const episodes: { readonly [F in Fault]: (stage: Stage) => Episode } = {
       end: () => {
         victim.setDiskFaults(victim.byHand.disk)
         // a process that somebody else has started meanwhile has met the same disk
-        if (["failed", "running", "starting"].includes(victim.status)) quietly(victim, () => victim.restart())
+        const { status } = victim
+        if (["failed", "paused", "running", "starting"].includes(status)) quietly(victim, () => victim.restart())
         else restart()
+        if (status === "paused") quietly(victim, () => victim.pause())
       }
     }
   }
