@@ -141,6 +141,10 @@ const answerTo = <S, C, R>(
   // a newer checkpoint from its source would start the transfer of that replica again
   if (!isAsking || state.lent.some(({ node, sequence }) => node === from && sequence > reached)) return
   if (reached < checkpoint.sequence) return out.send(from, { _tag: "Stable", checkpoint })
+  // that replica may be at its high watermark without this checkpoint, whose signatures are no longer repeated
+  if (checkpoint.sequence > 0 && reached === checkpoint.sequence + config.window % config.checkpointEvery) {
+    out.send(from, { _tag: "Stable", checkpoint })
+  }
   const last = Math.min(reached + most, checkpoint.sequence + slots.length)
   for (let sequence = reached + 1; sequence <= last; sequence++) repeat(config, state, from, sequence, out)
 }

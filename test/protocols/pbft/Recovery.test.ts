@@ -18,3 +18,17 @@ it("a replica that lacks the state does not make the others execute its orders a
   expect(cluster.at(3).executed).toBe(4)
   expect(cluster.replies.map(({ reply }) => reply._tag)).toEqual(Array(4).fill("LeadershipLost"))
 })
+
+it.each([8, 9])("a replica at the high watermark %i gets the checkpoint whose signatures it has missed", (window) => {
+  const cluster = new Cluster(names(2), { window })
+  for (let i = 0; i <= window; i++) {
+    cluster.request(0, { _tag: "OpenSession" })
+    cluster.settle((_, to, { message }) => to === 0 || message._tag !== "Checkpoint")
+  }
+  expect(cluster.at(1).executed).toBe(window)
+  for (let i = 0; i < 3; i++) {
+    for (const place of [0, 1]) cluster.fire(place, "status")
+    cluster.settle()
+  }
+  expect(cluster.at(1).executed).toBe(window + 1)
+})
