@@ -10,13 +10,13 @@ it.each(["running", "paused"])("the nemesis leaves no process %s that has met a 
     const node = yield* cluster.start("a", Layer.empty)
     const nemesis = yield* Effect.fork(cluster.nemesis({ duration: 1_000, interval: 50, faults: ["failing-disk"] }))
     while ((yield* nemesis.poll)._tag === "None") {
-      if (kinds.filter((kind) => kind === "disk").length % 2 === 1) {
+      if (kinds.at(-1) === "disk" && kinds.filter((kind) => kind === "disk").length % 2 === 1) {
         yield* node.restart()
         if (status === "paused") yield* node.pause
       }
       yield* Effect.sleep(1)
     }
-    kinds.push("healed")
   }))
-  expect(kinds.slice(kinds.lastIndexOf("disk"), kinds.indexOf("healed"))).toContain("start")
+  const afterHealings = kinds.join().split("disk").slice(1).filter((_, i) => i % 2 === 1)
+  expect(new Set(afterHealings.map((events) => events.startsWith(",kill,start")))).toEqual(new Set([true]))
 })
