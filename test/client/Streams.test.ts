@@ -6,12 +6,13 @@ import { Client } from "synod/client"
 import { adjust } from "../virtualTime.js"
 
 /** Watches one member for three timeouts of the client. Each connection fails with the code for its number. */
-const endOfWatch = (codeOf: (connection: number) => string) =>
+const endOfWatch = (codeOf: (connection: number) => string, millisOf = (_connection: number) => 0) =>
   Effect.gen(function*() {
     let connections = 0
     const http = HttpClient.make((request) => {
       const cause = { cause: { code: codeOf(++connections) } }
-      return Effect.fail(new HttpClientError.RequestError({ request, reason: "Transport", cause }))
+      const failure = Effect.fail(new HttpClientError.RequestError({ request, reason: "Transport", cause }))
+      return millisOf(connections) === 0 ? failure : Effect.delay(failure, millisOf(connections))
     })
     const client = yield* Client.make({ endpoints: ["http://127.0.0.1:1"], timeout: 1_000 }).pipe(
       Effect.provideService(HttpClient.HttpClient, http)
@@ -24,6 +25,12 @@ const endOfWatch = (codeOf: (connection: number) => string) =>
 
 it.scoped("a watch outlasts an outage in which its member is killed again and again", () =>
   Effect.map(endOfWatch((n) => n % 4 === 0 ? "ECONNRESET" : "ECONNREFUSED"), (end) => expect(end).toBeUndefined()))
+
+it.scoped("a watch outlasts a machine that goes down twice, and resets the connection when it is back", () =>
+  Effect.map(
+    endOfWatch((n) => n < 3 ? "ECONNRESET" : "ECONNREFUSED", (n) => n === 2 ? 1_200 : 0),
+    (end) => expect(end).toBeUndefined()
+  ))
 
 it.scoped("a watch fails at an address that always hangs up", () =>
   Effect.map(endOfWatch(() => "ECONNRESET"), (end) => expect(end).toBe("BadRequest")))

@@ -45,6 +45,9 @@ const isStrange = (failure: Failure): boolean =>
   failure._tag === "TooLarge" || ["ConnectionLost", "Refused", "Tls", "Unreadable"].includes(failure.reason) &&
     !/status (408|429|5\d\d)/.test(failure.message) // that is how a proxy reports an outage
 
+/** A machine that was down resets its connection when it is back, so few failures can span the whole timeout. */
+const minStrangeFailures = 8
+
 /**
  * The failures of a stream since its last event. A stream outlasts every outage. It fails if TLS fails at every member,
  * or if it has not begun, and no address has acted like a member for the timeout of the client.
@@ -54,6 +57,7 @@ class Outage {
   private since: number | undefined
   /** Since when the last failures at all addresses are strange. A member that is killed also hangs up, but only once. */
   private strangeSince: number | undefined
+  private strangeFailures = 0
   private isReported = false
   private readonly failures = new Map<Member, Failure>()
 
@@ -77,7 +81,11 @@ class Outage {
       return causedBy(new Unauthorized({ executed: false, message: failure.message }), failure.cause)
     }
     this.strangeSince = isEverywhere && latest.every(isStrange) ? this.strangeSince ?? this.now() : undefined
-    if (!this.hasBegun && this.now() - (this.strangeSince ?? Infinity) >= this.members.timeoutMillis) {
+    this.strangeFailures = this.strangeSince === undefined ? 0 : this.strangeFailures + 1
+    if (
+      !this.hasBegun && this.strangeFailures >= minStrangeFailures &&
+      this.now() - (this.strangeSince ?? Infinity) >= this.members.timeoutMillis
+    ) {
       const message = `${why}; check the endpoints, their scheme and the certificate of this client`
       return causedBy(new BadRequest({ executed: false, message }), failure.cause)
     }
