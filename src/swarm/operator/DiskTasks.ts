@@ -27,7 +27,7 @@ export class DiskTasks {
   }
 
   /**
-   * Starts a member from an older copy of its folder, or of a part of it. The others first get all that it has
+   * Starts a member from an older copy of its folder, or of a part of it. The others first store all that it has
    * acknowledged, because it may vote before it notices the slip.
    */
   goBack(): Effect.Effect<void> {
@@ -45,7 +45,7 @@ export class DiskTasks {
       host.isIdle = true
       yield* host.node.kill
       const others = members.filter((node) => node !== host.start.node)
-      yield* this.context.until("the other members", firstOf(others, (node) => health(deployment, node)))
+      yield* this.untilStored(others)
       yield* host.node.kill
       run.tell(`${host.start.node} gets a slip: ${slip}`)
       if (slip !== "lost state on disk") copy.journals()
@@ -58,6 +58,19 @@ export class DiskTasks {
       if (machine.damage !== undefined) this.context.damaged = host.start.node
       run.count(slip)
     })
+  }
+
+  /** Waits until these members have all commands on their disks. A member can serve while its own sync is late. */
+  private untilStored(nodes: ReadonlyArray<string>): Effect.Effect<void> {
+    const { deployment, run } = this.context
+    const healthy = this.context.until("the other members", firstOf(nodes, (node) => health(deployment, node)))
+    const synced = Effect.suspend(() =>
+      Effect.sleep(
+        Math.max(0, ...nodes.map((node) => machineOf(deployment.hostOf(node).node).disk.busyUntil - run.now())) + 1
+      )
+    )
+    // a frame may wait for the sync after the present one
+    return Effect.all([healthy, synced, synced, healthy], { discard: true })
   }
 
   /** Starts a member with the other kind of store, on its disk or a blank one, and corrects that later. */

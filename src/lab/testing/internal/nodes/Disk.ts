@@ -26,6 +26,8 @@ export class Disk {
   /** The process that uses the disk. Without one, the test may use it. */
   user: Process | undefined
   states: StateDisk
+  /** The time at which all syncs of journals that have begun are complete. */
+  busyUntil = 0
   private memory: MemoryDisk.MemoryDisk
   /** The node ids under which journals were opened. */
   private readonly ids = new Set<NodeId>()
@@ -66,6 +68,7 @@ export class Disk {
         }
         const { max, min } = this.delay ?? { min: 0, max: maxSyncMillis }
         const millis = this.stallMillis + Math.ceil(min) + choice.below(1 + Math.floor(max - min), "sync")
+        this.busyUntil = Math.max(this.busyUntil, this.simulation.timers.now + millis)
         this.simulation.timers.after(millis, () => user === undefined ? sync() : user.enter(sync))
       }
     })
