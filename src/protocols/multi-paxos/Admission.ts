@@ -24,7 +24,7 @@ import type { NodeId } from "../../core/NodeId.js"
 import type { Protocol } from "../../core/Protocol.js"
 import * as Ballots from "../paxos/Ballot.js"
 import type { Newcomer } from "../replication/Admission.js"
-import { diskOf, onFirst, recognition } from "../replication/Admission.js"
+import { diskOf, onFirst, recognition, turnsTo } from "../replication/Admission.js"
 import { ballotOf, isAhead, onLater } from "./CatchUp.js"
 import { forgetSource, onBlank } from "./Changes.js"
 import type { Config } from "./Config.js"
@@ -85,8 +85,7 @@ export const admitting = <S, C, R>(
     }
     if (role._tag === "Newcomer") {
       if (message._tag === "Known") return onKnown(config, state, role, from, message, out)
-      if (message._tag === "Beat" && !role.others.includes(from)) {
-        // all nodes that this one was started with may have left the cluster
+      if (message._tag === "Beat" && turnsTo(role, from, largestQuorum(config.quorums))) {
         out.send(from, { _tag: "Hello", node: state.self, disk: role.disk, wish: "return" })
       }
       if (message._tag !== "Welcome" || message.disk !== role.disk) return state

@@ -27,7 +27,7 @@
  */
 import type { NodeId } from "../../core/NodeId.js"
 import type { Protocol } from "../../core/Protocol.js"
-import { diskOf, onFirst, recognition } from "../replication/Admission.js"
+import { diskOf, onFirst, recognition, turnsTo } from "../replication/Admission.js"
 import { onBlank } from "./Changes.js"
 import type { Config } from "./Config.js"
 import type { Draft, Out } from "./Node.js"
@@ -93,8 +93,7 @@ export const admitting = <S, C, R>(
       if (message._tag === "Known" && message.disk === role.disk) {
         return onKnown(config, state, role, from, message, out)
       }
-      if (message._tag === "Heartbeat" && !role.others.includes(from)) {
-        // all nodes that this one was started with may have left the cluster
+      if (message._tag === "Heartbeat" && turnsTo(role, from)) {
         out.send(from, { _tag: "Hello", node: state.self, disk: role.disk, wish: "return" })
       }
       if (message._tag !== "Welcome" || message.disk !== role.disk) return state

@@ -94,6 +94,15 @@ export const recognition = (others: ReadonlyArray<NodeId>, known: Newcomer["know
   Quorum.vote({ _tag: "Threshold", voters: others, size: witnesses(others, quorum) }, (id) => known.get(id))
 
 /**
+ * Whether a blank node asks this running member for its admission, besides its usual greetings. The nodes that it was
+ * started with may have left the cluster, so that too few of them answer.
+ *
+ * @internal
+ */
+export const turnsTo = ({ known, others }: Newcomer, member: NodeId, quorum = 0): boolean =>
+  !others.includes(member) || [...known.values()].includes(false) && recognition(others, known, quorum) === "Pending"
+
+/**
  * Handles the announcement of a first member's disk. Another node that starts calls `note` to record it, unless it has
  * recorded another disk of that name.
  *

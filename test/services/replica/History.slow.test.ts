@@ -126,6 +126,22 @@ describe.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const
   )
 })
 
+it.scoped.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)(
+  "%s admits a blank member when too few of the first members remain to tell that its disk is new",
+  ([, algorithm]) =>
+    going(Effect.gen(function*() {
+      const nodes = [...abc, "d", "e", "f", "g"]
+      const { all, start } = yield* world(algorithm)
+      const [a, b, c, ...leaving] = yield* all(nodes)
+      yield* a!.put("x", "1", { timeout: "20 seconds" })
+      yield* a!.replica.changeMembership(nodes.slice(3).map((node) => ({ _tag: "Remove", id: id(node) })))
+      yield* b!.put("x", "2", { timeout: "20 seconds" })
+      for (const { stop } of [...leaving, c!]) yield* stop
+      const blank = yield* start("c", nodes)
+      expect(yield* blank.get("x", { timeout: "20 seconds" })).toEqual(Option.some("2"))
+    }))
+)
+
 describe("older data of Raft", () => {
   const settings = (node: string) => ({ cluster: "synod", node: id(node), nodes: abc.map(id) })
   const { machine } = KeyValue.KeyValue
