@@ -24,7 +24,8 @@ import type { NodeId } from "../../core/NodeId.js"
 import type { Protocol } from "../../core/Protocol.js"
 import * as Ballots from "../paxos/Ballot.js"
 import type { Newcomer } from "../replication/Admission.js"
-import { diskOf, onFirst, recognition, turnsTo } from "../replication/Admission.js"
+import { diskOf, onFirst, recognition } from "../replication/Admission.js"
+import { turnsTo } from "../replication/internal/turnsTo.js"
 import { ballotOf, isAhead, onLater } from "./CatchUp.js"
 import { forgetSource, onBlank } from "./Changes.js"
 import type { Config } from "./Config.js"
@@ -80,7 +81,7 @@ export const admitting = <S, C, R>(
         return draft
       }
       return message.wish === "begin"
-        ? onFirst(state, from, message.disk, noted, out)
+        ? onFirst(state, from, message.disk, noted, out, state.nodes.filter((id) => id !== state.self))
         : onBlank(config, state, from, message, out)
     }
     if (role._tag === "Newcomer") {

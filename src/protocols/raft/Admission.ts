@@ -27,7 +27,8 @@
  */
 import type { NodeId } from "../../core/NodeId.js"
 import type { Protocol } from "../../core/Protocol.js"
-import { diskOf, onFirst, recognition, turnsTo } from "../replication/Admission.js"
+import { diskOf, onFirst, recognition } from "../replication/Admission.js"
+import { turnsTo } from "../replication/internal/turnsTo.js"
 import { onBlank } from "./Changes.js"
 import type { Config } from "./Config.js"
 import type { Draft, Out } from "./Node.js"
@@ -138,7 +139,7 @@ const onHello = <S, C, R>(
       note(config, draft, node, disk, out)
       return draft
     }
-    return onFirst(state, from, message.disk, noted, out)
+    return onFirst(state, from, message.disk, noted, out, state.peers)
   }
   if (state.role._tag === "Leader") return onBlank(config, state, message, out)
   if (state.leader !== undefined && from === message.node) out.now.send(state.leader, message)

@@ -54,6 +54,13 @@ export interface Newcomer {
   readonly known: ReadonlyMap<NodeId, boolean>
 }
 
+/**
+ * A recorded disk whose name begins so belongs to no node. It stores a number of the history of the cluster.
+ *
+ * @internal
+ */
+export const reserved = "synod/history/"
+
 /** The part of a node's state that greetings concern. */
 interface Member {
   readonly self: NodeId
@@ -94,17 +101,11 @@ export const recognition = (others: ReadonlyArray<NodeId>, known: Newcomer["know
   Quorum.vote({ _tag: "Threshold", voters: others, size: witnesses(others, quorum) }, (id) => known.get(id))
 
 /**
- * Whether a blank node asks this running member for its admission, besides its usual greetings. The nodes that it was
- * started with may have left the cluster, so that too few of them answer.
- *
- * @internal
- */
-export const turnsTo = ({ known, others }: Newcomer, member: NodeId, quorum = 0): boolean =>
-  !others.includes(member) || [...known.values()].includes(false) && recognition(others, known, quorum) === "Pending"
-
-/**
  * Handles the announcement of a first member's disk. Another node that starts calls `note` to record it, unless it has
  * recorded another disk of that name.
+ *
+ * After the removal of a first member, too few nodes may remain to confirm a disk. So a node then confirms none, if its
+ * `peers` are enough for an admission.
  *
  * @internal
  */
@@ -113,13 +114,16 @@ export const onFirst = <State extends Member>(
   from: NodeId,
   disk: number,
   note: (node: NodeId, disk: number) => State,
-  out: { readonly send: (to: NodeId, message: Greeting) => void }
+  out: { readonly send: (to: NodeId, message: Greeting) => void },
+  peers: ReadonlyArray<NodeId> = []
 ): State => {
   const { durable: { disks }, role, self } = state
   const own = diskOf(disks, self) ?? 0
   const known = diskOf(disks, from)
   if (known !== undefined || role._tag !== "Newcomer") {
-    out.send(from, { _tag: "Known", disk, isKnown: known === disk, own })
+    const isOver = role._tag !== "Newcomer" && peers.length > 1 &&
+      disks?.some(([id]) => id !== self && !peers.includes(id) && !id.startsWith(reserved)) === true
+    out.send(from, { _tag: "Known", disk, isKnown: known === disk && !isOver, own })
     return state
   }
   const next = note(from, disk)

@@ -142,6 +142,24 @@ it.scoped.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as cons
     }))
 )
 
+it.scoped.each([["Raft", Raft.layer], ["Multi-Paxos", MultiPaxos.layer]] as const)(
+  "%s admits a first member that has missed the beginning, after the removal of nodes that it waits for",
+  ([, algorithm]) =>
+    going(Effect.gen(function*() {
+      const nodes = [...abc, "d", "e"]
+      const { start } = yield* world(algorithm)
+      const [a, b, c] = yield* Effect.forEach(abc, (node) => start(node, nodes))
+      yield* Effect.delay(c!.stop, "1 second")
+      const leaving = yield* Effect.forEach(["d", "e"], (node) => start(node, nodes), { concurrency: 2 })
+      for (const store of leaving) yield* store.put("x", "1", { timeout: "20 seconds" })
+      yield* a!.replica.changeMembership(["d", "e"].map((node) => ({ _tag: "Remove", id: id(node) })))
+      yield* b!.put("x", "2", { timeout: "20 seconds" })
+      for (const { stop } of leaving) yield* stop
+      const late = yield* start("c", nodes, c!.data)
+      expect(yield* late.get("x", { timeout: "20 seconds" })).toEqual(Option.some("2"))
+    }))
+)
+
 describe("older data of Raft", () => {
   const settings = (node: string) => ({ cluster: "synod", node: id(node), nodes: abc.map(id) })
   const { machine } = KeyValue.KeyValue

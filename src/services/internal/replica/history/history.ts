@@ -17,7 +17,7 @@
  */
 import * as NodeId from "../../../../core/NodeId.js"
 import type { Protocol, Vocabulary } from "../../../../core/Protocol.js"
-import type { Disks, Newcomer } from "../../../../protocols/replication/Admission.js"
+import { type Disks, type Newcomer, reserved } from "../../../../protocols/replication/Admission.js"
 import type { Configurations } from "../origin.js"
 
 /** Empty if it is unknown. */
@@ -31,8 +31,6 @@ interface State {
   readonly role: Newcomer | { readonly _tag: "Other" }
   readonly durable: { readonly disks?: Disks | undefined }
 }
-
-const reserved = "synod/history/"
 
 const storedIn = ({ disks = [] }: State["durable"]): History =>
   disks.filter(([name]) => name.startsWith(reserved)).map(([, number]) => number)
