@@ -49,9 +49,7 @@ export const cancellable = (connection: Connection, cancel: Effect.Effect<void>)
         // a child fiber would copy the FiberRefs of the work, and merge them back
         const fiber = Effect.runFork(execute(text))
         fiber.addObserver(resume)
-        return Effect.suspend(() =>
-          Effect.raceFirst(Effect.interruptible(Effect.asVoid(fiber.await)), Effect.interruptible(cancel))
-        )
+        return Effect.suspend(() => Waits.shielded(Effect.raceFirst(Effect.asVoid(fiber.await), cancel)))
       })
   ),
   executeStream: (...all) => connection.executeStream(...all)

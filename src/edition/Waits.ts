@@ -4,6 +4,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
+import { exitOf } from "./Fibers.js"
 
 /**
  * Returns a function that runs effects one at a time, in the order of their arrival. The semaphore of Effect 3 loses its
@@ -35,3 +36,10 @@ export const cancellable = <A, E = never>(
     let cancel: Effect.Effect<void> = Effect.void
     return Effect.onInterrupt(Effect.async<A, E>((resume) => void (cancel = start(resume))), () => cancel)
   })
+
+/**
+ * Runs a race or a timeout of a finalizer to its end. Effect 3 passes an interruption on to the fibers of a race, even
+ * if their parent is uninterruptible.
+ */
+export const shielded = <A, E, R>(effect: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
+  Effect.uninterruptible(Effect.flatten(Effect.flatMap(Effect.forkDaemon(Effect.interruptible(effect)), exitOf)))

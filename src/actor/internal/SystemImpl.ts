@@ -9,6 +9,7 @@ import * as Exit from "effect/Exit"
 import type * as Stream from "effect/Stream"
 import type { NodeId } from "../../core/NodeId.js"
 import * as Streams from "../../edition/Streams.js"
+import { shielded } from "../../edition/Waits.js"
 import { sleep, stopwatch } from "../../time/Durations.js"
 import { AskTimeout, SpawnError } from "../ActorError.js"
 import type { DeadLetter, DeadLetterReason } from "../DeadLetters.js"
@@ -388,14 +389,14 @@ export class SystemImpl implements RemoteSystem {
       const [began, limit] = [this.now(), millis ?? this.roots.shutdownMillis]
       return Effect.zipRight(
         Effect.raceFirst(
-          Effect.interruptible(stopAll(this.roots, limit, () => false)),
-          Effect.interruptible(sleep(orderedMillis))
+          stopAll(this.roots, limit, () => false),
+          sleep(orderedMillis)
         ),
         Effect.suspend(() => stopAll(this.roots, began + limit - this.now(), () => true))
       )
     })
     return (within === undefined
-      ? stopped
+      ? shielded(stopped)
       : inTime(this.inherited, `closing the actors of ${this.node}`, within, stopped)).pipe(
         Effect.zipRight(Effect.suspend(() => abandon(this.roots))),
         Effect.zipRight(Effect.suspend(() => interruptAll(this.fibers)))

@@ -13,6 +13,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import { createHash, randomBytes } from "node:crypto"
+import { shielded } from "../../../edition/Waits.js"
 import { makeStopwatch } from "../../../time/Durations.js"
 import { BrokerError } from "../../NetworkError.js"
 import { tlsProblem } from "../tls.js"
@@ -223,7 +224,7 @@ const reasonOf = (error: unknown): string => error instanceof Error ? error.mess
 /** The last packets tell the peers that this node leaves. */
 const close = (connection: NatsConnection): Effect.Effect<void> =>
   Effect.promise(() => connection.flush().catch(() => {})).pipe(
-    Effect.interruptible,
     Effect.timeoutOption("1 second"),
+    shielded,
     Effect.zipRight(Effect.promise(() => connection.close()))
   )

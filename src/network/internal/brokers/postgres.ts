@@ -10,6 +10,7 @@ import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import * as Sides from "../../../edition/Sides.js"
+import { shielded } from "../../../edition/Waits.js"
 import { driverOf, sharing } from "../../../postgres/driver.js"
 import { listenerOf } from "../../../postgres/listen.js"
 import { Runner } from "../../../postgres/runner.js"
@@ -164,9 +165,9 @@ export const makePostgres = (
     // the last packets tell the peers that this node leaves
     yield* Effect.addFinalizer(() =>
       Effect.suspend(() => tell(waiting.splice(0))).pipe(
-        Effect.interruptible,
         Effect.timeoutOption("1 second"),
-        Effect.ignore
+        Effect.ignore,
+        shielded
       )
     )
     return yield* makeBrokered(options, packets, (node) => addressOf(options.cluster, node))

@@ -27,6 +27,7 @@ import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
 import * as HashSet from "effect/HashSet"
 import * as Option from "effect/Option"
+import { shielded } from "../../../edition/Waits.js"
 import type { ConsensusService } from "../../ReplicatedStateMachine.js"
 import { isStopping } from "./retry.js"
 import type { AnyRpc } from "./rpc.js"
@@ -48,7 +49,7 @@ export const remoteCallsOf = (consensus: ConsensusService): RemoteCalls => {
 
 /** Ends the calls before the server closes. Their callers then poll the storage, as after the move of a shard. */
 export const redirect = (calls: RemoteCalls): Effect.Effect<void> =>
-  Effect.suspend(() => Effect.all(Array.from(calls), { discard: true }))
+  shielded(Effect.suspend(() => Effect.all(Array.from(calls), { discard: true })))
 
 const againMillis = 10
 

@@ -8,6 +8,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Fibers from "../../../../edition/Fibers.js"
+import { shielded } from "../../../../edition/Waits.js"
 import * as Durations from "../../../../time/Durations.js"
 import type { TxId } from "../../../AtomicCommit.js"
 
@@ -50,6 +51,6 @@ export class Waiters {
       Durations.sleep(drainMillis),
       Effect.logWarning("The node stops while a callback of sql.afterCommit still runs. Its statements may fail.")
     )
-    return Effect.asVoid(Effect.raceFirst(Effect.interruptible(done), Effect.interruptible(late)))
+    return Effect.asVoid(shielded(Effect.raceFirst(done, late)))
   })
 }
