@@ -32,3 +32,13 @@ describe("a link of the bulk plane", () => {
     assert.isTrue(outgoing.isIdle)
   })
 })
+
+it("the late answers to many probes repeat a frame once", () => {
+  const sent: Array<string> = []
+  const link = new Outgoing<number>(1, 1_024, ({ _tag }) => void sent.push(_tag))
+  link.push(0, Uint8Array.of(1), 0)
+  for (let now = 1; now <= 20; now++) link.probe(now, 1_000)
+  sent.length = 0
+  for (let i = 0; i < 19; i++) link.hear({ _tag: "Ack", session: 1, consumed: 0, missing: 0 }, 21)
+  expect(sent).toEqual(["Frame"])
+})

@@ -20,6 +20,8 @@ export class Outgoing<H> {
   private bytes = 0
   private heardAt = 0
   private hasProgress = false
+  /** After a delay the answers to many probes arrive together. Only the first one repeats the frames. */
+  private hasRepeated = false
 
   constructor(
     private session: number,
@@ -58,7 +60,8 @@ export class Outgoing<H> {
     const done = this.held.splice(0, Math.max(0, packet.consumed - this.first))
     this.first += done.length
     for (const { data } of done) this.bytes -= data.byteLength
-    if (packet.missing !== undefined) {
+    if (packet.missing !== undefined && !this.hasRepeated) {
+      this.hasRepeated = true
       for (const frame of this.held.slice(Math.max(0, packet.missing - this.first))) this.send(frame)
     }
     if (done.length === 0) return
@@ -76,7 +79,7 @@ export class Outgoing<H> {
       return false
     }
     if (!this.hasProgress) this.send({ _tag: "Probe", session: this.session })
-    this.hasProgress = false
+    this.hasProgress = this.hasRepeated = false
     return true
   }
 
