@@ -40,5 +40,5 @@ it("the late answers to many probes repeat a frame once", () => {
   for (let now = 1; now <= 20; now++) link.probe(now, 1_000)
   sent.length = 0
   for (let i = 0; i < 19; i++) link.hear({ _tag: "Ack", session: 1, consumed: 0, missing: 0 }, 21)
-  expect(sent).toEqual(["Frame"])
+  assert.deepEqual(sent, ["Frame"])
 })
