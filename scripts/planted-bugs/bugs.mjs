@@ -141,7 +141,7 @@ export const bugs = [
   {
     name: "blank-raft-member-greets-only-its-list",
     file: "src/protocols/raft/Admission.ts",
-    at: "\"Heartbeat\" && «!role.others.includes(from)»",
+    at: "\"Heartbeat\" && «turnsTo(role, from)»",
     bug: "false",
     needs: ["raft", "members", "move", "blank disk"]
   },
