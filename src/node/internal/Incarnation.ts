@@ -124,6 +124,7 @@ export const open = <P extends Vocabulary>(
       now,
       Fragments.pieceBytes(storage)
     )
+    if (options.hasRandomIds === true) incarnation.sequence = Prng.make(seed, "request ids").below(2 ** 30)
     yield* Effect.addFinalizer(() => Effect.sync(() => incarnation.end()))
     incarnation.endpoint = yield* (yield* Network).join<P["message"]>({
       node: options.node,
@@ -146,7 +147,8 @@ export class Incarnation<P extends Vocabulary> {
   endpoint: Endpoint<P["message"]> | undefined
   /** Requests in progress. */
   private readonly pending = new TransientMap<RequestId, Question<P>>()
-  private sequence = 0
+  /** The lower half of the next request id. */
+  sequence = 0
   /** The journal's number of the last frame that the driver knows to be durable. */
   private sequenceDurable: number
   /** The last durable position, and its number in the journal. */

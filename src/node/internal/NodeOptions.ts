@@ -87,6 +87,13 @@ export interface NodeOptions<P extends Vocabulary> {
   /** For timers and `choose`. Defaults to a seed from Effect's Random. */
   readonly seed?: number | undefined
   /**
+   * Whether the request ids of a lifetime begin at a random number. A blank disk counts the lifetimes from the start, so
+   * a late answer could otherwise match a new request.
+   *
+   * @internal
+   */
+  readonly hasRandomIds?: boolean | undefined
+  /**
    * A checkpoint is written when the journal exceeds this size, and twice the size of the last checkpoint. See also
    * `codecs.sizeOf`. Defaults to 64 MiB.
    */

@@ -115,6 +115,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
     onBatch,
     onLifeEnd: onIncarnationEnd,
     seed: settings.seed,
+    hasRandomIds: true,
     checkpointBytes: settings.checkpointBytes,
     restarts: settings.restarts
   }
