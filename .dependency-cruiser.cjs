@@ -14,6 +14,7 @@ const shell = [...grounded, "actor", ...wired, "storage", "protocols"]
 const served = [...shell, "node", "services"]
 const tested = [
   ...served,
+  "durable",
   ...searched,
   "catalogue",
   "lab/explorer",
@@ -36,6 +37,7 @@ const rooms = {
   storage: grounded,
   node: shell,
   services: served,
+  durable: served,
   // the laboratory: models, their search and simulation, and the checkers of histories
   "lab/consistency": ground,
   "lab/model": modelled,
@@ -62,8 +64,6 @@ const features = {
     lock: ["replica"],
     commit: ["replica"],
     "shared-log": ["replica"],
-    "actor-store": ["replica"],
-    durable: ["actor-store"],
     cluster: ["replica"],
     "mutual-exclusion": [],
     detector: [],
@@ -99,18 +99,23 @@ const features = {
 /** The internal files that other rooms may import: the start of their path, and of the paths of those importers. */
 const shared = {
   "core/internal/": [""],
-  "actor/internal/": ["lab/testing/", "services/internal/(cluster|detector|durable|lock)/"],
-  "network/internal/(channels/|config|tls|version)": ["actor/", "services/"],
+  "actor/internal/": ["lab/testing/", "services/internal/(cluster|detector|lock)/", "durable/"],
+  "network/internal/(channels/|config|tls|version)": ["actor/", "services/", "durable/"],
   "network/internal/faults/links": ["lab/testing/"],
   "node/internal/": ["services/internal/(replica|key-value)/"],
-  "storage/internal/": ["services/internal/(actor-store|replica|key-value|sort)/", "cli/internal/admin/"],
+  "storage/internal/": [
+    "services/internal/(replica|key-value|sort)/",
+    "durable/internal/stores/",
+    "cli/internal/admin/"
+  ],
   "services/internal/(replica|key-value)/": [
+    "durable/(internal/stores/|DiskActorStore)",
     "server/",
     "swarm/",
     "cli/internal/admin/",
     "lab/testing/internal/states/"
   ],
-  "services/internal/actor-store/(memory|server|types)": ["swarm/"],
+  "durable/internal/": ["swarm/"],
   "lab/testing/internal/": ["swarm/"],
   "services/internal/sort/scratchFile": ["swarm/"],
   "services/internal/sort/replaceFile": ["cli/internal/output/"],
@@ -134,13 +139,22 @@ const fiberInternals = [
 const fiberOwners =
   "^src/(edition/|actor/internal/(fiber|actorFiber)\\.ts|client/internal/callers\\.ts|lab/testing/internal/)"
 
+/** Entities of Effect Cluster can be served by durable actors. No other file of `services` imports these two. */
+const entities = "^src/services/(ActorEntity|internal/cluster/durableEntity)\\.ts$"
+
 const direction = Object.entries(rooms).map(([room, allowed]) => ({
   name: `direction-${room.replace("/", "-")}`,
   comment: `src/${room} may import only: ${[room, ...allowed].join(", ")}`,
   severity: "error",
-  from: { path: `^src/${room}/` },
+  from: { path: `^src/${room}/`, pathNot: entities },
   to: { path: "^src/", pathNot: `^src/(${[room, ...allowed].join("|")})/` }
-}))
+})).concat({
+  name: "direction-services",
+  comment: "The entities may import only what durable actors may import, and their public modules.",
+  severity: "error",
+  from: { path: entities },
+  to: { path: "^src/", pathNot: `^src/(${["durable", ...served].join("|")})/` }
+})
 
 const featureRules = Object.entries(features).flatMap(([room, table]) => [
   ...Object.entries(table).map(([feature, allowed]) => ({

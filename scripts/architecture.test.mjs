@@ -11,7 +11,7 @@ const root = fileURLToPath(new URL("..", import.meta.url))
 
 const arrows = {
   cli: ["swarm"],
-  swarm: ["lab/testing", "client", "server"],
+  swarm: ["lab/testing", "client", "server", "durable"],
   server: ["services", "contract", "input"],
   input: ["network"],
   client: ["contract", "time"],
@@ -23,6 +23,7 @@ const arrows = {
   "lab/checker": ["lab/model"],
   "lab/model": ["protocols", "lab/consistency"],
   "lab/consistency": ["core"],
+  durable: ["services"],
   services: ["node", "protocols"],
   node: ["actor", "network", "storage"],
   actor: ["network", "protocols"],

@@ -97,7 +97,7 @@ files.sort((a, b) => b.missed.length - a.missed.length)
 writeFileSync(join(root, "build", "swarm-coverage.json"), JSON.stringify(files))
 for (const one of files.slice(0, Number(values.gaps))) print(one.file, [one])
 console.log()
-for (const folder of ["services", "node", "actor", "server"]) {
+for (const folder of ["durable", "services", "node", "actor", "server"]) {
   print(folder, files.filter(({ file }) => file.startsWith(`src/${folder}/`)))
 }
 print(`all, after the seeds ${from} to ${to}`, files)

@@ -124,9 +124,9 @@ export * as TerminationProtocol from "./protocols/termination/index.js"
 /** @since 0.1.0 */
 export * as TwoPhaseCommitProtocol from "./protocols/two-phase-commit/index.js"
 /** @since 0.3.0 */
-export * as ActorArchive from "./services/ActorArchive.js"
+export * as ActorArchive from "./durable/ActorArchive.js"
 /** @since 0.3.0 */
-export * as ActorStore from "./services/ActorStore.js"
+export * as ActorStore from "./durable/ActorStore.js"
 /** @since 0.1.0 */
 export * as Datasets from "./services/Datasets.js"
 /** @since 0.1.0 */
@@ -136,9 +136,9 @@ export * as DistributedLock from "./services/DistributedLock.js"
 /** @since 0.1.0 */
 export * as DistributedSort from "./services/DistributedSort.js"
 /** @since 0.3.0 */
-export * as DurableActor from "./services/DurableActor.js"
+export * as DurableActor from "./durable/DurableActor.js"
 /** @since 0.3.0 */
-export * as DurableActors from "./services/DurableActors.js"
+export * as DurableActors from "./durable/DurableActors.js"
 /** @since 0.1.0 */
 export * as FailureDetector from "./services/FailureDetector.js"
 /** @since 0.1.0 */

@@ -5,9 +5,9 @@ import type * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Schema from "effect/Schema"
 import * as Actor from "synod/actor/Actor"
-import type { ActorStore } from "synod/services/ActorStore"
-import * as DurableActor from "synod/services/DurableActor"
-import * as DurableActors from "synod/services/DurableActors"
+import type { ActorStore } from "synod/durable/ActorStore"
+import * as DurableActor from "synod/durable/DurableActor"
+import * as DurableActors from "synod/durable/DurableActors"
 import { expect, test } from "tstyche"
 
 class Add extends Actor.Request("Add", { payload: { by: Schema.Int }, success: Schema.Int, failure: Schema.String }) {}

@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto"
 import { describe, expect, it } from "vitest"
 import * as Prng from "../../src/core/Prng.js"
+import type { Command } from "../../src/durable/internal/stores/commands.js"
+import { addKey, keysAfter, removeKey } from "../../src/durable/internal/stores/keyIndex.js"
+import { memoryMachine as machine } from "../../src/durable/internal/stores/memoryMachine.js"
 import { decodeSync, encodeSync } from "../../src/network/Codec.js"
-import type { Command } from "../../src/services/internal/actor-store/commands.js"
-import { addKey, keysAfter, removeKey } from "../../src/services/internal/actor-store/keyIndex.js"
-import { memoryMachine as machine } from "../../src/services/internal/actor-store/memoryMachine.js"
 import { seedsTo } from "../scale.js"
 import { batch, claim, put } from "./conformance.js"
 

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { describe, expect, it } from "vitest"
-import * as ActorStore from "../../src/services/ActorStore.js"
-import { makeMemory } from "../../src/services/internal/actor-store/memory.js"
+import * as ActorStore from "../../src/durable/ActorStore.js"
+import { makeMemory } from "../../src/durable/internal/stores/memory.js"
 import { batch, claim, conformance, fullness, put, scanAll, whole } from "./conformance.js"
 
 const memory = Effect.provide(ActorStore.ActorStore, ActorStore.layerMemory)

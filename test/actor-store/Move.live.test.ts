@@ -5,7 +5,7 @@ import * as fs from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { Actor, ActorArchive, ActorStore, DurableActor, DurableActors, Network, Raft, Storage } from "synod"
-import * as PostgresActorStore from "synod/services/PostgresActorStore"
+import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import { binaries, start } from "../../benchmarks/suites/commit/postgres.js"
 import { quiet } from "../services/support.js"
 

@@ -1,9 +1,9 @@
 /** Stores with generated rows, and their archives. */
 import { Effect, Stream } from "effect"
 import * as Prng from "synod/core/Prng"
+import * as ActorArchive from "synod/durable/ActorArchive"
+import { ActorStore } from "synod/durable/ActorStore"
 import { ownedTables } from "synod/protocols/durable-actors/Rows"
-import * as ActorArchive from "synod/services/ActorArchive"
-import { ActorStore } from "synod/services/ActorStore"
 import { batch, claim, put, scanAll, whole } from "./conformance.js"
 
 export type Store = ActorStore["Type"]

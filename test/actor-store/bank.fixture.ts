@@ -2,7 +2,7 @@
 import { Effect, Fiber, Layer, Logger, LogLevel, Schema } from "effect"
 import process from "node:process"
 import { Actor, ActorStore, DurableActor, DurableActors, Network, Raft, Storage } from "synod"
-import * as PostgresActorStore from "synod/services/PostgresActorStore"
+import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 
 export interface Settings {
   readonly node: string

@@ -2,9 +2,9 @@
 import { Effect, type Scope } from "effect"
 import { expect, it } from "vitest"
 import * as Prng from "../../src/core/Prng.js"
+import type { ActorStoreService as Store, Range } from "../../src/durable/internal/stores/types.js"
 import type { Batch, Claim, Table, Verdict, Write } from "../../src/protocols/durable-actors/Rows.js"
 import { maxKeyLength, overheadBytes, ownedTables, sharedTables } from "../../src/protocols/durable-actors/Rows.js"
-import type { ActorStoreService as Store, Range } from "../../src/services/internal/actor-store/types.js"
 import { seedsTo } from "../scale.js"
 
 export interface Subject {

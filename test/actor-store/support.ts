@@ -1,12 +1,12 @@
 /** Stores on simulated nodes. */
 import { Effect, Layer, type Scope } from "effect"
+import { ActorStore } from "../../src/durable/ActorStore.js"
+import { makeMemory, type MemorySettings } from "../../src/durable/internal/stores/memory.js"
+import { serve } from "../../src/durable/internal/stores/server.js"
+import { ActorStoreError, type ActorStoreService } from "../../src/durable/internal/stores/types.js"
 import * as Deterministic from "../../src/lab/testing/Deterministic.js"
 import type * as Nodes from "../../src/lab/testing/Nodes.js"
 import { Network } from "../../src/network/Network.js"
-import { ActorStore } from "../../src/services/ActorStore.js"
-import { makeMemory, type MemorySettings } from "../../src/services/internal/actor-store/memory.js"
-import { serve } from "../../src/services/internal/actor-store/server.js"
-import { ActorStoreError, type ActorStoreService } from "../../src/services/internal/actor-store/types.js"
 
 export const simulated = <A, E>(program: Effect.Effect<A, E, Scope.Scope>, seed = 1): Promise<A> =>
   Effect.runPromise(Effect.flatMap(Deterministic.run(program, { seed }), ({ exit }) => exit))

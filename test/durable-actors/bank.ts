@@ -1,7 +1,7 @@
 import { Effect, Layer, Schema } from "effect"
 import { Actor, ActorStore, DurableActor, DurableActors, Network, NodeId, Raft } from "synod"
-import { makeMemory } from "synod/services/internal/actor-store/memory"
-import { serve } from "synod/services/internal/actor-store/server"
+import { makeMemory } from "synod/durable/internal/stores/memory"
+import { serve } from "synod/durable/internal/stores/server"
 
 export class NotEnough extends Schema.TaggedError<NotEnough>()("NotEnough", {}) {}
 export class Deposit extends Actor.Message("Deposit", { amount: Schema.Int }) {}

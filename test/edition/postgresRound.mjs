@@ -2,7 +2,7 @@
 import { PgClient } from "@effect/sql-pg"
 import { Effect, Layer, Option, Schema, Stream } from "effect"
 import { Actor, DurableActor, DurableActors, KeyValue, LogConsensus, Network } from "synod"
-import * as PostgresActorStore from "synod/services/PostgresActorStore"
+import * as PostgresActorStore from "synod/durable/PostgresActorStore"
 import * as PostgresLog from "synod/services/PostgresLog"
 import * as PostgresParticipant from "synod/services/PostgresParticipant"
 

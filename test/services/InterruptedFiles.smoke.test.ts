@@ -5,8 +5,8 @@ import * as Fiber from "effect/Fiber"
 import * as Stream from "effect/Stream"
 import * as fs from "node:fs"
 import { tmpdir } from "node:os"
+import * as Files from "synod/durable/internal/stores/archive/files"
 import * as Datasets from "synod/services/Datasets"
-import * as Files from "synod/services/internal/actor-store/archive/files"
 import { turn } from "synod/time/EventLoop"
 
 const temporary = Effect.acquireRelease(

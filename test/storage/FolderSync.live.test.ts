@@ -27,14 +27,14 @@ it.scopedLive("the folders of a state on disk are synced when they have their co
 it("only the file system of the storage changes the data of a node", () => {
   /** These write the results of a sort, an export or a command, and not the data of a node. */
   const others = [
-    "Datasets.ts",
-    "internal/sort/replaceFile.ts",
-    "internal/sort/scratchFile.ts",
-    "internal/actor-store/archive/files.ts"
-  ].map((name) => `services/${name}`)
+    "services/Datasets.ts",
+    "services/internal/sort/replaceFile.ts",
+    "services/internal/sort/scratchFile.ts",
+    "durable/internal/stores/archive/files.ts"
+  ]
   const own = ["FileSystem.ts", "Lock.ts"].map((name) => `storage/internal/${name}`)
   const users = fs.readdirSync("src", { recursive: true }).map(String).filter((name) =>
-    /^(codec|network|node|postgres|services|storage)\/.*\.ts$/.test(name) &&
+    /^(codec|durable|network|node|postgres|services|storage)\/.*\.ts$/.test(name) &&
     /^import .*"node:fs/m.test(fs.readFileSync(`src/${name}`, "utf8"))
   )
   assert.sameMembers(users, [...others, ...own, "network/internal/tcp/addressFile.ts"]) // the network does not know the storage

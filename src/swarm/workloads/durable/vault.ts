@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Actor from "../../../actor/Actor.js"
-import * as DurableActor from "../../../services/DurableActor.js"
+import * as DurableActor from "../../../durable/DurableActor.js"
 import type { Run } from "../../Workload.js"
 
 export const ways = ["send", "reminder", "job"] as const

@@ -1,0 +1,274 @@
+/**
+ * Durable actors. Such an actor has an id, starts on demand, and survives the loss of its node. `DurableActors.layer`
+ * runs them on an `ActorStore`.
+ *
+ * Guarantee: the state, the answer, the sends, the reminders, the events and the jobs of a step become durable together
+ * or not at all, and nothing leaves the actor before that. A message takes effect at most once, and exactly once if it
+ * is answered or was sent by an actor. Model: that of the store. Nodes may crash and pause, and clocks may be wrong.
+ * Non-goal: transactions over several actors.
+ *
+ * @example
+ * ```ts
+ * import { Effect, Layer, Schema } from "effect"
+ * import { Actor, ActorStore, DurableActor, DurableActors } from "synod"
+ *
+ * class Add extends Actor.Request("Add", { payload: { by: Schema.Int }, success: Schema.Int }) {}
+ *
+ * const Counter = DurableActor.make("Counter", { messages: [Add], state: Schema.Int, initial: () => 0 }).on({
+ *   Add: (count, { by }) => Actor.reply(count + by, count + by)
+ * })
+ *
+ * const program = Effect.flatMap(DurableActor.ref(Counter, "visits"), DurableActor.ask(new Add({ by: 1 })))
+ * Effect.runPromise(Effect.provide(program, Layer.provide(DurableActors.layer([Counter]), ActorStore.layerMemory)))
+ * ```
+ *
+ * @since 0.3.0
+ */
+import * as Effect from "effect/Effect"
+import { dual } from "effect/Function"
+import type * as Option from "effect/Option"
+import type * as Schema from "effect/Schema"
+import type * as Scope from "effect/Scope"
+import type * as Stream from "effect/Stream"
+import type { AnyRequest, Failure, Handlers, Success, Tagged } from "../actor/Actor.js"
+import type { Supervision } from "../actor/Supervision.js"
+import type { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
+import * as calls from "./internal/calls/calls.js"
+import * as inspection from "./internal/calls/inspection.js"
+import type { EventsLost, Refused, StepFailed } from "./internal/errors.js"
+import { DurableActors } from "./internal/node.js"
+import { actorKey, partitionOf } from "./internal/rows/rowKeys.js"
+import { assertListed } from "./internal/runtime/Site.js"
+import { typeOf } from "./internal/schemas/ActorType.js"
+import type { ActorStoreError } from "./internal/stores/types.js"
+import type { Behavior, Code, Declared, JobContext, NotAState, Self, Type } from "./internal/types.js"
+
+/** @since 0.3.0 */
+export type { CallOptions, Numbered } from "./internal/calls/calls.js"
+/** @since 0.3.0 */
+export { EventsLost, Refused, StepFailed } from "./internal/errors.js"
+/** @since 0.3.0 */
+export type { Behavior, JobContext, Self, Type, When } from "./internal/types.js"
+/** @since 0.3.0 */
+export { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
+
+type AnyClass = Declared["messages"][number]
+type Of<Classes extends ReadonlyArray<AnyClass>> = InstanceType<Classes[number]>
+type ContextOf<I> = I extends Effect.Effect<infer _S, infer _E, infer R> ? R : never
+type Needs<H> = { readonly [K in keyof H]: H[K] extends (...args: never) => infer O ? ContextOf<O> : never }[keyof H]
+
+type JobHandlers<Job extends Tagged, M> = {
+  readonly [Tag in Job["_tag"]]: (
+    job: Extract<Job, { readonly _tag: Tag }>,
+    context: JobContext
+  ) => Effect.Effect<M | void, unknown, unknown>
+}
+
+/**
+ * A type of durable actors without handlers. It is enough for callers. `All` adds the private messages to `M`.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Declaration<in M, S, Event, All extends Tagged, Job extends Tagged> extends Type<M, S, Event> {
+  /** This field exists in the type only. */
+  readonly _All?: All | Job
+  /**
+   * Adds the handlers of the messages, and those of the jobs. A job may return a message, which its actor then handles
+   * exactly once.
+   */
+  readonly on: <const H extends Handlers<S, All>, const J extends JobHandlers<Job, All>>(
+    handlers: H | ((self: Self<All, Event, Job>) => H),
+    ...jobs: [Job] extends [never] ? [] : [jobs: J]
+  ) => Behavior<M, S, Event, Exclude<Needs<H> | Needs<J>, Scope.Scope | DurableActors>>
+}
+
+/**
+ * Declares a type of durable actors. Call `.on(handlers)` on the result to complete it. The handlers are those of
+ * `Actor.make`, except that a request is always answered by its own step. Their Scope closes when the actor sleeps or
+ * moves. Throws a `RangeError` for a declaration that cannot work.
+ *
+ * @since 0.3.0
+ * @category constructors
+ */
+export const make = <
+  const Classes extends ReadonlyArray<AnyClass>,
+  S,
+  SI,
+  Event = never,
+  EI = never,
+  const Private extends ReadonlyArray<AnyClass> = [],
+  const Jobs extends ReadonlyArray<AnyClass> = [],
+  S0 = never,
+  M0 extends Tagged = never
+>(name: string, options: {
+  readonly messages: Classes
+  /** Further messages, which only reminders, jobs and `onWake` can send. */
+  readonly private?: Private
+  /** The classes of the jobs that `self.run` starts. */
+  readonly jobs?: Jobs
+  readonly state: Schema.Schema<S, SI> & NotAState<NoInfer<S>>
+  /** Returns the state of an actor that has stored none. */
+  readonly initial: (id: string) => NoInfer<S>
+  readonly events?: Schema.Schema<Event, EI>
+  /** The number of events that each actor keeps for its subscribers. Defaults to 1,000. */
+  readonly keptEvents?: number
+  /** The ids of actors that start by themselves, and never sleep. */
+  readonly singletons?: ReadonlyArray<string>
+  /** Returns a message that an actor handles first each time that it wakes. If it fails, it is tried again. */
+  readonly onWake?: () => NoInfer<Of<Classes> | Of<Private>>
+  /**
+   * What follows a crash, unless an asker gets it as its answer. `restart` tries the message again, `intensity` times
+   * and with the `backoff`. Otherwise it becomes a dead letter. Defaults to 4 more attempts within 750 ms.
+   */
+  readonly supervision?: Supervision
+  /** Raise it with each migration. Defaults to 1. */
+  readonly version?: number
+  /** Converts the values of an earlier declaration, when an actor reads them. */
+  readonly migration?: {
+    readonly from: Type<never, S0> & { readonly _All?: M0 }
+    readonly state: (state: NoInfer<S0>, id: string) => NoInfer<S>
+    /** Converts messages, reminders and jobs. By default their Schemas translate them. */
+    readonly message?: (message: M0) => NoInfer<Of<Classes> | Of<Private> | Of<Jobs>>
+  }
+}): Declaration<Of<Classes>, S, Event, Of<Classes> | Of<Private>, Of<Jobs>> => {
+  // the runtime passes each function the values of its Schemas; the type system cannot express this
+  const declared = { ...options, name } as unknown as Declared
+  typeOf(declared)
+  const on = (handlers: Code["handlers"], jobs: Code["jobs"] = {}) => ({
+    name,
+    declared,
+    code: { handlers, jobs },
+    hasHandlers: true
+  })
+  return { name, declared, on: on as never }
+}
+
+/**
+ * A reference to a durable actor. It stays valid wherever the actor runs, and as long as this node does.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Ref<in M, out Event = unknown> {
+  readonly type: string
+  readonly id: string
+  /** These fields exist in the type only. */
+  readonly _M?: (message: M) => void
+  readonly _Event?: Event
+}
+
+class RefImpl {
+  readonly #target: calls.Target
+
+  constructor(readonly type: string, readonly id: string, target: calls.Target) {
+    this.#target = target
+  }
+
+  static targetOf(ref: Ref<never>): calls.Target {
+    if (#target in ref) return ref.#target
+    throw new TypeError("expected the result of DurableActor.ref")
+  }
+}
+
+/**
+ * Returns the reference to an actor. It does not wake the actor. An id is any text of up to 4,096 characters. The type
+ * must be in the list of the layer.
+ *
+ * @since 0.3.0
+ * @category constructors
+ */
+export const ref = <M, S, Event>(
+  type: Type<M, S, Event>,
+  id: string
+): Effect.Effect<Ref<M, Event>, never, DurableActors> =>
+  Effect.map(DurableActors, (node) => {
+    const { name } = type
+    const known = typeOf(type.declared)
+    if (typeof id !== "string") throw new TypeError(`the id of ${name} must be a string, got ${typeof id}`)
+    assertListed(node.site, known)
+    const key = actorKey(name, id)
+    return new RefImpl(name, id, {
+      node,
+      type: known,
+      id,
+      key,
+      partition: partitionOf(key, node.site.store.partitions)
+    })
+  })
+
+const isDataFirst = (args: IArguments): boolean => args[0] instanceof RefImpl
+
+/**
+ * Sends a request, and returns its answer when the step is durable. The node repeats the request through failovers until
+ * the deadline, and the actor executes it once.
+ *
+ * It fails with the declared failure, with `Refused` or `StepFailed` if the request had no effect, or with
+ * `OutcomeUnknown` if it may have one. Give it a `key` to repeat it safely then. Inside a handler or a job it gets a key
+ * by itself. Interruption ends the waiting, and leaves the outcome unknown.
+ *
+ * @since 0.3.0
+ * @category calls
+ */
+export const ask: {
+  <Q extends Tagged & AnyRequest>(
+    request: Q,
+    options?: calls.CallOptions
+  ): (ref: Ref<Q>) => Effect.Effect<Success<Q>, Failure<Q> | Refused | StepFailed | OutcomeUnknown>
+  <Q extends Tagged & AnyRequest>(
+    ref: Ref<NoInfer<Q>>,
+    request: Q,
+    options?: calls.CallOptions
+  ): Effect.Effect<Success<Q>, Failure<Q> | Refused | StepFailed | OutcomeUnknown>
+} = dual(
+  isDataFirst,
+  (ref: Ref<never>, request: Tagged, options?: calls.CallOptions) =>
+    // the outcome has been decoded with the Schemas of this request
+    calls.call(RefImpl.targetOf(ref), request, true, options) as Effect.Effect<never>
+)
+
+/**
+ * Sends a message, and waits until it is durable: the actor has handled it, or it has become a dead letter. Retries and
+ * keys are those of `ask`.
+ *
+ * @since 0.3.0
+ * @category calls
+ */
+export const tell: {
+  <M extends Tagged>(
+    message: M,
+    options?: calls.CallOptions
+  ): (ref: Ref<M>) => Effect.Effect<void, Refused | OutcomeUnknown>
+  <M extends Tagged>(
+    ref: Ref<M>,
+    message: M,
+    options?: calls.CallOptions
+  ): Effect.Effect<void, Refused | OutcomeUnknown>
+} = dual(
+  isDataFirst,
+  (ref: Ref<never>, message: Tagged, options?: calls.CallOptions) =>
+    calls.call(RefImpl.targetOf(ref), message, false, options) as Effect.Effect<never> // it has no other errors
+)
+
+/**
+ * Returns the events of an actor with a number above `after`, or by default those that it publishes from now on. The
+ * stream has no gap, and waits through failovers and outages. It fails with `EventsLost` if it is behind `keptEvents`.
+ *
+ * @since 0.3.0
+ * @category calls
+ */
+export const events = <Event>(
+  ref: Ref<never, Event>,
+  options: { readonly after?: number | undefined } = {}
+): Stream.Stream<calls.Numbered<Event>, EventsLost | Refused> =>
+  calls.events(RefImpl.targetOf(ref), options.after) as Stream.Stream<never> // they were decoded with their Schema
+
+/**
+ * Reads the stored state of an actor as JSON text, in the encoded form of its Schema. It does not wake the actor.
+ * Returns `None` if the actor has stored no state.
+ *
+ * @since 0.3.0
+ * @category inspection
+ */
+export const stateJson = (ref: Ref<never>): Effect.Effect<Option.Option<string>, ActorStoreError> =>
+  inspection.stateJson(RefImpl.targetOf(ref))

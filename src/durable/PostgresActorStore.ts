@@ -1,0 +1,207 @@
+/**
+ * The store of durable actors in PostgreSQL: plain tables, with a row for each actor. Nodes keep no data, and any number
+ * of them can run. Needs PostgreSQL 13 or later, and the packages `@effect/sql` and `@effect/sql-pg`; so import this
+ * module by its path.
+ *
+ * Guarantee: that of durable actors, as far as the server keeps what it has committed. With a synchronous standby this
+ * includes its failure. An asynchronous standby that is promoted may lack confirmed steps.
+ *
+ * Rights: the first start creates the schema, its tables and its routines, which needs `CREATE` on the database. Later
+ * starts need `USAGE` on the schema, and `SELECT`, `INSERT`, `UPDATE` and `DELETE` on its tables. An administrator can
+ * create them before with `migrate`.
+ *
+ * Connections: the store opens its own, with the configuration of the `PgClient`. Statements run alone, on any of them,
+ * also through a proxy that pools transactions. No lock waits for a node, so a paused node blocks nobody.
+ *
+ * @example
+ * ```ts
+ * import { Layer, Redacted } from "effect"
+ * import { Network } from "synod"
+ * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+ *
+ * const peers = { a: { host: "10.0.0.1", port: 7000 }, b: { host: "10.0.0.2", port: 7000 } }
+ * const store = PostgresActorStore.layerConnect({ url: Redacted.make("postgres://app@db/shop") }, { node: "a" }).pipe(
+ *   Layer.provide(Network.layerTcp({ cluster: "shop", secret: "change me", node: "a", listen: peers.a, peers }))
+ * )
+ * ```
+ *
+ * @since 0.3.0
+ */
+import * as PgClients from "@effect/sql-pg/PgClient"
+import type * as Config from "effect/Config"
+import type { ConfigError } from "effect/ConfigError"
+import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Layer from "effect/Layer"
+import * as NodeId from "../core/NodeId.js"
+import * as Sides from "../edition/Sides.js"
+import { configured } from "../network/internal/config.js"
+import { Network } from "../network/Network.js"
+import { driverOf, sharing } from "../postgres/driver.js"
+import { Runner } from "../postgres/runner.js"
+import { checkedSchema } from "../postgres/schema.js"
+import { sessionsOf } from "../postgres/sessions.js"
+import { checkPartitions } from "./internal/stores/arguments.js"
+import { assertKnown } from "./internal/stores/options.js"
+import { callsOf, failure } from "./internal/stores/postgres/store.js"
+import { prepare } from "./internal/stores/postgres/tables.js"
+import type { ActorStoreError } from "./internal/stores/types.js"
+import { ActorStore } from "./internal/stores/types.js"
+
+const { PgClient } = PgClients
+type PgClient = PgClients.PgClient
+
+/**
+ * @since 0.3.0
+ * @category models
+ */
+export interface Options {
+  /** The name of this node on the `Network`. */
+  readonly node: string
+  /** The schema that has the tables. Any name of at most 63 bytes. Defaults to "synod_actors". */
+  readonly schema?: string | undefined
+  /**
+   * The number of partitions, from 1 to 1,024. The first start records it, and another number is refused later.
+   * Defaults to the recorded number, and to 64 for a new store.
+   */
+  readonly partitions?: number | undefined
+  /** How long a statement may take. Defaults to 5 seconds. */
+  readonly timeout?: Duration.DurationInput | undefined
+}
+
+/**
+ * Provides the store. Creates the tables if they are missing, and brings them to the version of this release. Fails if
+ * the server cannot be reached, is too old or refuses the login, if the user lacks a right, or if the store has another
+ * number of partitions. Throws a `RangeError` for an invalid option.
+ *
+ * @example
+ * ```ts
+ * import { PgClient } from "@effect/sql-pg"
+ * import { Layer, Redacted } from "effect"
+ * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+ *
+ * // with the configuration of the client that the application already uses
+ * const client = PgClient.layer({ url: Redacted.make("postgres://app@localhost/shop") })
+ * const store = Layer.provide(PostgresActorStore.layer({ node: "a", schema: "carts" }), client)
+ * ```
+ *
+ * @since 0.3.0
+ * @category layers
+ */
+export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError, Network | PgClient> => {
+  const node = NodeId.make(options.node)
+  const { partitions: wanted, schema } = checked(options)
+  const timeoutMillis = Duration.toMillis(options.timeout ?? "5 seconds")
+  if (!(timeoutMillis >= 1)) throw new RangeError(`${service}: timeout must be at least 1 ms`)
+  return Layer.scoped(
+    ActorStore,
+    Effect.gen(function*() {
+      const client = yield* PgClient
+      const found = yield* Effect.mapError(driverOf(client), failure)
+      const partitions = yield* prepare(client.withoutTransforms(), schema, wanted)
+      if (Either.isLeft(found)) yield* Effect.logWarning(`${service}: ${sharing(Sides.left(found))}`)
+      const runner = new Runner(yield* sessionsOf(client, Either.getOrUndefined(found)), timeoutMillis)
+      return { node, network: yield* Network, ...callsOf(runner, { partitions, schema, timeoutMillis }) }
+    })
+  )
+}
+
+/**
+ * `layer` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.
+ *
+ * @example
+ * ```ts
+ * import { PgClient } from "@effect/sql-pg"
+ * import { Config, Layer } from "effect"
+ * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+ *
+ * const store = PostgresActorStore.layerConfig({ node: Config.string("NODE") }).pipe(
+ *   Layer.provide(PgClient.layerConfig({ url: Config.redacted("DATABASE_URL") }))
+ * )
+ * ```
+ *
+ * @since 0.3.0
+ * @category layers
+ */
+export const layerConfig = (
+  options: Config.Config.Wrap<Options>
+): Layer.Layer<ActorStore, ActorStoreError | ConfigError, Network | PgClient> => configured(options, layer)
+
+/**
+ * `layer` with a client of its own, so that a refused login or an unknown database is an `ActorStoreError` that says
+ * what to do. An attempt to connect ends after `connectTimeout`, which defaults to 5 seconds.
+ *
+ * @example
+ * ```ts
+ * import { Redacted } from "effect"
+ * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+ *
+ * const store = PostgresActorStore.layerConnect({ url: Redacted.make("postgres://app@localhost/shop") }, { node: "a" })
+ * ```
+ *
+ * @since 0.3.0
+ * @category layers
+ */
+export const layerConnect = (
+  connection: PgClients.PgClientConfig,
+  options: Options
+): Layer.Layer<ActorStore, ActorStoreError, Network> =>
+  Layer.provide(
+    layer(options),
+    Layer.mapError(PgClients.layer({ connectTimeout: "5 seconds", ...connection }), failure)
+  )
+
+/**
+ * `layerConnect` with options from Effect's `Config`, such as environment variables. An invalid option is a `ConfigError`.
+ *
+ * @example
+ * ```ts
+ * import { Config } from "effect"
+ * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+ *
+ * const store = PostgresActorStore.layerConnectConfig({ url: Config.redacted("DATABASE_URL") }, { node: Config.string("NODE") })
+ * ```
+ *
+ * @since 0.3.0
+ * @category layers
+ */
+export const layerConnectConfig = (
+  connection: Config.Config.Wrap<PgClients.PgClientConfig>,
+  options: Config.Config.Wrap<Options>
+): Layer.Layer<ActorStore, ActorStoreError | ConfigError, Network> =>
+  configured(connection, (client) => configured(options, (values) => layerConnect(client, values)))
+
+/**
+ * Creates the tables, or brings them to the version of this release, and does nothing else. For an administrator whose
+ * applications must not create tables.
+ *
+ * @example
+ * ```ts
+ * import { PgClient } from "@effect/sql-pg"
+ * import { Effect, Redacted } from "effect"
+ * import * as PostgresActorStore from "synod/durable/PostgresActorStore"
+ *
+ * const owner = PgClient.layer({ url: Redacted.make("postgres://owner@localhost/shop") })
+ * const deploy = PostgresActorStore.migrate({ schema: "carts" }).pipe(Effect.provide(owner))
+ * ```
+ *
+ * @since 0.3.0
+ * @category effects
+ */
+export const migrate = (
+  options: Pick<Options, "partitions" | "schema"> = {}
+): Effect.Effect<void, ActorStoreError, PgClient> => {
+  const { partitions, schema } = checked(options)
+  return Effect.flatMap(PgClient, (client) => Effect.asVoid(prepare(client.withoutTransforms(), schema, partitions)))
+}
+
+const service = "postgres actor store"
+
+const checked = (options: Pick<Options, "partitions" | "schema">) => {
+  assertKnown(service, options, ["node", "partitions", "schema", "timeout"])
+  const { partitions, schema = "synod_actors" } = options
+  const refusal = checkPartitions(partitions)
+  if (refusal !== undefined) throw new RangeError(`${service}: ${refusal.detail}`)
+  return { partitions, schema: checkedSchema(service, schema) }
+}

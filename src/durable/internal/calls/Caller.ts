@@ -1,0 +1,118 @@
+/** The calls of a node that wait for their answers, and their deadlines. */
+import * as Effect from "effect/Effect"
+import { isImporter } from "../../../protocols/durable-actors/Imports.js"
+import { nextSequence } from "../../../protocols/durable-actors/Lanes.js"
+import type { Answer, Call } from "../../../protocols/durable-actors/Types.js"
+import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
+import { Refused, unfinishedImport } from "../errors.js"
+import * as records from "../rows/records.js"
+import type { Site } from "../runtime/Site.js"
+
+type Result = Effect.Effect<records.Outcome, Refused | OutcomeUnknown>
+
+interface Waiting {
+  readonly partition: number
+  readonly sequence: number
+  readonly deadline: number
+  readonly resume: (result: Result) => void
+  /** Whether it has left, so that it may have been executed. */
+  isSent: boolean
+}
+
+export class Caller {
+  /** Why the node makes no calls. */
+  problem: Refused | undefined = undefined
+  private readonly waiting = new Map<number, Waiting>()
+  private onIdle: (() => void) | undefined = undefined
+
+  constructor(private readonly site: Site) {}
+
+  get size(): number {
+    return this.waiting.size
+  }
+
+  private keyOf({ partition, sequence }: Pick<Waiting, "partition" | "sequence">): number {
+    return sequence * this.site.store.partitions + partition
+  }
+
+  /** A refusal of the owner is a failure, and every other outcome a success. */
+  call(partition: number, body: Uint8Array, timeoutMillis: number): Result {
+    return Effect.async((resume) => {
+      const { driver, settings: { maxCalls }, tasks } = this.site
+      if (this.problem !== undefined) return resume(Effect.fail(this.problem))
+      if (this.waiting.size >= maxCalls) {
+        return resume(Effect.fail(new Refused({ reason: "Overloaded", detail: `${maxCalls} calls wait (maxCalls)` })))
+      }
+      const sequence = nextSequence(driver.state, partition)
+      const waiting: Waiting = { partition, sequence, deadline: tasks.now() + timeoutMillis, resume, isSent: false }
+      this.waiting.set(this.keyOf(waiting), waiting)
+      driver.request({ _tag: "Ask", partition, sentAt: Math.max(1, tasks.timeOfDay()), body })
+      return Effect.sync(() => this.abandon(waiting))
+    })
+  }
+
+  private remove(waiting: Waiting): boolean {
+    const isThere = this.waiting.delete(this.keyOf(waiting))
+    if (this.waiting.size === 0) this.onIdle?.()
+    return isThere
+  }
+
+  private abandon(waiting: Waiting): void {
+    const { partition, sequence } = waiting
+    if (this.remove(waiting)) this.site.driver.request({ _tag: "Abandon", partition, sequence })
+  }
+
+  /** Returns whether a call may leave. One that has ended must not, because its caller may have been told so. */
+  onSend(call: Call<Uint8Array>): boolean {
+    const waiting = this.waiting.get(this.keyOf(call))
+    if (waiting !== undefined) waiting.isSent = true
+    return waiting !== undefined
+  }
+
+  onAnswer(answer: Answer<Uint8Array>): void {
+    const waiting = this.waiting.get(this.keyOf(answer))
+    if (waiting === undefined) return
+    this.remove(waiting)
+    if (answer.status === "Forgotten") {
+      return waiting.resume(Effect.fail(new OutcomeUnknown({ reason: "SessionExpired" })))
+    }
+    if (answer.status === "Full") {
+      const detail = "the store has reached its maximum size; delete actors, or raise maxStateBytes"
+      return waiting.resume(Effect.fail(new Refused({ reason: "Full", detail })))
+    }
+    waiting.resume(Effect.suspend(() => {
+      const outcome = records.outcome.decode(answer.outcome!)
+      return outcome._tag === "Refused"
+        ? Effect.fail(new Refused({ reason: outcome.reason, detail: outcome.detail }))
+        : Effect.succeed(outcome)
+    }))
+  }
+
+  /** Ends the calls whose deadline has passed. With a `problem` it ends all. */
+  expire(): void {
+    const { driver, tasks } = this.site
+    const { problem } = this
+    const now = problem === undefined ? tasks.now() : Infinity
+    for (const waiting of this.waiting.values()) {
+      if (waiting.deadline > now) continue
+      this.abandon(waiting)
+      const { owner } = driver.state.routes[waiting.partition]!
+      const detail = owner === ""
+        ? "no owner of the actor is known. Does a host run, and can this node reach the store?"
+        : isImporter(owner)
+        ? unfinishedImport
+        : `${owner.slice(owner.indexOf(":") + 1)} owns the actor, and cannot be reached`
+      waiting.resume(Effect.fail(
+        waiting.isSent
+          ? new OutcomeUnknown({ reason: problem === undefined ? "Deadline" : "Stopped" })
+          : problem ?? new Refused({ reason: "Unreachable", detail })
+      ))
+    }
+  }
+
+  /** Waits until no call waits. Only one fiber may do so. */
+  readonly idle: Effect.Effect<void> = Effect.async((resume) => {
+    if (this.waiting.size === 0) resume(Effect.void)
+    else this.onIdle = () => resume(Effect.void)
+  })
+}

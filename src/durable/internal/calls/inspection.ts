@@ -1,0 +1,197 @@
+/** Reads of the store for operators. They wake no actor, and see each step that was answered before they began. */
+import * as Chunk from "effect/Chunk"
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import * as Stream from "effect/Stream"
+import type { Tagged } from "../../../actor/internal/types.js"
+import { encodedBy } from "../../../edition/Schemas.js"
+import type { Table } from "../../../protocols/durable-actors/Rows.js"
+import type { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
+import { type Refused, textOf } from "../errors.js"
+import type { Node } from "../node.js"
+import * as records from "../rows/records.js"
+import { endOf, part, timeOf } from "../rows/rowKeys.js"
+import { ActorStoreError, type ActorStoreService, type Range } from "../stores/types.js"
+import { readValue, type Target } from "./calls.js"
+
+/**
+ * A reminder that waits. `message` is undefined if this node cannot read it. If it cannot read the whole row, the names
+ * are empty too.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Reminder {
+  readonly type: string
+  readonly id: string
+  readonly name: string
+  readonly due: Date
+  readonly repeats: boolean
+  /** The `version` of the type that wrote the message. Undefined if this node lacks the type. */
+  readonly version: number | undefined
+  readonly message: Tagged | undefined
+}
+
+/**
+ * A message or a job that could not be handled. `key` names it for `resend` and `discard`. `message` is undefined if this
+ * node cannot read it. For a row that could not be decoded, `type` and `id` are empty, and `tag` is its table.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface DeadLetter {
+  readonly key: string
+  readonly type: string
+  readonly id: string
+  readonly time: Date
+  readonly cause: string
+  readonly tag: string
+  /** The `version` of the type that wrote the message. Undefined if this node lacks the type. */
+  readonly version: number | undefined
+  readonly message: Tagged | undefined
+}
+
+type Row = readonly [partition: number, key: string, value: Uint8Array]
+
+/** Returns the least key above all rows that a range has now. */
+const boundOf = (store: ActorStoreService, range: Range): Effect.Effect<string, ActorStoreError> =>
+  Effect.flatMap(store.scan([range]), ([page]) => {
+    const after = page!.rows.at(-1)?.[0] ?? range.after
+    return page!.hasMore ? boundOf(store, { ...range, after }) : Effect.succeed(`${after} `)
+  })
+
+const rowsOf = ({ site: { store } }: Node, table: Table, prefix?: string): Stream.Stream<Row, ActorStoreError> => {
+  const [start, end] = prefix === undefined ? ["", undefined] : [`${prefix}/`, endOf(prefix)]
+  const from = (partition: number, after: string, before = end) => ({ partition, after, before })
+  const pages = Stream.paginateChunkEffect(from(0, start), ({ after, before, partition }) =>
+    Effect.gen(function*() {
+      const range = { table, partition, after, before, limit: 256 }
+      const [page] = yield* store.scan([range])
+      // the actor with the empty id has the key at which the range begins
+      const [first] = prefix !== undefined && after === start
+        ? yield* store.get([{ table, partition, key: start }])
+        : []
+      const rows = page!.rows.map(([key, value]): Row => [partition, key, value])
+      // reminders and dead letters return under later keys, which a listing without a bound would follow forever
+      const next = page!.hasMore
+        ? from(partition, rows.at(-1)![1], before ?? (yield* boundOf(store, range)))
+        : from(partition + 1, start)
+      const all = first === undefined ? rows : [[partition, start, first] as const, ...rows]
+      return [
+        Chunk.unsafeFromArray(all),
+        next.partition < store.partitions ? Option.some(next) : Option.none()
+      ] as const
+    }))
+  return Stream.unwrap(Effect.as(store.coordinate([], []), pages))
+}
+
+const messageOf = (
+  node: Node,
+  name: string,
+  value: records.Value
+): Effect.Effect<Pick<Reminder, "message" | "version">, ActorStoreError> => {
+  const { formats, types } = node.site
+  const type = types.get(name)?.type
+  if (type === undefined) return Effect.succeed({ message: undefined, version: undefined })
+  const message = readValue(node, type, "message", value) as Effect.Effect<Tagged, ActorStoreError> // it is one
+  return Effect.map(Effect.catchAllDefect(message, () => Effect.succeed(undefined)), (message) => ({
+    message,
+    version: formats.has(type, value) ? formats.versionOf(type, value) : undefined
+  }))
+}
+
+/** One row that cannot be decoded does not end a listing. */
+const decodeOr = <A>({ decode }: records.Layout<A>, value: Uint8Array, other: (cause: string) => A): A => {
+  try {
+    return decode(value)
+  } catch (error) {
+    return other(textOf(error))
+  }
+}
+
+const noMessage: records.Value = { format: "", tag: "", bytes: new Uint8Array() }
+
+/** It fails at its end if it has met a row that it cannot read. */
+export const ids = (node: Node, type: string): Stream.Stream<string, ActorStoreError> =>
+  Stream.suspend(() => {
+    let detail: string | undefined
+    const readable = Stream.mapConcat(rowsOf(node, "actors", part(type)), ([, key, value]) => {
+      try {
+        const { id, reminders, state } = records.actorRow.decode(value)
+        return state !== undefined || reminders.some(([name]) => name.startsWith(":")) ? [id] : []
+      } catch (error) {
+        detail ??= `the row of the actor ${key} cannot be read: ${textOf(error)}`
+        return []
+      }
+    })
+    return Stream.concat(
+      readable,
+      Stream.suspend(() => detail ? Stream.fail(new ActorStoreError({ detail })) : Stream.empty)
+    )
+  })
+
+const unreadableReminder = () => ({ type: "", id: "", name: "", repeat: undefined, message: noMessage })
+
+export const reminders = (node: Node): Stream.Stream<Reminder, ActorStoreError> =>
+  rowsOf(node, "reminders").pipe(
+    Stream.map(([, key, value]) => [key, decodeOr(records.reminderRow, value, unreadableReminder)] as const),
+    Stream.filter(([, { message }]) => message !== undefined),
+    Stream.mapEffect(([key, { id, message, name, repeat, type }]) =>
+      Effect.map(messageOf(node, type, message!), (content) => ({
+        type,
+        id,
+        name: name.slice(1),
+        due: new Date(timeOf(key)),
+        repeats: repeat !== undefined,
+        ...content
+      }))
+    )
+  )
+
+const unreadableDeadLetter = (cause: string): records.DeadLetterRow => ({
+  type: "",
+  id: "",
+  message: noMessage,
+  isJob: false,
+  origin: "",
+  cause: `the dead letter cannot be read: ${cause}`
+})
+
+export const deadLetters = (node: Node): Stream.Stream<DeadLetter, ActorStoreError> =>
+  Stream.mapEffect(rowsOf(node, "dead_letters"), ([partition, key, value]) => {
+    const { cause, id, message: stored, type } = decodeOr(records.deadLetterRow, value, unreadableDeadLetter)
+    const fields = { key: `${partition}/${key}`, type, id, time: new Date(timeOf(key)), cause, tag: stored.tag }
+    return Effect.map(messageOf(node, type, stored), (content) => ({ ...fields, ...content }))
+  })
+
+export const removeDeadLetter = (
+  { caller, site: { settings, store } }: Node,
+  name: string,
+  isResent: boolean
+): Effect.Effect<boolean, Refused | OutcomeUnknown> => {
+  const [, partition, key] = /^(\d{1,9})\/([!-~]{1,200})$/.exec(name) ?? []
+  if (key === undefined || Number(partition) >= store.partitions) return Effect.succeed(false)
+  const body = records.body.encode({ _tag: "Remove", key, isResent })
+  return Effect.map(caller.call(Number(partition), body, settings.timeout), ({ _tag }) => _tag === "Done")
+}
+
+/** Encoded forms that JSON cannot represent become arrays and strings. */
+const jsonOf = (_: string, value: unknown): unknown =>
+  typeof value === "bigint"
+    ? String(value)
+    : value instanceof Map || value instanceof Set || value instanceof Uint8Array
+    ? [...value]
+    : value
+
+export const stateJson = (
+  { id, key, node, partition, type }: Target
+): Effect.Effect<Option.Option<string>, ActorStoreError> =>
+  Effect.gen(function*() {
+    const { store } = node.site
+    yield* store.coordinate([], [])
+    const [row] = yield* store.get([{ table: "actors", partition, key }])
+    const value = row && records.actorRow.decode(row).state
+    if (value === undefined) return Option.none()
+    const state = yield* readValue(node, type, "state", value, id)
+    return Option.some(JSON.stringify(encodedBy(type.declared.state)(state), jsonOf) ?? "null")
+  })

@@ -1,0 +1,39 @@
+/** The Effect metrics of a node of durable actors. Each has the tag `node`. */
+import * as Metric from "effect/Metric"
+import * as Metrics from "../../edition/Metrics.js"
+
+const gauge = (name: string, description: string) => Metric.gauge(`synod_durable_${name}`, { description })
+const counter = (name: string, description: string) =>
+  Metric.counter(`synod_durable_${name}_total`, { description, incremental: true })
+
+const gauges = {
+  awake: gauge("actors_awake", "Durable actors that are in memory."),
+  partitions: gauge("partitions", "Partitions that the node serves."),
+  calls: gauge("calls", "Calls of the node that wait for their answers."),
+  sends: gauge("sends", "Sends of the node's actors that have not been handled."),
+  jobs: gauge("jobs", "Jobs that have not ended.")
+}
+
+const counters = {
+  steps: counter("steps", "Steps of durable actors."),
+  commits: counter("commits", "Commits to the store."),
+  crashes: counter("crashes", "Steps that crashed."),
+  deadLetters: counter("dead_letters", "Messages and jobs that became dead letters."),
+  reminders: counter("reminders", "Reminders that became due."),
+  wakes: counter("wakes", "Actors that were loaded.")
+}
+
+export type Figures = Readonly<Record<keyof typeof gauges | keyof typeof counters, number>>
+
+/** Returns a function that sets the metrics to the figures of a node. */
+export const reporter = (node: string): (figures: Figures) => void => {
+  const { update } = Metrics.recorder({ node })
+  let before: Readonly<Record<string, number>> = {}
+  return (figures: Readonly<Record<string, number>>) => {
+    for (const [name, metric] of Object.entries(gauges)) update(metric, figures[name]!)
+    for (const [name, metric] of Object.entries(counters)) {
+      update(metric, figures[name]! - (before[name] ?? 0))
+    }
+    before = figures
+  }
+}

@@ -1,0 +1,53 @@
+/** The times of reminders. */
+import * as Cron from "effect/Cron"
+import * as DateTime from "effect/DateTime"
+import * as Duration from "effect/Duration"
+import * as Option from "effect/Option"
+import type { Repeat } from "../rows/records.js"
+import type { When } from "../types.js"
+
+/** Returns the next time of a reminder that was due and fires now. The times that it has missed are left out. */
+export const nextTime = (repeat: Repeat, due: number, now: number): number => {
+  if (repeat._tag === "Every") return due + repeat.millis * (Math.floor(Math.max(0, now - due) / repeat.millis) + 1)
+  const tz = Option.getOrThrow(DateTime.zoneFromString(repeat.zone ?? "UTC"))
+  return Cron.next(Cron.make({ ...repeat, tz }), new Date(Math.max(now, due))).getTime()
+}
+
+/** Returns the first time of a reminder, and how it repeats. Throws if `when` names no time. */
+export const scheduleOf = (given: When, now: number): readonly [due: number, repeat: Repeat | undefined] => {
+  const entries = Object.entries(given).filter(([, value]) => value !== undefined)
+  const when = Object.fromEntries(entries) as When // checked below
+  const fields = Object.keys(when).sort().join(", ")
+  if (entries.some(([, value]) => Number.isNaN(value))) throw new RangeError("the time of a reminder is NaN")
+  if (!["after", "at", "every", "after, every", "cron"].includes(fields)) {
+    throw new TypeError(`a reminder needs one of after, at, every and cron, got {${fields}}`)
+  }
+  if ("cron" in when) {
+    const { days, hours, minutes, months, seconds, tz, weekdays } = when.cron
+    // only Effect 4 has this option, and a stored reminder has no place for it
+    if ("onDstOverlap" in when.cron && when.cron.onDstOverlap !== "earlier") {
+      throw new RangeError("the Cron of a reminder must have the default of onDstOverlap")
+    }
+    const repeat: Repeat = {
+      _tag: "Cron",
+      zone: Option.getOrUndefined(Option.map(tz, DateTime.zoneToString)),
+      seconds: [...seconds],
+      minutes: [...minutes],
+      hours: [...hours],
+      days: [...days],
+      months: [...months],
+      weekdays: [...weekdays],
+      and: Reflect.get(when.cron, "and") === true // not every version of Effect has it
+    }
+    return [nextTime(repeat, now, now), repeat]
+  }
+  if ("every" in when) {
+    const millis = Duration.toMillis(when.every)
+    if (!(millis >= 1 && millis < Infinity)) {
+      throw new RangeError(`an interval is at least 1 ms and finite, got ${millis}`)
+    }
+    return [now + Duration.toMillis(when.after ?? millis), { _tag: "Every", millis }]
+  }
+  if ("after" in when) return [now + Duration.toMillis(when.after), undefined]
+  return [DateTime.toEpochMillis(DateTime.unsafeMake(when.at)), undefined]
+}

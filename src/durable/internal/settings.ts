@@ -1,0 +1,104 @@
+/** The options of a node of durable actors, and their defaults. */
+import * as Duration from "effect/Duration"
+import { assertKnown } from "./stores/options.js"
+import type { ActorStoreService } from "./stores/types.js"
+
+/**
+ * Give all nodes the same limits.
+ *
+ * @since 0.3.0
+ * @category models
+ */
+export interface Options {
+  /** The deadline of a call. Defaults to 15 seconds. */
+  readonly timeout?: Duration.DurationInput | undefined
+  /** The time for which the answer to a message with a `key` is kept. Defaults to 24 hours. */
+  readonly keyLifetime?: Duration.DurationInput | undefined
+  /** A host that is silent for this time loses its partitions. Defaults to 2.5 seconds. */
+  readonly lostAfter?: Duration.DurationInput | undefined
+  /** An actor without a message for this time sleeps. Defaults to 1 minute. */
+  readonly sleepAfter?: Duration.DurationInput | undefined
+  /** The time that running handlers get when their partition moves. Defaults to 2 seconds. */
+  readonly handoverTimeout?: Duration.DurationInput | undefined
+  /** Maximum number of idle actors that stay awake at this node. Defaults to 50,000. */
+  readonly maxAwakeActors?: number | undefined
+  /** Maximum size of their encoded states together. Defaults to 32 MiB. */
+  readonly maxAwakeBytes?: number | undefined
+  /** Maximum number of messages that wait for one actor. Defaults to 10,000. */
+  readonly mailboxCapacity?: number | undefined
+  /** Maximum number of unfinished sends and jobs of one actor. Defaults to 10,000. */
+  readonly outboxCapacity?: number | undefined
+  /** Maximum size of the unfinished sends and jobs of all actors at this node. Defaults to 64 MiB. */
+  readonly maxOutboxBytes?: number | undefined
+  /** Maximum number of calls that this node waits for. Defaults to 65,536. */
+  readonly maxCalls?: number | undefined
+  /** Maximum size of all that one step writes. A message may have half of it. Defaults to the limit of the store. */
+  readonly maxStepBytes?: number | undefined
+  /** Maximum number of reminders that fire at this node in a second. Defaults to 2,000. */
+  readonly maxRemindersPerSecond?: number | undefined
+  /** Maximum number of jobs that run at this node at once. Defaults to 64. */
+  readonly maxRunningJobs?: number | undefined
+  /** A job that has failed this often becomes a dead letter. Defaults to 20, which takes about 12 minutes. */
+  readonly maxJobAttempts?: number | undefined
+  /** Whether spans follow messages to their handlers. Defaults to false. */
+  readonly tracing?: boolean | undefined
+  /**
+   * A caller that is idle for this time is forgotten within twice the time.
+   *
+   * @internal
+   */
+  readonly sessionLifetime?: Duration.DurationInput | undefined
+}
+
+const durations = {
+  timeout: 15_000,
+  keyLifetime: 86_400_000,
+  lostAfter: 2_500,
+  sleepAfter: 60_000,
+  handoverTimeout: 2_000,
+  sessionLifetime: 300_000
+}
+
+const counts = {
+  maxAwakeActors: 50_000,
+  maxAwakeBytes: 32 * 2 ** 20,
+  mailboxCapacity: 10_000,
+  outboxCapacity: 10_000,
+  maxOutboxBytes: 64 * 2 ** 20,
+  maxCalls: 65_536,
+  maxStepBytes: Infinity,
+  maxRemindersPerSecond: 2_000,
+  maxRunningJobs: 64,
+  maxJobAttempts: 20
+}
+
+/** Durations are in milliseconds. */
+export type Settings = Readonly<typeof durations & typeof counts> & { readonly tracing: boolean }
+
+/** Throws a `RangeError` for an unknown or invalid option. */
+export const settingsOf = (options: Options): Settings => {
+  const settings = { ...durations, ...counts, tracing: options.tracing ?? false }
+  assertKnown("durable actors", options, Object.keys(settings))
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined || name === "tracing") continue
+    const number: unknown = name in durations ? Duration.toMillis(value) : value
+    if (typeof number !== "number" || !(number >= 1)) {
+      throw new RangeError(`durable actors: ${name} must be at least 1, got ${String(number)}`)
+    }
+    Object.assign(settings, { [name]: number })
+  }
+  if (settings.lostAfter === Infinity) throw new RangeError("durable actors: lostAfter must be finite")
+  return settings
+}
+
+/** Lowers the size of a step to what the store and the network can carry. */
+export const limitedBy = (settings: Settings, { maxCommitBytes, network }: ActorStoreService): Settings => {
+  const most = Math.min(maxCommitBytes, network.maxMessageBytes ?? Infinity) - 512
+  return { ...settings, maxStepBytes: Math.min(settings.maxStepBytes, most) }
+}
+
+/** Maximum length of an id, a key or the name of a reminder, in UTF-16 code units. */
+export const maxNameLength = 4_096
+
+/** Maximum number of reminders of one actor. */
+export const maxReminders = 1_000

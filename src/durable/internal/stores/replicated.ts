@@ -1,0 +1,83 @@
+/** The store at a node with a replica of its machine, in memory or on disk. */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type * as Scope from "effect/Scope"
+import { Network } from "../../../network/Network.js"
+import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
+import { contentLimitOf } from "../../../services/internal/replica/limits.js"
+import type { Replica, StartError } from "../../../services/ReplicatedStateMachine.js"
+import * as Durations from "../../../time/Durations.js"
+import { checkPartitions, checkRecorded, defaultPartitions } from "./arguments.js"
+import type { Command, Result } from "./commands.js"
+import { partitionsOf, type ReadonlyRows } from "./machine.js"
+import { serve } from "./server.js"
+import { failure, local, serviceOf } from "./service.js"
+import { ActorStoreError, type ActorStoreService } from "./types.js"
+
+type StoreReplica = Pick<Replica<ReadonlyRows, Command, Result>, "propose" | "read" | "status">
+
+/**
+ * How long a node that does not know the number of partitions waits for a leader. It then starts with its own number,
+ * and compares that before its first call. Otherwise nobody could start the nodes of a cluster one after the other.
+ */
+const startMillis = 2_000
+
+export const makeReplicated = <R>(
+  start: Effect.Effect<StoreReplica, StartError, R>,
+  wished: number | undefined
+): Effect.Effect<ActorStoreService, ActorStoreError | StartError, Network | R | Scope.Scope> =>
+  Effect.gen(function*() {
+    yield* checkPartitions(wished) ?? Effect.void
+    const network = yield* Network
+    const replica = yield* start
+    const { commandBytes, node } = yield* identify(replica)
+    const record = recordedIn(replica, wished ?? defaultPartitions)
+    const recorded = Option.getOrUndefined(
+      yield* Effect.option(Durations.patiently(Effect.timeout(record, startMillis)))
+    )
+    if (recorded !== undefined) yield* checkRecorded(wished, recorded) ?? Effect.void
+    const partitions = recorded ?? wished ?? defaultPartitions
+    const maxCommitBytes = Math.min(commandBytes, contentLimitOf(network).bytes) - overheadBytes
+    const unchecked = serviceOf(replica, { node, network, partitions, maxCommitBytes })
+    const store = recorded !== undefined
+      ? unchecked
+      : after(Effect.flatMap(record, (found) => checkRecorded(partitions, found) ?? Effect.void), unchecked)
+    yield* serve(store)
+    return store
+  })
+
+/** A status has no sizes while the replica restarts. */
+const identify = (replica: StoreReplica) =>
+  Effect.gen(function*() {
+    for (;; yield* Effect.sleep(20)) {
+      const { node, problem = "the replica has stopped", role, sizes } = yield* replica.status
+      if (sizes !== undefined) return { node, commandBytes: sizes.command.limit }
+      if (role === "stopped") return yield* new ActorStoreError({ detail: problem })
+    }
+  })
+
+/** Returns the number of partitions of the store. A new store gets the given one. */
+const recordedIn = (replica: StoreReplica, partitions: number): Effect.Effect<number, ActorStoreError> =>
+  Effect.gen(function*() {
+    const known = yield* replica.read(partitionsOf, local)
+    if (known !== undefined) return known
+    yield* replica.propose({ _tag: "Create", partitions })
+    return (yield* replica.read(partitionsOf, local))!
+  }).pipe(Effect.mapError(failure))
+
+/** Runs a check before each call, until it has succeeded once. */
+const after = (check: Effect.Effect<void, ActorStoreError>, store: ActorStoreService): ActorStoreService => {
+  let isChecked = false
+  const checked = <A>(call: Effect.Effect<A, ActorStoreError>) =>
+    isChecked ? call : Effect.flatMap(check, () => {
+      isChecked = true
+      return call
+    })
+  return {
+    ...store,
+    coordinate: (writes, claims) => checked(store.coordinate(writes, claims)),
+    commit: (batches) => checked(store.commit(batches)),
+    get: (keys) => checked(store.get(keys)),
+    scan: (ranges) => checked(store.scan(ranges))
+  }
+}
