@@ -45,6 +45,16 @@ export interface Page {
   readonly hasMore: boolean
 }
 
+/** How much of its maximum a store has used. */
+export interface Usage {
+  readonly bytes: number
+  readonly maxBytes: number
+  /** Whether a batch that makes the store grow is refused now. */
+  readonly isFull: boolean
+  /** Estimated bytes of each table that has rows. A store may leave all out while it is less than 70 % full. */
+  readonly tables: Partial<Record<Table, number>>
+}
+
 /**
  * The store, as one node reaches it. Each call ends within a few seconds. The caller repeats one that has failed.
  *
@@ -60,6 +70,10 @@ export interface ActorStoreService {
   readonly partitions: number
   /** Maximum size of the arguments of `commit` and `coordinate`: keys, values and `overheadBytes`. */
   readonly maxCommitBytes: number
+  /** True only if no other node can use the store while this service is open. */
+  readonly isExclusive?: boolean
+  /** It is cheap. A store without a maximum lacks it, or gives `undefined`, as does one that cannot tell now. */
+  readonly usage?: Effect.Effect<Usage | undefined, ActorStoreError>
   /** Writes rows of the shared tables, applies the claims, and returns the view after that. A full store accepts it. */
   readonly coordinate: (
     writes: ReadonlyArray<Write<Uint8Array>>,
