@@ -1,16 +1,15 @@
 /** The times of reminders. */
-import * as Cron from "effect/Cron"
 import * as DateTime from "effect/DateTime"
 import * as Duration from "effect/Duration"
 import * as Option from "effect/Option"
 import type { Repeat } from "../rows/records.js"
 import type { When } from "../types.js"
+import { nextMatch } from "./cron.js"
 
 /** Returns the next time of a reminder that was due and fires now. The times that it has missed are left out. */
 export const nextTime = (repeat: Repeat, due: number, now: number): number => {
   if (repeat._tag === "Every") return due + repeat.millis * (Math.floor(Math.max(0, now - due) / repeat.millis) + 1)
-  const tz = Option.getOrThrow(DateTime.zoneFromString(repeat.zone ?? "UTC"))
-  return Cron.next(Cron.make({ ...repeat, tz }), new Date(Math.max(now, due))).getTime()
+  return nextMatch(repeat, Math.max(now, due))
 }
 
 /** Returns the first time of a reminder, and how it repeats. Throws if `when` names no time. */
