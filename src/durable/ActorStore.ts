@@ -10,7 +10,7 @@ import * as NodeId from "../core/NodeId.js"
 import * as Network from "../network/Network.js"
 import { Consensus, type StartError } from "../services/ReplicatedStateMachine.js"
 import { makeMemory } from "./internal/stores/memory.js"
-import { memoryMachine } from "./internal/stores/memoryMachine.js"
+import { memoryMachine, tablesOf } from "./internal/stores/memoryMachine.js"
 import { partitionsOf } from "./internal/stores/options.js"
 import { makeRemote } from "./internal/stores/remote.js"
 import { makeReplicated } from "./internal/stores/replicated.js"
@@ -48,7 +48,10 @@ export const layerMemoryWith = (options: Options): Layer.Layer<ActorStore, Actor
   const partitions = partitionsOf(options)
   return Layer.effect(
     ActorStore,
-    Effect.flatMap(Network.Network, (network) => makeMemory({ node: NodeId.make("local"), network, partitions }))
+    Network.Network.pipe(
+      Effect.flatMap((network) => makeMemory({ node: NodeId.make("local"), network, partitions })),
+      Effect.map((store) => ({ ...store, isExclusive: true })) // no other node is on this network
+    )
   ).pipe(Layer.provide(Network.layerMemory()))
 }
 
@@ -78,7 +81,11 @@ export const layerConsensusWith = (
 ): Layer.Layer<ActorStore, ActorStoreError | StartError, Consensus | Network.Network> =>
   Layer.scoped(
     ActorStore,
-    makeReplicated(Effect.flatMap(Consensus, (consensus) => consensus.replicate(memoryMachine)), partitionsOf(options))
+    makeReplicated(
+      Effect.flatMap(Consensus, (consensus) => consensus.replicate(memoryMachine)),
+      partitionsOf(options),
+      tablesOf
+    )
   )
 
 /**

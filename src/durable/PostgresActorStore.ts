@@ -42,6 +42,7 @@ import { driverOf, sharing } from "../postgres/driver.js"
 import { Runner } from "../postgres/runner.js"
 import { checkedSchema } from "../postgres/schema.js"
 import { sessionsOf } from "../postgres/sessions.js"
+import * as Durations from "../time/Durations.js"
 import { checkPartitions } from "./internal/stores/arguments.js"
 import { assertKnown } from "./internal/stores/options.js"
 import { callsOf, failure } from "./internal/stores/postgres/store.js"
@@ -102,7 +103,8 @@ export const layer = (options: Options): Layer.Layer<ActorStore, ActorStoreError
       const partitions = yield* prepare(client.withoutTransforms(), schema, wanted)
       if (Either.isLeft(found)) yield* Effect.logWarning(`${service}: ${sharing(Sides.left(found))}`)
       const runner = new Runner(yield* sessionsOf(client, Either.getOrUndefined(found)), timeoutMillis)
-      return { node, network: yield* Network, ...callsOf(runner, { partitions, schema, timeoutMillis }) }
+      const now = yield* Durations.makeStopwatch
+      return { node, network: yield* Network, ...callsOf(runner, { partitions, schema, timeoutMillis, now }) }
     })
   )
 }

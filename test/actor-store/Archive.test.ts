@@ -28,6 +28,13 @@ describe("an archive of durable actors", () => {
       expect(yield* reason(exported(yield* memory()))).toBe("Unused")
     }))
 
+  it.effect("is refused for an exclusive store whose host is idle", () =>
+    Effect.gen(function*() {
+      const store = { ...yield* filled(), isExclusive: true }
+      yield* store.coordinate([put("members", "a", "1")], [])
+      expect(yield* going(reason(exported(store)), 250)).toBe("InUse")
+    }))
+
   it.effect.each(seedsTo(4))(
     "law: has all rows, in pieces of any size, and no epoch goes back (seed %i)",
     (seed) =>

@@ -30,15 +30,23 @@ const untilWaiting = (admin: PgClient, event: string, count: number) =>
     schedule: often
   })
 
-/** A proxy that can keep back the last message of each request, as if the client were paused just before it. */
+/**
+ * A proxy that can keep back the last message of each request, as if the client were paused just before it. It never
+ * passes on more than `room` bytes of an answer.
+ */
 const stalling = (target: number) =>
   Effect.gen(function*() {
     const sync = Buffer.from("S\0\0\0\x04")
-    const state = { port: 0, isStalled: false }
+    const state = { port: 0, isStalled: false, room: Infinity, largest: 0 }
     const proxy = Net.createServer((near) => {
       const far = Net.connect(target, "127.0.0.1")
-      far.on("error", () => {}).on("close", () => near.destroy()).pipe(near)
+      let answered = 0
+      far.on("error", () => {}).on("close", () => near.destroy()).on("data", (data) => {
+        state.largest = Math.max(state.largest, answered += data.length)
+        if (answered <= state.room) near.write(data)
+      })
       near.on("error", () => {}).on("close", () => far.destroy()).on("data", (data) => {
+        answered = 0
         far.write(state.isStalled && sync.equals(data.subarray(-5)) ? data.subarray(0, -5) : data)
       })
     })
@@ -160,6 +168,63 @@ describe.skipIf(binaries() === undefined)("the store of durable actors in Postgr
         WHERE relid = 'churn.outbox'::regclass`
       yield* Effect.repeat(statistics, { until: ([row]) => row!.deleted === 19, schedule: often })
       expect(yield* statistics).toEqual([{ rows: 0, deleted: 19 }])
+    }))
+
+  it.scopedLive.each(["get", "scan"])(
+    "reads less at a time after a %s has timed out, and more later",
+    (call) =>
+      Effect.gen(function*() {
+        const proxy = yield* stalling(server.port)
+        const writer = yield* open(yield* connect, call)
+        const store = yield* open(yield* clientOf("own", proxy.port), call, { timeout: "1 second" })
+        const keys = Array.from({ length: 90 }, (_, i) => ({
+          table: i % 4 === 0 ? "keys" as const : "actors" as const,
+          partition: 0,
+          key: String(100 + i)
+        }))
+        const texts = keys.map(({ key }, i) => i % 7 === 0 ? undefined : key)
+        yield* writer.commit([
+          batch(0, 0, 1, ...keys.map(({ key, table }, i) => put(table, key, texts[i]?.padEnd(50_000))))
+        ])
+        const ranges = keys.map(({ key, table }) => ({
+          ...whole(table, 0),
+          after: String(+key - 1),
+          before: `${key}~`
+        }))
+        const values = call === "get"
+          ? store.get(keys)
+          : Effect.map(store.scan(ranges), (pages) => pages.map(({ rows }) => rows[0]?.[1]))
+        const all = Effect.map(values, (found) => found.map((value) => value && new TextDecoder().decode(value).trim()))
+        proxy.room = 1_200_000 // a byte travels as two
+        expect(yield* refusal(all)).toContain("no answer in time")
+        expect(yield* Effect.retry(all, { times: 3 })).toEqual(texts)
+        Object.assign(proxy, { room: Infinity, largest: 0 })
+        yield* Effect.repeat(Effect.ignore(all), { until: () => proxy.largest > 2_000_000, times: 20 })
+        expect(proxy.largest).toBeGreaterThan(2_000_000)
+      })
+  )
+
+  it.scopedLive("a scan visits one row beyond its limit, none beyond its end, and deleted rows once", () =>
+    Effect.gen(function*() {
+      const admin = yield* connect
+      const keys = Array.from({ length: 2_000 }, (_, i) => String(1_000 + i))
+      yield* Effect.scoped(Effect.gen(function*() {
+        const store = yield* open(yield* clientOf("own", server.port, { max: 1 }), "visits")
+        yield* admin.unsafe("ALTER TABLE visits.outbox SET (autovacuum_enabled = off)")
+        yield* store.commit([batch(0, 0, 1, ...keys.map((key) => put("outbox", key, "sent")))])
+        yield* store.commit([batch(0, 0, 2, ...keys.slice(0, 1_000).map((key) => put("outbox", key)))])
+        for (let n = 0; n < 20; n++) {
+          yield* store.scan([whole("outbox", 0, 3), { ...whole("outbox", 0), before: "2002" }])
+        }
+        yield* store.commit([batch(0, 0, 3, put("outbox", "last", "sent"))])
+      }))
+      const statistics = admin`SELECT n_tup_ins::int AS inserted, idx_tup_read::int AS entries,
+        t.idx_tup_fetch::int AS rows FROM pg_stat_user_tables t JOIN pg_stat_user_indexes USING (relid)
+        WHERE relid = 'visits.outbox'::regclass`
+      yield* Effect.repeat(statistics, { until: ([row]) => row!.inserted === 2_001, schedule: often })
+      const [found] = yield* statistics
+      expect(found!.rows).toBe(1_000 + 20 * (4 + 2))
+      expect(found!.entries).toBeLessThan(10_000)
     }))
 
   it.scopedLive("ends an epoch whose commits the database has lost, and never reports an earlier epoch", () =>

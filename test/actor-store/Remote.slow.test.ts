@@ -1,14 +1,15 @@
-import { Effect, Fiber, Layer } from "effect"
+import { Effect, Fiber, FiberSet, Layer } from "effect"
 import { describe, expect, it } from "vitest"
 import * as ActorStore from "../../src/durable/ActorStore.js"
 import * as DiskActorStore from "../../src/durable/DiskActorStore.js"
+import { usageRow } from "../../src/durable/internal/stores/messages.js"
 import type { ActorStoreService } from "../../src/durable/internal/stores/types.js"
 import * as Nodes from "../../src/lab/testing/Nodes.js"
 import { encodeSync } from "../../src/network/Codec.js"
 import { Network, type NetworkService } from "../../src/network/Network.js"
 import * as Raft from "../../src/services/Raft.js"
 import { seedsTo } from "../scale.js"
-import { batch, claim, conformance, fullness, put, read, whole } from "./conformance.js"
+import { batch, claim, conformance, fullness, put, read, scanAll, whole } from "./conformance.js"
 import { at, served, simulated } from "./support.js"
 
 const nodes = ["a", "b", "c"]
@@ -31,6 +32,26 @@ const narrow = (maxMessageBytes: number) =>
               : endpoint.send(to, message)
         }))
     }))
+  )
+
+/** The network of a node whose messages share a link with this speed. */
+const slow = (link: { bytesPerMilli: number; largest: number }) =>
+  Layer.scoped(
+    Network,
+    Effect.gen(function*() {
+      const [real, fork, turn] = [yield* Network, yield* FiberSet.makeRuntime(), yield* Effect.makeSemaphore(1)]
+      const join: NetworkService["join"] = (options) =>
+        Effect.map(real.join(options), (endpoint) => ({
+          ...endpoint,
+          send: (to, message) => {
+            const { length } = encodeSync(options.codec, message)
+            link.largest = Math.max(link.largest, length)
+            const sent = Effect.sync(() => endpoint.send(to, message))
+            fork(turn.withPermits(1)(Effect.delay(sent, length / link.bytesPerMilli)))
+          }
+        }))
+      return { ...real, join }
+    })
   )
 
 const overMemory = (settings: { partitions?: number; maxBytes?: number }, frameBytes = 16_384) =>
@@ -73,6 +94,36 @@ describe("a node without a replica, with small frames", () => {
     })))
 })
 
+describe("a node without a replica, on a slow link", () => {
+  it.each(["get", "scan"])(
+    "reads less at a time after a %s has timed out, and more when the link is fast",
+    (call) =>
+      simulated(Effect.gen(function*() {
+        const [cluster, link] = [yield* Nodes.make(), { bytesPerMilli: 1e6, largest: 0 }]
+        yield* cluster.start("a", Layer.provide(served({ node: "a" }), slow(link)))
+        const store = yield* at(yield* cluster.start("x", remote("x", ["a"])))
+        const keys = Array.from({ length: 150 }, (_, i) => String(100 + i))
+        for (const [i, key] of keys.entries()) {
+          yield* store.commit([batch(0, 0, i + 1, put("actors", key, key.padEnd(20_000)))])
+        }
+        const values = call === "get"
+          ? store.get(keys.map((key) => ({ table: "actors", partition: 0, key })))
+          : Effect.map(scanAll(store, whole("actors", 0)), (rows) => rows.map(([, value]) => value))
+        const all = Effect.map(values, (found) => found.map((value) => new TextDecoder().decode(value).trim()))
+        link.bytesPerMilli = 100
+        // small reads succeed in between
+        const attempt = Effect.zipRight(Effect.ignore(read(store, "keys", 0, "absent")), all)
+        expect(yield* Nodes.eventually(attempt, { within: "90 seconds" })).toEqual(keys)
+        link.largest = 0
+        yield* all
+        expect(link.largest).toBeLessThan(150_000)
+        link.bytesPerMilli = 1e6
+        yield* all
+        expect(link.largest).toBeGreaterThan(1_000_000)
+      }))
+  )
+})
+
 describe("a node without a replica, on Raft", () => {
   conformance({
     open: (partitions) =>
@@ -81,6 +132,13 @@ describe("a node without a replica, on Raft", () => {
     seeds: 1,
     calls: 40
   })
+
+  it("learns no usage of a store on disk, and asks for it with a row that a server of 0.3.0 finds absent", () =>
+    simulated(Effect.gen(function*() {
+      const { replicas, x } = yield* overRaft(DiskActorStore.layerWith)
+      expect(yield* soon((yield* at(x)).usage!)).toBeUndefined()
+      expect(yield* soon((yield* at(replicas[0]!)).get([usageRow]))).toEqual([undefined])
+    })))
 
   it("does not read from a replica that lacks what another one has confirmed", () =>
     simulated(Effect.gen(function*() {

@@ -17,7 +17,7 @@ export const fill = (store: Store, seed: number, rows: number) =>
       for (let i = 0; i < epoch; i++) yield* store.coordinate([], [claim(partition, i)])
       const writes = Array.from({ length: partition === 0 ? rows : random.below(Math.min(rows, 40)) }, (_, i) => {
         const table = i % 2 === 0 ? "actors" : ownedTables[random.below(ownedTables.length)]!
-        return put(table, `${seed} "${i}`, "é".repeat(random.below(30)))
+        return put(table, `${["", "#", "~"][i % 3]}${seed} "${i}`, i % 5 === 0 ? "\0" : "é".repeat(random.below(30)))
       })
       yield* store.commit([batch(partition, epoch, 1, ...writes)])
     }

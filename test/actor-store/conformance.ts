@@ -244,6 +244,19 @@ const laws: Record<string, Law> = {
       }
     }),
 
+  "keys may begin with any printable character, and values may have one byte": (store) =>
+    Effect.gen(function*() {
+      const keys = [" ", "#", "#1/a", "0", "}", "~", "~1/a", "~".repeat(maxKeyLength)]
+      const writes = keys.map((key, i) => ({ table: "keys" as const, key, value: Uint8Array.of(255 * (i % 2)) }))
+      const rows = shown(writes.map(({ key, value }) => [key, value]))
+      yield* store.commit([batch(0, 0, 1, ...writes)])
+      expect(shown(yield* scanAll(store, whole("keys", 0, 3)))).toEqual(rows)
+      expect(shown(yield* scanAll(store, { ...whole("keys", 0), after: "#", before: "~" }))).toEqual(rows.slice(2, 5))
+      expect(shown(yield* scanAll(store, { ...whole("keys", 0), after: "~" }))).toEqual(rows.slice(6))
+      expect((yield* store.get(keys.map((key) => ({ table: "keys", partition: 0, key })))).map(hex))
+        .toEqual(rows.map(([, value]) => value))
+    }),
+
   "the longest key, an empty value and commits of the largest size are stored whole": (store) =>
     Effect.gen(function*() {
       yield* store.coordinate([], [claim(0, 0)])
@@ -277,18 +290,22 @@ export const conformance = ({ calls = 150, open, run = Effect.runPromise, seeds 
   }
 }
 
-/** Declares the test of a store that is full at 20 to 100 kB. */
+/** Declares the test of a store that is full at 40 kB. */
 export const fullness = (open: Effect.Effect<Store, unknown, Scope.Scope>, run: Subject["run"] = Effect.runPromise) =>
-  it("a full store refuses only batches that make it grow", async () => {
+  it("a full store refuses only batches that make it grow, and says what fills it", async () => {
     await run(Effect.scoped(Effect.gen(function*() {
       const store = yield* open
       yield* store.coordinate([], [claim(0, 0), claim(1, 0), claim(2, 0)])
       const [long, longer] = ["x".repeat(2_000), "x".repeat(10_000)]
       const adding = (sequence: number) => batch(0, 1, sequence, put("actors", `id ${sequence}`, long))
       let next = 1
+      expect(yield* store.usage!).toEqual({ bytes: expect.any(Number), maxBytes: 40_000, isFull: false, tables: {} })
       while (next < 60 && (yield* store.commit([adding(next)]))[0] === "Committed") next++
       expect(next > 10 && next < 60).toBe(true)
       expect(yield* read(store, "actors", 0, `id ${next}`)).toBeUndefined()
+      const full = (yield* store.usage!)!
+      expect([full.isFull, full.bytes > 37_000, Object.keys(full.tables)]).toEqual([true, true, ["actors"]])
+      expect(full.tables.actors! / (2_000 * (next - 1))).toBeCloseTo(1, 1)
       const exempt = batch(1, 1, 1, put("answers", "1", longer), put("counters", "1", long))
       const fenced = batch(2, 0, 1, put("actors", "late", long))
       expect(yield* store.commit([adding(next), exempt, fenced])).toEqual(["Full", "Committed", "Fenced"])
@@ -296,8 +313,13 @@ export const fullness = (open: Effect.Effect<Store, unknown, Scope.Scope>, run: 
       expect((yield* store.coordinate([put("members", "b", long)], [claim(2, 1, "b")])).members.length).toBe(1)
       const move = batch(0, 1, next++, put("actors", "id 1"), put("outbox", "id 1", long))
       expect(yield* store.commit([move])).toEqual(["Committed"])
+      const same = batch(0, 1, next++, put("actors", "id 2", long.toUpperCase()), put("actors", "absent"))
+      const renamed = batch(1, 1, 2, put("answers", "2", "x"), put("counters", "2", "x"), put("keys", "absent"))
+      expect(yield* store.commit([same, batch(2, 2, 1, put("keys", "k", "x")), renamed]))
+        .toEqual(["Committed", "Full", "Committed"])
       const deletions = Array.from({ length: next }, (_, i) => put("actors", `id ${i}`))
       expect(yield* store.commit([batch(0, 1, next, ...deletions)])).toEqual(["Committed"])
+      expect((yield* store.usage!)?.isFull).toBe(false)
       expect(yield* store.commit([adding(next + 1)])).toEqual(["Committed"])
     })))
   })

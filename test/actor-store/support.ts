@@ -25,7 +25,8 @@ export const at = (node: Nodes.Node<ActorStore>) =>
       coordinate: (writes, claims) => call((store) => store.coordinate(writes, claims)),
       commit: (batches) => call((store) => store.commit(batches)),
       get: (keys) => call((store) => store.get(keys)),
-      scan: (ranges) => call((store) => store.scan(ranges))
+      scan: (ranges) => call((store) => store.scan(ranges)),
+      usage: call((store) => store.usage ?? Effect.succeed(undefined))
     }
   })
 

@@ -52,6 +52,26 @@ export function* keysAfter(
   }
 }
 
+/** Estimates the sum of `weightOf` over all keys, from at most `samples` of them that are evenly spread. */
+export const estimate = (
+  nodes: ReadonlyNodes,
+  tree: string,
+  weightOf: (key: string) => number,
+  samples: number,
+  node = read(nodes, tree)
+): number => {
+  const { keys, level } = node
+  const count = Math.min(keys.length, level === 0 ? samples : Math.ceil(samples / 4))
+  let sum = 0
+  for (let i = 0; i < count; i++) {
+    const place = Math.floor((i + 0.5) * keys.length / count)
+    sum += level === 0
+      ? weightOf(keys[place]!)
+      : estimate(nodes, tree, weightOf, Math.floor(samples / count), childOf(nodes, tree, node, place))
+  }
+  return count === 0 ? 0 : sum * keys.length / count
+}
+
 const change = (nodes: Nodes, tree: string, key: string, edit: (keys: Array<string>) => void): void => {
   /** Returns whether the keys of the node have changed. The caller writes it. */
   const descend = (node: Node): boolean => {

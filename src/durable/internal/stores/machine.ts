@@ -33,8 +33,9 @@ interface Partition extends Ownership {
   readonly sequence: number
 }
 
-/** A page ends after the row with which it reaches this size. */
-const pageBytes = 1_048_576
+/** A page ends after the row with which it reaches this size, or its share of the size of a scan. */
+const maxPageBytes = 1_048_576
+const scanBytes = 4_194_304
 
 export const execute = (rows: Rows, command: Command): Result => {
   switch (command._tag) {
@@ -78,7 +79,10 @@ export const verdictOf = (rows: ReadonlyRows, batch: Batch<unknown>): Verdict =>
 export const valueOf = (rows: ReadonlyRows, { key, partition, table }: RowKey): Uint8Array | undefined =>
   rows.get(sectionOf(table, partition), key)
 
-export const pageOf = (rows: ReadonlyRows, { after, before, limit, partition, table }: Range): Page => {
+export const pagesOf = (rows: ReadonlyRows, ranges: ReadonlyArray<Range>): ReadonlyArray<Page> =>
+  ranges.map((range) => pageOf(rows, range, Math.min(maxPageBytes, scanBytes / ranges.length)))
+
+const pageOf = (rows: ReadonlyRows, { after, before, limit, partition, table }: Range, pageBytes: number): Page => {
   const found: Array<readonly [string, Uint8Array]> = []
   let bytes = 0
   for (const row of rows.entries(sectionOf(table, partition), after)) {
@@ -116,7 +120,7 @@ const writeAll = (rows: Rows, partition: number, writes: ReadonlyArray<Write<Uin
   for (const { key, table, value } of writes) rows.set(sectionOf(table, partition), key, value)
 }
 
-const sectionOf = (table: Table, partition: number): string => `${codes[table]}${partition}/`
+export const sectionOf = (table: Table, partition: number): string => `${codes[table]}${partition}/`
 
 const partitionOf = (rows: ReadonlyRows, partition: number): Partition => {
   const bytes = rows.get("P/", String(partition))

@@ -5,10 +5,12 @@ import type { NetworkService } from "../../../network/Network.js"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import { limitsOf } from "../../../services/internal/replica/limits.js"
 import { Unavailable } from "../../../services/ReplicatedStateMachine.js"
+import * as Durations from "../../../time/Durations.js"
 import { checkPartitions, defaultPartitions } from "./arguments.js"
-import { growthOf, memoryMachine, needsRoom } from "./memoryMachine.js"
+import { growthOf, memoryMachine, needsRoom, tablesOf } from "./memoryMachine.js"
 import { type Backend, serviceOf } from "./service.js"
 import type { ActorStoreError, ActorStoreService } from "./types.js"
+import { withUsage } from "./usage.js"
 
 export interface MemorySettings {
   readonly node: NodeId
@@ -21,7 +23,7 @@ export interface MemorySettings {
 }
 
 export const makeMemory = (settings: MemorySettings): Effect.Effect<ActorStoreService, ActorStoreError> =>
-  checkPartitions(settings.partitions) ?? Effect.sync(() => {
+  checkPartitions(settings.partitions) ?? Effect.map(Durations.makeStopwatch, (now) => {
     const { maxBytes, network, node, partitions = defaultPartitions } = settings
     const { maxCommitBytes = limitsOf(undefined, network).command.bytes - overheadBytes } = settings
     const series = {} // no read keeps a state
@@ -43,5 +45,10 @@ export const makeMemory = (settings: MemorySettings): Effect.Effect<ActorStoreSe
         }),
       read: (f) => Effect.sync(() => f(state))
     }
-    return serviceOf(backend, { node, network, partitions, maxCommitBytes })
+    const store = serviceOf(backend, { node, network, partitions, maxCommitBytes })
+    return maxBytes === undefined ? store : withUsage(store, {
+      size: Effect.sync(() => ({ bytes, maxBytes })),
+      tables: Effect.sync(() => tablesOf(state, partitions)),
+      now
+    })
   })

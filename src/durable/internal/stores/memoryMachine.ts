@@ -8,10 +8,13 @@ import { MapPacker } from "../../../codec/pages/mapPacker.js"
 import { text } from "../../../codec/pages/textCodec.js"
 import { type Draft, PersistentMap } from "../../../core/PersistentMap.js"
 import { type Codec, combine, persistentMap, Writer } from "../../../network/Codec.js"
+import { ownedTables, sharedTables } from "../../../protocols/durable-actors/Rows.js"
 import { type Machine, machine } from "../../../services/StateMachine.js"
 import { type Command, command, type Result, result } from "./commands.js"
-import { addKey, keysAfter, type ReadonlyNodes, removeKey } from "./keyIndex.js"
-import { execute, machineName, type ReadonlyRows, type Rows } from "./machine.js"
+import { addKey, estimate, keysAfter, type ReadonlyNodes, removeKey } from "./keyIndex.js"
+import { execute, machineName, type ReadonlyRows, type Rows, sectionOf } from "./machine.js"
+import type { Usage } from "./types.js"
+import { rowBytes } from "./usage.js"
 
 interface ReadonlyValues {
   get(name: string): Uint8Array | undefined
@@ -119,6 +122,21 @@ export const growthOf = (before: State, one: Command): number => {
   const index = new Measured(before.index, text)
   execute(new Drafts(values, index), one)
   return values.growth + index.growth
+}
+
+/** Estimates the bytes of each table from a few rows of each partition, so its cost does not grow with the rows. */
+export const tablesOf = (rows: State, partitions: number): Usage["tables"] => {
+  const samples = Math.max(4, Math.min(64, Math.floor(1_024 / partitions)))
+  const tables: Usage["tables"] = {}
+  for (const table of [...ownedTables, ...sharedTables]) {
+    let bytes = 0
+    for (let partition = 0; partition < partitions; partition++) {
+      const section = sectionOf(table, partition)
+      bytes += estimate(rows.index, section, (key) => rowBytes(key, rows.get(section, key)!), samples)
+    }
+    if (bytes > 0) tables[table] = Math.round(bytes)
+  }
+  return tables
 }
 
 /** Whether a full store refuses the command if it adds something. */

@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema"
 import { type Codec, fromSchema } from "../../../network/Codec.js"
 import { ownedTables, sharedTables } from "../../../protocols/durable-actors/Rows.js"
+import type { RowKey } from "./types.js"
 
 export const channel = "actor-store/calls"
 
@@ -51,3 +52,14 @@ export type Answer = typeof Answer.Type
 export type Message = typeof Message.Type
 
 export const codec: Codec<Message> = fromSchema(Message)
+
+/** A `Get` of this row alone asks for the usage. No store has the row, so a server of 0.3.0 answers `undefined`. */
+export const usageRow: RowKey = { table: "members", partition: -1, key: "usage" }
+
+/** The value of that row. A later release may name more tables. */
+export const usageCodec = fromSchema(Struct({
+  bytes: Schema.Number,
+  maxBytes: Schema.Number,
+  isFull: Flag,
+  tables: Schema.Record({ key: Text, value: Schema.Number })
+}))

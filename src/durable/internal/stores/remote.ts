@@ -14,20 +14,21 @@ import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import * as Sides from "../../../edition/Sides.js"
+import { decodeSync } from "../../../network/Codec.js"
 import { type Endpoint, Network, type NetworkJoinError } from "../../../network/Network.js"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../services/internal/replica/limits.js"
 import * as Durations from "../../../time/Durations.js"
 import { checkCommit, checkCoordinate } from "./arguments.js"
-import { type Answer, type Call, channel, codec, type Message } from "./messages.js"
-import { fitting } from "./server.js"
+import { type Answer, type Call, channel, codec, type Message, usageCodec, usageRow } from "./messages.js"
+import { readsInPortions } from "./portions.js"
 import { ActorStoreError, type ActorStoreService } from "./types.js"
 
 /** How long a call waits. The time doubles with each silence, so that a slow store still answers. */
 const minPatienceMillis = 1_000
 const maxPatienceMillis = 8_000
 
-/** The size at which a read is divided into several requests or replies. */
+/** The largest request or reply of a read, unless it has only one row. */
 const portionBytes = 1_048_576
 
 const startPauseMillis = 100
@@ -162,7 +163,6 @@ export const makeRemote = (
     const described = yield* describe(caller, now)
     const room = contentLimitOf(network).bytes - overheadBytes
     const limits = { partitions: described.partitions, maxCommitBytes: Math.min(described.maxCommitBytes, room) }
-    const maxBytes = Math.min(portionBytes, room)
     return {
       node,
       network,
@@ -175,21 +175,25 @@ export const makeRemote = (
       commit: (batches) =>
         checkCommit(limits, batches) ??
           Effect.map(caller.call(() => ({ _tag: "Commit", batches })), ({ verdicts }) => verdicts),
-      get: (all) =>
-        inPortions(all, (rest) => {
-          const keys = fitting(rest, maxBytes, ({ key }) => key.length)
-          return Effect.map(caller.read((upToDate) => ({ _tag: "Get", upToDate, maxBytes, keys })), (got) => got.values)
-        }),
-      scan: (all) =>
-        inPortions(all, (rest) => {
-          const ranges = fitting(rest, maxBytes, ({ after, before = "" }) => after.length + before.length)
-          return Effect.map(
-            caller.read((upToDate) => ({ _tag: "Scan", upToDate, maxBytes, ranges })),
-            (got) => got.pages
-          )
-        })
+      ...readsOf(caller, Math.min(portionBytes, room), now),
+      usage: usageOf(caller)
     }
   })
+
+const readsOf = (caller: Caller, maxBytes: number, now: () => number) =>
+  readsInPortions({
+    get: (keys, maxBytes) =>
+      Effect.map(caller.read((upToDate) => ({ _tag: "Get", upToDate, maxBytes, keys })), ({ values }) => values),
+    scan: (ranges, maxBytes) =>
+      Effect.map(caller.read((upToDate) => ({ _tag: "Scan", upToDate, maxBytes, ranges })), ({ pages }) => pages)
+  }, { maxBytes, slowMillis: minPatienceMillis, now })
+
+/** It is no `read`: the server does not catch up for it. */
+const usageOf = (caller: Caller) =>
+  Effect.map(
+    caller.call(() => ({ _tag: "Get", upToDate: undefined, maxBytes: portionBytes, keys: [usageRow] })),
+    ({ values: [value] }) => value && decodeSync(usageCodec, value)
+  )
 
 const describe = (caller: Caller, now: () => number) =>
   Effect.gen(function*() {
@@ -200,14 +204,4 @@ const describe = (caller: Caller, now: () => number) =>
       warnAt = now() + warningMillis
       yield* Effect.logWarning(`this node waits for the store of the durable actors: ${Sides.left(outcome).detail}`)
     }
-  })
-
-/** `ask` returns the results for one or more of the first elements. */
-const inPortions = <A, B>(
-  all: ReadonlyArray<A>,
-  ask: (rest: ReadonlyArray<A>) => Effect.Effect<ReadonlyArray<B>, ActorStoreError>
-): Effect.Effect<ReadonlyArray<B>, ActorStoreError> =>
-  Effect.iterate([] as ReadonlyArray<B>, {
-    while: (found) => found.length < all.length,
-    body: (found) => Effect.map(ask(all.slice(found.length)), (more) => found.concat(more))
   })

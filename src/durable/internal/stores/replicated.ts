@@ -12,9 +12,13 @@ import type { Command, Result } from "./commands.js"
 import { partitionsOf, type ReadonlyRows } from "./machine.js"
 import { serve } from "./server.js"
 import { failure, local, serviceOf } from "./service.js"
-import { ActorStoreError, type ActorStoreService } from "./types.js"
+import { ActorStoreError, type ActorStoreService, type Usage } from "./types.js"
+import { withUsage } from "./usage.js"
 
-type StoreReplica = Pick<Replica<ReadonlyRows, Command, Result>, "propose" | "read" | "status">
+type StoreReplica<S extends ReadonlyRows = ReadonlyRows> = Pick<
+  Replica<S, Command, Result>,
+  "propose" | "read" | "status"
+>
 
 /**
  * How long a node that does not know the number of partitions waits for a leader. It then starts with its own number,
@@ -22,9 +26,11 @@ type StoreReplica = Pick<Replica<ReadonlyRows, Command, Result>, "propose" | "re
  */
 const startMillis = 2_000
 
-export const makeReplicated = <R>(
-  start: Effect.Effect<StoreReplica, StartError, R>,
-  wished: number | undefined
+/** A store that `maxStateBytes` limits has `tablesOf`. */
+export const makeReplicated = <S extends ReadonlyRows, R>(
+  start: Effect.Effect<StoreReplica<S>, StartError, R>,
+  wished: number | undefined,
+  tablesOf?: (rows: S, partitions: number) => Usage["tables"]
 ): Effect.Effect<ActorStoreService, ActorStoreError | StartError, Network | R | Scope.Scope> =>
   Effect.gen(function*() {
     yield* checkPartitions(wished) ?? Effect.void
@@ -38,7 +44,15 @@ export const makeReplicated = <R>(
     if (recorded !== undefined) yield* checkRecorded(wished, recorded) ?? Effect.void
     const partitions = recorded ?? wished ?? defaultPartitions
     const maxCommitBytes = Math.min(commandBytes, contentLimitOf(network).bytes) - overheadBytes
-    const unchecked = serviceOf(replica, { node, network, partitions, maxCommitBytes })
+    const calls = serviceOf(replica, { node, network, partitions, maxCommitBytes })
+    const unchecked = tablesOf === undefined ? calls : withUsage(calls, {
+      size: Effect.map(
+        replica.status,
+        ({ sizes }) => sizes && { bytes: sizes.state.bytes, maxBytes: sizes.state.limit }
+      ),
+      tables: Effect.mapError(replica.read((rows) => tablesOf(rows, partitions), local), failure),
+      now: yield* Durations.makeStopwatch
+    })
     const store = recorded !== undefined
       ? unchecked
       : after(Effect.flatMap(record, (found) => checkRecorded(partitions, found) ?? Effect.void), unchecked)

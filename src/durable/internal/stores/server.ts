@@ -6,10 +6,12 @@ import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../core/NodeId.js"
 import * as Causes from "../../../edition/Causes.js"
+import { encodeSync } from "../../../network/Codec.js"
 import type { Endpoint, NetworkJoinError } from "../../../network/Network.js"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import { contentLimitOf } from "../../../services/internal/replica/limits.js"
-import { type Answer, type Call, channel, codec, type Message } from "./messages.js"
+import { type Answer, type Call, channel, codec, type Message, usageCodec, usageRow } from "./messages.js"
+import { fitting } from "./portions.js"
 import type { ActorStoreError, ActorStoreService, Page } from "./types.js"
 
 /** Serves a store on its own network and under its own node name, until the Scope closes. */
@@ -53,6 +55,7 @@ const answerOf = (store: ActorStoreService, lifetime: number, call: Call): Effec
       return Effect.map(store.commit(call.batches), (verdicts) => ({ _tag: "Commit", verdicts }))
     case "Get":
     case "Scan": {
+      if (call._tag === "Get" && call.keys[0]?.partition === usageRow.partition) return usageOf(store)
       const room = Math.min(call.maxBytes, contentLimitOf(network).bytes)
       return Effect.flatMap(
         call.upToDate === lifetime ? Effect.void : Effect.asVoid(store.coordinate([], [])),
@@ -68,12 +71,8 @@ const answerOf = (store: ActorStoreService, lifetime: number, call: Call): Effec
   }
 }
 
-/** Returns the first elements that fit together, and at least one. */
-export const fitting = <A>(all: ReadonlyArray<A>, room: number, bytesOf: (one: A) => number): ReadonlyArray<A> => {
-  let bytes = 0
-  const end = all.findIndex((one, i) => (bytes += overheadBytes + bytesOf(one)) > room && i > 0)
-  return end < 0 ? all : all.slice(0, end)
-}
+const usageOf = ({ usage = Effect.succeed(undefined) }: ActorStoreService): Effect.Effect<Answer, ActorStoreError> =>
+  Effect.map(usage, (found) => ({ _tag: "Get", values: [found && encodeSync(usageCodec, found)] }))
 
 const rowBytes = ([key, value]: Page["rows"][number]): number => key.length + value.length
 

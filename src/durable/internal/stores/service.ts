@@ -5,7 +5,7 @@ import { briefly } from "../../../services/internal/replica/client/Reads.js"
 import type { OutcomeUnknown, ReadOptions, Unavailable } from "../../../services/ReplicatedStateMachine.js"
 import { bytesOf, checkCommit, checkCoordinate } from "./arguments.js"
 import type { Command, Result } from "./commands.js"
-import { pageOf, type ReadonlyRows, valueOf, verdictOf, viewOf } from "./machine.js"
+import { pagesOf, type ReadonlyRows, valueOf, verdictOf, viewOf } from "./machine.js"
 import { ActorStoreError, type ActorStoreService } from "./types.js"
 
 /** The part of a replica that a store uses. */
@@ -69,6 +69,6 @@ export const serviceOf = ({ propose, read }: Backend, settings: Settings): Actor
         ? commit(batches)
         : Effect.mapError(read((rows) => batches.map((batch) => verdictOf(rows, batch)), latest), failure)),
     get: (keys) => Effect.mapError(read((rows) => keys.map((key) => valueOf(rows, key)), local), failure),
-    scan: (ranges) => Effect.mapError(read((rows) => ranges.map((range) => pageOf(rows, range)), local), failure)
+    scan: (ranges) => Effect.mapError(read((rows) => pagesOf(rows, ranges), local), failure)
   }
 }

@@ -49,14 +49,15 @@ export interface Page {
 export interface Usage {
   readonly bytes: number
   readonly maxBytes: number
-  /** Whether a batch that makes the store grow is refused now. */
+  /** Whether a further row has no room now, or the batch that was refused last. Only a verdict is certain. */
   readonly isFull: boolean
   /** Estimated bytes of each table that has rows. A store may leave all out while it is less than 70 % full. */
   readonly tables: Partial<Record<Table, number>>
 }
 
 /**
- * The store, as one node reaches it. Each call ends within a few seconds. The caller repeats one that has failed.
+ * The store, as one node reaches it. Each call ends within a few seconds, but a read goes on while its rows arrive. The
+ * caller repeats one that has failed. The rows of one read may be those of different moments.
  *
  * `coordinate` and `commit` are linearizable for each partition and for each shared row. `get` and `scan` see at least
  * everything that was durable when a finished `coordinate` of this service began, the claims and writes of such a call,

@@ -46,6 +46,8 @@ export const areEqual = (a: ReadonlyArray<Ownership>, b: ReadonlyArray<Ownership
 export const idle = (store: ActorStoreService): Effect.Effect<ReadonlyArray<Ownership>, Failure> =>
   Effect.gen(function*() {
     const first = yield* viewOf(store)
+    // its host writes no heartbeats while it is idle, and cannot crash without the store
+    if (store.isExclusive === true && first.members.length > 0) return yield* inUse
     const before = new Map(first.members)
     for (let waited = 0; before.size > 0 && waited < watchMillis; waited += pollMillis) {
       yield* Durations.sleep(pollMillis)

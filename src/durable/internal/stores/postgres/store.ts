@@ -1,5 +1,6 @@
 /**
- * The store of durable actors in PostgreSQL. Each call is one statement, which calls a routine of `routines.ts`.
+ * The store of durable actors in PostgreSQL. Each write, and each portion of a read, is one statement. It
+ * calls a routine of `routines.ts`.
  *
  * A database goes back when a backup is restored, or an asynchronous standby is promoted. An owner would then write on
  * top of rows that are gone, or share its epoch with another node. So each view and each batch is compared with what
@@ -16,14 +17,16 @@ import { prepared } from "../../../../postgres/runner.js"
 import type { Query, Rows } from "../../../../postgres/sessions.js"
 import { codeOf, identifier, printable, replicationBarrier, server } from "../../../../postgres/sql.js"
 import type { Batch, Claim, Verdict, View, Write } from "../../../../protocols/durable-actors/Rows.js"
+import { overheadBytes } from "../../../../protocols/durable-actors/Rows.js"
 import { checkCommit, checkCoordinate } from "../arguments.js"
-import type { ActorStoreService } from "../types.js"
+import { readsInPortions } from "../portions.js"
+import type { ActorStoreService, Page } from "../types.js"
 import { ActorStoreError } from "../types.js"
 
 const maxCommitBytes = 8_388_608
 
-/** Bytes of the pages of one scan, unless their first rows have more. */
-const scanBytes = 4_194_304
+/** The largest answer to a read, apart from its last row. */
+const portionBytes = 4_194_304
 
 /** It sorts after each key. */
 const end = "\x7f"
@@ -55,6 +58,7 @@ interface Settings {
   readonly partitions: number
   readonly schema: string
   readonly timeoutMillis: number
+  readonly now: () => number
 }
 
 /** A claim that names the epoch which it begins. */
@@ -62,7 +66,8 @@ interface Change extends Claim {
   readonly next: number
 }
 
-export const callsOf = (runner: Runner, { partitions, schema, timeoutMillis }: Settings): Calls => {
+export const callsOf = (runner: Runner, settings: Settings): Calls => {
+  const { partitions, schema, timeoutMillis } = settings
   const limits = { partitions, maxCommitBytes }
   const statements = statementsOf(identifier(schema))
   const run: Run = (statement, ...values) => Effect.mapError(runner.run(statement, ...values), failure)
@@ -127,7 +132,7 @@ export const callsOf = (runner: Runner, { partitions, schema, timeoutMillis }: S
     coordinate: (writes, claims) =>
       checkCoordinate(limits, writes, claims) ?? change(writes, claims.map((one) => ({ ...one, next: one.epoch + 1 }))),
     commit: (batches) => checkCommit(limits, batches) ?? commit(batches),
-    ...readsOf(run, statements)
+    ...readsOf(run, statements, settings)
   }
 }
 
@@ -155,36 +160,49 @@ const argumentsOf = (
 
 type Run = (statement: Query, ...values: ReadonlyArray<unknown>) => Effect.Effect<Rows, ActorStoreError>
 
-const readsOf = (run: Run, statements: ReturnType<typeof statementsOf>): Pick<Calls, "get" | "scan"> => ({
-  get: (keys) =>
-    Effect.map(run(statements.get, column(keys, "table"), column(keys, "partition"), column(keys, "key")), (rows) => {
-      const values = keys.map((): Uint8Array | undefined => undefined)
-      for (const { data, place } of rows) if (data instanceof Uint8Array) values[Number(place) - 1] = plain(data)
-      return values
-    }),
-  scan: (ranges) =>
-    Effect.map(
-      run(
-        statements.scan,
-        column(ranges, "table"),
-        column(ranges, "partition"),
-        column(ranges, "after"),
-        ranges.map(({ before }) => before ?? end),
-        ranges.map(({ limit }) => Math.min(limit, 2 ** 31 - 1)),
-        Math.ceil(scanBytes / Math.max(ranges.length, 1))
-      ),
-      (rows) => {
-        const pages = ranges.map(() => ({ rows: [] as Array<readonly [string, Uint8Array]>, hasMore: false }))
-        for (const { data, place, row_key: key } of rows) {
-          const page = pages[Number(place) - 1]
-          if (page === undefined) continue // the only row of an answer without rows
-          if (data instanceof Uint8Array) page.rows.push([String(key), plain(data)])
-          else page.hasMore = true
+const readsOf = (run: Run, statements: ReturnType<typeof statementsOf>, { now, timeoutMillis }: Settings) =>
+  readsInPortions({
+    get: (keys, bytes) =>
+      Effect.map(
+        run(statements.get, column(keys, "table"), column(keys, "partition"), column(keys, "key"), bytes),
+        (rows) => {
+          const values = rows.map((): Uint8Array | undefined => undefined)
+          for (const { data, place } of rows) if (data instanceof Uint8Array) values[Number(place) - 1] = plain(data)
+          return values
         }
-        return pages
-      }
-    )
-})
+      ),
+    scan: (ranges, bytes) =>
+      Effect.map(
+        run(
+          statements.scan,
+          column(ranges, "table"),
+          column(ranges, "partition"),
+          column(ranges, "after"),
+          ranges.map(({ before }) => before ?? end),
+          ranges.map(({ limit }) => Math.min(limit, 2 ** 31 - 1)),
+          Math.ceil(bytes / ranges.length),
+          bytes
+        ),
+        (rows) => pagesOf(rows, ranges.length)
+      )
+  }, { maxBytes: portionBytes, slowMillis: timeoutMillis / 2, now })
+
+/** Returns the pages of the first ranges. The column `next` has the place of the following row, also if it was cut. */
+const pagesOf = (rows: Rows, ranges: number): ReadonlyArray<Page> => {
+  const { next, place: last } = rows.at(-1)!
+  const length = next === null ? ranges : Math.max(Number(last), Number(next) - 1)
+  const pages = Array.from({ length }, (_, i) => ({
+    rows: [] as Array<readonly [string, Uint8Array]>,
+    hasMore: i + 1 === next
+  }))
+  for (const { data, place, row_key: key } of rows) {
+    const page = pages[Number(place) - 1]
+    if (page === undefined) continue // the only row of an answer without rows
+    if (data instanceof Uint8Array) page.rows.push([String(key), plain(data)])
+    else page.hasMore = true
+  }
+  return pages
+}
 
 type Pairs<A> = ReadonlyArray<readonly [string, A]>
 
@@ -210,14 +228,25 @@ const columnsOf = (writes: ReadonlyArray<Write<Uint8Array>>): ReadonlyArray<unkn
 
 const parameters = (count: number): string => Array.from({ length: count }, (_, i) => `$${i + 1}`).join(", ")
 
-/** A read has at least one row, which finds a standby. It is answered when the synchronous standbys have its rows. */
-const read = (call: string): string =>
+/**
+ * A read has at least one row, which finds a standby. It is answered when the synchronous standbys have its rows.
+ *
+ * It ends after the row with which it reaches `bytes`. The server knows the length of a large value without reading it.
+ * This is no part of the routines, because a node of 0.3.0 does not start with tables of another version.
+ */
+const read = (call: string, order: string, size: string, bytes: string): string =>
   `SELECT standby, found.*, (SELECT ${replicationBarrier("true")}) AS barrier
-  FROM ${server} LEFT JOIN ${call} AS found ON true`
+  FROM ${server} LEFT JOIN (
+    SELECT *, lead(place) OVER earlier AS next, sum(${overheadBytes} + coalesce(${size}, 0)) OVER earlier AS spent
+    FROM ${call} WITH ORDINALITY
+    WINDOW earlier AS (ORDER BY ${order} ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING)
+  ) AS found ON coalesce(spent, 0) < ${bytes}::int`
 
 const statementsOf = (schema: string) => ({
   coordinate: prepared(`CALL ${schema}.coordinate(${parameters(10)}, NULL)`),
   commit: prepared(`CALL ${schema}.commit_batches(${parameters(14)}, NULL)`),
-  get: prepared(read(`${schema}.get_rows(${parameters(3)})`)),
-  scan: prepared(read(`${schema}.scan_rows(${parameters(6)})`))
+  get: prepared(read(`${schema}.get_rows(${parameters(3)})`, "place", "octet_length(data)", "$4")),
+  scan: prepared(
+    read(`${schema}.scan_rows(${parameters(6)})`, "ordinality", "length(row_key) + octet_length(data)", "$7")
+  )
 })
