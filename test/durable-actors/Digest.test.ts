@@ -1,4 +1,5 @@
-import { Chunk, Duration, HashMap, HashSet, Option, Schema } from "effect"
+import { Chunk, Duration, HashMap, HashSet, Option } from "effect"
+import * as Schema from "effect/Schema"
 import { describe, expect, it } from "vitest"
 import * as Actor from "../../src/actor/Actor.js"
 import type { Tagged } from "../../src/actor/internal/types.js"
@@ -41,7 +42,7 @@ class Point {
   constructor(readonly x: number) {}
 }
 const point: Codec.Codec<Point> = { encode: ({ x }, w) => w.number(x), decode: (r) => new Point(r.number()) }
-const PointSchema = Schema.instanceOf(Point).annotations({ [Codec.AnnotationId]: point })
+const PointSchema = Schema.declare((value) => value instanceof Point, { [Codec.AnnotationId]: point })
 
 interface Tree {
   readonly parts: ReadonlyArray<Tree>
@@ -77,7 +78,7 @@ const samples: Record<string, readonly [Schema.Schema.Any, ...ReadonlyArray<unkn
   option: [Schema.OptionFromSelf(Int), Option.some(1), Option.some(1), Option.some(2), Option.none()],
   union: [Schema.Union(Text, Int, Schema.Null), "1", "1", 1, null, ""],
   date: [Schema.DateFromSelf, new Date(5), new Date(5), new Date(6)],
-  duration: [Schema.DurationFromSelf, Duration.seconds(1), Duration.millis(1_000), Duration.seconds(2)],
+  duration: [Schema.Duration, Duration.seconds(1), Duration.millis(1_000), Duration.seconds(2)],
   bytes: [Schema.Uint8ArrayFromSelf, Uint8Array.of(1), Uint8Array.of(1), Uint8Array.of(1, 0), Uint8Array.of()],
   byHand: [PointSchema, new Point(1), new Point(1), new Point(2)],
   tree: [Tree, { parts: [] }, { parts: [] }, { parts: [{ parts: [] }] }]

@@ -61,8 +61,9 @@ export const isSameMessage = (
   }
   if (!format.isEarlier || own.hasChangingDefault) return true
   // the fields that the first one lacked must be absent, or have their defaults
-  const read = Either.try(() => type.read("message", { format: "", tag, bytes: translated }, format) as Tagged)
-  return Either.match(read, { onLeft: () => true, onRight: (back) => areEqual(digestOf(type, back), whole) })
+  const read = () => type.read("message", { format: "", tag, bytes: translated }, format) as Tagged // it is a message
+  const back = Either.getOrUndefined(Either.try(read))
+  return back === undefined || areEqual(digestOf(type, back), whole)
 }
 
 /** A class of messages of this release. */
