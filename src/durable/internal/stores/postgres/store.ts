@@ -234,8 +234,8 @@ const parameters = (count: number): string => Array.from({ length: count }, (_, 
  * It ends after the row with which it reaches `bytes`. The server knows the length of a large value without reading it.
  * This is no part of the routines, because a node of 0.3.0 does not start with tables of another version.
  */
-const read = (call: string, order: string, size: string, bytes: string): string =>
-  `SELECT standby, found.*, (SELECT ${replicationBarrier("true")}) AS barrier
+const read = (columns: string, call: string, order: string, size: string, bytes: string): string =>
+  `SELECT standby, ${columns}, (SELECT ${replicationBarrier("true")}) AS barrier
   FROM ${server} LEFT JOIN (
     SELECT *, lead(place) OVER earlier AS next, sum(${overheadBytes} + coalesce(${size}, 0)) OVER earlier AS spent
     FROM ${call} WITH ORDINALITY
@@ -245,8 +245,14 @@ const read = (call: string, order: string, size: string, bytes: string): string 
 const statementsOf = (schema: string) => ({
   coordinate: prepared(`CALL ${schema}.coordinate(${parameters(10)}, NULL)`),
   commit: prepared(`CALL ${schema}.commit_batches(${parameters(14)}, NULL)`),
-  get: prepared(read(`${schema}.get_rows(${parameters(3)})`, "place", "octet_length(data)", "$4")),
+  get: prepared(read("place, data", `${schema}.get_rows(${parameters(3)})`, "place", "octet_length(data)", "$4")),
   scan: prepared(
-    read(`${schema}.scan_rows(${parameters(6)})`, "ordinality", "length(row_key) + octet_length(data)", "$7")
+    read(
+      "place, row_key, data, next",
+      `${schema}.scan_rows(${parameters(6)})`,
+      "ordinality",
+      "length(row_key) + octet_length(data)",
+      "$7"
+    )
   )
 })
