@@ -1,7 +1,7 @@
-/** `synod simulate system` runs the production layers under faults, with a configuration that each seed draws. */
+/** `synod simulate system` and `durable` run production layers under faults, with a configuration that each seed draws. */
 import * as Effect from "effect/Effect"
 import process from "node:process"
-import { type Outcome, runRange } from "../swarm/run.js"
+import { type Outcome, type ProfileName, runRange } from "../swarm/run.js"
 import { type Report, Summary } from "../swarm/Summary.js"
 import { CheckFailed } from "./Errors.js"
 import * as Command from "./internal/arguments/command.js"
@@ -12,7 +12,6 @@ import { runInOrder, startWorker } from "./internal/simulate/pool.js"
 import { printJson, printLine, printNote, progress } from "./Output.js"
 
 const options = {
-  system: Options.argument("system").pipe(Options.withDescription("the word system")),
   seeds: seedsOption,
   workers: workersOption,
   trace: Options.boolean("trace").pipe(
@@ -21,53 +20,59 @@ const options = {
   json: Options.boolean("json").pipe(Options.withDescription("print one JSON object"))
 }
 
+const descriptions: Readonly<Record<ProfileName, string>> = {
+  system: "Run the production layers in virtual time under faults, with features and thresholds that each seed draws",
+  durable: "Run durable actors in virtual time under a dense load, with faults of machines, store and application"
+}
+
 /**
- * The command.
+ * Returns the command for a profile of the swarm.
  *
  * @category commands
  */
-export const simulateSystem = Command.make(
-  "simulate",
-  "Run the production layers in virtual time under faults, with features and thresholds that each seed draws",
-  options,
-  ({ json, seeds, trace, workers }) =>
-    Effect.gen(function*() {
-      const [from, to] = yield* seedRange(seeds)
-      const requested = to - from + 1
-      const bar = progress("seeds", json || trace ? 0 : requested)
-      const summary = new Summary()
-      const before = process.cpuUsage()
-      let isStopped = false
-      yield* Effect.forkScoped(Effect.map(stopSignal, () => isStopped = true))
-      yield* runInOrder<Outcome>({ from, to }, {
-        workers,
-        startWorker: () => startWorker("systemWorker.js", trace),
-        run: (chunk) => runRange(chunk, { trace }),
-        onResult: (outcome) => {
-          summary.add(outcome)
-          outcome.story.forEach(json ? printNote : printLine)
-          bar.tick()
-        },
-        isStopped: () => isStopped
-      }).pipe(Effect.ensuring(Effect.sync(bar.done)))
-      const { system, user } = process.cpuUsage(before)
-      const cpuMillis = Math.max(1, Math.round((user + system) / 1_000))
-      const report = summary.report()
-      const isInterrupted = report.seeds < requested
-      if (json) {
-        printJson({ protocol: "system", ...report, ...isInterrupted && { interrupted: true, requested }, cpuMillis })
-      } else human(report, cpuMillis)
-      const problems = [
-        ...isInterrupted ? [`interrupted after ${report.seeds} of ${requested} seeds`] : [],
-        ...report.failedSeeds > 0
-          ? [`${report.failedSeeds} of ${report.seeds} seeds failed; again: ${report.violations[0]?.replay}`]
-          : []
-      ]
-      if (problems.length > 0) {
-        return yield* new CheckFailed({ message: problems.join("; ") })
-      }
-    }).pipe(Effect.scoped)
-)
+export const simulateSystem = (profile: ProfileName) =>
+  Command.make(
+    "simulate",
+    descriptions[profile],
+    { word: Options.argument(profile).pipe(Options.withDescription(`the word ${profile}`)), ...options },
+    ({ json, seeds, trace, workers }) =>
+      Effect.gen(function*() {
+        const [from, to] = yield* seedRange(seeds)
+        const requested = to - from + 1
+        const bar = progress("seeds", json || trace ? 0 : requested)
+        const summary = new Summary(profile)
+        const before = process.cpuUsage()
+        let isStopped = false
+        yield* Effect.forkScoped(Effect.map(stopSignal, () => isStopped = true))
+        yield* runInOrder<Outcome>({ from, to }, {
+          workers,
+          startWorker: () => startWorker("systemWorker.js", { profile, trace }),
+          run: (chunk) => runRange(chunk, { profile, trace }),
+          onResult: (outcome) => {
+            summary.add(outcome)
+            outcome.story.forEach(json ? printNote : printLine)
+            bar.tick()
+          },
+          isStopped: () => isStopped
+        }).pipe(Effect.ensuring(Effect.sync(bar.done)))
+        const { system, user } = process.cpuUsage(before)
+        const cpuMillis = Math.max(1, Math.round((user + system) / 1_000))
+        const report = summary.report()
+        const isInterrupted = report.seeds < requested
+        if (json) {
+          printJson({ protocol: profile, ...report, ...isInterrupted && { interrupted: true, requested }, cpuMillis })
+        } else human(report, cpuMillis)
+        const problems = [
+          ...isInterrupted ? [`interrupted after ${report.seeds} of ${requested} seeds`] : [],
+          ...report.failedSeeds > 0
+            ? [`${report.failedSeeds} of ${report.seeds} seeds failed; again: ${report.violations[0]?.replay}`]
+            : []
+        ]
+        if (problems.length > 0) {
+          return yield* new CheckFailed({ message: problems.join("; ") })
+        }
+      }).pipe(Effect.scoped)
+  )
 
 const human = (report: Report, cpuMillis: number): void => {
   const { events, features, pairs, rareEvents, seeds, traceHash, violations, virtualMillis } = report

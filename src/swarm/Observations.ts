@@ -50,9 +50,9 @@ export class Observations {
     if (this.violations.length < maxViolations) this.violations.push({ property, detail, atMillis: this.now() })
   }
 
-  /** Repeats a check until it returns `undefined`. After `boundMillis`, its last text is a violation. */
+  /** Repeats a check until it returns `undefined`. After `boundMillis`, its last text is a violation. Its law may be named then. */
   eventually(
-    property: string,
+    property: string | (() => string),
     obstacle: Effect.Effect<string | undefined>,
     { boundMillis, pauseMillis }: { readonly boundMillis: number; readonly pauseMillis: number }
   ): Effect.Effect<void> {
@@ -62,7 +62,10 @@ export class Observations {
       const attempts = Effect.gen(function*() {
         while (violations.length === 0 && (last = yield* obstacle) !== undefined) yield* Effect.sleep(pauseMillis)
       })
-      const late = Effect.map(Effect.sleep(boundMillis), () => this.violation(property, `${last}`))
+      const late = Effect.map(
+        Effect.sleep(boundMillis),
+        () => this.violation(typeof property === "string" ? property : property(), `${last}`)
+      )
       return this.violations.length > 0 ? Effect.void : Effect.raceFirst(Effect.disconnect(attempts), late)
     })
   }

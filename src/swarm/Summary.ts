@@ -1,10 +1,7 @@
 /** The sum of the runs of a range of seeds. */
 import { Digest } from "../core/Canonical.js"
 import type { Violation } from "./Observations.js"
-import * as Operator from "./operator/Operator.js"
-import { foundations, groups, workloads } from "./parts.js"
-import type { Outcome } from "./run.js"
-import * as Watchdog from "./Watchdog.js"
+import { type Outcome, type ProfileName, profiles } from "./run.js"
 
 type Counts = { readonly [name: string]: number }
 
@@ -13,6 +10,8 @@ export interface Report {
   readonly events: number
   readonly virtualMillis: number
   readonly failedSeeds: number
+  /** The number of failed seeds, by the first law that each has violated. */
+  readonly failures: Counts
   /** Those of the first failed seeds. */
   readonly violations: ReadonlyArray<Violation & { readonly seed: number; readonly replay: string }>
   readonly traceHash: string
@@ -38,11 +37,12 @@ export class Summary {
   private readonly violations: Array<Report["violations"][number]> = []
   private readonly features = new Map<string, number>()
   private readonly pairs = new Map<string, number>()
-  private readonly rareEvents = new Map(
-    [Operator, Watchdog, ...foundations, ...workloads, ...groups].flatMap(({ rareEvents }) =>
-      rareEvents.map((name) => [name, 0])
-    )
-  )
+  private readonly failures = new Map<string, number>()
+  private readonly rareEvents: Map<string, number>
+
+  constructor(private readonly profile: ProfileName) {
+    this.rareEvents = new Map(profiles[profile].rareEvents.map((name) => [name, 0]))
+  }
 
   /** Call it in the order of the seeds. */
   add({ events, features, rareEvents, seed, traceHash, violations, virtualMillis }: Outcome): void {
@@ -56,14 +56,15 @@ export class Summary {
       add(this.features, one)
       for (const other of features) if (one < other) add(this.pairs, `${one} + ${other}`)
     }
+    if (violations[0] !== undefined) add(this.failures, violations[0].property)
     if (violations.length === 0 || ++totals.failedSeeds > maxListedSeeds) return
-    const replay = `synod simulate system --seeds ${seed} --trace`
+    const replay = `synod simulate ${this.profile} --seeds ${seed} --trace`
     for (const violation of violations) this.violations.push({ seed, ...violation, replay })
   }
 
   report(): Report {
-    const { digest, features, pairs, rareEvents, totals, violations } = this
+    const { digest, failures, features, pairs, rareEvents, totals, violations } = this
     const counts = { rareEvents: sorted(rareEvents), features: sorted(features), pairs: sorted(pairs) }
-    return { ...totals, violations, traceHash: digest.toString(), ...counts }
+    return { ...totals, failures: sorted(failures), violations, traceHash: digest.toString(), ...counts }
   }
 }

@@ -13,13 +13,14 @@ import { drawHardware, drawOptions, drawShape, withRoomFor } from "./configurati
 import { equality, healthOfAll, leadership } from "./convergence.js"
 import { Deployment } from "./Deployment.js"
 import { Draws } from "./Draws.js"
+import { durable } from "./durable/profile.js"
 import { maxDrift } from "./foundations/algorithms.js"
 import { leaks } from "./leaks.js"
 import { Observations, type Violation } from "./Observations.js"
-import { Operator } from "./operator/Operator.js"
+import { Operator, rareEvents as ofOperator } from "./operator/Operator.js"
 import { retire } from "./operator/TaskContext.js"
 import * as Parts from "./parts.js"
-import { Watchdog } from "./Watchdog.js"
+import { rareEvents as ofWatchdog, Watchdog } from "./Watchdog.js"
 import type { Configuration, Foundation, Plan, Run, Workload } from "./Workload.js"
 
 /** The result of one seed, as plain data. */
@@ -44,6 +45,35 @@ export interface Options {
   readonly maxTurns?: number
   readonly foundations?: ReadonlyArray<Foundation>
   readonly workloads?: ReadonlyArray<Workload>
+  /** Features and faults that are off in every run. */
+  readonly without?: ReadonlyArray<string>
+  /** Defaults to `system`. */
+  readonly profile?: ProfileName
+}
+
+export type ProfileName = "system" | "durable"
+
+/** What the seeds of a command draw from. */
+interface Profile {
+  /** The events that it counts. The report also lists those that never happened. */
+  readonly rareEvents: ReadonlyArray<string>
+  readonly perform: (
+    draws: Draws,
+    observations: Observations,
+    options: Options
+  ) => Effect.Effect<void, never, Scope.Scope>
+}
+
+export const profiles: Readonly<Record<ProfileName, Profile>> = {
+  system: {
+    rareEvents: [
+      ...ofOperator,
+      ...ofWatchdog,
+      ...[...Parts.foundations, ...Parts.workloads, ...Parts.groups].flatMap(({ rareEvents }) => rareEvents)
+    ],
+    perform: (...given) => perform(...given)
+  },
+  durable
 }
 
 /** A run that fails to make progress ends long before this. */
@@ -73,11 +103,12 @@ const runSeed = (seed: number, options: Options = {}): Effect.Effect<Outcome> =>
     const draws = drawsOf(seed)
     let now = () => 0
     const observations = new Observations(draws.fork("features"), () => now(), options.trace === true)
+    observations.exclude(options.without ?? [])
     const program = Effect.suspend(() => {
       // the Clock would give the code of a node the time of that node
       const { timers } = Globals.current() as Simulator<void, never> // the program runs in a simulation
       now = () => timers.now
-      return perform(draws, observations, options)
+      return profiles[options.profile ?? "system"].perform(draws, observations, options)
     })
     const schedule = {
       seed,

@@ -41,9 +41,11 @@ const orThrow = async <A, E>(effect: Effect.Effect<A, E>): Promise<A> => {
   return result.right
 }
 
-/** Whether "system" is the argument of `simulate`, and not the name of a folder for tapes. */
-const namesSystem = (words: ReadonlyArray<string>): boolean =>
-  words.some((word, at) => word === "system" && words[at - 1] !== "--tapes")
+/** Returns the profile of the swarm that is the argument of `simulate`, and not the name of a folder for tapes. */
+const profileIn = (words: ReadonlyArray<string>) =>
+  (["system", "durable"] as const).find((name) =>
+    words.some((word, at) => word === name && words[at - 1] !== "--tapes")
+  )
 
 /** Each command is loaded on request, because loading all of them takes longer than many commands run. */
 const commands = {
@@ -55,7 +57,8 @@ const commands = {
   admin: (words: ReadonlyArray<string>) =>
     import("../Admin.js").then(({ adminOf, chooser }): Loaded => ({ command: adminOf(words), chooser })),
   simulate: async (words: ReadonlyArray<string>): Promise<Loaded> => {
-    if (namesSystem(words)) return { command: (await import("../SimulateSystem.js")).simulateSystem }
+    const profile = profileIn(words)
+    if (profile !== undefined) return { command: (await import("../SimulateSystem.js")).simulateSystem(profile) }
     const [{ simulateOf }, { chooser, scenariosFor }] = await Promise.all([
       import("../Simulate.js"),
       import("./models/scenarioOptions.js")

@@ -7,6 +7,7 @@ import type * as Effect from "effect/Effect"
 import type * as Fiber from "effect/Fiber"
 import * as FiberRef from "effect/FiberRef"
 import type * as Runtime from "effect/Runtime"
+import { Ring } from "../../../actor/internal/Ring.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import type { Cancellable, Timer, Timers } from "./Timers.js"
 
@@ -18,6 +19,8 @@ export const currentProcess = FiberRef.unsafeMake<Process | undefined>(undefined
 /** The clock of a machine. It outlives its processes. */
 export class MachineClock {
   rate = 1
+  /** The virtual time up to which its process has computed. The clock shows that time until the others reach it. */
+  busyUntil = 0
   private offset = 0
   /** The virtual time of the last change, and the reading of `elapsed` at that time. */
   private since = 0
@@ -25,8 +28,13 @@ export class MachineClock {
 
   constructor(private readonly timers: Timers) {}
 
+  /** How far its process is ahead of the virtual time, in milliseconds. */
+  get lead(): number {
+    return Math.max(0, this.busyUntil - this.timers.now)
+  }
+
   private get run(): number {
-    return Math.floor((this.timers.now - this.since) * this.rate)
+    return Math.floor((this.timers.now + this.lead - this.since) * this.rate)
   }
 
   /** Milliseconds on a clock that is never set. */
@@ -39,7 +47,7 @@ export class MachineClock {
   }
 
   set(offset: number, rate: number): void {
-    this.base = this.elapsed
+    this.base = this.elapsed - Math.floor(this.lead * rate)
     this.since = this.timers.now
     this.offset = Math.round(offset)
     this.rate = rate
@@ -67,7 +75,7 @@ class ProcessTimer implements Cancellable {
   arm(): void {
     const { clock, host } = this.process
     this.timer?.cancel()
-    this.timer = host.timers.after((this.at - clock.elapsed) / clock.rate, this.onTime)
+    this.timer = host.timers.after(clock.lead + (this.at - clock.elapsed) / clock.rate, this.onTime)
   }
 
   cancel(): boolean {
@@ -98,6 +106,9 @@ export class Process {
   private readonly fibers = new Set<AnyFiber>()
   private sweepAt = tolerated
   private held: Array<() => void> = []
+  /** The end of the processor time that it has spent. Callbacks wait for it, and fibers that are ready do not. */
+  private work: Timer | undefined
+  private readonly backlog = new Ring<() => void>()
   private readonly origin: number
 
   constructor(readonly host: Host, readonly name: string, readonly clock: MachineClock) {
@@ -114,10 +125,37 @@ export class Process {
     return this.state === "running" && this.held.length === 0
   }
 
-  /** Runs a callback of the process: now, after the pause, or never. */
+  /** Runs a callback of the process: now, after the pause or the work, or never. */
   enter(run: () => void): void {
+    if (this.work === undefined) this.dispatch(run)
+    else this.backlog.push(run)
+  }
+
+  private dispatch(run: () => void): void {
     if (this.isRunning) this.host.within(this, run)
     else if (this.state !== "ended") this.held.push(run)
+  }
+
+  /** Lets the code that runs now take processor time. Its clocks advance at once, and its event loop is blocked. */
+  spend(millis: number): void {
+    if (this.state === "ended") return
+    this.clock.busyUntil = this.host.timers.now + this.clock.lead + Math.ceil(millis)
+    this.work ??= this.host.timers.after(this.clock.lead, this.catchUp)
+  }
+
+  /** Runs one waiting callback at a time, so that the fibers which it wakes come before the next one. */
+  private readonly catchUp = (): void => {
+    const { backlog, clock, host } = this
+    const next = clock.lead === 0 ? backlog.shift() : undefined
+    if (next !== undefined) this.dispatch(next)
+    const isBusy = this.state !== "ended" && (clock.lead > 0 || backlog.length > 0)
+    this.work = isBusy ? host.timers.after(clock.lead, this.catchUp) : undefined
+  }
+
+  /** Lets something leave the process when the virtual time has reached its clock, unless it ends before. */
+  emit(output: () => void): void {
+    if (this.work === undefined) return output()
+    this.host.timers.after(this.clock.lead, () => this.state === "ended" || output())
   }
 
   /** Starts a fiber of the process. It is interruptible, even if its creator is not. */
@@ -183,6 +221,9 @@ export class Process {
   end(): void {
     this.state = "ended"
     this.held = []
+    this.work?.cancel()
+    this.work = undefined
+    this.clock.busyUntil = 0
     for (const timer of this.timers) timer.cancel()
     this.fibers.clear()
   }

@@ -92,6 +92,10 @@ export class Machine {
     return present.isStopping ? "stopping" : present.runtime === undefined ? "starting" : "running"
   }
 
+  get process(): Process | undefined {
+    return this.present?.process
+  }
+
   /** The time of day of the test. */
   get now(): number {
     return this.surroundings.simulation.timers.now

@@ -187,7 +187,7 @@ export class Wires {
       send: (to, message) => {
         const send = () => this.simulation.within(undefined, () => endpoint.send(to, message))
         if (process.state === "paused") process.enter(send)
-        else send()
+        else process.emit(send)
       },
       reachable: (to) => !this.links.isCut(node, to) && endpoint.reachable(to),
       pause,

@@ -1,0 +1,115 @@
+/** The calls of clients, handlers and jobs. It records each with its outcome, and judges what one call can show. */
+import * as Effect from "effect/Effect"
+import * as DurableActor from "../../durable/DurableActor.js"
+import type { DurableActors } from "../../durable/DurableActors.js"
+import { refusals } from "../../durable/internal/errors.js"
+import type { Call, History } from "./History.js"
+import { Execute, Forward, Read, type Types } from "./messages.js"
+import { type Cell, describe, nameOf, type Operation } from "./Script.js"
+import type { Stage } from "./Setting.js"
+
+export const rareEvents = [
+  ...refusals.filter((reason) => reason !== "TooLarge" && reason !== "Unsupported"),
+  "Deadline",
+  "SessionExpired",
+  "StepFailed"
+]
+
+type Failure = DurableActor.Refused | DurableActor.StepFailed | DurableActor.OutcomeUnknown
+
+/** The key under which the history has the automatic key of an operation. */
+export const automaticKey = ({ id }: Operation): string => `automatic ${id}`
+
+export class Calls {
+  constructor(private readonly stage: Stage, private readonly history: History, private readonly types: Types) {}
+
+  /** Returns the error, or `undefined` after an answer. */
+  ask(operation: Operation, key?: string): Effect.Effect<string | undefined, never, DurableActors> {
+    const { history, stage: { violation } } = this
+    return Effect.flatMap(this.types.refTo(operation.cell), (ref) => {
+      const call = this.begin(operation, operation.way === "ask" ? automaticKey(operation) : key)
+      const floor = call.key === undefined ? history.floorOf(operation.cell) : 0
+      const answer = (id: number, outcome: "taken" | "failure"): undefined => {
+        const execution = history.execution(id)
+        this.end(call, outcome, `${id}`)
+        if (execution?.operation !== operation) violation("an answer belongs to its call", describe(operation))
+        else if (outcome === "taken") history.expose(id, "its caller")
+        else history.readings.push({ cell: operation.cell, floor, state: execution.previous })
+        call.answer = execution
+      }
+      return Effect.match(DurableActor.ask(ref, new Execute({ operation: operation.id, cause: 0 }), { key }), {
+        onSuccess: (id) => answer(id, "taken"),
+        onFailure: (error) => typeof error === "number" ? answer(error, "failure") : this.fail(call, error)
+      })
+    })
+  }
+
+  /** Tells the actor of an operation, or another one that forwards it. */
+  tell(operation: Operation, key?: string, via?: Cell): Effect.Effect<string | undefined, never, DurableActors> {
+    return Effect.flatMap(this.types.refTo(via ?? operation.cell), (ref) => {
+      const call = this.begin(operation, key)
+      const fields = { operation: operation.id }
+      const message = via === undefined ? new Execute({ ...fields, cause: 0 }) : new Forward(fields)
+      return Effect.match(DurableActor.tell(ref, message, { key }), {
+        onSuccess: () => void this.end(call, "taken", "told"),
+        onFailure: (error) => this.fail(call, error)
+      })
+    })
+  }
+
+  /** Returns the state of an actor, or the error. */
+  read(cell: Cell): Effect.Effect<number | string, never, DurableActors> {
+    const { history, stage: { violation } } = this
+    return Effect.flatMap(this.types.refTo(cell), (ref) => {
+      const floor = history.floorOf(cell)
+      return Effect.match(DurableActor.ask(ref, new Read()), {
+        onSuccess: (state) => {
+          history.readings.push({ cell, floor, state })
+          history.expose(state, "a read")
+          return state
+        },
+        onFailure: (error) => {
+          if (error._tag === "Refused" && error.reason === "Full") violation("a full store serves reads", nameOf(cell))
+          if (error._tag === "StepFailed") violation("a step fails for a reason", error.message)
+          return error.message
+        }
+      })
+    })
+  }
+
+  private begin(operation: Operation, key: string | undefined): Call {
+    const call: Call = { operation, key, startedAt: this.stage.now(), outcome: "unknown" }
+    this.history.calls.push(call)
+    this.stage.tell(`a call of ${describe(operation)} begins${key === undefined ? "" : ` with the key ${key}`}`)
+    return call
+  }
+
+  private end(call: Call, outcome: Call["outcome"], text: string): void {
+    call.outcome = outcome
+    this.stage.tell(`a call of ${describe(call.operation)} ends: ${text}`)
+  }
+
+  private fail(call: Call, error: Failure): string {
+    const { count, violation } = this.stage
+    const reason = error._tag === "StepFailed" ? error._tag : error.reason
+    count(reason)
+    this.end(call, error._tag === "OutcomeUnknown" ? "unknown" : "declined", error.message)
+    if (!this.isExplained(call, reason)) {
+      violation("a call fails for a reason", `${describe(call.operation)}: ${error.message}`)
+    }
+    return error.message
+  }
+
+  private isExplained({ key, operation, startedAt }: Call, reason: string): boolean {
+    const { history } = this
+    const failed = history.executionsOf(operation).filter(({ hasFailed }) => hasFailed)
+    switch (reason) {
+      case "StepFailed":
+        return failed.some((execution) => execution.startedAt >= startedAt)
+      case "KeyReused":
+        return failed.length > 0 || history.calls.some((other) => other.key === key && other.operation !== operation)
+      default:
+        return reason !== "TooLarge" && reason !== "Unsupported"
+    }
+  }
+}

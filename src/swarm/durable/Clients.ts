@@ -1,0 +1,172 @@
+/** The load of a run: callers, subscribers, and an operator who sends dead letters again. */
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import * as Stream from "effect/Stream"
+import * as DurableActor from "../../durable/DurableActor.js"
+import * as DurableActors from "../../durable/DurableActors.js"
+import { together } from "../workloads/callers.js"
+import type { Parts } from "./Cells.js"
+import type { Cluster } from "./Cluster.js"
+import type { Subscriber } from "./History.js"
+import { Execute, Job } from "./messages.js"
+import { type Cell, describe, isDeletion, nameOf, type Operation } from "./Script.js"
+import type { Stage } from "./Setting.js"
+
+export const rareEvents = ["burst", "shared key", "repeated key", "EventsLost", "dead letter", "discarded letter"]
+
+export class Clients {
+  /** The dead letters that a call has removed. */
+  private readonly removed = new Set<string>()
+
+  constructor(private readonly stage: Stage, private readonly cluster: Cluster, private readonly parts: Parts) {}
+
+  anywhere<A>(effect: Effect.Effect<A, never, DurableActors.DurableActors>) {
+    return Effect.suspend(() => this.cluster.at(this.stage.draws.pick(this.cluster.names), effect))
+  }
+
+  /** Begins about this many requests within a time, whether or not the earlier ones have ended, and waits for them. */
+  load(requests: number, duration: number): Effect.Effect<void> {
+    const { draws } = this.stage
+    const times = Array.from({ length: requests }, () => draws.between(0, duration))
+    // requests at the same instant meet in one commit
+    const grain = draws.pick([1, 1, Math.ceil(duration / 30)])
+    return together(times.map((time) => Effect.delay(Effect.suspend(() => this.request()), time - time % grain)))
+  }
+
+  private request(): Effect.Effect<unknown> {
+    const { parts: { calls, script }, stage: { allows, draws } } = this
+    const cell = draws.pick(script.cells)
+    const kind = draws.between(0, 99)
+    if (kind < 15) return this.anywhere(calls.read(cell))
+    if (kind < 19 && allows("bursts")) return this.burst(cell)
+    const operation = script.draw(cell, "call", 2)
+    if (kind < 25) return this.anywhere(calls.tell(operation, undefined, draws.pick(script.cells)))
+    if (kind < 55 && allows("keys")) return this.keyed(operation)
+    return this.anywhere(Effect.zipRight(this.call(operation), kind % 4 === 0 ? calls.read(cell) : Effect.void))
+  }
+
+  /** Some callers give up early. */
+  private call(operation: Operation, key?: string): Effect.Effect<unknown, never, DurableActors.DurableActors> {
+    const { parts: { calls }, stage: { allows, draws, setting: { tempo } } } = this
+    const call = draws.chance(0.25) ? calls.tell(operation, key) : calls.ask(operation, key)
+    return allows("interruptions") && draws.chance(0.1) ? Effect.timeoutOption(call, draws.size(1, tempo)) : call
+  }
+
+  /** Many calls or sends for one receiver at once. */
+  private burst(cell: Cell): Effect.Effect<unknown> {
+    const { parts: { calls, script }, stage: { count, draws, used } } = this
+    const hasSends = draws.chance(0.5)
+    const sender = draws.pick(script.cells)
+    count("burst")
+    used("bursts")
+    const operations = Array.from({ length: draws.size(3, 16) }, () => {
+      if (!hasSends) return script.draw(cell, "call", draws.between(0, 1))
+      const operation = script.plain(sender, "call")
+      operation.actions = [0, 1].map(() => ({ _tag: "Send", next: script.draw(cell, "send", 0, operation) }))
+      return operation
+    })
+    return this.anywhere(together(operations.map((operation) => calls.ask(operation))))
+  }
+
+  /** Calls with one key: at the same moment, later, and with another message. */
+  private keyed(operation: Operation): Effect.Effect<unknown> {
+    const { parts: { script }, stage: { count, draws, setting: { options, tempo }, used } } = this
+    const key = `key ${operation.id}`
+    const [copies, repetitions] = [draws.pick([1, 1, 2, 3]), draws.pick([0, 1, 1, 2])]
+    used("keys")
+    return Effect.gen(this, function*() {
+      if (copies > 1) count("shared key")
+      yield* together(Array.from({ length: copies }, () => this.anywhere(this.call(operation, key))))
+      for (let i = 0; i < repetitions; i++) {
+        const isLate = options.keyLifetime < 20 * tempo && draws.chance(0.3)
+        yield* Effect.sleep(
+          isLate ? draws.between(options.keyLifetime >> 1, options.keyLifetime) : draws.size(1, 8 * tempo)
+        )
+        count("repeated key")
+        yield* this.anywhere(this.call(draws.chance(0.1) ? script.plain(operation.cell, "call") : operation, key))
+      }
+    })
+  }
+
+  /** Follows the events of some actors, and moves to another node when its own ends. */
+  readonly subscribe: Effect.Effect<void, never, Scope.Scope> = Effect.gen(this, function*() {
+    const { parts: { history, script }, stage: { draws, setting: { tempo } } } = this
+    for (let left = draws.between(1, 4); left > 0; left--) {
+      const subscriber: Subscriber = { cell: draws.pick(script.cells.slice(0, 3)), last: 0, events: [] }
+      const visit = Effect.suspend(() =>
+        Effect.delay(this.anywhere(this.follow(subscriber)), draws.size(1, Math.min(4 * tempo, 5_000)))
+      )
+      history.subscribers.push(subscriber)
+      yield* Effect.forkScoped(Effect.forever(visit))
+    }
+  })
+
+  private follow(subscriber: Subscriber) {
+    const { parts: { history, types }, stage: { violation } } = this
+    const { cell } = subscriber
+    const onEvent = ({ event, number }: DurableActor.Numbered<number>): void => {
+      if (number !== ++subscriber.last) violation("events have no gap", `${nameOf(cell)} continues with ${number}`)
+      subscriber.events.push([number, event])
+      history.expose(event, "a subscriber")
+    }
+    return types.refTo(cell).pipe(
+      Effect.flatMap((ref) =>
+        Stream.runForEach(
+          DurableActor.events(ref, { after: subscriber.last }),
+          (one) => Effect.sync(() => onEvent(one))
+        )
+      ),
+      Effect.catchAll((error) => Effect.sync(() => error._tag === "EventsLost" && this.skip(subscriber, error)))
+    )
+  }
+
+  private skip(subscriber: Subscriber, { after, first, last, message }: DurableActor.EventsLost): void {
+    const { parts: { history }, stage: { count, setting: { keptEvents }, violation } } = this
+    const wasDeleted = history.executions.some(({ operation: { actions, cell } }) =>
+      cell === subscriber.cell && actions.some(isDeletion)
+    )
+    count("EventsLost")
+    if (after + 1 >= first || (last - first + 1 < keptEvents && !wasDeleted)) violation("events are kept", message)
+    subscriber.last = first - 1
+  }
+
+  /** Removes the dead letters of the well-behaved actors. Most are sent again, by two calls at once. */
+  readonly tidy: Effect.Effect<unknown> = this.anywhere(Effect.gen(this, function*() {
+    const letters = yield* Effect.orElseSucceed(Stream.runCollect(DurableActors.deadLetters), () => [])
+    const own = [...letters].filter(({ type }) => type !== "Rogue")
+    yield* together(own.map((letter) => this.remove(letter)))
+  }))
+
+  private remove(letter: DurableActors.DeadLetter) {
+    const { parts: { history, script }, removed, stage: { count, draws, tell, violation } } = this
+    const { cause, key, message } = letter
+    const id: unknown = message && Reflect.get(message, "operation")
+    const operation = typeof id === "number" ? script.operations[id] : undefined
+    const isDiscarded = operation?.way === "send" && draws.chance(0.15)
+    count(isDiscarded ? "discarded letter" : "dead letter")
+    tell(`the dead letter ${key} of ${operation ? describe(operation) : letter.tag} is removed: ${cause}`)
+    if (operation !== undefined) {
+      history.dead.add(operation)
+      if (isDiscarded) history.discarded.add(operation)
+    }
+    if (!this.isDeserved(letter, operation)) {
+      violation("innocent messages live", `${operation ? describe(operation) : letter.tag}: ${cause}`)
+    }
+    const removal = Effect.map(isDiscarded ? DurableActors.discard(key) : DurableActors.resend(key), (isRemoved) => {
+      if (isRemoved && removed.has(key)) violation("a dead letter is removed once", key)
+      if (isRemoved) removed.add(key)
+    })
+    return together(Effect.replicate(Effect.ignore(removal), draws.between(1, 2)))
+  }
+
+  private isDeserved({ cause, message }: DurableActors.DeadLetter, operation: Operation | undefined): boolean {
+    const { parts: { history }, stage: { setting: { attempts, options: { maxJobAttempts = 20 } } } } = this
+    if (/outboxCapacity|maxOutboxBytes/.test(cause)) return true
+    if (operation === undefined) return false
+    if (message instanceof Job) {
+      return Math.min(operation.work!.failures, history.attempts.get(operation) ?? 0) >= maxJobAttempts
+    }
+    const crashes = history.executionsOf(operation).filter(({ hasFailed }) => hasFailed).length
+    return message instanceof Execute && crashes >= (operation.mishap?.kind === "failure" ? 1 : attempts)
+  }
+}

@@ -1,0 +1,91 @@
+/** The nodes of a run. It starts them, runs effects at them, and reports their defects, errors and leaks. */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import type * as Option from "effect/Option"
+import type * as Scope from "effect/Scope"
+import * as ActorStore from "../../durable/ActorStore.js"
+import type { DurableActors } from "../../durable/DurableActors.js"
+import { machineOf } from "../../lab/testing/internal/nodes/cluster.js"
+import type { Machine } from "../../lab/testing/internal/nodes/Machine.js"
+import type { Process } from "../../lab/testing/internal/Process.js"
+import * as Nodes from "../../lab/testing/Nodes.js"
+import type { Stage } from "./Setting.js"
+import type { SharedStore } from "./SharedStore.js"
+
+/** The crashes that the application plants, and those with which the runtime enforces a limit. */
+export const expectedCrash = /planted|maxStepBytes|outboxCapacity|maxOutboxBytes/
+
+export class Cluster {
+  readonly nodes = new Map<string, Nodes.Node<DurableActors>>()
+
+  private constructor(private readonly stage: Stage, readonly network: Nodes.Cluster) {}
+
+  static make(stage: Stage): Effect.Effect<Cluster, never, Scope.Scope> {
+    const { tell, violation } = stage
+    const network = Nodes.make({
+      allowsDefect: (defect, node) => {
+        if (!expectedCrash.test(String(defect))) violation("no defect", `${node}: ${Cause.pretty(Cause.die(defect))}`)
+        return true
+      },
+      onEvent: ({ kind, leaks, node, text }) => {
+        tell(kind === "link" || kind === "fail" ? text : `${node} ${text}`)
+        if (kind === "fail") violation("nodes start", text)
+        // Effect does not cancel a sleep whose fiber is interrupted just as it begins
+        const leaked = [...leaks?.fibers ?? [], ...leaks?.timers.filter((timer) => !timer.startsWith("a sleep")) ?? []]
+        if (leaked.length > 0) violation("no leak", `${node} has left behind: ${leaked.join("; ")}`)
+      }
+    })
+    return Effect.map(network, (made) => new Cluster(stage, made))
+  }
+
+  /** Starts all nodes, each with the right time of day. */
+  start(
+    store: SharedStore,
+    actorsOf: (process: Process) => Layer.Layer<DurableActors, unknown, ActorStore.ActorStore>
+  ) {
+    const { beginning, callers, hosts, remote } = this.stage.setting
+    const replicas = hosts.filter((host) => !remote.includes(host))
+    return Effect.forEach([...hosts, ...callers], (name) =>
+      Effect.gen(this, function*() {
+        const blank = yield* this.network.start(name, Layer.empty)
+        const layer = Layer.suspend(() => {
+          const process = machineOf(blank).process! // it builds this layer
+          const own = remote.includes(name) ? ActorStore.layerRemote({ node: name, replicas }) : store.layer(process)
+          return actorsOf(process).pipe(Layer.provide(own), Layer.provide(Logger.add(this.loggerOf(name))))
+        })
+        yield* blank.skew({ offsetMillis: beginning })
+        this.nodes.set(name, yield* blank.restart({ layer }))
+      }), { discard: true })
+  }
+
+  private loggerOf(node: string): Logger.Logger<unknown, void> {
+    return Logger.make(({ cause, logLevel, message }) => {
+      const text = [message, ...Cause.isEmpty(cause) ? [] : [Cause.squash(cause)]].join(": ")
+      this.stage.tell(`${node} logs ${logLevel.label}: ${text}`)
+      if (logLevel._tag === "Error") this.stage.violation("no defect", `${node}: ${text}`)
+    })
+  }
+
+  get names(): ReadonlyArray<string> {
+    return [...this.nodes.keys()]
+  }
+
+  machine(name: string): Machine {
+    return machineOf(this.nodes.get(name)!) // names come from the setting
+  }
+
+  /** Starts a node unless it has a process. */
+  revive(name: string): void {
+    if (this.machine(name).process === undefined) this.machine(name).restart()
+  }
+
+  /** Runs an effect at a node. Returns `None` if the node is down, or ends first. */
+  at<A>(name: string, effect: Effect.Effect<A, never, DurableActors>): Effect.Effect<Option.Option<A>> {
+    return Effect.catchAllCause(Effect.asSome(this.nodes.get(name)!.run(effect)), (cause) => {
+      if (Cause.isDie(cause)) this.stage.violation("no defect", `at ${name}: ${Cause.pretty(cause)}`)
+      return Effect.succeedNone
+    })
+  }
+}

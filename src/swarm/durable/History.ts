@@ -1,0 +1,96 @@
+/**
+ * What the handlers, the callers and the subscribers of a run have seen.
+ *
+ * Each execution of a handler gets a number, which becomes the state of its actor, and remembers the state that it
+ * found. So the last state of an actor names the whole chain of its committed executions, while the state stays small.
+ */
+import type { Cell, Operation } from "./Script.js"
+
+export interface Execution {
+  /** From 1. Numbers grow along each chain. */
+  readonly id: number
+  readonly operation: Operation
+  /** The state that it found. The initial state is 0. */
+  readonly previous: number
+  /** The execution that has sent its message. It is 0 for a call. */
+  readonly cause: number
+  readonly startedAt: number
+  /** When it called `self`. */
+  actedAt: number
+  /** The numbers of its events. */
+  readonly events: Array<number>
+  hasFailed: boolean
+}
+
+export interface Call {
+  readonly operation: Operation
+  readonly key: string | undefined
+  readonly startedAt: number
+  /** `taken` is an answer, or the end of a `tell`. `declined` is a refusal or a crash. */
+  outcome: "unknown" | "taken" | "failure" | "declined"
+  /** The execution that has given the answer or the failure. */
+  answer?: Execution | undefined
+}
+
+export interface Reading {
+  readonly cell: Cell
+  /** The latest execution that was known to be committed when the call began. */
+  readonly floor: number
+  readonly state: number
+}
+
+export interface Subscriber {
+  readonly cell: Cell
+  last: number
+  readonly events: Array<readonly [number: number, execution: number]>
+}
+
+export class History {
+  readonly executions: Array<Execution> = []
+  readonly calls: Array<Call> = []
+  readonly readings: Array<Reading> = []
+  readonly subscribers: Array<Subscriber> = []
+  /** The executions that something outside of their actor has seen, and what that was. */
+  readonly exposed = new Map<number, string>()
+  /** The operations whose messages were dead letters, and those of them that may have been discarded. */
+  readonly dead = new Set<Operation>()
+  readonly discarded = new Set<Operation>()
+  /** The number of attempts of the job that returns each operation. */
+  readonly attempts = new Map<Operation, number>()
+  private readonly byOperation = new Map<Operation, Array<Execution>>()
+  private readonly floors = new Map<Cell, number>()
+
+  begin(operation: Operation, previous: number, cause: number, startedAt: number): Execution {
+    const id = this.executions.length + 1
+    const execution = { id, operation, previous, cause, startedAt, actedAt: startedAt, events: [], hasFailed: false }
+    this.executions.push(execution)
+    append(this.byOperation, operation, execution)
+    return execution
+  }
+
+  execution(id: number): Execution | undefined {
+    return this.executions[id - 1]
+  }
+
+  executionsOf(operation: Operation): ReadonlyArray<Execution> {
+    return this.byOperation.get(operation) ?? []
+  }
+
+  /** Notes that an execution must be committed. */
+  expose(id: number, witness: string): void {
+    const cell = this.execution(id)?.operation.cell
+    if (cell === undefined || this.exposed.has(id)) return
+    this.exposed.set(id, witness)
+    this.floors.set(cell, Math.max(id, this.floorOf(cell)))
+  }
+
+  floorOf(cell: Cell): number {
+    return this.floors.get(cell) ?? 0
+  }
+}
+
+export const append = <K, V>(groups: Map<K, Array<V>>, key: K, value: V): void => {
+  const group = groups.get(key)
+  if (group === undefined) groups.set(key, [value])
+  else group.push(value)
+}

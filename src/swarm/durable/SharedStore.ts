@@ -1,0 +1,133 @@
+/**
+ * One store in memory that all nodes reach like a database. A request that has left its node takes effect whatever
+ * becomes of that node. Until the healing, delays have a long tail, and a call that has failed may take effect later.
+ */
+import * as Effect from "effect/Effect"
+import * as Exit from "effect/Exit"
+import * as Layer from "effect/Layer"
+import * as NodeId from "../../core/NodeId.js"
+import { checkCommit } from "../../durable/internal/stores/arguments.js"
+import { makeMemory } from "../../durable/internal/stores/memory.js"
+import { serve } from "../../durable/internal/stores/server.js"
+import { ActorStore, ActorStoreError, type ActorStoreService } from "../../durable/internal/stores/types.js"
+import type { Process } from "../../lab/testing/internal/Process.js"
+import { Network } from "../../network/Network.js"
+import type { Table } from "../../protocols/durable-actors/Rows.js"
+import type { Stage } from "./Setting.js"
+
+export const rareEvents = ["slow call of the store", "lost request", "lost reply", "late write", "fenced commit"]
+
+/** The size of a store that can fill. Ballast takes all but the room that a fault leaves. */
+const maxBytes = 2_000_000
+
+const broken = Exit.fail(new ActorStoreError({ detail: "the connection has ended" }))
+
+export class SharedStore {
+  /** The nodes that cannot reach it. */
+  readonly cutOff = new Set<string>()
+  /** The number of failed calls that will still take effect. */
+  lateWrites = 0
+  private memory: ActorStoreService | undefined
+  private readonly usualMillis: number
+  private readonly tail: number
+  private readonly loss: number
+  private readonly pageRows: number
+
+  constructor(private readonly stage: Stage) {
+    const { allows, draws, setting: { tempo } } = stage
+    this.usualMillis = draws.size(1, Math.min(50, tempo / 25))
+    this.tail = allows("slow store") ? draws.pick([0.01, 0.03, 0.1]) : 0
+    this.loss = allows("failing store") ? draws.pick([0.01, 0.05, 0.15]) : 0
+    this.pageRows = allows("tiny pages") ? draws.between(1, 3) : Infinity
+  }
+
+  /** The store as one process reaches it. */
+  layer(process: Process): Layer.Layer<ActorStore, unknown, Network> {
+    const { allows, setting: { maxCommitBytes, partitions, remote }, violation } = this.stage
+    return Layer.scoped(
+      ActorStore,
+      Effect.gen(this, function*() {
+        const own = { node: NodeId.make(process.name), network: yield* Network, partitions, maxCommitBytes }
+        const limit = allows("full store") ? maxBytes : undefined
+        const made = yield* makeMemory({ ...own, maxBytes: limit, maxCommitBytes: 2 * maxBytes })
+        const memory = this.memory ??= made
+        const store: ActorStoreService = {
+          ...memory,
+          ...own,
+          coordinate: (...given) => this.call(process, true, () => memory.coordinate(...given)),
+          commit: (batches) => {
+            const refusal = checkCommit(own, batches)
+            if (refusal !== undefined) violation("commits are valid", Effect.runSync(Effect.flip(refusal)).detail)
+            return this.call(process, true, () =>
+              Effect.tap(memory.commit(batches), (verdicts) => {
+                if (verdicts.includes("Fenced")) this.stage.count("fenced commit")
+              }))
+          },
+          get: (keys) => this.call(process, false, () => memory.get(keys)),
+          scan: (ranges) =>
+            this.call(
+              process,
+              false,
+              () => memory.scan(ranges.map((range) => ({ ...range, limit: Math.min(range.limit, this.pageRows) })))
+            )
+        }
+        if (remote.length > 0) yield* serve(store)
+        return store
+      })
+    )
+  }
+
+  private call<A>(process: Process, isWrite: boolean, request: () => Effect.Effect<A, ActorStoreError>) {
+    const { after, count, draws, isHealed, setting: { tempo } } = this.stage
+    return Effect.async<A, ActorStoreError>((resume) => {
+      const reply = (exit: Exit.Exit<A, ActorStoreError>) =>
+        after(this.delay(), () => process.enter(() => resume(exit)))
+      const arrive = (): void => {
+        if (this.cutOff.has(process.name)) return reply(broken)
+        if (isHealed() || !draws.chance(this.loss)) return reply(Effect.runSyncExit(request()))
+        const fate = isWrite ? draws.pick(["lost request", "lost reply", "late write"]) : "lost request"
+        count(fate)
+        reply(broken)
+        if (fate === "lost reply") Effect.runSyncExit(request())
+        if (fate !== "late write") return
+        this.lateWrites++
+        after(draws.size(tempo / 20, 12 * tempo), () => {
+          this.lateWrites--
+          Effect.runSyncExit(request())
+        })
+      }
+      if (process.state !== "ended") process.emit(() => after(this.delay(), arrive))
+    })
+  }
+
+  private delay(): number {
+    const { count, draws, isHealed, setting: { tempo } } = this.stage
+    if (isHealed() || !draws.chance(this.tail)) return draws.between(0, this.usualMillis)
+    count("slow call of the store")
+    return draws.size(this.usualMillis, 6 * tempo)
+  }
+
+  /** Makes the store full at this size, or gives all of its room back. */
+  limit(bytes: number | undefined): void {
+    const value = bytes === undefined ? undefined : new Uint8Array(maxBytes - bytes)
+    this.look((memory) => memory.coordinate([{ table: "schemas", key: "~ballast", value }], []))
+  }
+
+  /** Returns the keys of a table, in all partitions. */
+  keysOf(table: Table): ReadonlyArray<string> {
+    const ranges = Array.from(
+      { length: this.stage.setting.partitions },
+      (_, partition) => ({ table, partition, after: "", before: undefined, limit: 10_000 })
+    )
+    return this.look((memory) => memory.scan(ranges))?.flatMap(({ rows }) => rows.map(([key]) => key)) ?? []
+  }
+
+  /** The epoch of each partition. */
+  get epochs(): ReadonlyArray<number> {
+    return this.look((memory) => memory.coordinate([], []))?.partitions.map(({ epoch }) => epoch) ?? []
+  }
+
+  private look<A>(f: (memory: ActorStoreService) => Effect.Effect<A, ActorStoreError>): A | undefined {
+    return this.memory && Effect.runSync(f(this.memory))
+  }
+}

@@ -1,0 +1,42 @@
+/** The declarations of the well-behaved actors. */
+import * as Effect from "effect/Effect"
+import * as Schema from "effect/Schema"
+import * as Actor from "../../actor/Actor.js"
+import * as Supervision from "../../actor/Supervision.js"
+import * as DurableActor from "../../durable/DurableActor.js"
+import type { Cell } from "./Script.js"
+import type { Setting } from "./Setting.js"
+
+const fields = { operation: Schema.Int, cause: Schema.Int }
+
+/** Executes an operation. The answer and the failure are the number of the execution. */
+export class Execute extends Actor.Request("Execute", { payload: fields, success: Schema.Int, failure: Schema.Int }) {}
+/** Sends `Execute` to the actor of the operation, in a step that leaves the state as it is. */
+export class Forward extends Actor.Message("Forward", { operation: Schema.Int }) {}
+export class Read extends Actor.Request("Read", { success: Schema.Int }) {}
+export class Job extends Actor.Message("Job", fields) {}
+export class Pulse extends Actor.Message("Pulse") {}
+class Wake extends Actor.Message("Wake") {}
+
+const State = Schema.Struct({ last: Schema.Int, padding: Schema.String })
+export type State = typeof State.Type
+
+export const declare = ({ attempts, keptEvents }: Setting) => {
+  const options = {
+    messages: [Execute, Forward, Read],
+    private: [Pulse, Wake],
+    jobs: [Job],
+    state: State,
+    events: Schema.Int,
+    keptEvents,
+    initial: () => ({ last: 0, padding: "" }),
+    ...attempts === 1 && { supervision: Supervision.resume }
+  } as const
+  const types = {
+    Cell: DurableActor.make("Cell", options),
+    Sentinel: DurableActor.make("Sentinel", { ...options, singletons: ["singleton"], onWake: () => new Wake() })
+  }
+  return { ...types, refTo: ({ id, type }: Cell) => Effect.suspend(() => DurableActor.ref(types[type], id)) }
+}
+
+export type Types = ReturnType<typeof declare>

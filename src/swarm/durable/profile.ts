@@ -1,0 +1,229 @@
+/**
+ * The durable profile of the swarm: a dense load on durable actors, with one store in memory and no consensus.
+ *
+ * ```
+ * draw -> load and faults -> heal -> settle -> one abuse -> settle -> idle -> judge -> stop the nodes
+ * ```
+ */
+import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
+import type * as Scope from "effect/Scope"
+import * as DurableActors from "../../durable/DurableActors.js"
+import * as Fibers from "../../edition/Fibers.js"
+import * as Globals from "../../lab/testing/internal/Globals.js"
+import type { Simulation } from "../../lab/testing/internal/Simulator.js"
+import type { Draws } from "../Draws.js"
+import type { Observations } from "../Observations.js"
+import { together } from "../workloads/callers.js"
+import { Calls, rareEvents as ofCalls } from "./Calls.js"
+import { Cells, type Parts, rareEvents as ofCells } from "./Cells.js"
+import { Clients, rareEvents as ofClients } from "./Clients.js"
+import { Cluster } from "./Cluster.js"
+import { Faults, rareEvents as ofFaults } from "./Faults.js"
+import { History } from "./History.js"
+import { judgeCalls, missingCalls } from "./judges/calls.js"
+import { Chains, type Finding } from "./judges/Chains.js"
+import { judgeEffects, missingEffects } from "./judges/effects.js"
+import { type Calendar, judgeReminders, missingReminders } from "./judges/reminders.js"
+import { type Allowance, excess } from "./judges/size.js"
+import { declare } from "./messages.js"
+import { Rogues } from "./Rogues.js"
+import { type Cell, nameOf, reminderNames, Script } from "./Script.js"
+import { day, drawSetting, minute, type Setting, type Stage } from "./Setting.js"
+import { rareEvents as ofStore, SharedStore } from "./SharedStore.js"
+import { Siege } from "./Siege.js"
+
+export const durable = {
+  rareEvents: [...ofCalls, ...ofCells, ...ofClients, ...ofFaults, ...ofStore],
+  perform: (draws: Draws, observations: Observations): Effect.Effect<void, never, Scope.Scope> =>
+    Effect.gen(function*() {
+      const setting = drawSetting(draws.fork("setting"), observations.allows)
+      const healing = { at: Infinity }
+      const stageOf = stagesOf(draws, observations, setting, healing)
+      observations.tell(`durable actors on ${JSON.stringify(setting)}`)
+      const trial = new Trial(stageOf, yield* Cluster.make(stageOf("cluster")), healing)
+      for (const phase of trial.phases) if (observations.violations.length === 0) yield* phase
+    })
+}
+
+/** Returns the stage of each part, with a stream of its own. */
+const stagesOf = (draws: Draws, observations: Observations, setting: Setting, healing: { readonly at: number }) => {
+  const simulation = Globals.current() as unknown as Simulation // the program runs in a simulation
+  const { allows, count, now, tell, used, violation } = observations
+  const { isLong, tempo } = setting
+  const liveness = { boundMillis: (isLong ? 2 * day : 3 * minute) + 150 * tempo, pauseMillis: (isLong ? 6 : 3) * tempo }
+  return (part: string): Stage => ({
+    allows,
+    count,
+    now,
+    setting,
+    tell,
+    used,
+    violation,
+    draws: draws.fork(part),
+    isHealed: () => now() >= healing.at,
+    after: (millis, run) => void simulation.timers.after(millis, run),
+    eventually: (property, obstacle) => observations.eventually(property, obstacle, liveness)
+  })
+}
+
+class Trial {
+  private readonly stage: Stage
+  private readonly store: SharedStore
+  private readonly faults: Faults
+  private readonly parts: Parts
+  private readonly cells: Cells
+  private readonly clients: Clients
+  private readonly rogues: Rogues
+  private readonly siege: Siege
+  private unsubscribe = (): void => {}
+
+  constructor(
+    stageOf: (part: string) => Stage,
+    private readonly cluster: Cluster,
+    private readonly healing: { at: number }
+  ) {
+    const stage = this.stage = stageOf("trial")
+    const store = this.store = new SharedStore(stageOf("store"))
+    const faults = this.faults = new Faults(stageOf("faults"), cluster, store)
+    const [history, types, script] = [new History(), declare(stage.setting), new Script(stageOf("script"))]
+    const calls = new Calls(stage, history, types)
+    const parts = this.parts = { calls, history, script, types, onStep: (node: string) => faults.onStep(node) }
+    const clients = this.clients = new Clients(stageOf("clients"), cluster, parts)
+    const rogues = this.rogues = new Rogues(stageOf("rogues"), cluster)
+    this.cells = new Cells(stageOf("cells"), parts)
+    this.siege = new Siege(stageOf("siege"), parts, { clients, rogues, store })
+  }
+
+  /** The run ends after the first phase with a violation. */
+  get phases(): ReadonlyArray<Effect.Effect<unknown, never, Scope.Scope>> {
+    const { abuse } = this.stage.setting
+    const besieged = abuse === undefined ? [] : [
+      this.siege.begin(abuse),
+      // the sends of a rogue hold no row of the others
+      ...abuse === "stuck send" ? [this.rest({ outbox: 1 })] : [],
+      this.siege.end,
+      this.settle
+    ]
+    const idle = this.stage.setting.isLong || this.stage.allows("idle store") ? [this.rest({})] : []
+    return [this.start, this.storm, this.settle, ...besieged, ...idle, this.judge, this.stop]
+  }
+
+  private readonly start = Effect.suspend(() => {
+    const { hosts, options } = this.stage.setting
+    return this.cluster.start(this.store, (process) => {
+      const behaviors = [...this.cells.behaviorsOf(process), this.rogues.behaviorOf(process)]
+      return hosts.includes(process.name)
+        ? DurableActors.layer(behaviors, options)
+        : DurableActors.layerCaller(behaviors, options)
+    })
+  })
+
+  private readonly subscribe = Effect.gen(this, function*() {
+    const fiber = yield* Effect.forkScoped(Effect.scoped(Effect.zipRight(this.clients.subscribe, Effect.never)))
+    this.unsubscribe = () => Fibers.interrupt(fiber)
+  })
+
+  private readonly storm = Effect.gen(this, function*() {
+    const { clients, faults, stage: { draws, eventually, now, setting: { isLong, tempo }, tell, used } } = this
+    const duration = tempo * draws.between(20, 40)
+    if (isLong) used("days")
+    else yield* this.subscribe // each subscriber polls every few seconds
+    const load = yield* Effect.forkScoped(clients.load(draws.between(60, 140), duration))
+    const tidying = yield* Effect.forkScoped(Effect.forever(Effect.delay(clients.tidy, 5 * tempo)))
+    yield* faults.inject(duration)
+    this.healing.at = now()
+    faults.heal()
+    tell("the faults have ended")
+    Fibers.interrupt(tidying)
+    yield* eventually("calls end", Effect.as(Fibers.exitOf(load), undefined))
+  })
+
+  /** Returns the chains of all actors, or why a state could not be read. */
+  private readonly chains: Effect.Effect<Chains | string> = Effect.gen(this, function*() {
+    const { calls, history, script } = this.parts
+    const states = new Map<Cell, number>()
+    for (const cell of script.everyCell) {
+      const state = Option.getOrElse(yield* this.clients.anywhere(calls.read(cell)), () => "its caller has ended")
+      if (typeof state === "string") return `${nameOf(cell)} cannot be read: ${state}`
+      states.set(cell, state)
+    }
+    return new Chains(history, states, script.archive)
+  })
+
+  private get calendar(): Calendar {
+    const { cells: { pulse }, faults: { hasMisled }, healing, stage: { setting: { beginning } } } = this
+    return { beginning, pulse, healedAt: healing.at, wasMisled: hasMisled }
+  }
+
+  /** Repeats a look at the chains until it finds nothing. Its last finding is the violation. */
+  private until(find: (chains: Chains) => Iterable<Finding>): Effect.Effect<void> {
+    const { eventually } = this.stage
+    let property = "actors answer"
+    const obstacle = Effect.map(Effect.zipRight(this.clients.tidy, this.chains), (chains) => {
+      const [finding] = typeof chains === "string" ? [["actors answer", chains] as const] : find(chains)
+      property = finding?.[0] ?? property
+      return finding?.[1]
+    })
+    return eventually(() => property, obstacle)
+  }
+
+  private readonly settle = Effect.suspend(() => this.until((chains) => this.missing(chains)))
+
+  private *missing(chains: Chains): Iterable<Finding> {
+    const { cells: { singletons }, parts: { script }, store } = this
+    yield* chains.lost()
+    yield* missingCalls(chains)
+    yield* missingEffects(chains)
+    yield* missingReminders(chains, this.calendar)
+    for (const table of ["outbox", "jobs", "dead_letters"] as const) {
+      const [key] = store.keysOf(table)
+      if (key !== undefined) yield ["work ends", `${table} has the row ${key}`]
+    }
+    if (script.cells.some(({ id }) => id === "singleton") && singletons.length !== 1) {
+      yield ["a singleton runs once", `it is awake at [${singletons.join(", ")}]`]
+    }
+  }
+
+  /** Cancels the reminders of the script, and leaves the cluster alone until its store has shrunk. */
+  private rest(allowance: Allowance): Effect.Effect<void, never, Scope.Scope> {
+    const { clients, parts: { calls, script }, stage, store } = this
+    const cancel = (cell: Cell) =>
+      Effect.suspend(() => {
+        const operation = script.plain(cell, "call")
+        operation.actions = reminderNames.map((name) => ({ _tag: "Cancel", name }))
+        return Effect.map(clients.anywhere(calls.ask(operation)), Option.getOrElse(() => "its caller has ended"))
+      })
+    return Effect.gen(this, function*() {
+      if (stage.setting.isLong) {
+        yield* this.subscribe
+        yield* this.settle
+      }
+      for (const cell of script.cells) yield* stage.eventually("actors answer", cancel(cell))
+      let chains: Chains | undefined
+      yield* this.until((found) => (chains = found, []))
+      const property = `the store shrinks${allowance["outbox"] === undefined ? "" : " beside a stuck send"}`
+      this.unsubscribe()
+      yield* stage.eventually(property, Effect.sync(() => chains && excess(stage, store, chains, allowance)))
+    })
+  }
+
+  private readonly judge = Effect.suspend(() =>
+    this.until((chains) => {
+      const { calendar, stage: { setting: { options: { keyLifetime } }, violation } } = this
+      const judges = [
+        chains.lost(),
+        judgeCalls(chains, keyLifetime),
+        judgeEffects(chains),
+        judgeReminders(chains, calendar)
+      ]
+      for (const findings of judges) for (const finding of findings) violation(...finding)
+      return []
+    })
+  )
+
+  private readonly stop = Effect.suspend(() => {
+    const stops = together([...this.cluster.nodes.values()].map((node) => node.stop))
+    return this.stage.eventually("nodes stop", Effect.as(stops, undefined))
+  })
+}

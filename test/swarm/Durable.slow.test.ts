@@ -1,0 +1,23 @@
+import * as Effect from "effect/Effect"
+import { describe, expect, it } from "vitest"
+import { abuses } from "../../src/swarm/durable/Setting.js"
+import { runRange } from "../../src/swarm/run.js"
+import { scaled } from "../scale.js"
+
+const without = [...abuses, "clock jumps", "days", "full store", "idle store", "onWake"]
+
+const run = (from: number, to: number, trace = false) =>
+  Effect.runPromise(runRange({ from, to }, { profile: "durable", trace, without }))
+
+describe("the durable profile of the swarm", () => {
+  it("finds no violation", { timeout: scaled(120_000) }, async () => {
+    const outcomes = await run(1, scaled(10))
+    expect(outcomes.flatMap(({ seed, violations }) => violations.map((one) => ({ seed, ...one })))).toEqual([])
+  })
+
+  it("gives the same run for a seed, with and without its story", async () => {
+    const [[plain], [told]] = [await run(3, 3), await run(3, 3, true)]
+    expect(told!.story.length).toBeGreaterThan(100)
+    expect({ ...told, story: [] }).toEqual(plain)
+  })
+})
