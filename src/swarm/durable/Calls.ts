@@ -2,14 +2,17 @@
 import * as Effect from "effect/Effect"
 import * as DurableActor from "../../durable/DurableActor.js"
 import type { DurableActors } from "../../durable/DurableActors.js"
-import { refusals } from "../../durable/internal/errors.js"
 import type { Call, History } from "./History.js"
 import { Execute, Forward, Read, type Types } from "./messages.js"
 import { type Cell, describe, nameOf, type Operation } from "./Script.js"
 import type { Stage } from "./Setting.js"
 
 export const rareEvents = [
-  ...refusals.filter((reason) => reason !== "TooLarge" && reason !== "Unsupported"),
+  "Unreachable",
+  "Overloaded",
+  "OutboxFull",
+  "Full",
+  "KeyReused",
   "Deadline",
   "SessionExpired",
   "StepFailed"

@@ -49,6 +49,7 @@ export const durable = {
 /** Returns the stage of each part, with a stream of its own. */
 const stagesOf = (draws: Draws, observations: Observations, setting: Setting, healing: { readonly at: number }) => {
   const simulation = Globals.current() as unknown as Simulation // the program runs in a simulation
+  simulation.patience = Infinity
   const { allows, count, now, tell, used, violation } = observations
   const { isLong, tempo } = setting
   const liveness = { boundMillis: (isLong ? 2 * day : 3 * minute) + 150 * tempo, pauseMillis: (isLong ? 6 : 3) * tempo }

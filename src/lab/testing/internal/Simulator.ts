@@ -103,6 +103,8 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** The fibers whose failure goes to a caller. Effect logs it as unhandled even so. */
   readonly awaited = new WeakSet<object>()
   turns = 0
+  /** A program that never spins can raise it, so that a crowded instant does not skip to a distant timer. */
+  patience = patience
   private readonly ready = new Ring<Task>()
   private readonly fibers = new Roster()
   private readonly coordinators = new Coordinators()
@@ -417,7 +419,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
         if (this.exit !== undefined) return this.end(this.exit)
         if (this.defect !== undefined) return this.end(Exit.failCause(Cause.empty))
         if (this.search?.isBlocked(this.ready) === true) return this.end(Exit.failCause(Cause.empty))
-        if (this.ready.length > 0 && this.instant < patience) this.turn()
+        if (this.ready.length > 0 && this.instant < this.patience) this.turn()
         else {
           this.instant = 0
           if (!this.timers.advance() && this.ready.length === 0) return this.standStill()
