@@ -63,7 +63,7 @@ const quick = {
     "Supported Timers Placements.live",
   "client": "Arguments",
   "codec": "Combination Condensing FieldNames LongValues MergedMembers Unions",
-  "durable-actors": "Change Clocks Damage Owners Retries Steps",
+  "durable-actors": "Change Clocks Cron Damage Digest Owners Retries Steps",
   "lab/testing": "ActorTest Globals Interruption NodeDefects NodeOptions Nodes Repetition",
   "node": "ProtocolNode SlowClose"
 }

@@ -24,6 +24,7 @@
  *
  * @since 0.3.0
  */
+import type * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import { dual } from "effect/Function"
 import type * as Option from "effect/Option"
@@ -38,10 +39,10 @@ import * as inspection from "./internal/calls/inspection.js"
 import type { EventsLost, Refused, StepFailed } from "./internal/errors.js"
 import { DurableActors } from "./internal/node.js"
 import { actorKey, partitionOf } from "./internal/rows/rowKeys.js"
-import { assertListed } from "./internal/runtime/Site.js"
+import { assertListed } from "./internal/runtime/Environment.js"
 import { typeOf } from "./internal/schemas/ActorType.js"
 import type { ActorStoreError } from "./internal/stores/types.js"
-import type { Behavior, Code, Declared, JobContext, NotAState, Self, Type } from "./internal/types.js"
+import type { Behavior, Code, Declared, JobContext, JobOptions, NotAState, Self, Type } from "./internal/types.js"
 
 /** @since 0.3.0 */
 export type { CallOptions, Numbered } from "./internal/calls/calls.js"
@@ -49,6 +50,8 @@ export type { CallOptions, Numbered } from "./internal/calls/calls.js"
 export { EventsLost, Refused, StepFailed } from "./internal/errors.js"
 /** @since 0.3.0 */
 export type { Behavior, JobContext, Self, Type, When } from "./internal/types.js"
+/** @since 0.4.0 */
+export type { JobOptions } from "./internal/types.js"
 /** @since 0.3.0 */
 export { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
 
@@ -85,8 +88,8 @@ export interface Declaration<in M, S, Event, All extends Tagged, Job extends Tag
 
 /**
  * Declares a type of durable actors. Call `.on(handlers)` on the result to complete it. The handlers are those of
- * `Actor.make`, except that a request is always answered by its own step. Their Scope closes when the actor sleeps or
- * moves. Throws a `RangeError` for a declaration that cannot work.
+ * `Actor.make`, except that a request is always answered by its own step. The Scope of a step closes when the step
+ * fails, or when the actor sleeps or moves. Throws a `RangeError` for a declaration that cannot work.
  *
  * @since 0.3.0
  * @category constructors
@@ -107,6 +110,17 @@ export const make = <
   readonly private?: Private
   /** The classes of the jobs that `self.run` starts. */
   readonly jobs?: Jobs
+  /** The limits of the jobs, by their tags. */
+  readonly jobOptions?: NoInfer<
+    {
+      readonly [Tag in Of<Jobs>["_tag"]]?: JobOptions<
+        Extract<Of<Jobs>, { readonly _tag: Tag }>,
+        Of<Classes> | Of<Private>
+      >
+    }
+  >
+  /** A handler that takes longer is interrupted, and counts as crashed. Defaults to the `stepTimeout` of the layer. */
+  readonly stepTimeout?: Duration.DurationInput
   readonly state: Schema.Schema<S, SI> & NotAState<NoInfer<S>>
   /** Returns the state of an actor that has stored none. */
   readonly initial: (id: string) => NoInfer<S>
@@ -186,14 +200,14 @@ export const ref = <M, S, Event>(
     const { name } = type
     const known = typeOf(type.declared)
     if (typeof id !== "string") throw new TypeError(`the id of ${name} must be a string, got ${typeof id}`)
-    assertListed(node.site, known)
+    assertListed(node.env, known)
     const key = actorKey(name, id)
     return new RefImpl(name, id, {
       node,
       type: known,
       id,
       key,
-      partition: partitionOf(key, node.site.store.partitions)
+      partition: partitionOf(key, node.env.store.partitions)
     })
   })
 
@@ -224,7 +238,7 @@ export const ask: {
   isDataFirst,
   (ref: Ref<never>, request: Tagged, options?: calls.CallOptions) =>
     // the outcome has been decoded with the Schemas of this request
-    calls.call(RefImpl.targetOf(ref), request, true, options) as Effect.Effect<never>
+    calls.call(RefImpl.targetOf(ref), request, "ask", options) as Effect.Effect<never>
 )
 
 /**
@@ -247,7 +261,30 @@ export const tell: {
 } = dual(
   isDataFirst,
   (ref: Ref<never>, message: Tagged, options?: calls.CallOptions) =>
-    calls.call(RefImpl.targetOf(ref), message, false, options) as Effect.Effect<never> // it has no other errors
+    calls.call(RefImpl.targetOf(ref), message, "tell", options) as Effect.Effect<never> // it has no other errors
+)
+
+/**
+ * Sends a message, and succeeds only if its step is durable. Unlike `tell`, it reports a crash as `StepFailed`. The message
+ * then becomes no dead letter, and its key stays unused. In all else it is like `ask`.
+ *
+ * @since 0.4.0
+ * @category calls
+ */
+export const execute: {
+  <M extends Tagged>(
+    message: M,
+    options?: calls.CallOptions
+  ): (ref: Ref<M>) => Effect.Effect<void, Failure<M> | Refused | StepFailed | OutcomeUnknown>
+  <M extends Tagged>(
+    ref: Ref<NoInfer<M>>,
+    message: M,
+    options?: calls.CallOptions
+  ): Effect.Effect<void, Failure<M> | Refused | StepFailed | OutcomeUnknown>
+} = dual(
+  isDataFirst,
+  (ref: Ref<never>, message: Tagged, options?: calls.CallOptions) =>
+    calls.call(RefImpl.targetOf(ref), message, "execute", options) as Effect.Effect<never> // as for `ask`
 )
 
 /**

@@ -11,7 +11,7 @@ import type { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
 import * as inspection from "./internal/calls/inspection.js"
 import type { IncompatibleActor, Refused } from "./internal/errors.js"
 import { DurableActors, make } from "./internal/node.js"
-import type { Site } from "./internal/runtime/Site.js"
+import type { Environment } from "./internal/runtime/Environment.js"
 import { typeOf } from "./internal/schemas/ActorType.js"
 import { type Options, settingsOf } from "./internal/settings.js"
 import type { ActorStore, ActorStoreError } from "./internal/stores/types.js"
@@ -30,7 +30,7 @@ type AnyBehavior = Behavior<never, unknown, unknown, unknown>
 type Needs<B> = B extends Behavior<never, unknown, unknown, infer R> ? R : never
 
 const layerOf = (list: ReadonlyArray<Type<never> | AnyBehavior>, options: Options, isHost: boolean) => {
-  const types: Site["types"] = new Map(list.map((one) => {
+  const types: Environment["types"] = new Map(list.map((one) => {
     const code = isHost && "code" in one ? one.code : undefined
     if (isHost && code === undefined) {
       throw new RangeError(`durable actors: ${one.name} has no handlers; call .on first`)

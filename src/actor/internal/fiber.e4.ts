@@ -102,6 +102,8 @@ export const closeEmpty = (scope: Scope.Closeable, exit: AnyExit): boolean => {
   return true
 }
 
+export const hasFinalizers = (scope: Scope.Closeable): boolean => scope.state._tag === "Open"
+
 export const setFiberRef = <A>(fiber: AnyFiber, ref: Context.Reference<A>, value: A): void =>
   fiber.setContext(Context.add(fiber.context, ref, value))
 

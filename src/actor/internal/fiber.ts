@@ -240,6 +240,12 @@ export const closeEmpty = (scope: Scope.CloseableScope, exit: Exit.Exit<unknown,
   return true
 }
 
+/** Whether a Scope has anything to release. */
+export const hasFinalizers = (scope: Scope.CloseableScope): boolean => {
+  const { state } = scope as unknown as { state: ScopeState }
+  return state._tag === "Open" && state.finalizers.size > 0
+}
+
 type ScopeState =
   | { readonly _tag: "Open"; readonly finalizers: ReadonlyMap<unknown, unknown> }
   | { readonly _tag: "Closed"; readonly exit: Exit.Exit<unknown, unknown> }

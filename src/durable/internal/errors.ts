@@ -1,4 +1,5 @@
 /** The errors of calls to durable actors. `DurableActor` exports them. */
+import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 
 export const refusals = [
@@ -8,19 +9,21 @@ export const refusals = [
   "Full",
   "TooLarge",
   "KeyReused",
-  "Unsupported"
+  "Unsupported",
+  "Deadlock"
 ] as const
 
 /**
  * The message was not executed, and never will be. `detail` names the cause, and the limit if there is one.
  *
  * - `Unreachable`: no owner of the actor was reached before the deadline, or this node has stopped.
- * - `Overloaded`: too many messages wait, at this node or at the actor.
+ * - `Overloaded`: too many messages wait, at this node or at the actor, or the deadline cannot be met.
  * - `OutboxFull`: too many sends and jobs of the actor, or of its node, are not done.
  * - `Full`: the store has reached its maximum size.
  * - `TooLarge`: the message, the id or the key is too large.
  * - `KeyReused`: the key belongs to another message, or to an earlier `tell` that has become a dead letter.
  * - `Unsupported`: the code at the owner cannot read the message or the state.
+ * - `Deadlock`: the actor waits, directly or through others, for the step that has made this call.
  *
  * @since 0.3.0
  * @category errors
@@ -83,14 +86,37 @@ export class IncompatibleActor extends Data.TaggedError("IncompatibleActor")<{
 export const unfinishedImport =
   "an import into the store is not complete. If it has failed, stop the hosts and run it again"
 
-/** Returns the text of anything that was thrown, at most 2,000 characters of it. */
+const maxTextLength = 2_000
+
+/** Returns the text of anything that was thrown, with those of its causes. */
 export const textOf = (error: unknown): string => {
   try {
-    return (error instanceof Error && error.message !== "" ? error.message : describe(error)).slice(0, 2_000)
+    return chainOf(error, new Set()).slice(0, maxTextLength)
   } catch {
     return "an error that cannot be printed"
   }
 }
 
-const describe = (error: unknown): string =>
-  typeof error === "object" && error !== null ? JSON.stringify(error) : String(error)
+const chainOf = (error: unknown, seen: Set<unknown>): string => {
+  if (typeof error !== "object" || error === null) return String(error)
+  if (seen.has(error) || seen.size >= 20) return ""
+  seen.add(error)
+  const all = (errors: Iterable<unknown>) => Array.from(errors, (one) => chainOf(one, seen)).filter(Boolean).join("; ")
+  if (Cause.isCause(error)) return all([...Cause.failures(error), ...Cause.defects(error)]) || "it was interrupted"
+  const cause: unknown = Reflect.get(error, "cause")
+  const own = ownText(error)
+  const causes = all([...error instanceof AggregateError ? error.errors : [], ...cause === undefined ? [] : [cause]])
+  // a long text leaves room for its causes
+  return own.includes(causes) ? own : `${own.slice(0, maxTextLength / 4)}, caused by: ${causes}`
+}
+
+const ownText = (error: object): string => {
+  if (error instanceof Error && error.message !== "") return error.message
+  const fields = JSON.stringify(error, (_, value: unknown) => typeof value === "bigint" ? String(value) : value)
+  return error instanceof Error && fields === "{}" ? error.name : fields
+}
+
+/** Throws if the runtime has broken one of its own rules. That ends the epoch in which it happened. */
+export function invariant(holds: boolean, rule: string): asserts holds {
+  if (!holds) throw new Error(`broken invariant: ${rule}`)
+}

@@ -11,7 +11,12 @@ const gauges = {
   partitions: gauge("partitions", "Partitions that the node serves."),
   calls: gauge("calls", "Calls of the node that wait for their answers."),
   sends: gauge("sends", "Sends of the node's actors that have not been handled."),
-  jobs: gauge("jobs", "Jobs that have not ended.")
+  jobs: gauge("jobs", "Jobs that have not ended."),
+  step: gauge("oldest_step_seconds", "Age of the oldest step that has not ended."),
+  job: gauge("oldest_job_seconds", "Age of the oldest attempt of a job, or of the longest wait for a place."),
+  send: gauge("oldest_send_seconds", "Age of the oldest send that has not been handled."),
+  stop: gauge("oldest_stop_seconds", "Age of the oldest stop of an actor whose finalizers have not ended."),
+  storeFill: gauge("store_fill_ratio", "Size of the store divided by its maximum. 0 if it has none.")
 }
 
 const counters = {
@@ -20,7 +25,8 @@ const counters = {
   crashes: counter("crashes", "Steps that crashed."),
   deadLetters: counter("dead_letters", "Messages and jobs that became dead letters."),
   reminders: counter("reminders", "Reminders that became due."),
-  wakes: counter("wakes", "Actors that were loaded.")
+  wakes: counter("wakes", "Actors that were loaded."),
+  overloads: counter("overloads", "Calls that were refused because of a full mailbox or of their deadline.")
 }
 
 export type Figures = Readonly<Record<keyof typeof gauges | keyof typeof counters, number>>

@@ -16,10 +16,16 @@ import { type IncompatibleActor, Refused, unfinishedImport } from "./errors.js"
 import { Hosting } from "./hosting/Hosting.js"
 import { type Figures, reporter } from "./metrics.js"
 import { peerMessage } from "./rows/records.js"
-import { Driver, lostAfterRounds } from "./runtime/Driver.js"
+import { Capacity } from "./runtime/Capacity.js"
+import { Driver, type Listener, lostAfterRounds } from "./runtime/Driver.js"
+import type { Environment } from "./runtime/Environment.js"
+import { Membership } from "./runtime/Membership.js"
 import { Reads } from "./runtime/Reads.js"
-import type { Site } from "./runtime/Site.js"
+import { Scheduler } from "./runtime/Scheduler.js"
 import { Tasks } from "./runtime/Tasks.js"
+import { Ticker } from "./runtime/Ticker.js"
+import { TimeOfDay } from "./runtime/TimeOfDay.js"
+import { Waits } from "./runtime/Waits.js"
 import { Formats } from "./schemas/Formats.js"
 import { limitedBy, type Settings } from "./settings.js"
 import { ActorStore } from "./stores/types.js"
@@ -32,7 +38,7 @@ import { ActorStore } from "./stores/types.js"
  */
 export interface Node {
   /** @internal */
-  readonly site: Site
+  readonly env: Environment
   /** @internal */
   readonly caller: Caller
   /** @internal */
@@ -52,48 +58,77 @@ const ticksPerBeat = 5
 /** The time that a stop gets for its commits and calls, after the handlers have ended. */
 const stopMillis = 3_000
 
-class Parts implements Node {
+/** A node that rests still looks at the clock of its machine this often. */
+const maxRestMillis = 60_000
+
+class Parts implements Node, Listener {
   readonly caller: Caller
   readonly hosting: Hosting
   readonly left = Effect.unsafeMakeLatch()
   readonly ready: Node["ready"]
   /** Whether the Schemas are in the store. Until then the protocol does not run. */
   isStarted = false
-  private ticks = 0
+  private isSettled = false
+  private beatAt = 0
   private sweptAt = 0
   private readonly report: (figures: Figures) => void
 
-  constructor(readonly site: Site, readonly readiness: Deferred.Deferred<void, IncompatibleActor>) {
-    this.caller = new Caller(site)
-    this.hosting = new Hosting(site)
+  constructor(readonly env: Environment, readonly readiness: Deferred.Deferred<void, IncompatibleActor>) {
+    this.caller = new Caller(env)
+    this.hosting = new Hosting(env, this.caller)
     this.ready = Deferred.await(readiness)
-    this.report = reporter(site.store.node)
+    this.report = reporter(env.store.node)
+    env.time.onSetBack = () => this.hosting.pullBackReminders()
+    env.scheduler.setPaused(true)
   }
 
   readonly figures = (): Figures => {
-    const { caller, hosting, site: { counters, driver } } = this
-    let sends = 0
-    for (const [, lane] of driver.state.lanes) if (lane.source >= 0) sends += lane.calls.size
-    const awake = [...hosting.partitions.values()].reduce((sum, { actors }) => sum + actors.size, 0)
-    const { commits } = driver
+    const { caller, env: { capacity, counters, driver, waits }, hosting } = this
     return {
       ...counters,
-      commits,
-      awake,
+      commits: driver.link.commits,
+      awake: [...hosting.partitions.values()].reduce((sum, { actors }) => sum + actors.size, 0),
       partitions: hosting.partitions.size,
       calls: caller.size,
-      sends,
-      jobs: hosting.jobs.size
+      sends: hosting.outbox.watch(),
+      jobs: hosting.jobs.size,
+      step: waits.oldest("step"),
+      job: waits.oldest("job"),
+      send: waits.oldest("send"),
+      stop: waits.oldest("stop"),
+      storeFill: capacity.fill
     }
   }
 
-  onEvent(event: Event<Uint8Array>): void {
-    const { hosting, site: { driver, tasks } } = this
+  readonly onSend: Listener["onSend"] = (call) => this.caller.onSend(call)
+  readonly onRepeat: Listener["onRepeat"] = (call) => this.hosting.onRepeat(call)
+  readonly onWork = (): void => this.env.ticker.rouse()
+
+  readonly canUpgrade = (partition: number): boolean => {
+    const epoch = this.hosting.partitions.get(partition)?.epoch
+    if (epoch?.status !== "serving" || !epoch.isUpgraded) return false
+    epoch.storeClock(Infinity)
+    return true
+  }
+
+  readonly onEvent = (event: Event<Uint8Array>): void => {
+    const partition = event._tag === "Deliver"
+      ? event.delivery.call.partition
+      : "partition" in event
+      ? event.partition
+      : -1
+    this.env.tasks.guard(() => this.follow(event), this.hosting.partitions.get(partition)?.epoch)
+  }
+
+  private follow(event: Event<Uint8Array>): void {
+    const { env: { driver, tasks }, hosting } = this
     switch (event._tag) {
       case "Deliver":
         return hosting.deliver(event.delivery)
       case "Answered":
         return this.caller.onAnswer(event.answer)
+      case "Delivered":
+        return hosting.onDelivered(event.partition, event.call)
       case "Committed":
         return hosting.partitions.get(event.partition)?.epoch.confirm(event.ticket)
       case "Acquired":
@@ -101,6 +136,7 @@ class Parts implements Node {
         this.noteReadiness()
         return driver.hurry()
       case "Drain":
+        this.onWork()
         return hosting.drain(event.partition)
       case "Closed":
         return hosting.close(event.partition)
@@ -112,30 +148,56 @@ class Parts implements Node {
   }
 
   private noteReadiness(): void {
-    const { driver: { state: { routes } }, tasks } = this.site
+    const { driver: { state: { routes } }, scheduler, tasks, time } = this.env
+    if (time.isSettled && !this.isSettled) {
+      this.isSettled = true
+      scheduler.setPaused(false)
+      this.hosting.pullBackReminders()
+    }
     if (routes.some(({ owner }) => isImporter(owner))) tasks.warn("import", unfinishedImport)
     else if (routes.every(({ owner }) => owner !== "")) Deferred.unsafeDone(this.readiness, Exit.void)
   }
 
-  tick(millis: number): void {
-    const { driver, settings, tasks } = this.site
-    this.caller.expire()
-    if (!this.isStarted) return
+  /** Returns the time for which nothing is due, or undefined while there is work. */
+  tick(): number | undefined {
+    const { caller, env: { capacity, driver, membership, settings, store, tasks, ticker, time, waits }, hosting } = this
+    caller.expire()
+    if (!this.isStarted) return undefined
     driver.fire("tick")
-    this.hosting.tick(millis / 1_000)
     this.noteReadiness()
-    if (++this.ticks % ticksPerBeat !== 0) return
-    if (tasks.now() - this.sweptAt >= settings.sessionLifetime) {
-      this.sweptAt = tasks.now()
+    const now = tasks.now()
+    const beatMillis = ticksPerBeat * ticker.interval
+    const isBeat = now - this.beatAt >= beatMillis - ticker.interval / 2
+    if (isBeat) this.beat(now)
+    const due = hosting.tick()
+    if (isBeat) this.report(this.figures())
+    if (caller.size > 0 || driver.isBusy || !time.isSettled) return undefined
+    // nobody else watches the heartbeats of a store that one node has for itself
+    const isUnwatched = isBeat && store.isExclusive === true && membership.isAlone && !capacity.isTight &&
+      !time.isInDoubt && hosting.partitions.size === store.partitions
+    const longest = waits.isEmpty
+      ? maxRestMillis
+      : Math.min(maxRestMillis, Math.max(beatMillis, settings.warnAfter / 8))
+    return Math.min(due, isUnwatched ? longest : this.beatAt + beatMillis - now)
+  }
+
+  private beat(now: number): void {
+    const { env: { capacity, driver, settings, time, waits }, hosting } = this
+    this.beatAt = now
+    if (now - this.sweptAt >= settings.sessionLifetime) {
+      this.sweptAt = now
       driver.fire("sweep")
     }
+    time.decide()
+    hosting.beat()
     driver.fire("beat")
-    this.report(this.figures())
+    capacity.poll(driver.link.commits)
+    waits.check()
   }
 
   /** Records the Schemas, and then begins the rounds. */
   start(isHost: boolean): void {
-    const { driver, formats, reads, tasks, types } = this.site
+    const { driver, formats, reads, tasks, types } = this.env
     const register = Effect.forEach([...types.values()], ({ type }) => formats.register(type, isHost), {
       discard: true
     })
@@ -154,7 +216,7 @@ class Parts implements Node {
   /** Hands the partitions over, and waits for the calls of this node, both within a deadline. */
   stop(isHost: boolean): Effect.Effect<void> {
     return Effect.gen(this, function*() {
-      const { caller, hosting, site: { driver, settings, tasks } } = this
+      const { caller, hosting, env: { driver, settings, tasks } } = this
       if (this.isStarted) {
         if (isHost) driver.request({ _tag: "Leave" })
         driver.hurry()
@@ -173,7 +235,7 @@ class Parts implements Node {
 }
 
 export const make = (
-  types: Site["types"],
+  types: Environment["types"],
   options: Settings,
   isHost: boolean
 ): Effect.Effect<Node, NetworkJoinError, ActorStore | Scope.Scope> =>
@@ -182,8 +244,8 @@ export const make = (
     const clock = yield* Effect.clock
     // handlers get the node as a service, and it needs their context first
     const node: Node = {
-      get site() {
-        return parts.site
+      get env() {
+        return parts.env
       },
       get caller() {
         return parts.caller
@@ -196,19 +258,30 @@ export const make = (
       (context: Context.Context<never>) => Context.add(Context.omit(Tracer.ParentSpan)(context), DurableActors, node)
     )
     const tasks = new Tasks(references, clock)
-    const reads = new Reads(store, tasks)
     // the time of day keeps two starts apart also if the program fixes the seed of Random
-    const incarnation = ((yield* Random.nextIntBetween(0, 2 ** 30)) * 2 ** 22 + Math.floor(tasks.timeOfDay())) % 2 ** 52
-    const driver: Driver = new Driver(store, tasks, reads, {
-      onEvent: (event) => parts.onEvent(event),
-      onSend: (call) => parts.caller.onSend(call)
-    }, { isHost, incarnation: Math.abs(incarnation) })
+    const incarnation = ((yield* Random.nextIntBetween(0, 2 ** 30)) * 2 ** 22 + Math.floor(tasks.wallClock())) % 2 ** 52
     const settings = limitedBy(options, store)
-    const counters = { steps: 0, crashes: 0, deadLetters: 0, reminders: 0, wakes: 0 }
+    const reads = new Reads(store, tasks)
+    const time = new TimeOfDay(tasks, store.node, settings.lostAfter)
+    const membership = new Membership(tasks, time, store.node)
+    const capacity = new Capacity(store, tasks, settings.lostAfter)
+    const shared = { store, tasks, reads, membership, capacity }
+    const driver: Driver = new Driver(shared, () => parts, { isHost, incarnation: Math.abs(incarnation) })
     let serial = 0
-    const unique = (): string => `${driver.state.session}.${(serial++).toString(36)}`
-    const site = { settings, store, tasks, reads, formats: new Formats(store), driver, types, counters, unique }
-    const parts: Parts = new Parts(site, yield* Deferred.make<void, IncompatibleActor>())
+    const env: Environment = {
+      ...shared,
+      settings,
+      time,
+      driver,
+      types,
+      scheduler: new Scheduler(tasks, () => driver.flush()),
+      ticker: new Ticker(tasks, settings.lostAfter / lostAfterRounds / ticksPerBeat, () => parts.tick()),
+      waits: new Waits(tasks, settings.warnAfter),
+      formats: new Formats(store),
+      counters: { steps: 0, crashes: 0, deadLetters: 0, reminders: 0, wakes: 0, overloads: 0 },
+      unique: () => `${driver.state.session}.${(serial++).toString(36)}`
+    }
+    const parts: Parts = new Parts(env, yield* Deferred.make<void, IncompatibleActor>())
     driver.endpoint = yield* store.network.join({
       node: store.node,
       channel: "durable-actors",
@@ -216,8 +289,7 @@ export const make = (
       receive: (from, message) => parts.isStarted && !tasks.isStopped && driver.receive(from, message)
     })
     yield* Effect.addFinalizer(() => parts.stop(isHost))
-    const millis = settings.lostAfter / lostAfterRounds / ticksPerBeat
-    tasks.run(Effect.forever(Effect.map(Durations.sleep(millis), () => tasks.guard(() => parts.tick(millis)))))
+    env.ticker.start()
     parts.start(isHost)
     return node
   })

@@ -12,7 +12,7 @@ import type { ActorStoreService } from "./stores/types.js"
 export interface Options {
   /** The deadline of a call. Defaults to 15 seconds. */
   readonly timeout?: Duration.DurationInput | undefined
-  /** The time for which the answer to a message with a `key` is kept. Defaults to 24 hours. */
+  /** Minimum time for which the answer to a message with a `key` is kept. Defaults to 24 hours. */
   readonly keyLifetime?: Duration.DurationInput | undefined
   /** A host that is silent for this time loses its partitions. Defaults to 2.5 seconds. */
   readonly lostAfter?: Duration.DurationInput | undefined
@@ -20,6 +20,10 @@ export interface Options {
   readonly sleepAfter?: Duration.DurationInput | undefined
   /** The time that running handlers get when their partition moves. Defaults to 2 seconds. */
   readonly handoverTimeout?: Duration.DurationInput | undefined
+  /** A handler that takes longer is interrupted, and counts as crashed. A type can override it. Defaults to no limit. */
+  readonly stepTimeout?: Duration.DurationInput | undefined
+  /** A step, a job, a send or a stop that takes longer is logged. Defaults to 30 seconds. */
+  readonly warnAfter?: Duration.DurationInput | undefined
   /** Maximum number of idle actors that stay awake at this node. Defaults to 50,000. */
   readonly maxAwakeActors?: number | undefined
   /** Maximum size of their encoded states together. Defaults to 32 MiB. */
@@ -28,7 +32,7 @@ export interface Options {
   readonly mailboxCapacity?: number | undefined
   /** Maximum number of unfinished sends and jobs of one actor. Defaults to 10,000. */
   readonly outboxCapacity?: number | undefined
-  /** Maximum size of the unfinished sends and jobs of all actors at this node. Defaults to 64 MiB. */
+  /** Maximum size of the unfinished sends and jobs at this node. One actor can take half. Defaults to 64 MiB. */
   readonly maxOutboxBytes?: number | undefined
   /** Maximum number of calls that this node waits for. Defaults to 65,536. */
   readonly maxCalls?: number | undefined
@@ -56,6 +60,8 @@ const durations = {
   lostAfter: 2_500,
   sleepAfter: 60_000,
   handoverTimeout: 2_000,
+  stepTimeout: Infinity,
+  warnAfter: 30_000,
   sessionLifetime: 300_000
 }
 

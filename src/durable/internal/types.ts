@@ -3,6 +3,7 @@ import type * as Cron from "effect/Cron"
 import type * as DateTime from "effect/DateTime"
 import type * as Duration from "effect/Duration"
 import type * as Effect from "effect/Effect"
+import type * as Schedule from "effect/Schedule"
 import type * as Schema from "effect/Schema"
 import type { AnyClass, Supervision, Tagged } from "../../actor/internal/types.js"
 
@@ -67,8 +68,10 @@ export interface Self<in M, in Event, in Job> {
   readonly cancel: (name: string) => void
   /** Publishes an event, and returns its number. */
   readonly publish: (event: Event) => number
-  /** Starts a job after the commit. It runs at least once. */
-  readonly run: (job: Job) => void
+  /** Starts a job after the commit. It runs at least once. A job with a `name` replaces one of the same name. */
+  readonly run: (job: Job, options?: { readonly name?: string | undefined }) => void
+  /** Interrupts and removes the job of this name. If the job has already ended, its result still arrives. */
+  readonly cancelJob: (name: string) => void
   /** Deletes the reminders so far, and the state, whatever the handler returns. The next message finds the initial one. */
   readonly delete: () => void
 }
@@ -84,12 +87,31 @@ export interface JobContext {
   readonly key: string
 }
 
+/**
+ * The limits of one class of jobs.
+ *
+ * @since 0.4.0
+ * @category models
+ */
+export interface JobOptions<in Job, out M> {
+  /** Maximum number of these jobs that run at one node at once. Defaults to a share of `maxRunningJobs`. */
+  readonly concurrency?: number | undefined
+  /** An attempt that takes longer is interrupted, and has failed. Defaults to no limit. */
+  readonly timeout?: Duration.DurationInput | undefined
+  /** The delays between the attempts. Its input is the error. Defaults to `maxJobAttempts` with growing delays. */
+  readonly retry?: Schedule.Schedule<unknown, unknown> | undefined
+  /** Returns the message that the actor gets when the job is given up. The job then becomes no dead letter. */
+  readonly onGiveUp?: ((job: Job, cause: string) => M) | undefined
+}
+
 /** The options of `make`, without their type parameters. */
 export interface Declared {
   readonly name: string
   readonly messages: ReadonlyArray<AnyClass>
   readonly private?: ReadonlyArray<AnyClass> | undefined
   readonly jobs?: ReadonlyArray<AnyClass> | undefined
+  readonly jobOptions?: Readonly<Record<string, JobOptions<Tagged, Tagged> | undefined>> | undefined
+  readonly stepTimeout?: Duration.DurationInput | undefined
   readonly state: Schema.Schema.Any
   readonly initial: (id: string) => unknown
   readonly events?: Schema.Schema.Any | undefined

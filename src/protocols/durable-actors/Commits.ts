@@ -40,7 +40,7 @@ export const stage = <V>(owned: Owned<V>, step: Staged<V>, out: Out<V>): Owned<V
 export const tidy = <V>(owned: Owned<V>, writes: ReadonlyArray<Write<V>>): Owned<V> => {
   let { queue } = owned
   for (const write of writes.toReversed()) {
-    queue = { last: { ticket: 0, writes: [write], sends: [], answer: undefined }, earlier: queue }
+    queue = { last: { ticket: 0, writes: [write], sends: [], answer: undefined, mayGrow: false }, earlier: queue }
   }
   return queue === owned.queue ? owned : withSteps(owned, queue, owned.inFlight)
 }
@@ -126,7 +126,6 @@ export const blank = <V>(partition: number, epoch: number, phase: "loading" | "c
     next: none,
     last: none,
     backlog: none,
-    backlogBytes: 0,
     queue: undefined,
     sequence: 0,
     inFlight: undefined
@@ -153,8 +152,8 @@ export const settle = <V>(config: Config<V>, state: State<V>, result: Result, ou
   if (before?.inFlight === undefined || before.epoch !== epoch || before.sequence !== sequence) return state
   const { steps } = before.inFlight
   if (verdict !== "Committed") {
-    for (const { answer } of verdict === "Full" ? [...steps, ...stepsOf(before.queue)] : []) {
-      if (answer !== undefined && !isDurable(answer.delivery.call.session)) {
+    for (const { answer, mayGrow } of verdict === "Full" ? [...steps, ...stepsOf(before.queue)] : []) {
+      if (mayGrow && answer !== undefined && !isDurable(answer.delivery.call.session)) {
         reply(answer.delivery, "Full", undefined, out)
       }
     }

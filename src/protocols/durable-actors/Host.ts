@@ -46,7 +46,7 @@ export const protocol = <V>(config: Config<V>): Host<V> => ({
     out.persist(incarnation + 1)
     const state: State<V> = {
       node,
-      id: `${incarnation + 1}:${node}`,
+      id: `${incarnation + 1}${config.idSuffix ?? ""}:${node}`,
       session: `${incarnation + 1}.${Placement.hash(node).toString(36)}`,
       phase: "member",
       beat: 0,
@@ -108,7 +108,8 @@ const answered = <V>(config: Config<V>, state: State<V>, answer: Answer<V>, out:
   const { partition, sequence } = answer
   const next = Lanes.remove(state, lane, sequence)
   if (lane.source >= 0) {
-    return withOwned(next, Owner.delivered(config, next.owned[lane.source]!, { partition, sequence, call }))
+    out.emit({ _tag: "Delivered", partition: lane.source, call })
+    return withOwned(next, Owner.delivered(next.owned[lane.source]!, { partition, sequence, call }))
   }
   out.emit({ _tag: "Answered", answer })
   return next
@@ -144,6 +145,10 @@ const perform = <V>(config: Config<V>, state: State<V>, request: Request<V>, out
     case "Drained": {
       const owned = serving(state, request.partition, request.epoch)
       return owned === undefined ? state : Commits.finish(state, { ...owned, phase: "drained" }, out)
+    }
+    case "Abort": {
+      const owned = state.owned[request.partition]
+      return owned?.epoch === request.epoch ? Commits.close(state, owned, out) : state
     }
     case "Leave":
       if (state.phase !== "member") return state

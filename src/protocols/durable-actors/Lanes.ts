@@ -6,7 +6,17 @@
  */
 import { PersistentMap } from "../../core/PersistentMap.js"
 import { isHost } from "./Imports.js"
-import { type Answer, type Config, type Lane, nodeOf, type Out, type Pending, type State, withCalls } from "./Types.js"
+import {
+  type Answer,
+  type Config,
+  type Lane,
+  nodeOf,
+  type Out,
+  type Pending,
+  type Range,
+  type State,
+  withCalls
+} from "./Types.js"
 
 const keyOf = (session: string, partition: number): string => `${partition}<${session}`
 
@@ -109,12 +119,28 @@ export const reroute = <V>(config: Config<V>, before: State<V>, state: State<V>,
   return next
 }
 
+/** Returns the longest ranges of the calls above the floor that no longer wait. */
+const answeredOf = <V>({ calls, next }: Lane<V>): ReadonlyArray<Range> => {
+  const waiting = Array.from(calls, ([key]) => Number(key)).sort((a, b) => a - b)
+  return waiting
+    .map((sequence, i): Range => [sequence + 1, (waiting[i + 1] ?? next) - 1])
+    .filter(([first, last]) => first <= last)
+    .sort((a, b) => b[1] - b[0] - (a[1] - a[0]))
+    .slice(0, maxRanges)
+}
+
+/** Maximum number of ranges in one message. */
+const maxRanges = 256
+
+/** A long lane waits one tick for this many calls before it repeats them, so a stuck receiver causes little traffic. */
+const callsPerTick = 200
+
 export const tick = <V>(config: Config<V>, state: State<V>, out: Out<V>): State<V> => {
   let next = state
   for (const [, lane] of state.lanes) {
     const { floor, overdue, partition, session, wait } = lane
+    const { owner } = state.routes[partition]!
     if (lane.told < floor) {
-      const { owner } = state.routes[partition]!
       if (isHost(owner)) out.send(nodeOf(owner), { _tag: "Release", partition, session, floor })
     } else if (lane.calls.size === 0) continue
     if (lane.calls.size === 0 || wait > 0) {
@@ -122,7 +148,12 @@ export const tick = <V>(config: Config<V>, state: State<V>, out: Out<V>): State<
       continue
     }
     resend(state, lane, overdue, out)
-    const delay = floor < overdue ? Math.min(2 * lane.delay, config.maxResendTicks) : config.minResendTicks
+    if (isHost(owner) && floor < overdue && lane.next - floor - lane.calls.size >= (config.maxAnswered ?? Infinity)) {
+      out.send(nodeOf(owner), { _tag: "Release", partition, session, floor, answered: answeredOf(lane) })
+    }
+    const longest = config.maxResendTicks *
+      Math.min(10, Math.ceil(lane.calls.size / callsPerTick / config.maxResendTicks))
+    const delay = floor < overdue ? Math.min(2 * lane.delay, longest) : config.minResendTicks
     next = withLane(next, { ...lane, told: floor, overdue: lane.next, wait: delay, delay })
   }
   return next

@@ -12,7 +12,6 @@ import {
   type Pending,
   type Release,
   type Step,
-  weightOf,
   withSession
 } from "./Types.js"
 
@@ -25,11 +24,10 @@ export const lastSend = <V>(owned: Owned<V>, from: string, to: string): number |
 const outboxKey = (partition: number, sequence: number): string => `${partition}/${sequence}`
 
 /** Counts a send as unanswered. */
-const track = <V>(config: Config<V>, owned: Owned<V>, { call, sequence }: Outgoing<V>): Owned<V> => ({
+const track = <V>(owned: Owned<V>, { call, sequence }: Outgoing<V>): Owned<V> => ({
   ...owned,
   last: owned.last.set(pairOf(call), sequence),
-  backlog: owned.backlog.set(call.from, (owned.backlog.get(call.from) ?? 0) + 1),
-  backlogBytes: owned.backlogBytes + weightOf(config.sizeOf(call.body))
+  backlog: owned.backlog.set(call.from, (owned.backlog.get(call.from) ?? 0) + 1)
 })
 
 /**
@@ -41,7 +39,7 @@ export const load = <V>(config: Config<V>, blank: Owned<V>, rows: ReadonlyArray<
   const sends: Array<Outgoing<V>> = []
   for (const { key, value } of rows) {
     const stored = config.decode(value!)
-    const [head = "", tail = ""] = key.split("/")
+    const [head = "", tail = "", first] = key.split("/")
     if (stored._tag === "Sent") {
       const { after, body, from, to } = stored
       sends.push({ partition: Number(head), sequence: Number(tail), call: { from, to, after, sentAt: 0, body } })
@@ -56,24 +54,33 @@ export const load = <V>(config: Config<V>, blank: Owned<V>, rows: ReadonlyArray<
     } else if (stored._tag === "Counter") {
       if (head === "next") next = next.set(tail, stored.value)
       else if (head === "forgotten") forgotten = stored.value
-      else sessions = sessions.set(tail, { ...sessions.get(tail) ?? Sessions.empty(1), floor: stored.value })
+      else {
+        const session = sessions.get(tail) ?? Sessions.empty(1)
+        sessions = sessions.set(
+          tail,
+          head === "answered"
+            ? { ...session, answered: [...session.answered, [Number(first), stored.value]] }
+            : { ...session, floor: stored.value }
+        )
+      }
     }
   }
   const stale: Array<Write<V>> = []
   for (const [name, session] of sessions) {
-    // the deletion of a receipt may have been lost after the floor had passed it
-    sessions = sessions.set(name, Sessions.raise(config, name, { ...session, floor: 1 }, session.floor, stale))
+    // the deletion of a row may have been lost after the floor or a range had replaced it
+    const raised = Sessions.raise(config, name, { ...session, floor: 1 }, session.floor, stale)
+    sessions = sessions.set(name, Sessions.compact(config, name, raised, [], stale))
   }
   sends.sort((a, b) => a.sequence - b.sequence || a.partition - b.partition)
-  const owned = sends.reduce<Owned<V>>((sum, send) => track(config, sum, send), {
+  const owned = sends.reduce<Owned<V>>((sum, send) => track(sum, send), {
     ...blank,
     phase: "checking",
     forgotten,
     next,
     sessions
   })
-  const check = Commits.stage(owned, { ticket: 0, writes: [], sends, answer: undefined }, out)
-  return Commits.tidy(check, stale.filter(({ table }) => table === "answers"))
+  const check = Commits.stage(owned, { ticket: 0, writes: [], sends, answer: undefined, mayGrow: false }, out)
+  return Commits.tidy(check, stale.filter(({ key }) => !key.startsWith("floor/")))
 }
 
 /** Delivers a call, unless it is a duplicate. */
@@ -83,7 +90,7 @@ export const accept = <V>(config: Config<V>, owned: Owned<V>, delivery: Delivery
   const session = Sessions.raise(config, name, owned.sessions.get(name) ?? Sessions.empty(1), floor, writes)
   const entry = session.entries.get(String(sequence))
   let { entries } = session
-  if (sequence < session.floor) {
+  if (Sessions.hasEnded(session, sequence)) {
     // the sending partition has lost the answer with its former owner
     if (isDurable(name)) Commits.reply(delivery, "Done", undefined, out)
   } else if (entry !== undefined) {
@@ -95,16 +102,23 @@ export const accept = <V>(config: Config<V>, owned: Owned<V>, delivery: Delivery
     out.emit({ _tag: "Deliver", delivery })
   }
   const latestSentAt = Math.max(session.latestSentAt, sentAt)
-  return Commits.tidy(withSession(owned, name, { floor: session.floor, entries, latestSentAt, isIdle: false }), writes)
+  const next = { floor: session.floor, entries, answered: session.answered, latestSentAt, isIdle: false }
+  return Commits.tidy(withSession(owned, name, next), writes)
 }
 
 const running = { isHandled: false, isStored: false, outcome: undefined }
 
-export const release = <V>(config: Config<V>, owned: Owned<V>, { floor, session: name }: Release): Owned<V> => {
+export const release = <V>(
+  config: Config<V>,
+  owned: Owned<V>,
+  { answered, floor, session: name }: Release
+): Owned<V> => {
   const before = owned.sessions.get(name)
-  if (before === undefined || floor <= before.floor) return owned
-  const writes: Array<Write<V>> = []
-  return Commits.tidy(withSession(owned, name, Sessions.raise(config, name, before, floor, writes)), writes)
+  if (before === undefined || (floor <= before.floor && answered === undefined)) return owned
+  const [byFloor, byRanges]: [Array<Write<V>>, Array<Write<V>>] = [[], []]
+  const raised = Sessions.raise(config, name, before, floor, byFloor)
+  const session = answered === undefined ? raised : Sessions.compact(config, name, raised, answered, byRanges)
+  return Commits.tidy(Commits.tidy(withSession(owned, name, session), byFloor), byRanges)
 }
 
 export const decline = <V>(owned: Owned<V>, delivery: Delivery<V>, outcome: V, out: Out<V>): Owned<V> => {
@@ -115,7 +129,7 @@ export const decline = <V>(owned: Owned<V>, delivery: Delivery<V>, outcome: V, o
 
 /** Adds the rows of the outbox and the receipt to a step, and queues it. */
 export const step = <V>(config: Config<V>, before: Owned<V>, step: Step<V>, out: Out<V>): Owned<V> => {
-  const { answer, ticket } = step
+  const { answer, ticket, mayGrow = step.writes.length + step.sends.length > 0 } = step
   const writes = [...step.writes]
   const sends: Array<Outgoing<V>> = []
   let owned = before
@@ -126,7 +140,7 @@ export const step = <V>(config: Config<V>, before: Owned<V>, step: Step<V>, out:
     const value = config.encode({ _tag: "Sent", from, to, after, body })
     sends.push(send)
     writes.push({ table: "outbox", key: outboxKey(partition, sequence), value })
-    owned = track(config, { ...owned, next: owned.next.set(String(partition), sequence + 1) }, send)
+    owned = track({ ...owned, next: owned.next.set(String(partition), sequence + 1) }, send)
   }
   for (const partition of sends.length === 0 ? [] : new Set(sends.map(({ partition }) => partition))) {
     writes.push(Sessions.counter(config, `next/${partition}`, owned.next.get(String(partition))!))
@@ -141,12 +155,11 @@ export const step = <V>(config: Config<V>, before: Owned<V>, step: Step<V>, out:
     }
     owned = Sessions.withEntry(owned, call, { isHandled: true, isStored, outcome: undefined })
   }
-  return Commits.stage(owned, { ticket, writes, sends, answer }, out)
+  return Commits.stage(owned, { ticket, writes, sends, answer, mayGrow }, out)
 }
 
 /** Removes a send that has been handled from the outbox. */
 export const delivered = <V>(
-  config: Config<V>,
   owned: Owned<V>,
   { call, partition, sequence }: Outgoing<V>
 ): Owned<V> => {
@@ -154,6 +167,5 @@ export const delivered = <V>(
   const backlog = count === 0 ? owned.backlog.delete(call.from) : owned.backlog.set(call.from, count)
   const last = owned.last.get(pairOf(call)) === sequence ? owned.last.delete(pairOf(call)) : owned.last
   const removal: Write<V> = { table: "outbox", key: outboxKey(partition, sequence), value: undefined }
-  const backlogBytes = owned.backlogBytes - weightOf(config.sizeOf(call.body))
-  return Commits.tidy({ ...owned, backlog, backlogBytes, last }, [removal])
+  return Commits.tidy({ ...owned, backlog, last }, [removal])
 }

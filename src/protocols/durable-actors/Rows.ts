@@ -20,6 +20,9 @@ export const ownedTables = [
 /** The tables that each node may write. Their rows are in the partition 0. */
 export const sharedTables = ["members", "schemas"] as const
 
+/** Whether a row of `members` is a number that the hosts share, and no host. */
+export const isNote = (key: string): boolean => key.startsWith("#")
+
 export type Table = (typeof ownedTables)[number] | (typeof sharedTables)[number]
 
 /** Maximum length of a key. A key has printable ASCII characters, and is not empty. */

@@ -7,12 +7,24 @@
  * is idle. The owner then refuses the retries that may belong to it, so no clock is needed for safety. The first attempt
  * of a call may also arrive that late. It names this epoch, so a tombstone in memory is enough to refuse it.
  *
+ * One call that waits holds the floor back. The caller then reports the ranges of later calls that have ended, and these
+ * replace their receipts. They are durable where the floor is.
+ *
  * Source of the rule for retries: B. Liskov, L. Shrira and J. Wroclawski, "Efficient At-Most-Once Messages Based on
  * Synchronized Clocks", 1991.
  */
 import { PersistentMap } from "../../core/PersistentMap.js"
 import type { Write } from "./Rows.js"
-import { type Call, type Config, type Entry, isDurable, type Owned, type Session, withSession } from "./Types.js"
+import {
+  type Call,
+  type Config,
+  type Entry,
+  isDurable,
+  type Owned,
+  type Range,
+  type Session,
+  withSession
+} from "./Types.js"
 
 export const receiptKey = (session: string, sequence: number | string): string => `${session}/${sequence}`
 
@@ -25,6 +37,7 @@ export const counter = <V>(config: Config<V>, key: string, value: number): Write
 export const empty = <V>(floor: number): Session<V> => ({
   floor,
   entries: PersistentMap.empty(),
+  answered: [],
   latestSentAt: 0,
   isIdle: false
 })
@@ -38,8 +51,61 @@ export const withEntry = <V>(owned: Owned<V>, call: Call<V>, entry: Entry<V> | u
   const key = String(call.sequence)
   if (session === undefined || !session.entries.has(key)) return owned
   const entries = entry === undefined ? session.entries.delete(key) : session.entries.set(key, entry)
-  const { floor, isIdle, latestSentAt } = session
-  return withSession(owned, call.session, { floor, entries, latestSentAt, isIdle })
+  const { answered, floor, isIdle, latestSentAt } = session
+  return withSession(owned, call.session, { floor, entries, answered, latestSentAt, isIdle })
+}
+
+const isWithin = (ranges: ReadonlyArray<Range>, sequence: number): boolean => {
+  let [low, high] = [0, ranges.length]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (ranges[middle]![1] < sequence) low = middle + 1
+    else high = middle
+  }
+  return low < ranges.length && ranges[low]![0] <= sequence
+}
+
+/** Whether the caller has reported that it no longer waits for a call. */
+export const hasEnded = <V>({ answered, floor }: Session<V>, sequence: number): boolean =>
+  sequence < floor || isWithin(answered, sequence)
+
+const rangeKey = (session: string, [first]: Range): string => `answered/${session}/${first}`
+
+const rangeRemoval = <V>(session: string, range: Range): Write<V> => ({
+  table: "counters",
+  key: rangeKey(session, range),
+  value: undefined
+})
+
+/** Adds ranges of calls that have ended, and adds the deletions of their receipts to `writes`. */
+export const compact = <V>(
+  config: Config<V>,
+  name: string,
+  session: Session<V>,
+  ranges: ReadonlyArray<Range>,
+  writes: Array<Write<V>>
+): Session<V> => {
+  const answered: Array<[number, number]> = []
+  for (const [first, last] of [...session.answered, ...ranges].sort(([a], [b]) => a - b)) {
+    const before = answered.at(-1)
+    if (before !== undefined && first <= before[1] + 1) before[1] = Math.max(before[1], last)
+    else if (last >= session.floor) answered.push([first, last])
+  }
+  if (answered.length === 0) return session
+  let { entries } = session
+  for (const [key, { isStored }] of session.entries) {
+    if (!isWithin(answered, Number(key))) continue
+    if (isStored) writes.push({ table: "answers", key: receiptKey(name, key), value: undefined })
+    entries = entries.delete(key)
+  }
+  if (isDurable(name)) {
+    const [before, after] = [new Map(session.answered), new Map(answered)]
+    for (const range of session.answered) if (!after.has(range[0])) writes.push(rangeRemoval(name, range))
+    for (const range of answered) {
+      if (before.get(range[0]) !== range[1]) writes.push(counter(config, rangeKey(name, range), range[1]))
+    }
+  }
+  return { ...session, entries, answered }
 }
 
 /** Raises the floor of a session, and adds the deletions of its receipts to `writes`. */
@@ -61,8 +127,13 @@ export const raise = <V>(
     }
     entries = entries.delete(key)
   }
-  if (isDurable(name)) writes.push(counter(config, `floor/${name}`, floor))
-  return { floor, entries, latestSentAt: session.latestSentAt, isIdle: session.isIdle }
+  let { answered } = session
+  if (isDurable(name)) {
+    for (const range of answered) if (range[1] < floor) writes.push(rangeRemoval(name, range))
+    writes.push(counter(config, `floor/${name}`, floor))
+  }
+  if (answered.length > 0) answered = answered.filter(([, last]) => last >= floor)
+  return { floor, entries, answered, latestSentAt: session.latestSentAt, isIdle: session.isIdle }
 }
 
 /**
@@ -72,7 +143,7 @@ export const raise = <V>(
 export const isNext = <V>(owned: Owned<V>, call: Call<V>): boolean => {
   const session = owned.sessions.get(call.session)
   if (session === undefined || !session.entries.has(String(call.sequence))) return false
-  return call.after < session.floor || session.entries.get(String(call.after))?.isHandled === true
+  return hasEnded(session, call.after) || session.entries.get(String(call.after))?.isHandled === true
 }
 
 /** A partition with more tombstones begins a new epoch, which needs none of them. */
@@ -90,7 +161,7 @@ export const sweep = <V>(config: Config<V>, owned: Owned<V>, writes: Array<Write
     if (session.isIdle) {
       raise(config, name, session, Infinity, writes)
       forgotten = Math.max(forgotten, session.latestSentAt)
-      let last = Math.max(session.floor - 1, tombstones.get(name) ?? 0)
+      let last = Math.max(session.floor - 1, session.answered.at(-1)?.[1] ?? 0, tombstones.get(name) ?? 0)
       for (const [key] of session.entries) last = Math.max(last, Number(key))
       tombstones = tombstones.set(name, last)
       sessions = sessions.delete(name)

@@ -12,7 +12,7 @@ export type Stored<V> =
   | { readonly _tag: "Receipt"; readonly sentAt: number; readonly outcome: V }
   /** In `outbox`, under `partition/sequence`. */
   | { readonly _tag: "Sent"; readonly from: string; readonly to: string; readonly after: number; readonly body: V }
-  /** In `counters`, under `next/partition`, `floor/session` or `forgotten`. */
+  /** In `counters`, under `next/partition`, `floor/session`, `answered/session/first` or `forgotten`. */
   | { readonly _tag: "Counter"; readonly value: number }
 
 export interface Config<V> {
@@ -21,6 +21,10 @@ export interface Config<V> {
   readonly partitions: number
   /** Whether the node hosts actors. Otherwise it only calls them. */
   readonly isHost: boolean
+  /** Follows the incarnation in the id of the node. The protocol does not read it. */
+  readonly idSuffix?: string
+  /** A lane reports its answered calls when this many lie above its floor. By default it reports only the floor. */
+  readonly maxAnswered?: number
   /** A member is expelled when this node has seen the same heartbeat of it in this many further rounds. */
   readonly lostAfterRounds: number
   /** Heartbeats count modulo this number. */
@@ -73,12 +77,16 @@ export interface Answer<V> {
   readonly outcome: V | undefined
 }
 
-/** Tells the owner the floor of a session that has no further call. */
+/** The first and the last number of consecutive calls. */
+export type Range = readonly [first: number, last: number]
+
+/** Tells the owner which calls of a session have ended: those below the floor, and those in `answered`. */
 export interface Release {
   readonly _tag: "Release"
   readonly partition: number
   readonly session: string
   readonly floor: number
+  readonly answered?: ReadonlyArray<Range> | undefined
 }
 
 export type PeerMessage<V> = Call<V> | Answer<V> | Release
@@ -140,6 +148,8 @@ export interface Step<V> {
   readonly writes: ReadonlyArray<Write<V>>
   readonly sends: ReadonlyArray<Send<V>>
   readonly answer: { readonly delivery: Delivery<V>; readonly outcome: V } | undefined
+  /** False if the step needs no room in the store. If its batch is refused as `Full`, the next epoch executes its call. */
+  readonly mayGrow?: boolean
 }
 
 export type Request<V> =
@@ -154,6 +164,8 @@ export type Request<V> =
   | { readonly _tag: "Decline"; readonly delivery: Delivery<V>; readonly outcome: V }
   /** After `Drain`: the partition gets no further step. */
   | { readonly _tag: "Drained"; readonly partition: number; readonly epoch: number }
+  /** Ends an epoch at once, and discards what it has not committed. */
+  | { readonly _tag: "Abort"; readonly partition: number; readonly epoch: number }
   /** Hands over all partitions, and leaves the members. */
   | { readonly _tag: "Leave" }
 
@@ -166,6 +178,8 @@ export type Timer = "flush" | "tick" | "beat" | "sweep"
 export type Event<V> =
   | { readonly _tag: "Deliver"; readonly delivery: Delivery<V> }
   | { readonly _tag: "Answered"; readonly answer: Answer<V> }
+  /** A send of this partition has been handled. */
+  | { readonly _tag: "Delivered"; readonly partition: number; readonly call: Pending<V> }
   /** The steps up to this ticket are durable. */
   | { readonly _tag: "Committed"; readonly partition: number; readonly ticket: number }
   /** `Acquired`: the partition serves. `Drain`: it is to be handed over. `Closed`: it takes no further step. */
@@ -209,6 +223,8 @@ export interface Entry<V> {
 export interface Session<V> {
   readonly floor: number
   readonly entries: PersistentMap<Entry<V>>
+  /** The calls above the floor that have ended and have no entry, in order. */
+  readonly answered: ReadonlyArray<Range>
   readonly latestSentAt: number
   readonly isIdle: boolean
 }
@@ -225,6 +241,7 @@ export interface Staged<V> {
   readonly writes: ReadonlyArray<Write<V>>
   readonly sends: ReadonlyArray<Outgoing<V>>
   readonly answer: Step<V>["answer"]
+  readonly mayGrow: boolean
 }
 
 export interface Queue<V> {
@@ -251,8 +268,6 @@ export interface Owned<V> {
   readonly last: PersistentMap<number>
   /** The number of unanswered sends of each actor. */
   readonly backlog: PersistentMap<number>
-  /** The memory that all unanswered sends take, as `weightOf` estimates it. */
-  readonly backlogBytes: number
   readonly queue: Queue<V> | undefined
   /** The sequence number of the last batch. */
   readonly sequence: number
@@ -306,9 +321,6 @@ export const nodeOf = (id: string): NodeId => id.slice(id.indexOf(":") + 1) as N
 /** Returns the name of the session of a partition. That of a node begins with a digit. */
 export const sessionOf = (partition: number): string => `p${partition}`
 
-/** Estimates the memory that a send or a job with this many bytes takes until it is finished. */
-export const weightOf = (bytes: number): number => bytes + 512
-
 export const isDurable = (session: string): boolean => session.startsWith("p")
 
 // Each call changes the state several times. V8 copies a spread object slowly once that object is itself such a copy,
@@ -331,7 +343,7 @@ export const withSteps = <V>(
   inFlight: Owned<V>["inFlight"],
   sessions = owned.sessions
 ): Owned<V> => {
-  const { backlog, backlogBytes, epoch, forgotten, last, next, partition, phase, tombstones } = owned
+  const { backlog, epoch, forgotten, last, next, partition, phase, tombstones } = owned
   const sequence = inFlight?.batch.sequence ?? owned.sequence
   return {
     partition,
@@ -343,7 +355,6 @@ export const withSteps = <V>(
     next,
     last,
     backlog,
-    backlogBytes,
     queue,
     sequence,
     inFlight

@@ -6,11 +6,21 @@ import type { Answer, Call } from "../../../protocols/durable-actors/Types.js"
 import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import { Refused, unfinishedImport } from "../errors.js"
 import * as records from "../rows/records.js"
-import type { Site } from "../runtime/Site.js"
+import { fullDetail } from "../runtime/Capacity.js"
+import type { Environment } from "../runtime/Environment.js"
 
 type Result = Effect.Effect<records.Outcome, Refused | OutcomeUnknown>
 
+export interface OutgoingCall {
+  readonly partition: number
+  readonly body: Uint8Array
+  readonly timeout: number
+  /** Returns the steps that wait for the call. */
+  readonly blocked?: (() => ReadonlyArray<string> | undefined) | undefined
+}
+
 interface Waiting {
+  readonly blocked: OutgoingCall["blocked"]
   readonly partition: number
   readonly sequence: number
   readonly deadline: number
@@ -25,28 +35,28 @@ export class Caller {
   private readonly waiting = new Map<number, Waiting>()
   private onIdle: (() => void) | undefined = undefined
 
-  constructor(private readonly site: Site) {}
+  constructor(private readonly env: Environment) {}
 
   get size(): number {
     return this.waiting.size
   }
 
   private keyOf({ partition, sequence }: Pick<Waiting, "partition" | "sequence">): number {
-    return sequence * this.site.store.partitions + partition
+    return sequence * this.env.store.partitions + partition
   }
 
   /** A refusal of the owner is a failure, and every other outcome a success. */
-  call(partition: number, body: Uint8Array, timeoutMillis: number): Result {
+  call({ blocked, body, partition, timeout }: OutgoingCall): Result {
     return Effect.async((resume) => {
-      const { driver, settings: { maxCalls }, tasks } = this.site
+      const { driver, membership, settings: { maxCalls }, tasks } = this.env
       if (this.problem !== undefined) return resume(Effect.fail(this.problem))
       if (this.waiting.size >= maxCalls) {
         return resume(Effect.fail(new Refused({ reason: "Overloaded", detail: `${maxCalls} calls wait (maxCalls)` })))
       }
       const sequence = nextSequence(driver.state, partition)
-      const waiting: Waiting = { partition, sequence, deadline: tasks.now() + timeoutMillis, resume, isSent: false }
+      const waiting: Waiting = { partition, sequence, blocked, deadline: tasks.now() + timeout, resume, isSent: false }
       this.waiting.set(this.keyOf(waiting), waiting)
-      driver.request({ _tag: "Ask", partition, sentAt: Math.max(1, tasks.timeOfDay()), body })
+      driver.request({ _tag: "Ask", partition, sentAt: membership.stamp(), body })
       return Effect.sync(() => this.abandon(waiting))
     })
   }
@@ -59,14 +69,16 @@ export class Caller {
 
   private abandon(waiting: Waiting): void {
     const { partition, sequence } = waiting
-    if (this.remove(waiting)) this.site.driver.request({ _tag: "Abandon", partition, sequence })
+    if (this.remove(waiting)) this.env.driver.request({ _tag: "Abandon", partition, sequence })
   }
 
-  /** Returns whether a call may leave. One that has ended must not, because its caller may have been told so. */
-  onSend(call: Call<Uint8Array>): boolean {
+  /** Returns undefined if a call must not leave. Its caller may have been told that it has ended. */
+  onSend(call: Call<Uint8Array>): records.Terms | undefined {
     const waiting = this.waiting.get(this.keyOf(call))
-    if (waiting !== undefined) waiting.isSent = true
-    return waiting !== undefined
+    const timeout = (waiting?.deadline ?? -Infinity) - this.env.tasks.now()
+    if (waiting === undefined || timeout <= 0) return undefined
+    waiting.isSent = true
+    return { timeout, blocked: waiting.blocked?.() }
   }
 
   onAnswer(answer: Answer<Uint8Array>): void {
@@ -77,8 +89,7 @@ export class Caller {
       return waiting.resume(Effect.fail(new OutcomeUnknown({ reason: "SessionExpired" })))
     }
     if (answer.status === "Full") {
-      const detail = "the store has reached its maximum size; delete actors, or raise maxStateBytes"
-      return waiting.resume(Effect.fail(new Refused({ reason: "Full", detail })))
+      return waiting.resume(Effect.fail(new Refused({ reason: "Full", detail: fullDetail })))
     }
     waiting.resume(Effect.suspend(() => {
       const outcome = records.outcome.decode(answer.outcome!)
@@ -90,7 +101,7 @@ export class Caller {
 
   /** Ends the calls whose deadline has passed. With a `problem` it ends all. */
   expire(): void {
-    const { driver, tasks } = this.site
+    const { driver, tasks } = this.env
     const { problem } = this
     const now = problem === undefined ? tasks.now() : Infinity
     for (const waiting of this.waiting.values()) {

@@ -14,9 +14,9 @@ import { EventsLost, Refused, StepFailed, textOf } from "../errors.js"
 import { pollMillis } from "../events/Subscribers.js"
 import type { Node } from "../node.js"
 import * as records from "../rows/records.js"
-import { CurrentOrigin } from "../runtime/Site.js"
 import type { ActorType, Kind } from "../schemas/ActorType.js"
 import { maxNameLength } from "../settings.js"
+import { CurrentOrigin } from "./Origin.js"
 
 /** An actor, as a node reaches it. */
 export interface Target {
@@ -45,7 +45,7 @@ const tooLarge = (what: string, size: number, most: number, unit: string) =>
   Effect.fail(new Refused({ reason: "TooLarge", detail: `${what} has ${size} ${unit}, and the maximum is ${most}` }))
 
 /** Decodes a value. It first reads the Schemas of another release, if that wrote it. */
-export const readValue = ({ site: { formats } }: Node, type: ActorType, kind: Kind, value: records.Value, id = "") =>
+export const readValue = ({ env: { formats } }: Node, type: ActorType, kind: Kind, value: records.Value, id = "") =>
   Effect.map(formats.fetch(type, value), (format) => type.read(kind, value, format, id))
 
 const answerOf = ({ node, type }: Target, kind: Kind, value: records.Value): Effect.Effect<unknown> =>
@@ -58,24 +58,45 @@ const answerOf = ({ node, type }: Target, kind: Kind, value: records.Value): Eff
       Effect.catchAllDefect((error) => Effect.die(new ResultUnreadable({ detail: textOf(error) })))
     )
 
+/** `execute` is an ask that needs no answer. */
+export type Mode = "ask" | "tell" | "execute"
+
+const checkOptions = (options: CallOptions | undefined): void => {
+  const unknown = options && Object.keys(options).find((name) => name !== "key" && name !== "timeout")
+  if (unknown !== undefined) throw new TypeError(`a call has the options key and timeout, and no ${unknown}`)
+  if (options?.key !== undefined && (typeof options.key !== "string" || options.key === "")) {
+    throw new TypeError("a key is a non-empty string")
+  }
+}
+
+const resultOf = (
+  target: Target,
+  tag: string,
+  mode: Mode,
+  outcome: records.Outcome
+): Effect.Effect<unknown, unknown> => {
+  if (mode === "tell") return Effect.void
+  if (outcome._tag === "Success") return mode === "ask" ? answerOf(target, "success", outcome.value) : Effect.void
+  if (outcome._tag === "Failure") return Effect.flatMap(answerOf(target, "failure", outcome.value), Effect.fail)
+  if (outcome._tag === "Crashed") return Effect.fail(new StepFailed({ detail: outcome.detail }))
+  if (!target.type.has("success", tag)) return Effect.void
+  const detail = `the key belongs to an earlier ${tag}, a dead letter that \`resend\` may have executed`
+  return Effect.fail(new Refused({ reason: "KeyReused", detail }))
+}
+
 /** A message outside of its Schema is a defect of the caller. */
 export const call = (
   target: Target,
   request: Tagged,
-  isAsk: boolean,
+  mode: Mode,
   options: CallOptions | undefined
 ): Effect.Effect<unknown, unknown> =>
   withFiber((fiber): Effect.Effect<unknown, unknown> => {
-    const { id, node: { caller, site: { settings, tasks } }, type } = target
-    const tag = request._tag
-    const given = options?.key
-    const unknown = options && Object.keys(options).find((name) => name !== "key" && name !== "timeout")
-    if (unknown !== undefined) throw new TypeError(`a call has the options key and timeout, and no ${unknown}`)
-    if (isAsk && !type.has("success", tag) && type.has("message", tag)) {
+    const { id, node: { caller, env: { settings, tasks } }, partition, type } = target
+    const [tag, given, isAsk] = [request._tag, options?.key, mode !== "tell"]
+    checkOptions(options)
+    if (mode === "ask" && !type.has("success", tag) && type.has("message", tag)) {
       throw new TypeError(`${tag} has no answer: use tell`)
-    }
-    if (given !== undefined && (typeof given !== "string" || given === "")) {
-      throw new TypeError("a key is a non-empty string")
     }
     const message = type.write("message", tag, request)
     const most = Math.floor(settings.maxStepBytes / 2)
@@ -84,9 +105,14 @@ export const call = (
     if (given !== undefined && given.length > maxNameLength) {
       return tooLarge("the key", given.length, maxNameLength, "characters")
     }
-    const origin = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentOrigin))
-    const derived = origin?.keyFor(target.key, tag)
-    const text = given ?? derived
+    const timeout = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
+    const current = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentOrigin))
+    const origin = current?.isEnded === false ? current : undefined
+    // a forked fiber may call its own actor, and is then served after the step
+    const isOwn = origin?.isOwnActor(target) === true
+    if (isOwn && origin.isHandler(fiber)) throw new Error(`${type.name} would wait for itself. Use self.send instead`)
+    const derived = isOwn ? undefined : origin?.keyFor(target, message, timeout)
+    const text = given ?? derived?.text
     const key = text === undefined ? undefined : { text, isDerived: given === undefined, layout: type.layoutOf(tag) }
     const span = settings.tracing ? Fibers.spanOf(fiber) : undefined
     const trace = span?.sampled === true ? { traceId: span.traceId, spanId: span.spanId } : undefined
@@ -100,29 +126,18 @@ export const call = (
       trace,
       origin: undefined
     })
-    const millis = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
-    const deadline = origin === undefined ? 0 : tasks.now() + millis
-    return Effect.flatMap(
-      origin === undefined
-        ? caller.call(target.partition, body, millis)
-        : Effect.flatMap(origin.gate(target, deadline), () =>
-          caller.call(target.partition, body, deadline - tasks.now())),
-      (outcome): Effect.Effect<unknown, unknown> => {
-        if (!isAsk) {
-          return Effect.void
-        }
-        if (outcome._tag === "Success") {
-          return answerOf(target, "success", outcome.value)
-        }
-        if (outcome._tag === "Failure") {
-          return Effect.flatMap(answerOf(target, "failure", outcome.value), Effect.fail)
-        }
-        if (outcome._tag === "Crashed") {
-          return Effect.fail(new StepFailed({ detail: outcome.detail }))
-        }
-        const detail = `the key belongs to an earlier ${tag}, a dead letter that \`resend\` may have executed`
-        return Effect.fail(new Refused({ reason: "KeyReused", detail }))
-      }
+    const blocked = origin?.blockedBy(fiber, isAsk)
+    const result = (outcome: records.Outcome) => resultOf(target, tag, mode, outcome)
+    if (origin === undefined || derived === undefined) {
+      return Effect.flatMap(caller.call({ partition, body, timeout, blocked }), result)
+    }
+    const deadline = tasks.now() + timeout
+    return origin.gate(target, deadline).pipe(
+      Effect.flatMap(() => caller.call({ partition, body, timeout: deadline - tasks.now(), blocked })),
+      Effect.onExit((exit) =>
+        Effect.sync(() => (exit._tag === "Failure" || exit.value._tag === "Crashed") && origin.reuse(derived))
+      ),
+      Effect.flatMap(result)
     )
   })
 
@@ -139,11 +154,11 @@ export interface Numbered<out Event> {
 
 /** Polls until it has an outcome. Only a refusal that lasts ends it. */
 const poll = (target: Target, after: number | undefined): Effect.Effect<records.Outcome, Refused> => {
-  const { id, node: { caller, site: { settings } }, partition, type } = target
+  const { id, node: { caller, env: { settings } }, partition, type } = target
   if (id.length > maxNameLength) return tooLarge("the id", id.length, maxNameLength, "characters")
   const body = records.body.encode({ _tag: "Poll", type: type.name, id, after })
   return Effect.catchAll(
-    caller.call(partition, body, pollMillis + settings.timeout),
+    caller.call({ partition, body, timeout: pollMillis + settings.timeout }),
     (error: Refused | OutcomeUnknown) =>
       caller.problem === undefined && error.reason !== "Unsupported"
         ? Effect.flatMap(Durations.sleep(200), () => poll(target, after))

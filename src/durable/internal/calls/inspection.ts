@@ -10,7 +10,7 @@ import type { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js
 import { type Refused, textOf } from "../errors.js"
 import type { Node } from "../node.js"
 import * as records from "../rows/records.js"
-import { endOf, part, timeOf } from "../rows/rowKeys.js"
+import { endOf, part, timeOf, timeOfReminder } from "../rows/rowKeys.js"
 import { ActorStoreError, type ActorStoreService, type Range } from "../stores/types.js"
 import { readValue, type Target } from "./calls.js"
 
@@ -45,6 +45,8 @@ export interface DeadLetter {
   readonly id: string
   readonly time: Date
   readonly cause: string
+  /** How often a repeated reminder has failed. It has one dead letter, with the latest cause. Otherwise 1. */
+  readonly count: number
   readonly tag: string
   /** The `version` of the type that wrote the message. Undefined if this node lacks the type. */
   readonly version: number | undefined
@@ -60,7 +62,7 @@ const boundOf = (store: ActorStoreService, range: Range): Effect.Effect<string, 
     return page!.hasMore ? boundOf(store, { ...range, after }) : Effect.succeed(`${after} `)
   })
 
-const rowsOf = ({ site: { store } }: Node, table: Table, prefix?: string): Stream.Stream<Row, ActorStoreError> => {
+const rowsOf = ({ env: { store } }: Node, table: Table, prefix?: string): Stream.Stream<Row, ActorStoreError> => {
   const [start, end] = prefix === undefined ? ["", undefined] : [`${prefix}/`, endOf(prefix)]
   const from = (partition: number, after: string, before = end) => ({ partition, after, before })
   const pages = Stream.paginateChunkEffect(from(0, start), ({ after, before, partition }) =>
@@ -90,7 +92,7 @@ const messageOf = (
   name: string,
   value: records.Value
 ): Effect.Effect<Pick<Reminder, "message" | "version">, ActorStoreError> => {
-  const { formats, types } = node.site
+  const { formats, types } = node.env
   const type = types.get(name)?.type
   if (type === undefined) return Effect.succeed({ message: undefined, version: undefined })
   const message = readValue(node, type, "message", value) as Effect.Effect<Tagged, ActorStoreError> // it is one
@@ -141,7 +143,7 @@ export const reminders = (node: Node): Stream.Stream<Reminder, ActorStoreError> 
         type,
         id,
         name: name.slice(1),
-        due: new Date(timeOf(key)),
+        due: new Date(timeOfReminder(key)),
         repeats: repeat !== undefined,
         ...content
       }))
@@ -159,20 +161,23 @@ const unreadableDeadLetter = (cause: string): records.DeadLetterRow => ({
 
 export const deadLetters = (node: Node): Stream.Stream<DeadLetter, ActorStoreError> =>
   Stream.mapEffect(rowsOf(node, "dead_letters"), ([partition, key, value]) => {
-    const { cause, id, message: stored, type } = decodeOr(records.deadLetterRow, value, unreadableDeadLetter)
-    const fields = { key: `${partition}/${key}`, type, id, time: new Date(timeOf(key)), cause, tag: stored.tag }
+    const { cause, count = 1, id, message: stored, type } = decodeOr(records.deadLetterRow, value, unreadableDeadLetter)
+    const fields = { key: `${partition}/${key}`, type, id, time: new Date(timeOf(key)), cause, count, tag: stored.tag }
     return Effect.map(messageOf(node, type, stored), (content) => ({ ...fields, ...content }))
   })
 
 export const removeDeadLetter = (
-  { caller, site: { settings, store } }: Node,
+  { caller, env: { settings, store } }: Node,
   name: string,
   isResent: boolean
 ): Effect.Effect<boolean, Refused | OutcomeUnknown> => {
   const [, partition, key] = /^(\d{1,9})\/([!-~]{1,200})$/.exec(name) ?? []
   if (key === undefined || Number(partition) >= store.partitions) return Effect.succeed(false)
   const body = records.body.encode({ _tag: "Remove", key, isResent })
-  return Effect.map(caller.call(Number(partition), body, settings.timeout), ({ _tag }) => _tag === "Done")
+  return Effect.map(
+    caller.call({ partition: Number(partition), body, timeout: settings.timeout }),
+    ({ _tag }) => _tag === "Done"
+  )
 }
 
 /** Encoded forms that JSON cannot represent become arrays and strings. */
@@ -187,7 +192,7 @@ export const stateJson = (
   { id, key, node, partition, type }: Target
 ): Effect.Effect<Option.Option<string>, ActorStoreError> =>
   Effect.gen(function*() {
-    const { store } = node.site
+    const { store } = node.env
     yield* store.coordinate([], [])
     const [row] = yield* store.get([{ table: "actors", partition, key }])
     const value = row && records.actorRow.decode(row).state

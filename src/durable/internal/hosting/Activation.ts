@@ -1,226 +1,415 @@
 /**
- * An actor that is awake, and its mailbox. It gives one message at a time to its `Steps`, without waiting for their
- * commits, and tries again, declines or buries a message that has no step.
+ * An actor that is awake. In each turn it gives one message to its `Steps`, without waiting for their commits. It decides
+ * what becomes of a message that has no step: it is tried again, declined, or becomes a dead letter.
+ *
+ * ```
+ * Loading -> Loaded -> Idle <-> Running    a handler has returned an Effect
+ *                      Idle <-> Waiting    for a delay, a finalizer, the store or the quarantine
+ * ```
+ * Each status can become `Stopped`.
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import * as Exit from "effect/Exit"
-import * as Scope from "effect/Scope"
-import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
+import { type AnyFiber, ended, interrupt } from "../../../actor/internal/fiber.js"
 import { Restarts } from "../../../actor/internal/Restarts.js"
-import { Ring } from "../../../actor/internal/Ring.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import * as Durations from "../../../time/Durations.js"
-import { textOf } from "../errors.js"
+import { invariant, textOf } from "../errors.js"
 import { Subscribers } from "../events/Subscribers.js"
 import * as records from "../rows/records.js"
-import type { Epoch } from "../runtime/Epoch.js"
+import { timeOfReminder } from "../rows/rowKeys.js"
+import { fullDetail } from "../runtime/Capacity.js"
+import { type Delivery, type Epoch, removal } from "../runtime/Epoch.js"
+import type { Runnable } from "../runtime/Scheduler.js"
+import { nameOf, secondsOf, type Wait } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
-import { isAsk, isStored, isWake, type Item } from "../steps/Item.js"
-import { type Host, type Mailbox, NodeFull, type OutboxFull, Steps } from "../steps/Steps.js"
+import type { Subject } from "../steps/Draft.js"
+import { type Actor, type Result, Steps, type StepServices } from "../steps/Steps.js"
+import { runWithin } from "../steps/timeouts.js"
 import type { Code } from "../types.js"
+import { Mailbox } from "./Mailbox.js"
+import { callIdOf, deliveryOf, identityOf, isAsk, type MailboxItem, type ReminderItem } from "./MailboxItem.js"
+import { type Quarantine, quarantined } from "./Quarantine.js"
+
+type Status = "Loading" | "Loaded" | "Idle" | "Running" | "Waiting" | "Stopped"
+
+const successors: Readonly<Record<Status, ReadonlyArray<Status>>> = {
+  Loading: ["Loaded", "Stopped"],
+  Loaded: ["Loading", "Idle", "Stopped"],
+  Idle: ["Running", "Waiting", "Stopped"],
+  Running: ["Idle", "Stopped"],
+  Waiting: ["Idle", "Stopped"],
+  Stopped: []
+}
+
+/** What the actors of a node share. */
+export interface ActorServices extends StepServices {
+  readonly quarantine: Quarantine
+  /** The actors that have waiting calls. */
+  readonly backlogged: Set<Activation>
+}
 
 /** A step that finds the outbox full waits this long for room, and then counts as a crash. That ends a deadlock. */
 const outboxPatienceMillis = 60_000
-
 const wakeRetryMillis = 5_000
+/** A handler that holds the event loop for longer is logged. */
+const blockingMillis = 1_000
 
-/** Ends what a failed attempt of `onWake` has started. */
-const release = ({ scope }: Item): Effect.Effect<void> =>
-  scope === undefined
-    ? Effect.void
-    : Effect.uninterruptible(Effect.catchAllCause(Scope.close(scope, Exit.void), Effect.logWarning))
-
-export class Activation implements Mailbox {
+export class Activation implements Actor, Runnable {
+  readonly epoch: Epoch
+  readonly type: ActorType
+  readonly id: string
+  readonly key: string
+  readonly mailbox: Mailbox
   lastUsed = 0
   subscribers: Subscribers | undefined = undefined
-  /** Whether it loads, runs a handler, or waits to try a message again. */
-  isBusy = true
   /** Why this node cannot run the actor. */
   problem: string | undefined = undefined
-  private readonly mailbox = new Ring<Item>()
+  private status: Status = "Loading"
   private readonly steps: Steps
-  private isLooping = false
+  /** The stored row while the status is `Loaded`, and the polls that have come before it. */
+  private stored: Uint8Array | undefined = undefined
+  private earlyPolls: Array<readonly [Delivery, number | undefined]> | undefined = undefined
+  /** The fiber and the wait of the present status. */
   private fiber: AnyFiber | undefined = undefined
+  private wait: Wait | undefined = undefined
   private wakeTimer: AnyFiber | undefined = undefined
 
-  constructor(
-    readonly epoch: Epoch,
-    readonly type: ActorType,
-    code: Code,
-    readonly id: string,
-    readonly key: string,
-    node: Host
-  ) {
-    this.steps = new Steps(this, code, node)
-    epoch.get("actors", key, (value) => this.load(value))
+  constructor(subject: Subject, code: Code, private readonly services: ActorServices) {
+    this.epoch = subject.epoch
+    this.type = subject.type
+    this.id = subject.id
+    this.key = subject.key
+    this.steps = new Steps(this, code, services)
+    this.mailbox = new Mailbox(this.epoch.env, this)
+    this.wait = this.epoch.env.waits.begin("step", () => `the wake of ${this.name}`)
+  }
+
+  get name(): string {
+    return nameOf(this.type.name, this.id)
+  }
+
+  get group(): string {
+    return this.type.name
+  }
+
+  get runId(): string | undefined {
+    return this.steps.draft?.origin?.runId
+  }
+
+  get isReady(): boolean {
+    return this.epoch.status === "serving" &&
+      (this.status === "Idle" ? this.mailbox.length > 0 : this.status === "Loaded")
+  }
+
+  get isRunning(): boolean {
+    return this.status === "Running"
   }
 
   /** Whether the store has all that the actor is. */
   get canSleep(): boolean {
-    return !this.isBusy && this.mailbox.length === 0 && this.steps.ticket <= this.epoch.committed &&
+    return this.status === "Idle" && this.mailbox.length === 0 && this.steps.ticket <= this.epoch.committed &&
       this.subscribers?.isEmpty !== false
   }
 
-  private load(value: Uint8Array | undefined): void {
-    const { epoch, id, type } = this
-    const { formats, reads, tasks } = epoch.site
+  blocked(): Iterable<string> {
+    return this.mailbox.blocked()
+  }
+
+  onEvents(events: ReadonlyArray<records.Value>): void {
+    this.subscribers?.notify(events)
+  }
+
+  abort(): void {
+    this.epoch.abort()
+  }
+
+  private become(status: Status, describe?: () => string): void {
+    const { scheduler, waits } = this.epoch.env
+    invariant(successors[this.status].includes(status), `an activation cannot become ${status} from ${this.status}`)
+    waits.end(this.wait)
+    this.status = status
+    this.fiber = undefined
+    this.wait = describe && waits.begin("step", describe)
+    scheduler.add(this)
+  }
+
+  /** Waits until `begin` calls its argument. `then` runs before the next message. */
+  private waitFor(
+    item: MailboxItem,
+    begin: (resume: () => void) => AnyFiber | undefined | void,
+    then: () => void
+  ): void {
+    this.become("Waiting", () => `the wait of ${item.message?.tag} at ${this.name}`)
+    const { wait } = this
+    const fiber = begin(() => {
+      if (this.status === "Stopped") return
+      this.become("Idle")
+      then()
+      this.epoch.env.scheduler.add(this)
+    })
+    if (this.wait === wait && fiber) this.fiber = fiber
+  }
+
+  /** Reads the row of the actor. */
+  load(): void {
+    this.epoch.get("actors", this.key, (value) => {
+      this.stored = value
+      if (this.status === "Loading") this.become("Loaded")
+    })
+  }
+
+  turn(): void {
+    const { tasks } = this.epoch.env
+    if (this.status === "Loaded") return this.start()
+    const now = tasks.now()
+    const item = this.mailbox.take(now)
+    if (item !== undefined && this.isAdmitted(item)) this.handle(item, now)
+  }
+
+  private start(): void {
+    const { epoch, stored, type } = this
+    const { formats, reads, store, tasks } = epoch.env
     try {
-      const row = value === undefined ? this.steps.row : records.actorRow.decode(value)
+      const row = stored === undefined ? this.steps.row : records.actorRow.decode(stored)
       const { state } = row
       if (state !== undefined && !formats.has(type, state)) {
-        return reads.insist(epoch, formats.fetch(type, state), () => this.load(value))
+        this.become("Loading", () => `the wake of ${this.name}`)
+        return reads.insist(epoch, formats.fetch(type, state), () => this.status === "Loading" && this.become("Loaded"))
       }
-      this.steps.start(row)
+      this.steps.start(row, stored?.length ?? 0)
       const wake = type.declared.onWake?.()
-      if (wake !== undefined) this.mailbox.unshift({ message: type.write("message", wake._tag, wake) })
-    } catch (error) {
-      this.problem = `${type.name} ${JSON.stringify(id)} cannot start at ${epoch.site.store.node}: ${textOf(error)}`
-      const isInitial = value === undefined
-      tasks.warn(`state ${type.name}`, this.problem, isInitial ? Cause.die(error) : Cause.empty)
-    }
-    this.resume()
-  }
-
-  offer(item: Item): void {
-    const { mailboxCapacity } = this.epoch.site.settings
-    if (this.mailbox.length >= mailboxCapacity) {
-      return this.decline(item, "Overloaded", `${mailboxCapacity} messages wait for the actor (mailboxCapacity)`)
-    }
-    this.mailbox.push(item)
-    this.loop()
-  }
-
-  private resume(): void {
-    this.isBusy = false
-    this.fiber = undefined
-    this.loop()
-  }
-
-  private loop(): void {
-    if (this.isLooping) return
-    const { epoch } = this
-    this.isLooping = true
-    try {
-      while (!this.isBusy && epoch.isOpen && !epoch.isDraining && this.mailbox.length > 0) {
-        this.begin(this.mailbox.shift()!)
+      if (wake !== undefined) {
+        this.mailbox.retry(this.screen({ _tag: "Wake", message: type.write("message", wake._tag, wake) }))
       }
-    } finally {
-      this.isLooping = false
-    }
-  }
-
-  wait<A, E>(effect: Effect.Effect<A, E>, onExit: (exit: Exit.Exit<A, E>) => void): void {
-    const { tasks } = this.epoch.site
-    let isDone = false
-    this.isBusy = true
-    const fiber = tasks.run(effect, (exit) => {
-      isDone = true
-      this.isBusy = false
-      this.fiber = undefined
-      if (this.epoch.isOpen) tasks.guard(() => onExit(exit))
-      this.loop()
-    })
-    if (!isDone) this.fiber = fiber
-  }
-
-  decline(item: Item, reason: "Overloaded" | "OutboxFull" | "Unsupported", detail: string): void {
-    item.claim?.release()
-    item.reminder?.onEnd(false)
-    if (item.delivery !== undefined) this.epoch.decline(item.delivery, reason, detail)
-  }
-
-  private begin(item: Item): void {
-    const { epoch, type } = this
-    const { body, delivery, message, reminder } = item
-    const { formats, reads, tasks } = epoch.site
-    if (this.problem !== undefined) return this.decline(item, "Unsupported", this.problem)
-    if (delivery !== undefined && !epoch.isNext(delivery)) return this.decline(item, "Overloaded", "it came too early")
-    if (body?._tag === "Poll") {
-      return (this.subscribers ??= new Subscribers(this, () => this.steps.row)).poll(delivery!, body.after)
-    }
-    if (reminder !== undefined && !this.steps.row.reminders.some(([, key]) => key === reminder.key)) {
-      // it was removed after it had been read, or while it was a dead letter
-      const removal = { table: "reminders", key: reminder.key, value: undefined } as const
-      return void epoch.step([removal], [], undefined, undefined, () => reminder.onEnd(true))
-    }
-    if (message === undefined) return this.steps.pass(item)
-    if (!formats.has(type, message)) {
-      this.mailbox.unshift(item)
-      this.isBusy = true
-      return reads.insist(epoch, formats.fetch(type, message), () => this.resume())
-    }
-    const format = formats.of(type, message)
-    let decoded: Tagged
-    try {
-      decoded = type.read("message", message, format) as Tagged // it is a message class
     } catch (error) {
-      const detail = `${message.tag} for ${type.name} cannot be read at ${epoch.site.store.node}: ${textOf(error)}`
+      this.problem = `${this.name} cannot start at ${store.node}: ${textOf(error)}`
+      tasks.warn(`state ${type.name}`, this.problem, stored === undefined ? Cause.die(error) : Cause.empty)
+    }
+    this.stored = undefined
+    this.become("Idle")
+    for (const [delivery, after] of this.earlyPolls?.splice(0) ?? []) this.poll(delivery, after)
+  }
+
+  offer(item: MailboxItem): void {
+    if (!this.mailbox.offer(item)) return
+    this.screen(item)
+    if (this.mailbox.calls > 1 || (this.mailbox.calls > 0 && !this.isReady)) this.services.backlogged.add(this)
+    this.epoch.env.scheduler.add(this)
+  }
+
+  /** A subscriber needs only the row, so it does not wait behind the mailbox. */
+  poll(delivery: Delivery, after: number | undefined): void {
+    if (this.status === "Loading" || this.status === "Loaded") (this.earlyPolls ??= []).push([delivery, after])
+    else if (this.problem !== undefined) this.epoch.decline(delivery, "Unsupported", this.problem)
+    else (this.subscribers ??= new Subscribers(this, () => this.steps.row)).poll(delivery, after)
+  }
+
+  /** Looks whether a stored message may have ended the last owner. */
+  private screen(item: MailboxItem): MailboxItem {
+    const { epoch, services: { quarantine } } = this
+    if (item._tag === "Call" || item.message === undefined) return item
+    const overdue = item._tag === "Reminder" && epoch.inheritance.isUnclean
+      ? epoch.env.time.now() - timeOfReminder(item.key)
+      : 0
+    const name = () => item._tag === "Wake" ? `wake ${this.key}` : identityOf(item, epoch)
+    item.suspect = quarantine.find(epoch, name, quarantine.isEarly(epoch, overdue))
+    return item
+  }
+
+  /** Forgets an item that has its step or its refusal. */
+  private finish(item: MailboxItem): void {
+    this.mailbox.finish(item)
+    this.services.quarantine.clear(item.suspect)
+  }
+
+  decline(item: MailboxItem, reason: records.Refusal, detail: string): void {
+    const delivery = deliveryOf(item)
+    this.finish(item)
+    if (item._tag === "Call") item.reservation?.release()
+    if (item._tag === "Reminder") item.onEnd(false)
+    if (delivery !== undefined) this.epoch.decline(delivery, reason, detail)
+  }
+
+  /** Returns whether the handler of an item may begin now. Otherwise it has taken care of the item. */
+  private isAdmitted(item: MailboxItem): boolean {
+    const { epoch, mailbox, problem, type } = this
+    const { capacity, formats, reads } = epoch.env
+    const { message, suspect } = item
+    const delivery = deliveryOf(item)
+    const again = () => mailbox.retry(item)
+    if (problem !== undefined) this.decline(item, "Unsupported", problem)
+    else if (delivery !== undefined && !epoch.isNext(delivery)) this.decline(item, "Overloaded", "it came too early")
+    else if (item._tag === "Send" && !capacity.hasRoomForSend(() => callIdOf(item.delivery.call))) {
+      this.decline(item, "Full", fullDetail)
+    } else if (item._tag === "Reminder" && !this.hasReminder(item.key)) this.dropReminder(item)
+    else if (message === undefined) this.settle(item, this.steps.pass(item))
+    else if (!formats.has(type, message)) {
+      this.waitFor(item, (resume) => reads.insist(epoch, formats.fetch(type, message), resume), again)
+    } else if (suspect === undefined) return true
+    else {
+      let proceed: (() => void) | undefined
+      const verdict = this.services.quarantine.admit(suspect, () => proceed?.())
+      if (verdict === "wait") this.waitFor(item, (resume) => void (proceed = resume), again)
+      else if (verdict === "quarantine" && item._tag !== "Wake") this.giveUp(item, quarantined)
+      else if (verdict === "quarantine") {
+        epoch.env.tasks.warn(`state ${type.name}`, this.problem = `onWake of ${this.name} cannot run: ${quarantined}`)
+      }
+      return verdict === "run"
+    }
+    return false
+  }
+
+  private hasReminder(key: string): boolean {
+    return this.steps.row.reminders.some(([, other]) => other === key)
+  }
+
+  /** The reminder was replaced or removed after it had been read, or while it was a dead letter. */
+  private dropReminder(item: ReminderItem): void {
+    const renewed = item.isDue ? this.steps.renewed?.get(item.key) : undefined
+    if (renewed !== undefined) return this.mailbox.retry({ ...item, ...renewed, message: renewed.row.message })
+    this.epoch.step({ writes: [removal("reminders", item.key)], onCommitted: () => item.onEnd(true) })
+    this.finish(item)
+  }
+
+  private handle(item: MailboxItem, beganAt: number): void {
+    const { epoch, steps, type } = this
+    const { settings, tasks } = epoch.env
+    const message = this.decode(item, item.message!)
+    if (message === undefined) return
+    const begun = steps.begin(item, message)
+    const tag = message._tag
+    if (begun._tag === "Running") {
+      this.become("Running", () => `the step of ${tag} at ${this.name}`)
+      const timeout = { millis: type.stepTimeout ?? settings.stepTimeout, option: "stepTimeout" }
+      const fiber = runWithin(epoch, begun.effect, timeout, (exit) => {
+        if (this.status === "Stopped") return
+        this.become("Idle")
+        this.mailbox.record(item, tasks.now() - beganAt)
+        const result = steps.end(tag, exit)
+        const cleanUp = result._tag === "Succeeded" ? undefined : steps.resources!.discard()
+        if (result._tag === "Succeeded" && item._tag === "Wake") steps.resources!.keepForWake()
+        if (cleanUp === undefined) this.settle(item, result)
+        else this.waitFor(item, (resume) => epoch.run(cleanUp, resume), () => this.settle(item, result))
+        epoch.env.scheduler.add(this)
+      })
+      if (fiber !== undefined && this.isRunning) this.fiber = fiber
+    } else this.settle(item, begun)
+    const millis = tasks.now() - beganAt
+    if (begun._tag !== "Running") this.mailbox.record(item, millis)
+    if (millis >= Math.min(blockingMillis, settings.warnAfter)) {
+      tasks.warn(
+        `blocking ${type.name}`,
+        `the step of ${tag} at ${this.name} has blocked its process for ${secondsOf(millis)}`
+      )
+    }
+  }
+
+  /** Returns undefined for a message that this node cannot read. */
+  private decode(item: MailboxItem, message: records.Value): Tagged | undefined {
+    const { epoch: { env: { formats, store, tasks } }, type } = this
+    const format = formats.of(type, message)
+    try {
+      return type.read("message", message, format) as Tagged // it is a message class
+    } catch (error) {
+      const detail = `${message.tag} for ${type.name} cannot be read at ${store.node}: ${textOf(error)}`
       tasks.warn(`message ${type.name} ${message.tag}`, detail)
       // what a later release has stored waits for the upgrade of this node
-      return isStored(item) && format?.isEarlier !== false
-        ? this.giveUp(item, detail)
-        : this.decline(item, "Unsupported", detail)
+      if (item._tag !== "Call" && format?.isEarlier !== false) this.giveUp(item, detail)
+      else this.decline(item, "Unsupported", detail)
+      return undefined
     }
-    this.steps.handle(item, decoded)
   }
 
-  postpone(item: Item, error: OutboxFull): void {
-    const now = this.epoch.site.tasks.now()
-    // a reminder waits in the store, where it takes no memory
-    if (!isStored(item) || (error instanceof NodeFull && item.reminder !== undefined)) {
-      return this.decline(item, "OutboxFull", error.message)
+  private settle(item: MailboxItem, result: Result): void {
+    switch (result._tag) {
+      case "Succeeded":
+      case "Failed":
+        return this.finish(item)
+      case "StoreFull":
+        if (item._tag === "Send") this.epoch.env.capacity.noteSend(callIdOf(item.delivery.call), result.bytes)
+        return item._tag === "Wake" ? this.giveUp(item, fullDetail) : this.decline(item, "Full", fullDetail)
+      case "OutboxFull":
+        return this.postpone(item, result)
+      case "Unheard":
+        return this.giveUp(item, result.detail)
+      case "Crashed":
+        return this.crash(item, result.cause)
     }
-    if (now - (item.fullSince ??= now) >= outboxPatienceMillis) return this.crash(item, Cause.die(error))
-    this.wait(Effect.zipRight(release(item), Durations.sleep(100)), () => this.mailbox.unshift(item))
+  }
+
+  private postpone(item: MailboxItem, { detail, isOwn }: Result & { readonly _tag: "OutboxFull" }): void {
+    const { epoch } = this
+    const now = epoch.env.tasks.now()
+    epoch.env.tasks.warn("outbox", `${item.message?.tag} for ${this.name} finds no room: ${detail}`)
+    // a reminder waits in the store, where it takes no memory
+    if (item._tag === "Call" || (item._tag === "Reminder" && !isOwn)) return this.decline(item, "OutboxFull", detail)
+    if (now - (item.blockedSince ??= now) >= outboxPatienceMillis) {
+      return this.crash(item, Cause.die(new RangeError(detail)))
+    }
+    this.waitFor(item, (resume) => epoch.run(Durations.sleep(100), resume), () => this.mailbox.retry(item))
   }
 
   /** An asker gets the crash as its answer. Any other message is tried again as the supervision says. */
-  crash(item: Item, cause: Cause.Cause<unknown>): void {
-    const { epoch, id, type } = this
-    const { counters, tasks } = epoch.site
-    const { supervision } = type
+  private crash(item: MailboxItem, cause: Cause.Cause<unknown>): void {
+    const { epoch, type: { supervision } } = this
+    const { counters, tasks } = epoch.env
     const tag = item.message?.tag
-    const detail = `${tag} for ${type.name} ${JSON.stringify(id)} crashed: ${textOf(Cause.squash(cause))}`
     counters.crashes++
     tasks.crashed(this.key, `${tag} has crashed`, cause)
     if (isAsk(item)) {
-      item.claim?.release()
-      return epoch.answer(item.delivery!, { _tag: "Crashed", detail })
+      this.finish(item)
+      item.reservation?.release()
+      return epoch.answer(item.delivery, {
+        _tag: "Crashed",
+        detail: `${tag} for ${this.name} crashed: ${textOf(cause)}`
+      })
     }
+    if (item.message === undefined) return this.decline(item, "Unsupported", textOf(cause))
     const crashes = item.crashes = (item.crashes ?? 0) + 1
-    const again = Effect.flatMap(
-      release(item),
-      () =>
-        crashes <= supervision.intensity && supervision.decide(cause) === "restart"
-          ? Effect.zipLeft((item.restarts ??= new Restarts(supervision, tasks.now)).delay(cause), Durations.sleep(1))
-          : Effect.succeed(false)
+    const delay = Effect.suspend(() =>
+      crashes <= supervision.intensity && supervision.decide(cause) === "restart"
+        ? Effect.zipLeft((item.restarts ??= new Restarts(supervision, tasks.now)).delay(cause), Durations.sleep(1))
+        : Effect.succeed(false)
     )
-    this.wait(again, (exit) => {
-      if (exit._tag === "Success" && exit.value) this.mailbox.unshift(item)
-      else this.giveUp(item, textOf(Cause.squash(cause)))
-    })
+    let isRetried = false
+    this.waitFor(item, (resume) =>
+      epoch.run(delay, (exit) => {
+        isRetried = exit._tag === "Success" && exit.value
+        resume()
+      }), () => isRetried ? this.mailbox.retry(item) : this.giveUp(item, textOf(cause)))
   }
 
   /** Lets the mailbox continue. The message becomes a dead letter, except that of `onWake`, which returns later. */
-  giveUp(item: Item, text: string): void {
-    if (!isWake(item)) return this.steps.bury(item, text)
-    const { epoch: { site: { tasks } }, id, type } = this
-    tasks.warn(`wake ${type.name}`, `onWake of ${type.name} ${JSON.stringify(id)} is tried again: ${text}`)
-    this.wait(release(item), () => {
-      this.wakeTimer = tasks.run(Durations.sleep(wakeRetryMillis), () => {
-        if (this.wakeTimer === undefined) return
-        this.mailbox.unshift(item)
-        this.loop()
+  private giveUp(item: MailboxItem, text: string): void {
+    const { epoch, type } = this
+    const { scheduler, tasks } = epoch.env
+    if (item._tag === "Wake") {
+      this.finish(item)
+      tasks.warn(`wake ${type.name}`, `onWake of ${this.name} is tried again: ${text}`)
+      this.wakeTimer = epoch.run(Durations.sleep(wakeRetryMillis), () => {
+        if (this.status === "Stopped") return
+        this.mailbox.retry(item)
+        scheduler.add(this)
       })
-    })
+      return
+    }
+    const result = this.steps.deadLetter(item, text)
+    if (result._tag === "Succeeded") return this.finish(item)
+    const detail = result._tag === "Crashed" ? textOf(result.cause) : fullDetail
+    tasks.warn(`dead letter ${type.name}`, `a dead letter of ${type.name} cannot be stored: ${detail}`)
+    if (text === quarantined) item.suspect = undefined // its mark must stay
+    this.decline(item, result._tag === "Crashed" ? "Overloaded" : "Full", detail)
   }
 
-  /** Ends the actor. Returns what is left to do for that. */
-  close(): Effect.Effect<void> | undefined {
-    const { wakeTimer } = this
-    this.wakeTimer = undefined
+  /** Interrupts the handler, and closes the Scopes. Returns what is left to do for that. */
+  stop(): Effect.Effect<void> | undefined {
+    const { fiber, steps, wakeTimer } = this
+    this.become("Stopped")
+    steps.stop()
     if (wakeTimer !== undefined) interrupt(wakeTimer)
-    return this.steps.close(this.fiber)
+    if (fiber === undefined) return steps.resources?.close()
+    interrupt(fiber)
+    return Effect.uninterruptible(Effect.flatMap(ended(fiber), () => steps.resources?.close() ?? Effect.void))
   }
 }

@@ -1,103 +1,120 @@
 /** The actors of the partitions that a node owns. It wakes them for calls and reminders, and lets them sleep. */
-import * as Effect from "effect/Effect"
-import { isDurable } from "../../../protocols/durable-actors/Types.js"
-import { textOf } from "../errors.js"
+import { isDurable, type Pending } from "../../../protocols/durable-actors/Types.js"
+import type { Caller } from "../calls/Caller.js"
+import { invariant, textOf } from "../errors.js"
 import { Jobs } from "../jobs/Jobs.js"
-import { type Claim, Keys } from "../keys/Keys.js"
-import { Agenda } from "../reminders/Agenda.js"
+import { Keys, type Reservation } from "../keys/Keys.js"
+import { RowLocks } from "../keys/RowLocks.js"
+import { SpentKeys } from "../keys/SpentKeys.js"
+import { Reminders } from "../reminders/Reminders.js"
 import * as records from "../rows/records.js"
 import { actorKey, partitionOf } from "../rows/rowKeys.js"
-import { type Delivery, Epoch, type Row } from "../runtime/Epoch.js"
-import type { Site } from "../runtime/Site.js"
-import { Activation } from "./Activation.js"
+import { DueRows } from "../runtime/DueRows.js"
+import type { Environment } from "../runtime/Environment.js"
+import { type Delivery, Epoch, type Observer, type Row, type Send } from "../runtime/Epoch.js"
+import { chargeOfSend, Outbox } from "../steps/Outbox.js"
+import { Activation, type ActorServices } from "./Activation.js"
 import { removeDeadLetter } from "./deadLetters.js"
+import { Quarantine } from "./Quarantine.js"
+import { Stops } from "./Stops.js"
 
 interface Partition {
   readonly epoch: Epoch
+  readonly locks: RowLocks
   readonly keys: Keys
+  readonly reminders: Reminders
   readonly actors: Map<string, Activation>
-  /** When the running handlers of a handover are interrupted. */
+  /** When a handover no longer waits for handlers and finalizers. */
   deadline: number
 }
 
 /** The number of expired keys that a node deletes in a second. */
 const keysPerSecond = 100_000
 
-export class Hosting {
+export class Hosting implements ActorServices, Observer {
   readonly jobs: Jobs
+  readonly outbox: Outbox
+  readonly quarantine: Quarantine
+  readonly spentKeys: SpentKeys
   readonly partitions = new Map<number, Partition>()
+  readonly backlogged = new Set<Activation>()
   /** The actors that may sleep, from the one whose last message is the oldest. */
-  readonly awake = new Set<Activation>()
-  /**
-   * Until when each partition serves only callers. Its sends, reminders and jobs would return at once to a store that is
-   * full, and each refusal would also end the deletions that wait behind them.
-   */
-  private readonly pauses = new Map<number, number>()
+  private readonly awake = new Set<Activation>()
   private awakeBytes = 0
   private readonly polled = new Set<Activation>()
-  private readonly reminders: Agenda<records.ReminderRow>
-  private readonly expiry: Agenda<string>
+  private readonly stops: Stops
+  private readonly reminders: DueRows
+  private readonly expiry: DueRows
 
-  constructor(private readonly site: Site) {
-    this.jobs = new Jobs(site)
-    this.reminders = new Agenda(site, "reminders", records.reminderRow, (epoch, key, row, onEnd) => {
-      const actor = this.wake(this.partitions.get(epoch.partition)!, row.type, row.id)
-      site.counters.reminders++
-      if (actor === undefined) onEnd(false)
-      else actor.offer({ message: row.message, reminder: { key, row, onEnd } })
-    })
-    this.expiry = new Agenda(site, "expiry", records.expiryRow, (epoch, key, name, onEnd) => {
-      const rows: ReadonlyArray<Row> = [
-        { table: "expiry", key, value: undefined },
-        { table: "keys", key: name, value: undefined }
-      ]
-      epoch.step(rows, [], undefined, undefined, () => onEnd(true))
-    })
+  constructor(private readonly env: Environment, caller: Caller) {
+    this.outbox = new Outbox(env)
+    this.quarantine = new Quarantine(env)
+    this.spentKeys = new SpentKeys(env, caller)
+    this.jobs = new Jobs(env, this)
+    this.stops = new Stops(env, ({ partition }) => this.handOver(this.partitions.get(partition)))
+    this.reminders = new DueRows(env, env.settings.maxRemindersPerSecond)
+    this.expiry = new DueRows(env, keysPerSecond)
   }
 
   readonly onResize = (bytes: number): void => void (this.awakeBytes += bytes)
 
-  open(number: number, count: number): void {
-    const epoch = new Epoch(this.site, number, count)
-    const partition = { epoch, keys: new Keys(epoch), actors: new Map<string, Activation>(), deadline: Infinity }
-    this.partitions.set(number, partition)
-    const { driver, settings, tasks } = this.site
-    if (driver.overflowed.delete(number) && !this.pauses.has(number)) {
-      this.pauses.set(number, tasks.now() + settings.lostAfter)
-    }
-    if (!this.pauses.has(number)) this.beginOwnWork(partition)
+  onSend(epoch: Epoch, send: Send): void {
+    this.outbox.count(epoch, chargeOfSend(send), 1)
   }
 
-  private beginOwnWork(partition: Partition): void {
-    this.jobs.load(partition.epoch)
-    for (const { type } of this.site.types.values()) {
+  onDelivered(number: number, call: Pending<Uint8Array>): void {
+    const epoch = this.partitions.get(number)?.epoch
+    if (epoch !== undefined) this.outbox.count(epoch, chargeOfSend(call), -1)
+  }
+
+  onDueRow({ partition }: Epoch, { key, table }: Row): void {
+    const { keys, reminders } = this.partitions.get(partition)!
+    ;(table === "expiry" ? keys : reminders).add(key)
+  }
+
+  open(number: number, count: number): void {
+    const { env } = this
+    invariant(!this.partitions.has(number), "a partition has one epoch at a time")
+    const { jobs, ...inheritance } = env.driver.link.inherit(number)
+    const epoch = new Epoch(env, this, number, count, inheritance)
+    const locks = new RowLocks(epoch)
+    this.quarantine.open(epoch)
+    this.outbox.open(epoch)
+    const reminders = new Reminders(epoch, this.reminders, (item) => {
+      const actor = this.wake(number, item.row.type, item.row.id)
+      if (actor === undefined) item.onEnd(false)
+      else actor.offer(item)
+    })
+    const keys = new Keys(epoch, locks, this.expiry)
+    this.partitions.set(number, { epoch, locks, keys, reminders, actors: new Map(), deadline: Infinity })
+    reminders.pullBack()
+    this.jobs.open(epoch, jobs)
+    for (const { type } of env.types.values()) {
       for (const id of type.declared.singletons ?? []) {
-        if (partitionOf(actorKey(type.name, id), this.site.store.partitions) === partition.epoch.partition) {
-          this.wake(partition, type.name, id)
-        }
+        if (partitionOf(actorKey(type.name, id), env.store.partitions) === number) this.wake(number, type.name, id)
       }
     }
   }
 
-  /** Returns undefined if this node has no such type. */
-  private wake({ actors, epoch }: Partition, name: string, id: string): Activation | undefined {
-    const { counters, settings, tasks, types } = this.site
+  /** Returns undefined if this node has no such type, or hands the partition over. */
+  private wake(number: number, name: string, id: string): Activation | undefined {
+    const { counters, settings, tasks, types } = this.env
+    const { actors, epoch } = this.partitions.get(number)!
+    if (epoch.status !== "serving") return undefined
     const key = actorKey(name, id)
     let actor = actors.get(key)
     if (actor?.problem !== undefined && actor.canSleep) {
       // `initial` or a migration may succeed this time
-      this.end(actor)
+      this.stop(actor)
       actor = undefined
     }
     if (actor === undefined) {
       const { code, type } = types.get(name) ?? {}
-      if (type === undefined || code === undefined) {
-        tasks.warn(`type ${name}`, `messages wait for ${JSON.stringify(name)}, which is not in DurableActors.layer`)
-        return undefined
-      }
+      if (type === undefined || code === undefined) return void this.warnOfType(name)
       if (this.awake.size >= settings.maxAwakeActors * 1.1) this.putToSleep()
       counters.wakes++
-      actors.set(key, actor = new Activation(epoch, type, code, id, key, this))
+      actors.set(key, actor = new Activation({ epoch, type, id, key }, code, this))
+      this.stops.start(actor)
       if (type.declared.singletons?.includes(id) === true) return actor
     } else if (!this.awake.delete(actor)) return actor
     actor.lastUsed = tasks.now()
@@ -105,107 +122,151 @@ export class Hosting {
     return actor
   }
 
+  private warnOfType(name: string): void {
+    this.env.tasks.warn(
+      `type ${name}`,
+      `messages wait for ${JSON.stringify(name)}, which is not in DurableActors.layer`
+    )
+  }
+
   deliver(delivery: Delivery): void {
     const partition = this.partitions.get(delivery.call.partition)
     if (partition === undefined) return
-    const { epoch, keys } = partition
-    if (this.pauses.has(epoch.partition) && isDurable(delivery.call.session)) {
-      return epoch.decline(delivery, "Overloaded", "the store is full")
-    }
+    const { epoch, keys, locks } = partition
     let body: records.Body
     try {
       body = records.body.decode(delivery.call.body)
     } catch (error) {
-      this.site.tasks.warn("body", `a message cannot be read, and is declined: ${textOf(error)}`)
+      this.env.tasks.warn("body", `a message cannot be read, and is declined: ${textOf(error)}`)
       return epoch.decline(delivery, "Unsupported", textOf(error))
     }
-    if (body._tag === "Remove") return removeDeadLetter(epoch, keys, this.jobs, delivery, body)
-    const { id, type } = body
-    const offer = (claim?: Claim): void => {
-      const actor = this.wake(partition, type, id)
-      if (actor === undefined) {
-        claim?.release()
-        return epoch.decline(delivery, "Unsupported", `${this.site.store.node} has no actor ${JSON.stringify(type)}`)
-      }
-      if (body._tag === "Poll") this.polled.add(actor)
-      actor.offer({ message: body._tag === "Message" ? body.message : undefined, delivery, body, claim })
+    if (body._tag === "Remove") return removeDeadLetter({ epoch, locks, services: this }, delivery, body)
+    if (body._tag === "Forget") return keys.forget(body.rows, delivery)
+    const { code, type } = this.env.types.get(body.type) ?? {}
+    if (type === undefined || code === undefined) {
+      this.warnOfType(body.type)
+      return epoch.decline(delivery, "Unsupported", `${this.env.store.node} has no actor ${JSON.stringify(body.type)}`)
     }
-    if (body._tag === "Poll" || body.key === undefined) offer()
-    else keys.admit(actorKey(type, id), body.key, body.message, delivery, offer)
+    // during a handover there is no actor, and the sender turns to the next owner
+    const wake = (id: string) => this.wake(epoch.partition, type.name, id)
+    if (body._tag === "Poll") {
+      const actor = wake(body.id)
+      if (actor !== undefined) this.polled.add(actor)
+      return actor?.poll(delivery, body.after)
+    }
+    const { id, key, message } = body
+    const { blocked, session, timeout = Infinity } = delivery.call
+    if (isDurable(session)) return wake(id)?.offer({ _tag: "Send", message, delivery, body })
+    const arrivedAt = this.env.tasks.now()
+    const deadline = arrivedAt + timeout
+    const offer = (reservation?: Reservation): void =>
+      wake(id)?.offer({ _tag: "Call", message, delivery, body, reservation, arrivedAt, deadline, blocked })
+    if (key === undefined) offer()
+    else keys.admit({ type, actorKey: actorKey(type.name, id), key, message, delivery }, offer)
+  }
+
+  /** Another attempt of a call has arrived, which names the steps that wait for it now. */
+  onRepeat(call: Delivery["call"]): void {
+    const body = records.body.decode(call.body)
+    if (body._tag !== "Message") return
+    this.partitions.get(call.partition)?.actors.get(actorKey(body.type, body.id))?.mailbox.update(call)
   }
 
   /** Begins a handover. Messages that have not begun stay with their senders, which send them to the next owner. */
   drain(number: number): void {
     const partition = this.partitions.get(number)
     if (partition === undefined) return
-    partition.epoch.isDraining = true
-    partition.deadline = this.site.tasks.now() + this.site.settings.handoverTimeout
+    partition.epoch.status = "draining"
+    partition.deadline = this.env.tasks.now() + this.env.settings.handoverTimeout
+    partition.keys.storeAge(0)
+    this.quarantine.drain(partition.epoch)
     this.handOver(partition)
   }
 
-  private handOver({ actors, deadline, epoch }: Partition): void {
-    const { driver, tasks } = this.site
-    const isBusy = [...actors.values()].some((actor) => actor.isBusy) || this.jobs.isBusy(epoch)
-    if (isBusy && tasks.now() < deadline) return
-    driver.request({ _tag: "Drained", partition: epoch.partition, epoch: epoch.epoch })
+  /** Stops each actor whose handler has ended. The partition moves when their finalizers have ended too. */
+  private handOver(partition: Partition | undefined): void {
+    if (partition?.epoch.status !== "draining") return
+    const { actors, deadline, epoch } = partition
+    const { driver, tasks } = this.env
+    for (const actor of actors.values()) if (!actor.isRunning) this.stop(actor)
+    const isBusy = actors.size > 0 || this.stops.hasAny(epoch) || this.jobs.isBusy(epoch)
+    if (!isBusy || tasks.now() >= deadline) {
+      driver.request({ _tag: "Drained", partition: epoch.partition, epoch: epoch.epoch })
+    }
   }
 
   close(number: number): void {
     const partition = this.partitions.get(number)
     if (partition === undefined) return
-    this.partitions.delete(number)
+    const wasDraining = partition.epoch.status === "draining"
     partition.epoch.close()
-    this.jobs.close(partition.epoch)
-    for (const actor of partition.actors.values()) this.end(actor)
-    if (partition.epoch.isDraining) this.site.driver.hurry()
+    for (const actor of partition.actors.values()) this.stop(actor)
+    this.partitions.delete(number)
+    if (wasDraining) this.env.driver.hurry()
   }
 
-  private end(actor: Activation): void {
+  private stop(actor: Activation): void {
+    this.partitions.get(actor.epoch.partition)!.actors.delete(actor.key)
     this.awake.delete(actor)
     this.polled.delete(actor)
-    const rest = actor.close()
-    if (rest !== undefined) this.site.tasks.run(Effect.catchAllCause(rest, Effect.logWarning))
+    this.backlogged.delete(actor)
+    this.stops.stop(actor)
   }
 
-  /** Ends the actors that are idle, and then the oldest ones, until the others are within the limits. */
-  private putToSleep(): void {
-    const { settings: { maxAwakeActors, maxAwakeBytes, sleepAfter }, tasks } = this.site
-    const idleSince = tasks.now() - sleepAfter
+  /**
+   * Stops the actors that are idle, and then the oldest ones, until the others are within the limits. Returns the time until
+   * the next one is idle.
+   */
+  private putToSleep(): number {
+    const { settings: { maxAwakeActors, maxAwakeBytes, sleepAfter }, tasks } = this.env
+    const now = tasks.now()
     let busy = 0
     for (const actor of this.awake) {
       const isCrowded = this.awake.size > maxAwakeActors || this.awakeBytes > maxAwakeBytes
-      if (!isCrowded && actor.lastUsed > idleSince) return
-      if (actor.canSleep) {
-        this.partitions.get(actor.epoch.partition)!.actors.delete(actor.key)
-        this.end(actor)
-      } else {
+      if (!isCrowded && actor.lastUsed + sleepAfter > now) return actor.lastUsed + sleepAfter - now
+      if (actor.canSleep) this.stop(actor)
+      else {
         // it gets another turn behind the others
         this.awake.delete(actor)
         this.awake.add(actor)
-        if (++busy >= Math.min(64, this.awake.size)) return
+        if (++busy >= Math.min(64, this.awake.size)) return isCrowded ? 0 : sleepAfter
       }
+    }
+    return Infinity
+  }
+
+  /** Does what is due. Returns the time until something else is. */
+  tick(): number {
+    const now = this.env.tasks.now()
+    let isBusy = this.backlogged.size + this.polled.size > 0
+    for (const partition of this.partitions.values()) {
+      isBusy ||= partition.epoch.status === "draining"
+      this.handOver(partition)
+    }
+    for (const actor of this.polled) {
+      actor.subscribers?.expire(now)
+      if (actor.subscribers?.isUnused(now) ?? actor.canSleep) {
+        actor.subscribers = undefined
+        this.polled.delete(actor)
+      }
+    }
+    const due = this.env.time.isSettled ? Math.min(this.reminders.tick(), this.expiry.tick()) : 0
+    return Math.min(isBusy ? 0 : due, this.putToSleep(), this.spentKeys.tick())
+  }
+
+  /** Does what is needed only at each heartbeat. */
+  beat(): void {
+    const { settings: { keyLifetime }, tasks } = this.env
+    for (const actor of this.backlogged) {
+      if (actor.mailbox.calls === 0) this.backlogged.delete(actor)
+      else tasks.guard(() => actor.mailbox.shed(tasks.now()), actor)
+    }
+    for (const { epoch, keys } of this.partitions.values()) {
+      if (epoch.status === "serving") keys.storeAge(Math.max(1_000, keyLifetime / 16))
     }
   }
 
-  /** `seconds` is the interval of the ticks. */
-  tick(seconds: number): void {
-    const now = this.site.tasks.now()
-    const partitions = [...this.partitions.values()]
-    const epochs = partitions.map(({ epoch }) => epoch)
-    for (const partition of partitions) if (partition.epoch.isDraining) this.handOver(partition)
-    for (const actor of this.polled) {
-      actor.subscribers?.expire(now)
-      if (actor.canSleep) this.polled.delete(actor)
-    }
-    for (const [number, until] of this.pauses) {
-      if (now < until) continue
-      this.pauses.delete(number)
-      const partition = this.partitions.get(number)
-      if (partition !== undefined) this.beginOwnWork(partition)
-    }
-    const unpaused = epochs.filter(({ partition }) => !this.pauses.has(partition))
-    this.reminders.tick(unpaused, this.site.settings.maxRemindersPerSecond * seconds)
-    this.expiry.tick(epochs, keysPerSecond * seconds)
-    this.putToSleep()
+  pullBackReminders(): void {
+    for (const { reminders } of this.partitions.values()) reminders.pullBack()
   }
 }

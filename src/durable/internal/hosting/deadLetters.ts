@@ -1,10 +1,11 @@
 /** Discards a dead letter at the owner of its partition, or turns it back into what it was. */
 import { textOf } from "../errors.js"
-import type { Jobs } from "../jobs/Jobs.js"
-import type { Keys } from "../keys/Keys.js"
+import type { RowLocks } from "../keys/RowLocks.js"
 import * as records from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
-import type { Delivery, Epoch, Row, Send } from "../runtime/Epoch.js"
+import { type Delivery, type Epoch, removal, type Row, type Send } from "../runtime/Epoch.js"
+import { chargeOfJob, chargeOfSend } from "../steps/Outbox.js"
+import type { StepServices } from "../steps/Steps.js"
 
 interface Revival {
   readonly row?: Row
@@ -17,7 +18,7 @@ const revivalOf = (epoch: Epoch, value: Uint8Array): Revival => {
   const { id, isJob, message, origin, type } = records.deadLetterRow.decode(value)
   const { bytes, format, tag } = message
   if (isJob) return { job: { type, id, key: origin, job: message } }
-  if (format !== "") return { send: epoch.sendOf(actorKey(type, id), type, id, message, undefined, origin) }
+  if (format !== "") return { send: epoch.sendOf(actorKey(type, id), { type, id, message, origin }) }
   if (tag === "jobs") return { job: records.jobRow.decode(bytes) }
   const [table, layout] = tag === "expiry"
     ? [tag, records.expiryRow] as const
@@ -27,39 +28,40 @@ const revivalOf = (epoch: Epoch, value: Uint8Array): Revival => {
 }
 
 export const removeDeadLetter = (
-  epoch: Epoch,
-  keys: Keys,
-  jobs: Jobs,
+  { epoch, locks, services }: { readonly epoch: Epoch; readonly locks: RowLocks; readonly services: StepServices },
   delivery: Delivery,
   { isResent, key }: records.BodyOf<"Remove">
 ): void =>
-  keys.hold("dead_letters", key, (value, release) => {
+  locks.hold("dead_letters", key, () => [key], ([value], release) => {
+    const decline = (reason: records.Refusal, detail: string): void => {
+      release()
+      epoch.decline(delivery, reason, detail)
+    }
     if (value === undefined) {
       release()
       return epoch.answer(delivery, { _tag: "Absent" })
-    }
-    const shortage = isResent ? jobs.shortage(1) : undefined
-    if (shortage !== undefined) {
-      release()
-      return epoch.decline(delivery, "OutboxFull", shortage)
     }
     let revival: Revival
     try {
       revival = isResent ? revivalOf(epoch, value) : {}
     } catch (error) {
-      release()
-      return epoch.decline(delivery, "Unsupported", `${epoch.site.store.node} cannot read the row: ${textOf(error)}`)
+      return decline("Unsupported", `${epoch.env.store.node} cannot read the row: ${textOf(error)}`)
     }
     const { job, row, send } = revival
-    const rows: Array<Row> = [{ table: "dead_letters", key, value: undefined }, ...row === undefined ? [] : [row]]
+    const sends = send === undefined ? [] : [send]
+    const charges = job === undefined ? sends.map(chargeOfSend) : [chargeOfJob(actorKey(job.type, job.id), job)]
+    const shortage = charges.length > 0 ? services.outbox.shortage(() => charges, 1) : undefined
+    if (shortage !== undefined) return decline("OutboxFull", shortage)
+    const writes: Array<Row> = [removal("dead_letters", key), ...row === undefined ? [] : [row]]
     let start: (() => void) | undefined
     if (job !== undefined) {
       const name = `${epoch.epoch}/${job.key}`
-      rows.push({ table: "jobs", key: name, value: records.jobRow.encode(job) })
-      start = jobs.add(epoch, name, job)
+      writes.push({ table: "jobs", key: name, value: records.jobRow.encode(job) })
+      start = services.jobs.add(epoch, [name, job])
     }
-    epoch.step(rows, send === undefined ? [] : [send], delivery, undefined, () => {
+    const onCommitted = (): void => {
       release()
       start?.()
-    })
+    }
+    epoch.step({ writes, sends, delivery, mayGrow: isResent, onCommitted })
   })

@@ -1,170 +1,287 @@
 /**
- * The jobs of a node. A job is a row from the commit of its step until it has succeeded or become a dead letter. Its
+ * The jobs of a node. A job is a row from the commit of its step until it has succeeded, was cancelled or was given up. Its
  * result is sent to its actor in the commit that deletes the row.
  */
 import * as Cause from "effect/Cause"
-import * as Effect from "effect/Effect"
+import * as Duration from "effect/Duration"
+import type * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
 import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
-import { Ring } from "../../../actor/internal/Ring.js"
-import type { Tagged } from "../../../actor/internal/types.js"
-import { tagOf } from "../../../edition/Schemas.js"
-import { weightOf } from "../../../protocols/durable-actors/Types.js"
+import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../time/Durations.js"
+import { Origin } from "../calls/Origin.js"
 import { textOf } from "../errors.js"
+import { type Quarantine, quarantined, type Suspect } from "../hosting/Quarantine.js"
+import type { SpentKeys } from "../keys/SpentKeys.js"
 import * as records from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
-import { done, type Epoch, type Row, type Send, sizeOf } from "../runtime/Epoch.js"
-import { allRows } from "../runtime/Reads.js"
-import { callKeys, CurrentOrigin, type Site } from "../runtime/Site.js"
+import type { Environment } from "../runtime/Environment.js"
+import { type Epoch, removal, type Row, type Send } from "../runtime/Epoch.js"
+import type { Runnable } from "../runtime/Scheduler.js"
+import { nameOf } from "../runtime/Waits.js"
+import { chargeOfJob, type Outbox } from "../steps/Outbox.js"
+import { runWithin } from "../steps/timeouts.js"
+import { attempt, type Attempted, delay, lastMessage } from "./attempts.js"
+import { classOf, type Placed, Places } from "./Places.js"
 
-interface Job {
-  readonly epoch: Epoch
+export interface Job extends Attempted, Placed {
+  /** The key of its row. */
   readonly key: string
-  readonly actor: string
-  readonly row: records.JobRow
-  attempts: number
+  /** `waiting` is for its commit, a delay or the quarantine. `queued` is for a place. */
+  status: "waiting" | "queued" | "running" | "removed"
   fiber: AnyFiber | undefined
+  /** Whether it was there when the last owner was lost. */
+  readonly isEarly: boolean
+  suspect: Suspect | undefined
 }
 
-const delayAfter = (attempts: number): number => Math.min(60_000, 100 * 2 ** attempts)
+interface Services {
+  readonly outbox: Outbox
+  readonly quarantine: Quarantine
+  readonly spentKeys: SpentKeys
+}
 
-const weightOfJob = ({ row }: Job): number => weightOf(row.job.bytes.length + row.id.length)
+/** How a job ends. */
+interface End {
+  readonly sends?: ReadonlyArray<Send>
+  readonly deadLetter?: Row
+  readonly origin?: Origin
+}
 
-export class Jobs {
-  private readonly all = new Set<Job>()
+const failuresKey = ({ key }: records.JobRow): string => `~failures/${key}`
+
+/** Returns the name of a job together with its actor, if it has one. */
+const fullNameOf = ({ actorKey, key }: Job): string | undefined => {
+  const name = key.split("/")[2]
+  return name === undefined ? undefined : `${actorKey}/${name}`
+}
+
+export class Jobs implements Runnable {
+  readonly group = ""
+  size = 0
+  private readonly epochs = new Map<Epoch, Set<Job>>()
   private readonly counts = new Map<string, number>()
-  private readonly ready = new Ring<Job>()
-  private bytes = 0
-  private running = 0
-  private isStarting = false
+  private readonly names = new Map<string, Job>()
+  private readonly places: Places<Job>
 
-  constructor(private readonly site: Site) {}
-
-  get size(): number {
-    return this.all.size
+  constructor(private readonly env: Environment, private readonly services: Services) {
+    this.places = new Places(env)
   }
 
   countOf(actorKey: string): number {
     return this.counts.get(actorKey) ?? 0
   }
 
-  /** Returns a refusal if the jobs and the sends of this node have reached a multiple of their limit. */
-  shortage(multiple: number): string | undefined {
-    const { driver, settings: { maxOutboxBytes }, store } = this.site
-    const bytes = driver.state.owned.reduce((sum, owned) => sum + (owned?.backlogBytes ?? 0), this.bytes)
-    return bytes < multiple * maxOutboxBytes
-      ? undefined
-      : `${store.node} has more than ${maxOutboxBytes} bytes of unfinished sends and jobs (maxOutboxBytes)`
+  /** `name` is escaped. */
+  named(actorKey: string, name: string): Job | undefined {
+    return this.names.get(`${actorKey}/${name}`)
   }
 
-  /** Starts the jobs that earlier epochs have left. */
-  load(epoch: Epoch): void {
-    this.site.reads.insist(epoch, allRows(this.site.store, "jobs", epoch.partition), (rows) => {
-      for (const [key, value] of rows) {
-        if (key.startsWith(`${epoch.epoch}/`)) continue
-        try {
-          this.site.tasks.guard(this.add(epoch, key, records.jobRow.decode(value)))
-        } catch (error) {
-          epoch.setAside("jobs", key, value, error)
-        }
-      }
+  /** Whether the first attempt of a job runs in this epoch. */
+  isBusy(epoch: Epoch): boolean {
+    for (const { failures, status } of this.epochs.get(epoch) ?? []) {
+      if (status === "running" && failures === 0) return true
+    }
+    return false
+  }
+
+  /** Starts the jobs that earlier epochs have left. When the epoch closes, its jobs are interrupted. */
+  open(epoch: Epoch, rows: ReadonlyArray<readonly [key: string, value: Uint8Array]>): void {
+    const jobs = new Set<Job>()
+    this.epochs.set(epoch, jobs)
+    epoch.onClose.add(() => {
+      const all = [...jobs]
+      const stops = all.map((job) => this.remove(job))
+      for (const job of new Map(all.map((job) => [job.actorKey + job.className, job])).values()) this.dequeue(job)
+      for (const stop of stops) stop()
+      this.epochs.delete(epoch)
     })
+    for (const [key, value] of rows) {
+      let row: records.JobRow
+      try {
+        row = records.jobRow.decode(value)
+      } catch (error) {
+        epoch.setAside("jobs", [key, value], error)
+        continue
+      }
+      this.add(epoch, [key, row], epoch.inheritance.isUnclean)()
+    }
   }
 
   /** Counts a job, and returns a function that starts it. Call that when its row is durable. */
-  add(epoch: Epoch, key: string, row: records.JobRow): () => void {
-    const job: Job = { epoch, key, actor: actorKey(row.type, row.id), row, attempts: 0, fiber: undefined }
-    this.all.add(job)
-    this.bytes += weightOfJob(job)
-    this.counts.set(job.actor, this.countOf(job.actor) + 1)
+  add(epoch: Epoch, [key, row]: readonly [string, records.JobRow], isEarly = false): () => void {
+    const failures = epoch.inheritance.notes.get(failuresKey(row))
+    const job: Job = {
+      epoch,
+      key,
+      row,
+      actorKey: actorKey(row.type, row.id),
+      className: classOf(row.type, row.job.tag),
+      options: this.env.types.get(row.type)?.type.declared.jobOptions?.[row.job.tag],
+      failures: failures === undefined || key.startsWith(`${epoch.epoch}/`) ? 0 : records.failuresRow.decode(failures),
+      status: "waiting",
+      fiber: undefined,
+      isEarly,
+      suspect: undefined
+    }
+    const name = fullNameOf(job)
+    if (name !== undefined) this.names.set(name, job)
+    this.epochs.get(epoch)!.add(job)
+    this.count(job, 1)
     return () => this.offer(job)
   }
 
-  private remove(job: Job): void {
-    if (!this.all.delete(job)) return
-    this.bytes -= weightOfJob(job)
-    const count = this.countOf(job.actor) - 1
-    if (count === 0) this.counts.delete(job.actor)
-    else this.counts.set(job.actor, count)
+  private count({ actorKey, epoch, row }: Job, change: 1 | -1): void {
+    const count = this.countOf(actorKey) + change
+    if (count === 0) this.counts.delete(actorKey)
+    else this.counts.set(actorKey, count)
+    this.size += change
+    this.services.outbox.count(epoch, chargeOfJob(actorKey, row), change)
   }
 
-  /** Whether a handler of a job runs in this epoch. */
-  isBusy(epoch: Epoch): boolean {
-    return [...this.all].some((job) => job.epoch === epoch && job.fiber !== undefined && job.attempts === 0)
+  /** Returns the writes that delete a job. */
+  removalOf({ failures, key, row }: Job): ReadonlyArray<Row> {
+    return failures === 0 ? [removal("jobs", key)] : [removal("jobs", key), removal("counters", failuresKey(row))]
   }
 
-  /** Interrupts the jobs of an epoch. The next owner runs them again. */
-  close(epoch: Epoch): void {
-    for (const job of this.all) {
-      if (job.epoch !== epoch) continue
-      this.remove(job)
+  /** Forgets a job, so that its result is ignored. Returns a function that interrupts it. */
+  private remove(job: Job): () => void {
+    if (job.status === "removed") return () => {}
+    const name = fullNameOf(job)
+    job.status = "removed"
+    if (name !== undefined && this.names.get(name) === job) this.names.delete(name)
+    this.epochs.get(job.epoch)!.delete(job)
+    this.count(job, -1)
+    return () => {
+      this.services.quarantine.clear(job.suspect)
       if (job.fiber !== undefined) interrupt(job.fiber)
     }
   }
 
+  /** Like `remove`, for a job that a step cancels. Call the result when the step is durable. */
+  cancel(job: Job): () => void {
+    const wasQueued = job.status === "queued"
+    const stop = this.remove(job)
+    if (wasQueued) this.dequeue(job)
+    return stop
+  }
+
+  private dequeue(job: Job): void {
+    this.places.retain(job, ({ status }) => status === "queued")
+  }
+
   private offer(job: Job): void {
-    this.ready.push(job)
-    this.startAll()
+    if (job.status !== "waiting") return
+    job.status = "queued"
+    job.suspect = this.services.quarantine.find(job.epoch, () => `job ${job.row.key}`, job.isEarly)
+    this.places.offer(job)
+    this.env.scheduler.add(this)
   }
 
-  private startAll(): void {
-    if (this.isStarting) return
-    this.isStarting = true
-    while (this.running < this.site.settings.maxRunningJobs && this.ready.length > 0) {
-      const job = this.ready.shift()!
-      if (this.all.has(job) && !job.epoch.isDraining) this.start(job)
+  get isReady(): boolean {
+    return this.places.hasNext
+  }
+
+  turn(): void {
+    const job = this.places.take()
+    job.status = "waiting"
+    const release = (): void => {
+      job.epoch.onClose.delete(release)
+      this.places.release(job)
+      this.env.scheduler.add(this)
     }
-    this.isStarting = false
+    // a job keeps its place while it waits for the quarantine
+    const begin = (): void => {
+      const { epoch, suspect } = job
+      if (job.status !== "waiting" || epoch.status !== "serving") return release()
+      const verdict = suspect === undefined ? "run" : this.services.quarantine.admit(suspect, begin)
+      if (verdict === "wait") return void epoch.onClose.add(release)
+      epoch.onClose.delete(release)
+      if (verdict === "run") return this.start(job, release)
+      release()
+      this.giveUp(job, quarantined)
+    }
+    this.env.tasks.guard(begin, job.epoch)
   }
 
-  private start(job: Job): void {
-    const { epoch, key, row } = job
-    const { settings, tasks } = this.site
-    const removal: Row = { table: "jobs", key, value: undefined }
+  private start(job: Job, release: () => void): void {
+    const { epoch, options, row } = job
+    const { tasks, ticker, waits } = this.env
+    const origin = new Origin(epoch, job.actorKey, () => row.key)
+    const subject = () => `the job ${row.job.tag} of ${nameOf(row.type, row.id)}`
+    const wait = waits.begin("job", subject)
+    const timeout = { millis: Duration.toMillis(options?.timeout ?? Infinity), option: "timeout" }
+    job.status = "running"
+    ticker.rouse()
+    const fiber = runWithin(epoch, attempt(job, origin), timeout, (exit) => {
+      origin.isEnded = true
+      waits.end(wait)
+      release()
+      if (job.status !== "running") return
+      job.status = "waiting"
+      job.fiber = undefined
+      if (exit._tag === "Success") return this.end(job, { sends: exit.value, origin })
+      const cause = textOf(exit.cause)
+      if (Cause.isDie(exit.cause)) tasks.crashed(job.actorKey, `the job ${row.job.tag} has crashed`, exit.cause)
+      tasks.warn(`job ${job.className}`, `attempt ${job.failures + 1} of ${subject()} has failed: ${cause}`)
+      this.countFailure(job)
+      this.after(
+        job,
+        delay(job, exit.cause),
+        (again) => again._tag === "Success" && again.value ? this.offer(job) : this.giveUp(job, cause)
+      )
+    })
+    if (fiber !== undefined) job.fiber = fiber
+  }
+
+  private countFailure(job: Job): void {
+    const { epoch, row } = job
+    const value = records.failuresRow.encode(++job.failures)
+    this.services.quarantine.clear(job.suspect)
+    if (epoch.isUpgraded) epoch.step({ writes: [{ table: "counters", key: failuresKey(row), value }] })
+  }
+
+  /** Runs an effect for a job that waits, and continues unless the job has been removed. */
+  private after<A>(job: Job, effect: Effect.Effect<A, unknown>, onExit: (exit: Exit.Exit<A, unknown>) => void): void {
     let isDone = false
-    this.running++
-    const fiber = tasks.run(this.attempt(job), (exit) => {
+    const fiber = job.epoch.run(effect, (exit) => {
       isDone = true
       job.fiber = undefined
-      this.running--
-      if (!this.all.has(job)) return this.startAll()
-      if (exit._tag === "Success") {
-        this.remove(job)
-        epoch.step([removal], exit.value)
-        return this.startAll()
-      }
-      const cause = textOf(Cause.squash(exit.cause))
-      if (Cause.isDie(exit.cause)) tasks.crashed(job.actor, `the job ${row.job.tag} has crashed`, exit.cause)
-      if (++job.attempts < settings.maxJobAttempts) {
-        tasks.warn(`job ${row.type} ${row.job.tag}`, `the job ${row.job.tag} of ${row.type} is tried again: ${cause}`)
-        job.fiber = tasks.run(Durations.sleep(delayAfter(job.attempts)), () => this.offer(job))
-      } else {
-        this.remove(job)
-        epoch.step([
-          removal,
-          epoch.deadLetter({ type: row.type, id: row.id, message: row.job, isJob: true, origin: row.key, cause })
-        ], [])
-      }
-      this.startAll()
+      if (job.status === "waiting") onExit(exit)
     })
     if (!isDone) job.fiber = fiber
   }
 
-  private attempt({ actor, epoch, row }: Job): Effect.Effect<ReadonlyArray<Send>, unknown> {
-    const { formats, settings, types } = this.site
-    return Effect.gen(function*() {
-      const { code, type } = types.get(row.type) ?? (yield* Effect.fail(`this node has no actor ${row.type}`))
-      const job = type.read("message", row.job, yield* formats.fetch(type, row.job)) as Tagged // it is a message class
-      const handler = code?.jobs[job._tag] ?? (yield* Effect.fail(`${row.type} has no job ${job._tag}`))
-      const result = yield* Effect.scoped(handler(job, { id: row.id, key: row.key })).pipe(
-        Effect.provideService(CurrentOrigin, { keyFor: callKeys(row.key), gate: epoch.gateOf(actor, true) })
-      )
-      // a job whose type is `void` may return anything, but a message of another actor is refused below
-      if (typeof result !== "object" || result === null) return []
-      if (!type.has("message", result._tag) && tagOf(result.constructor ?? {}) === undefined) return []
-      const sends = [epoch.sendOf(actor, row.type, row.id, type.write("message", result._tag, result))]
-      const isLarge = sizeOf([], sends, done()) > settings.maxStepBytes / 2
-      return isLarge ? yield* Effect.fail(`its result is larger than half of maxStepBytes`) : sends
+  private giveUp(job: Job, text: string): void {
+    const { epoch, row: { id, job: message, key: origin, type } } = job
+    const cause = text.slice(0, this.env.settings.maxStepBytes / 16)
+    this.after(job, lastMessage(job, cause), (exit) => {
+      if (exit._tag === "Success") {
+        this.env.tasks.warn(
+          `given up ${job.className}`,
+          `the job ${message.tag} of ${nameOf(type, id)} is given up: ${cause}`
+        )
+        return this.end(job, { sends: exit.value })
+      }
+      if (job.options?.onGiveUp !== undefined) this.env.tasks.crashed(job.actorKey, "onGiveUp has failed", exit.cause)
+      this.end(job, { deadLetter: epoch.deadLetter({ type, id, message, isJob: true, origin, cause }) })
     })
+  }
+
+  /** Deletes the row of a job. If the store has no room for what replaces it, the job waits. */
+  private end(job: Job, end: End): void {
+    const { deadLetter, origin, sends = [] } = end
+    const { epoch, key, row } = job
+    const added = sends.reduce(
+      (sum, { body, from, to }) => sum + overheadBytes + body.length + from.length + to.length,
+      (deadLetter?.key.length ?? 0) + (deadLetter?.value?.length ?? 0)
+    )
+    const growth = added - key.length - row.key.length - row.job.bytes.length
+    if (!this.env.capacity.take(growth)) return this.after(job, Durations.sleep(1_000), () => this.end(job, end))
+    const writes = [...this.removalOf(job), ...deadLetter === undefined ? [] : [deadLetter]]
+    const onCommitted = origin && (() => this.services.spentKeys.add(origin, 0))
+    const stop = this.remove(job)
+    epoch.step({ writes, sends, mayGrow: growth > 0, onCommitted })
+    stop()
   }
 }

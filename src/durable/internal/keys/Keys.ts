@@ -1,86 +1,202 @@
-/** The keys of messages in one partition. A message whose key has a row gets the answer in that row. */
+/**
+ * The keys of messages in one partition. A message whose key has a row gets the answer in that row.
+ *
+ * A key has a row of `keys` under its hash, and a row of `expiry` that begins with the age of the partition when the key
+ * was made. So it expires by elapsed time, and by the present `keyLifetime`. Until the store is upgraded, keys have the
+ * rows of 0.3.0, which expire by the time of day. After the upgrade those count as made at the age 0.
+ */
+import * as Effect from "effect/Effect"
 import { createHash } from "node:crypto"
-import { Ring } from "../../../actor/internal/Ring.js"
+import type { Tagged } from "../../../actor/internal/types.js"
 import { textOf } from "../errors.js"
 import * as records from "../rows/records.js"
-import { ordered, part } from "../rows/rowKeys.js"
-import type { Delivery, Epoch, Row } from "../runtime/Epoch.js"
+import { endOfTimes, hashed, ordered, part, timeOf } from "../rows/rowKeys.js"
+import type { Cursor, DueRows, Timeline } from "../runtime/DueRows.js"
+import { type Delivery, type Epoch, removal, type Row } from "../runtime/Epoch.js"
+import type { ActorType } from "../schemas/ActorType.js"
+import { digestOf, isSameMessage } from "./digest.js"
+import type { RowLocks } from "./RowLocks.js"
 
 /** The right to execute a message with a key. Others with that key wait until it is released. */
-export interface Claim {
-  /** The name of the message, which is the same for each repetition. */
-  readonly name: string
+export interface Reservation {
+  /** Returns the name of the message, which is the same for each repetition. */
+  readonly name: () => string
   readonly isDerived: boolean
+  /** Call it before the handler, which may change the message. */
+  readonly identify: (message: Tagged) => void
   readonly rowsFor: (outcome: Uint8Array) => ReadonlyArray<Row>
   /** Call it when the rows are durable, or when the message is not executed. */
   readonly release: () => void
 }
 
+/** A message with a key, at the owner of its actor. */
+export interface KeyedCall {
+  readonly type: ActorType
+  readonly actorKey: string
+  readonly key: records.Key
+  readonly message: records.Value
+  readonly delivery: Delivery
+}
+
+const nameOf = (actorKey: string, { isDerived, text }: Pick<records.Key, "isDerived" | "text">): string =>
+  `${actorKey}/${isDerived ? "d" : "k"}${part(text)}`
+
+export const hashOfDerived = (actorKey: string, text: string): string =>
+  hashed(nameOf(actorKey, { isDerived: true, text }))
+
+const digestOfBytes = ({ bytes }: records.Value): string =>
+  createHash("sha256").update(bytes).digest("base64url").slice(0, 16)
+
+const secondDigits = 6
+/** With it each second begins with a letter, so it sorts behind the times of 0.3.0. */
+const firstSecond = 10 * 36 ** (secondDigits - 1)
+const boundOfSecond = (second: number): string => (firstSecond + Math.max(0, second)).toString(36)
+const [never, always] = [-1e15, 8.64e15]
+const nothing = new Uint8Array(0)
+const present = Uint8Array.of(2)
+
 export class Keys {
-  private readonly held = new Map<string, Ring<() => void>>()
+  private readonly byAge: Cursor
+  private readonly byTime: Cursor
 
-  constructor(private readonly epoch: Epoch) {}
-
-  /** Reads a row when no earlier reader of it is at work. */
-  hold(
-    table: "keys" | "dead_letters",
-    key: string,
-    use: (value: Uint8Array | undefined, release: () => void) => void
-  ): void {
-    const name = `${table}/${key}`
-    const release = (): void => {
-      const next = this.held.get(name)?.shift()
-      if (next === undefined) this.held.delete(name)
-      else next()
-    }
-    const read = () => this.epoch.get(table, key, (value) => use(value, release))
-    const waiting = this.held.get(name)
-    if (waiting !== undefined) return waiting.push(read)
-    this.held.set(name, new Ring())
-    read()
-  }
-
-  /** Answers a message whose key is known, and otherwise passes it on. */
-  admit(
-    actorKey: string,
-    key: records.Key,
-    message: records.Value,
-    delivery: Delivery,
-    onNew: (claim: Claim) => void
-  ): void {
-    const { epoch } = this
-    const [{ layout }, { tag }] = [key, message]
-    const name = `${actorKey}/${key.isDerived ? "d" : "k"}${part(key.text)}`
-    const digest = createHash("sha256").update(message.bytes).digest("base64url").slice(0, 16)
-    this.hold("keys", name, (value, release) => {
-      if (value === undefined) {
-        const { settings, tasks, unique } = epoch.site
-        const rowsFor = (outcome: Uint8Array): ReadonlyArray<Row> => [
-          { table: "keys", key: name, value: records.keyRow.encode({ layout, tag, digest, outcome }) },
-          {
-            table: "expiry",
-            key: `${ordered(tasks.timeOfDay() + settings.keyLifetime)}/${unique()}`,
-            value: records.expiryRow.encode(name)
-          }
-        ]
-        return onNew({ name: `${name}/${digest}`, isDerived: key.isDerived, rowsFor, release })
-      }
-      release()
-      let first: ReturnType<typeof records.keyRow.decode>
-      try {
-        first = records.keyRow.decode(value)
-      } catch (error) {
-        return epoch.decline(delivery, "Unsupported", `the answer to this key cannot be read: ${textOf(error)}`)
-      }
-      // the bytes of another Schema cannot be compared
-      if (first.tag === tag && (first.layout !== layout || first.digest === digest)) {
-        epoch.step([], [], delivery, first.outcome)
-      } else {
-        const detail = key.isDerived
-          ? `an earlier run of the caller has made another ${tag} in this place; give each call a key of its own`
-          : `the key ${JSON.stringify(key.text)} belongs to another ${first.tag}`
-        epoch.decline(delivery, "KeyReused", detail)
+  constructor(private readonly epoch: Epoch, private readonly locks: RowLocks, expiry: DueRows) {
+    const { settings: { keyLifetime }, time } = epoch.env
+    const expire = (key: string, row: string, onEnd: (isDone: boolean) => void): void =>
+      void epoch.step({ writes: [removal("expiry", key), removal("keys", row)], onCommitted: () => onEnd(true) })
+    const common = { table: "expiry", group: "keys" } satisfies Partial<Timeline>
+    this.byAge = expiry.open(epoch, {
+      ...common,
+      start: endOfTimes,
+      end: "~",
+      now: () => epoch.isUpgraded ? Math.max(never, epoch.age - keyLifetime) : never,
+      timeOf: (key) => 1_000 * (Number.parseInt(key.slice(0, secondDigits), 36) - firstSecond),
+      boundOf: (age) => boundOfSecond(Math.ceil(age / 1_000)),
+      onDue: ([key], onEnd) => expire(key, key.slice(secondDigits), onEnd)
+    })
+    this.byTime = expiry.open(epoch, {
+      ...common,
+      start: "",
+      end: endOfTimes,
+      now: () => epoch.isUpgraded ? epoch.age < keyLifetime ? never : always : time.now(),
+      timeOf,
+      boundOf: ordered,
+      onDue: (row, onEnd) => {
+        try {
+          expire(row[0], records.expiryRow.decode(row[1]), onEnd)
+        } catch (error) {
+          epoch.setAside("expiry", row, error, () => onEnd(true))
+        }
       }
     })
   }
+
+  /** Takes note of a durable row of `expiry`. */
+  add(key: string): void {
+    ;(key > endOfTimes ? this.byAge : this.byTime).add(key)
+  }
+
+  /** Stores the age of the partition while keys wait for it. A crash then prolongs their lifetime by `maxLag` at most. */
+  storeAge(maxLag: number): void {
+    const hasKeys = [this.byAge, this.byTime].some(({ due }) => Number.isFinite(due))
+    if (hasKeys && this.epoch.isUpgraded) this.epoch.storeClock(maxLag)
+  }
+
+  /** Answers a message whose key is known, and otherwise passes it on. */
+  admit(call: KeyedCall, onNew: (reservation: Reservation) => void): void {
+    const { epoch } = this
+    const name = nameOf(call.actorKey, call.key)
+    const hash = hashed(name)
+    const rows = () => [epoch.isUpgraded ? hash : undefined, this.byTime.isEmpty ? undefined : name]
+    this.locks.hold("keys", hash, rows, ([hashedRow, namedRow], release) => {
+      if (hashedRow === undefined && namedRow === undefined) return onNew(this.reserve(call, name, hash, release))
+      release()
+      const first = Effect.suspend(() =>
+        hashedRow === undefined ? Effect.succeed(firstByName(call, namedRow!)) : this.firstByHash(call, hashedRow)
+      )
+      epoch.env.reads.insist(
+        epoch,
+        Effect.catchAllDefect(first, (error) => Effect.succeed(textOf(error))),
+        (result) => {
+          if (typeof result === "string") {
+            epoch.decline(
+              call.delivery,
+              "Unsupported",
+              `the message or the answer of this key cannot be read: ${result}`
+            )
+          } else if (result.isSame) epoch.step({ delivery: call.delivery, outcome: result.outcome })
+          else epoch.decline(call.delivery, "KeyReused", reuseOf(call))
+        }
+      )
+    })
+  }
+
+  private firstByHash({ message, type }: KeyedCall, value: Uint8Array) {
+    const { formats } = this.epoch.env
+    return Effect.gen(function*() {
+      const { digest, format: name, outcome } = records.keyRow.decode(value)
+      const format = yield* formats.fetch(type, { ...message, format: name ?? formatOf(outcome)! })
+      const decoded = type.read("message", message, yield* formats.fetch(type, message)) as Tagged // it is a message class
+      return { outcome, isSame: digest.length === 0 || isSameMessage(type, decoded, { digest, format }) }
+    })
+  }
+
+  private reserve({ key, message, type }: KeyedCall, name: string, hash: string, release: () => void): Reservation {
+    const { epoch } = this
+    const { settings, time, unique } = epoch.env
+    let digest: Uint8Array = nothing
+    const rowsFor = (outcome: Uint8Array): ReadonlyArray<Row> => {
+      if (!epoch.isUpgraded) {
+        const row = { layout: key.layout, tag: message.tag, digest: digestOfBytes(message), outcome }
+        const due = `${ordered(time.now() + settings.keyLifetime)}/${unique()}`
+        return [
+          { table: "keys", key: name, value: records.namedKeyRow.encode(row) },
+          { table: "expiry", key: due, value: records.expiryRow.encode(name) }
+        ]
+      }
+      const second = Math.ceil(epoch.age / 1_000)
+      const format = formatOf(outcome) === undefined ? type.format : undefined
+      const row = { digest, format, second: key.isDerived ? second : undefined, outcome }
+      return [
+        { table: "keys", key: hash, value: records.keyRow.encode(row) },
+        { table: "expiry", key: boundOfSecond(second) + hash, value: present }
+      ]
+    }
+    return {
+      name: () => `${name}/${digestOfBytes(message)}`,
+      isDerived: key.isDerived,
+      identify: (decoded) => digest = digestOf(type, decoded),
+      rowsFor,
+      release
+    }
+  }
+
+  /** Deletes automatic keys before they expire. */
+  forget(hashes: ReadonlyArray<string>, delivery: Delivery): void {
+    const { epoch } = this
+    for (const hash of hashes) {
+      this.locks.hold("keys", hash, () => [hash], ([value], release) => {
+        const second = value?.[0] === present[0] ? records.keyRow.decode(value!).second : undefined
+        if (second === undefined) return release()
+        const expiry = boundOfSecond(second) + hash
+        epoch.step({ writes: [removal("keys", hash), removal("expiry", expiry)], onCommitted: release })
+      })
+    }
+    epoch.step({ delivery })
+  }
 }
+
+const formatOf = (bytes: Uint8Array): string | undefined => {
+  const outcome = records.outcome.decode(bytes)
+  return "value" in outcome ? outcome.value.format : undefined
+}
+
+const firstByName = ({ key, message }: KeyedCall, value: Uint8Array) => {
+  const { digest, layout, outcome, tag } = records.namedKeyRow.decode(value)
+  // the bytes of another Schema cannot be compared
+  return { outcome, isSame: tag === message.tag && (layout !== key.layout || digest === digestOfBytes(message)) }
+}
+
+const reuseOf = ({ key, message }: KeyedCall): string =>
+  key.isDerived
+    ? `an earlier run of the caller has made another ${message.tag} in this place; give each call a key of its own`
+    : `the key ${JSON.stringify(key.text)} belongs to another message`

@@ -1,17 +1,17 @@
 /**
  * The encodings of rows and of the messages between nodes. Each begins with the number of its layout, and a reader
- * refuses one that it does not know.
+ * refuses one that it does not know. Version 0.3.0 knows only layout 1, so a value uses layout 2 only if it must, and
+ * only when its reader is known to be later: see `runtime/Membership.ts`.
  */
 import * as Schema from "effect/Schema"
+import { Buffer } from "node:buffer"
 import { encode } from "../../../actor/internal/remote/messageCodec.js"
 import * as Codec from "../../../network/Codec.js"
-import type { PeerMessage, Stored } from "../../../protocols/durable-actors/Types.js"
-import { refusals } from "../errors.js"
+import type { Call, PeerMessage, Stored } from "../../../protocols/durable-actors/Types.js"
 
 const { Array: List, Boolean: Flag, Number: Num, String: Text, Struct, TaggedStruct, UndefinedOr, Union } = Schema
+const { optional } = Schema
 const Bytes = Schema.Uint8ArrayFromSelf
-
-const layout = 1
 
 export interface Layout<A> {
   readonly codec: Codec.Codec<A>
@@ -20,20 +20,42 @@ export interface Layout<A> {
   readonly decode: (bytes: Uint8Array) => A
 }
 
-const layoutOf = <A, I>(schema: Schema.Schema<A, I>): Layout<A> => {
-  let inner: Codec.Codec<A> | undefined
+const lazy = <A, I>(schema: Schema.Schema<A, I>): () => Codec.Codec<A> => {
+  let codec: Codec.Codec<A> | undefined
+  return () => codec ??= Codec.fromSchema(schema)
+}
+
+/** `codecs` has the layouts by their numbers. `choose` returns the number for a value, which must fit that layout. */
+const layoutsOf = <A>(
+  codecs: Readonly<Record<number, (() => Codec.Codec<A>) | undefined>>,
+  choose: (value: A) => number
+): Layout<A> => {
   const codec: Codec.Codec<A> = {
     encode: (value, writer) => {
-      writer.u8(layout)
-      ;(inner ??= Codec.fromSchema(schema)).encode(value, writer)
+      const number = choose(value)
+      writer.u8(number)
+      codecs[number]!().encode(value, writer)
     },
     decode: (reader) =>
-      reader.u8() === layout
-        ? (inner ??= Codec.fromSchema(schema)).decode(reader)
-        : reader.fail("a later version of Synod has written this")
+      (codecs[reader.u8()] ?? reader.fail("a later version of Synod has written this"))().decode(reader)
   }
   return { codec, encode: (value) => encode(codec, value), decode: (bytes) => Codec.decodeSync(codec, bytes) }
 }
+
+const layoutOf = <A, I>(schema: Schema.Schema<A, I>, number = 1): Layout<A> =>
+  layoutsOf({ [number]: lazy(schema) }, () => number)
+
+const twoLayouts = <A, I, B, J>(
+  first: Schema.Schema<A, I>,
+  second: Schema.Schema<B, J>,
+  isSecond: (value: A | B) => boolean
+): Layout<A | B> =>
+  // each codec gets only the values that `isSecond` assigns to it
+  layoutsOf<A | B>({ 1: lazy(first) as never, 2: lazy(second) as never }, (value) => isSecond(value) ? 2 : 1)
+
+/** Whether a value has one of these fields. */
+const hasAny = (...names: ReadonlyArray<string>) => (value: object): boolean =>
+  names.some((name) => Reflect.get(value, name) !== undefined)
 
 /** A value of the user. `format` names the Schemas that wrote it, and `tag` the class of a message. */
 const Value = Struct({ format: Text, tag: Text, bytes: Bytes })
@@ -63,9 +85,13 @@ const Body = Union(
   /** Removes a dead letter, and sends it again if `isResent`. */
   TaggedStruct("Remove", { key: Text, isResent: Flag })
 )
-export type Body = typeof Body.Type
+/** Deletes these rows of `keys`, which belong to the calls of steps that cannot run again. */
+const Forget = TaggedStruct("Forget", { rows: List(Text) })
+export type Body = typeof Body.Type | typeof Forget.Type
 export type BodyOf<Tag> = Extract<Body, { readonly _tag: Tag }>
-export const body = layoutOf(Body)
+export const body = twoLayouts(Body, Forget, ({ _tag }) => _tag === "Forget")
+
+const refusals = ["Unreachable", "Overloaded", "OutboxFull", "Full", "TooLarge", "KeyReused", "Unsupported"] as const
 
 const Outcome = Union(
   TaggedStruct("Done", {}),
@@ -77,8 +103,10 @@ const Outcome = Union(
   TaggedStruct("Lost", { first: Num, last: Num }),
   TaggedStruct("Absent", {})
 )
-export type Outcome = typeof Outcome.Type
-export const outcome = layoutOf(Outcome)
+const Deadlock = TaggedStruct("Refused", { reason: Schema.Literal("Deadlock"), detail: Text })
+export type Outcome = typeof Outcome.Type | typeof Deadlock.Type
+export type Refusal = Extract<Outcome, { readonly _tag: "Refused" }>["reason"]
+export const outcome = twoLayouts(Outcome, Deadlock, (one) => one._tag === "Refused" && one.reason === "Deadlock")
 
 /**
  * A row of `actors`. `reminders` has the key of the row of each. A deleted actor that has published events keeps a row
@@ -111,26 +139,90 @@ const Repeat = Union(
 )
 export type Repeat = typeof Repeat.Type
 
-/** A row of `reminders`, whose key begins with its time. One without a message removes the events of a deleted actor. */
-const ReminderRow = Struct({ ...actor, name: Text, repeat: UndefinedOr(Repeat), message: UndefinedOr(Value) })
-export type ReminderRow = typeof ReminderRow.Type
-export const reminderRow = layoutOf(ReminderRow)
+const reminder = { ...actor, name: Text, repeat: UndefinedOr(Repeat), message: UndefinedOr(Value) }
 
-const JobRow = Struct({ ...actor, key: Text, job: Value })
+/** A row of `reminders`, whose key has its time. One without a message removes the events of a deleted actor. */
+const ReminderRow = Struct({
+  ...reminder,
+  trace: optional(Trace),
+  /** The time of day at which a repeated reminder got its next time. */
+  scheduledAt: optional(Num),
+  /** The key of the one dead letter of a repeated reminder, and how often it has failed. */
+  failures: optional(Struct({ key: Text, count: Num }))
+})
+export type ReminderRow = typeof ReminderRow.Type
+export const reminderRow: Layout<ReminderRow> = twoLayouts(
+  Struct(reminder),
+  ReminderRow,
+  hasAny("trace", "scheduledAt", "failures")
+)
+
+const job = { ...actor, key: Text, job: Value }
+const JobRow = Struct({ ...job, trace: optional(Trace) })
 export type JobRow = typeof JobRow.Type
-export const jobRow = layoutOf(JobRow)
+export const jobRow: Layout<JobRow> = twoLayouts(Struct(job), JobRow, hasAny("trace"))
+
+const deadLetter = { ...actor, message: Value, isJob: Flag, origin: Text, cause: Text }
 
 /**
  * A row of `dead_letters`, whose key begins with its time. The `origin` of a job is its key. If the message has no
  * format, it is a row that could not be decoded: `tag` is its table, and `origin` its key.
  */
-const DeadLetterRow = Struct({ ...actor, message: Value, isJob: Flag, origin: Text, cause: Text })
+const DeadLetterRow = Struct({ ...deadLetter, count: optional(Num) })
 export type DeadLetterRow = typeof DeadLetterRow.Type
-export const deadLetterRow = layoutOf(DeadLetterRow)
+export const deadLetterRow: Layout<DeadLetterRow> = twoLayouts(Struct(deadLetter), DeadLetterRow, hasAny("count"))
 
-/** A row of `keys`. A row of `expiry`, whose key begins with its time, has the key of such a row. */
-export const keyRow = layoutOf(Struct({ layout: Text, tag: Text, digest: Text, outcome: Bytes }))
+/** A row of `keys` as 0.3.0 writes it. Its row of `expiry` begins with a time of day, and has the key of this row. */
+export const namedKeyRow = layoutOf(Struct({ layout: Text, tag: Text, digest: Text, outcome: Bytes }))
 export const expiryRow = layoutOf(Text)
+
+/** A row of `keys` under a hash. A store has millions, so it has no byte to spare. */
+export interface KeyRow {
+  /** Ten bytes, or none if the message could not be read. */
+  readonly digest: Uint8Array
+  /** The format of the release that has computed the digest, unless the outcome has a value of that format. */
+  readonly format: string | undefined
+  /** The age of the partition when an automatic key was made. It leads to its row of `expiry`. */
+  readonly second: number | undefined
+  readonly outcome: Uint8Array
+}
+
+const keyCodec: Codec.Codec<KeyRow> = {
+  encode: ({ digest, format, outcome, second }, writer) => {
+    writer.u8(digest.length | (format === undefined ? 0 : 64) | (second === undefined ? 0 : 128))
+    writer.raw(digest)
+    if (format !== undefined) writer.raw(Buffer.from(format, "base64url"))
+    if (second !== undefined) writer.varint(second)
+    writer.varint(outcome.length)
+    writer.raw(outcome)
+  },
+  decode: (reader) => {
+    const head = reader.u8()
+    return {
+      digest: reader.raw(head & 63),
+      format: head & 64 ? Buffer.from(reader.raw(9)).toString("base64url") : undefined,
+      second: head & 128 ? reader.varint() : undefined,
+      outcome: reader.raw(reader.varint())
+    }
+  }
+}
+
+export const keyRow = layoutsOf({ 2: () => keyCodec }, () => 2)
+
+/**
+ * The row `~clock` of `counters`. `age` is the time for which hosts have served the partition, and `time` is the latest
+ * time of day of its owners. A host of 0.3.0 cannot load a partition that has this row.
+ */
+export const clockRow = layoutOf(Struct({ age: Num, time: Num }), 2)
+
+/**
+ * A row `~suspect/name` of `counters`: a stored message has begun after an unclean takeover. `losses` counts the hosts
+ * that were lost while it ran alone, and `timeouts` how often it has outlasted its time alone.
+ */
+export const suspectRow = layoutOf(Struct({ losses: Num, timeouts: Num }), 2)
+
+/** A row `~failures/key` of `counters`: the number of failed attempts of a job. */
+export const failuresRow = layoutOf(Num, 2)
 
 export const eventRow = layoutOf(Value)
 
@@ -141,17 +233,36 @@ export const stored: Layout<Stored<Uint8Array>> = layoutOf(Union(
   TaggedStruct("Counter", { value: Num })
 ))
 
-const call = { partition: Num, epoch: Num, session: Text, sequence: Num }
+/** What a call tells its owner about the present. Each attempt to send it has new terms. */
+export interface Terms {
+  /** The time for which the caller still waits. */
+  readonly timeout?: number | undefined
+  /** The steps that wait for the call: see `calls/Origin.ts`. */
+  readonly blocked?: ReadonlyArray<string> | undefined
+}
 
-export const peerMessage: Layout<PeerMessage<Uint8Array>> = layoutOf(Union(
-  TaggedStruct("Call", { ...call, floor: Num, after: Num, sentAt: Num, isRetry: Flag, body: Bytes }),
-  TaggedStruct("Answer", {
-    ...call,
-    status: Schema.Literal("Done", "Full", "Forgotten", "Moved"),
-    outcome: UndefinedOr(Bytes)
-  }),
-  TaggedStruct("Release", { partition: Num, session: Text, floor: Num })
-))
+export type CallWithTerms = Call<Uint8Array> & Terms
+
+const address = { partition: Num, epoch: Num, session: Text, sequence: Num }
+const call = { ...address, floor: Num, after: Num, sentAt: Num, isRetry: Flag, body: Bytes }
+const release = { partition: Num, session: Text, floor: Num }
+
+export const peerMessage: Layout<PeerMessage<Uint8Array>> = twoLayouts(
+  Union(
+    TaggedStruct("Call", call),
+    TaggedStruct("Answer", {
+      ...address,
+      status: Schema.Literal("Done", "Full", "Forgotten", "Moved"),
+      outcome: UndefinedOr(Bytes)
+    }),
+    TaggedStruct("Release", release)
+  ),
+  Union(
+    TaggedStruct("Call", { ...call, timeout: Num, blocked: UndefinedOr(List(Text)) }),
+    TaggedStruct("Release", { ...release, answered: List(Schema.Tuple(Num, Num)) })
+  ),
+  (message) => "timeout" in message || "answered" in message
+)
 
 /**
  * A row of `schemas`, under `format/name`: the descriptions of the Schemas of a type, by the name of each part.

@@ -13,6 +13,10 @@ export const part = (text: string): string => {
   return `${plain.slice(0, longest - 48)}%h${createHash("sha256").update(plain).digest("base64url")}`
 }
 
+/** Returns the text of a part, for people. A long one stays cut. */
+export const unescaped = (part: string): string =>
+  part.replace(/%([\da-f]{4})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 16)))
+
 export const actorKey = (type: string, id: string): string => `${part(type)}/${part(id)}`
 
 export const partitionOf = (actorKey: string, partitions: number): number => hash(actorKey) % partitions
@@ -34,5 +38,18 @@ export const ordered = (number: number): string => {
 /** Returns the time with which a key begins. */
 export const timeOf = (key: string): number =>
   key.startsWith("-") ? least + Number(key.slice(1, digits)) : Number(key.slice(0, digits))
+
+/** The keys that begin with a time lie below this one. */
+export const endOfTimes = ":"
+
+/** Returns what precedes the time in the keys of the reminders of a type. Those of 0.3.0 begin with their time. */
+export const reminderPrefix = (type: string): string => `~${part(type)}/`
+
+export const prefixOfReminder = (key: string): string => key.startsWith("~") ? key.slice(0, key.indexOf("/") + 1) : ""
+
+export const timeOfReminder = (key: string): number => timeOf(key.slice(prefixOfReminder(key).length))
+
+/** Returns a short name of a text, with 78 bits of its SHA-256. */
+export const hashed = (text: string): string => createHash("sha256").update(text).digest("base64url").slice(0, 13)
 
 export const eventKey = (actorKey: string, number: number): string => `${actorKey}/${ordered(number)}`

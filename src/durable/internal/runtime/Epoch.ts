@@ -1,26 +1,43 @@
 /** One epoch of a partition at its owner: it submits steps, and tells when they are durable. */
-import * as Effect from "effect/Effect"
+import type * as Effect from "effect/Effect"
+import type * as Exit from "effect/Exit"
+import type { AnyFiber } from "../../../actor/internal/fiber.js"
 import { Ring } from "../../../actor/internal/Ring.js"
 import { serving } from "../../../protocols/durable-actors/Host.js"
-import { laneOf } from "../../../protocols/durable-actors/Lanes.js"
-import { lastSend } from "../../../protocols/durable-actors/Owner.js"
 import { overheadBytes, type Table, type Write } from "../../../protocols/durable-actors/Rows.js"
 import { isNext } from "../../../protocols/durable-actors/Sessions.js"
-import * as Protocol from "../../../protocols/durable-actors/Types.js"
-import * as Durations from "../../../time/Durations.js"
-import { Refused, textOf } from "../errors.js"
+import type * as Protocol from "../../../protocols/durable-actors/Types.js"
+import { invariant, textOf } from "../errors.js"
 import * as records from "../rows/records.js"
-import { actorKey, ordered, partitionOf, timeOf } from "../rows/rowKeys.js"
-import type { Origin, Site } from "./Site.js"
+import { actorKey, ordered, partitionOf } from "../rows/rowKeys.js"
+import type { Environment } from "./Environment.js"
+import type { Inheritance } from "./StoreLink.js"
+import { nameOf } from "./Waits.js"
 
 export type Row = Write<Uint8Array>
 export type Send = Protocol.Send<Uint8Array>
-export type Delivery = Protocol.Delivery<Uint8Array>
-
-/** The tables whose keys begin with the time at which the row is due. */
-export type Calendar = "reminders" | "expiry"
+export type Delivery = Protocol.Delivery<Uint8Array> & { readonly call: records.Terms }
 
 export const done = records.outcome.encode.bind(undefined, { _tag: "Done" })
+
+/** What takes effect together. Without writes and sends it only waits until the store has confirmed the epoch. */
+export interface Step {
+  readonly writes?: ReadonlyArray<Row>
+  readonly sends?: ReadonlyArray<Send>
+  /** The call that the step answers, with `outcome` or with `Done`. */
+  readonly delivery?: Delivery | undefined
+  readonly outcome?: Uint8Array
+  /** Whether a full store may refuse it. Defaults to false. */
+  readonly mayGrow?: boolean
+  readonly onCommitted?: (() => void) | undefined
+}
+
+/** The parts of a node that follow the steps of its epochs. */
+export interface Observer {
+  readonly onSend: (epoch: Epoch, send: Send) => void
+  /** A row of `reminders` or `expiry` is durable. */
+  readonly onDueRow: (epoch: Epoch, row: Row) => void
+}
 
 /** Returns an upper bound of the bytes that a step adds to a commit, with its receipt and the rows of its sends. */
 export const sizeOf = (rows: ReadonlyArray<Row>, sends: ReadonlyArray<Send>, outcome: Uint8Array): number => {
@@ -30,110 +47,125 @@ export const sizeOf = (rows: ReadonlyArray<Row>, sends: ReadonlyArray<Send>, out
   return bytes
 }
 
-const hasMoved = () => new Refused({ reason: "Unreachable", detail: "the calling actor has moved" })
+export const removal = (table: Table, key: string): Row => ({ table, key, value: undefined })
+
+const clockKey = "~clock"
+const none: ReadonlyArray<never> = []
 
 export class Epoch {
-  isOpen = true
-  /** Whether it is being handed over. No further handler begins. */
-  isDraining = false
+  /** While it is `draining`, the partition is handed over, and no further handler begins. */
+  status: "serving" | "draining" | "closed" = "serving"
   /** The ticket of the last step, and of the last durable one. */
   ticket = 0
   committed = 0
-  /** The earliest time at which a row may be due that has not been looked at. */
-  readonly due: Record<Calendar, number> = { reminders: -Infinity, expiry: -Infinity }
-  private readonly gates = new Set<() => void>()
+  readonly openedAt: number
+  /** The latest time of day that an owner has stored. It is lowered when the reminders have been pulled back. */
+  latestTime: number
+  /** Called when the epoch closes. */
+  readonly onClose = new Set<() => void>()
   private readonly waiting = new Ring<readonly [ticket: number, then: () => void]>()
+  private isMarked: boolean
+  /** The monotonic time at which the age was 0. */
+  private born: number | undefined = undefined
+  private storedAge = 0
 
-  constructor(readonly site: Site, readonly partition: number, readonly epoch: number) {}
+  constructor(
+    readonly env: Environment,
+    private readonly observer: Observer,
+    readonly partition: number,
+    readonly epoch: number,
+    readonly inheritance: Omit<Inheritance, "jobs">
+  ) {
+    const value = inheritance.notes.get(clockKey)
+    const clock = value && records.clockRow.decode(value)
+    this.openedAt = env.tasks.now()
+    this.latestTime = clock?.time ?? -Infinity
+    this.isMarked = clock !== undefined
+    if (clock === undefined) return
+    this.born = this.openedAt - (this.storedAge = clock.age)
+    env.membership.isUpgraded = true
+  }
 
-  private get owned(): Protocol.Owned<Uint8Array> | undefined {
-    return serving(this.site.driver.state, this.partition, this.epoch)
+  get isOpen(): boolean {
+    return this.status !== "closed"
+  }
+
+  /** Whether steps may write layout 2. The first write then marks the partition. */
+  get isUpgraded(): boolean {
+    return this.env.membership.isUpgraded
+  }
+
+  /** The time for which upgraded hosts have served this partition. No clock can make it run faster than real time. */
+  get age(): number {
+    invariant(this.isUpgraded, "only an upgraded partition has an age")
+    const now = this.env.tasks.now()
+    return now - (this.born ??= now)
+  }
+
+  get owned(): Protocol.Owned<Uint8Array> | undefined {
+    return serving(this.env.driver.state, this.partition, this.epoch)
   }
 
   /** Submits a step, and returns its ticket. */
-  step(
-    writes: ReadonlyArray<Row>,
-    sends: ReadonlyArray<Send>,
-    delivery?: Delivery,
-    outcome: Uint8Array = done(),
-    onCommitted?: () => void
-  ): number {
-    const { epoch, partition } = this
+  step({ delivery, mayGrow = false, onCommitted, outcome, sends = none, writes = none }: Step): number {
+    const { epoch, observer, partition } = this
+    if (!this.isOpen) return this.ticket
+    const due = writes.filter(({ table, value }) =>
+      value !== undefined && (table === "reminders" || table === "expiry")
+    )
+    if (writes.length > 0 && this.isUpgraded) this.storeClock(due.length > 0 ? 1_000 : Infinity)
     const ticket = ++this.ticket
-    for (const { key, table, value } of writes) {
-      if (value === undefined || (table !== "reminders" && table !== "expiry")) continue
-      this.waiting.push([ticket, () => this.due[table] = Math.min(this.due[table], timeOf(key))])
-    }
+    if (due.length > 0) this.waiting.push([ticket, () => due.forEach((row) => observer.onDueRow(this, row))])
     if (onCommitted !== undefined) this.waiting.push([ticket, onCommitted])
-    const answer = delivery && { delivery, outcome }
-    this.site.driver.request({ _tag: "Step", partition, epoch, ticket, writes, sends, answer })
+    for (const send of sends) observer.onSend(this, send)
+    const answer = delivery && { delivery, outcome: outcome ?? done() }
+    this.env.driver.request({ _tag: "Step", partition, epoch, ticket, writes, sends, answer, mayGrow })
     return ticket
+  }
+
+  /** Marks the partition, and stores its age if the stored one is behind by `maxLag`. It requires `isUpgraded`. */
+  storeClock(maxLag: number): void {
+    if (this.isMarked && (maxLag === Infinity || this.age - this.storedAge < maxLag)) return
+    const { age, epoch, partition } = this
+    this.isMarked = true
+    this.storedAge = age
+    this.latestTime = Math.max(this.latestTime, this.env.time.now())
+    const value = records.clockRow.encode({ age, time: this.latestTime })
+    const writes = [{ table: "counters", key: clockKey, value }] as const
+    const ticket = ++this.ticket
+    this.env.driver.request({ _tag: "Step", partition, epoch, ticket, writes, sends: none, answer: undefined })
   }
 
   /** Answers with a step that changes nothing. */
   answer(delivery: Delivery, outcome: records.Outcome): void {
-    this.step([], [], delivery, records.outcome.encode(outcome))
+    this.step({ delivery, outcome: records.outcome.encode(outcome) })
   }
 
-  decline(delivery: Delivery, reason: (records.Outcome & { _tag: "Refused" })["reason"], detail: string): void {
-    const outcome = records.outcome.encode({ _tag: "Refused", reason, detail })
-    this.site.driver.request({ _tag: "Decline", delivery, outcome })
-  }
-
-  /** Waits until the steps so far are durable, and the store has confirmed the epoch. */
-  private readonly gate: Effect.Effect<void, Refused> = Effect.async((resume) => {
-    const refuse = () => resume(Effect.fail(hasMoved()))
-    if (!this.isOpen) return refuse()
-    this.gates.add(refuse)
-    this.step([], [], undefined, undefined, () => {
-      this.gates.delete(refuse)
-      resume(Effect.void)
-    })
-  })
-
-  /** Returns the gate of the calls of an actor. Those of a job need not wait for any commit, unless sends are left. */
-  gateOf(from: string, isJob: boolean): Origin["gate"] {
-    return ({ key, partition }, deadline) =>
-      Effect.suspend(() => {
-        const { owned } = this
-        const sequence = owned && lastSend(owned, from, key)
-        if (sequence === undefined) return isJob ? Effect.void : this.gate
-        return Effect.flatMap(this.gate, () => this.delivery(partition, sequence, deadline, 1))
-      })
-  }
-
-  /** Waits until a committed send has been handled. Answers cause no event, so it looks at growing intervals. */
-  private delivery(
-    partition: number,
-    sequence: number,
-    deadline: number,
-    millis: number
-  ): Effect.Effect<void, Refused> {
-    const { driver, tasks } = this.site
-    if (this.owned === undefined) return Effect.fail(hasMoved())
-    if (laneOf(driver.state, Protocol.sessionOf(this.partition), partition)?.calls.has(String(sequence)) !== true) {
-      return Effect.void
-    }
-    if (tasks.now() < deadline) {
-      return Effect.flatMap(
-        Durations.sleep(millis),
-        () => this.delivery(partition, sequence, deadline, Math.min(2 * millis, 50))
-      )
-    }
-    const detail = "an earlier send of the calling actor to this one has not been handled before the deadline"
-    return Effect.fail(new Refused({ reason: "Unreachable", detail }))
-  }
-
-  close(): void {
-    this.isOpen = false
-    for (const refuse of this.gates) refuse()
+  decline(delivery: Delivery, reason: records.Refusal, detail: string): void {
+    const outcome = records.outcome.encode({ _tag: "Refused", reason, detail } as records.Outcome) // it is one of two
+    this.env.driver.request({ _tag: "Decline", delivery, outcome })
   }
 
   confirm(ticket: number): void {
+    invariant(ticket > this.committed && ticket <= this.ticket, "steps are committed once, and in order")
     this.committed = ticket
-    while (this.isOpen && (this.waiting.peek()?.[0] ?? Infinity) <= ticket) {
-      this.site.tasks.guard(this.waiting.shift()![1])
-    }
+    while (this.isOpen && (this.waiting.peek()?.[0] ?? Infinity) <= ticket) this.waiting.shift()![1]()
+  }
+
+  close(): void {
+    this.status = "closed"
+    for (const f of this.onClose) this.env.tasks.guard(f)
+  }
+
+  /** Ends the epoch after a defect. Nothing that it has not committed takes effect. */
+  readonly abort = (): void => {
+    if (this.isOpen) this.env.driver.request({ _tag: "Abort", partition: this.partition, epoch: this.epoch })
+  }
+
+  /** Starts a fiber. A defect in `onExit` ends the epoch. */
+  run<A, E>(effect: Effect.Effect<A, E>, onExit: (exit: Exit.Exit<A, E>) => void): AnyFiber | undefined {
+    const { tasks } = this.env
+    return tasks.run(effect, (exit) => tasks.guard(() => onExit(exit), this))
   }
 
   isNext({ call }: Delivery): boolean {
@@ -141,16 +173,17 @@ export class Epoch {
     return owned !== undefined && isNext(owned, call)
   }
 
-  /** Returns the number of unanswered sends of an actor. */
-  backlog(actorKey: string): number {
-    return this.owned?.backlog.get(actorKey) ?? 0
-  }
-
   get(table: Table, key: string, onValue: (value: Uint8Array | undefined) => void): void {
-    this.site.reads.get(this, { table, partition: this.partition, key }, onValue)
+    this.env.reads.get(this, { table, partition: this.partition, key }, onValue)
   }
 
-  sendOf(from: string, type: string, id: string, message: records.Value, trace?: records.Trace, origin?: string): Send {
+  sendOf(
+    from: string,
+    { id, message, origin, trace, type }: Pick<records.BodyOf<"Message">, "id" | "message" | "type"> & {
+      readonly trace?: records.Trace | undefined
+      readonly origin?: string
+    }
+  ): Send {
     const to = actorKey(type, id)
     const body = records.body.encode({
       _tag: "Message",
@@ -162,37 +195,34 @@ export class Epoch {
       trace,
       origin
     })
-    return { partition: partitionOf(to, this.site.store.partitions), from, to, body }
+    return { partition: partitionOf(to, this.env.store.partitions), from, to, body }
   }
 
   /** Moves a row that cannot be decoded into a dead letter, which keeps its bytes. */
-  setAside(table: Calendar | "jobs", key: string, bytes: Uint8Array, error: unknown, onCommitted?: () => void): void {
-    const cause = `the row ${key} of ${table} cannot be read at ${this.site.store.node}: ${textOf(error)}`
+  setAside(table: Table, [key, bytes]: readonly [string, Uint8Array], error: unknown, onCommitted?: () => void): void {
+    const { capacity, settings, store, tasks } = this.env
+    const cause = `the row ${key} of ${table} cannot be read at ${store.node}: ${textOf(error)}`
     const message = { format: "", tag: table, bytes }
-    const rows = [
-      { table, key, value: undefined },
+    const writes = [
+      removal(table, key),
       this.deadLetter({ type: "", id: "", message, isJob: false, origin: key, cause })
     ]
-    if (sizeOf(rows, [], done()) <= this.site.settings.maxStepBytes) {
-      this.step(rows, [], undefined, undefined, onCommitted)
-    } else {this.site.tasks.warn(
-        "large row",
-        `${cause}. It is too large for a dead letter, and waits for the next owner`
-      )}
+    if (sizeOf(writes, none, done()) <= settings.maxStepBytes && capacity.take(2 * cause.length)) {
+      this.step({ writes, mayGrow: true, onCommitted })
+    } else tasks.warn("large row", `${cause}. There is no room for its dead letter, so it waits for the next owner`)
   }
 
-  /** Returns the row of a new dead letter. */
-  deadLetter(letter: records.DeadLetterRow): Row {
-    const { counters, tasks, unique } = this.site
-    const { cause, id, message, type } = letter
+  deadLetterKey(): string {
+    return `${ordered(this.env.time.now())}/${this.env.unique()}`
+  }
+
+  /** Returns the row of a dead letter. */
+  deadLetter(row: records.DeadLetterRow, key = this.deadLetterKey()): Row {
+    const { counters, tasks } = this.env
+    const { cause, id, message, type } = row
+    const subject = message.format === "" ? "a row" : `${message.tag} for ${nameOf(type, id)}`
     counters.deadLetters++
-    tasks.warn(
-      `dead ${type} ${message.tag}`,
-      `${
-        message.format === "" ? "a row" : `${message.tag} for ${type} ${JSON.stringify(id)}`
-      } is a dead letter: ${cause}`
-    )
-    const key = `${ordered(tasks.timeOfDay())}/${unique()}`
-    return { table: "dead_letters", key, value: records.deadLetterRow.encode(letter) }
+    tasks.warn(`dead ${type} ${message.tag}`, `${subject} is a dead letter: ${cause}`)
+    return { table: "dead_letters", key, value: records.deadLetterRow.encode(row) }
   }
 }

@@ -1,5 +1,5 @@
 /** Reads of the store that do not fail: they are repeated until they succeed, or until nobody needs them. */
-import * as Cause from "effect/Cause"
+import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../time/Durations.js"
@@ -13,6 +13,8 @@ const keysPerCall = 256
 export interface Reader {
   /** False when it needs no further result. */
   readonly isOpen: boolean
+  /** Called after a defect in the use of a result. */
+  readonly abort?: () => void
 }
 
 interface Read {
@@ -43,16 +45,16 @@ export class Reads {
   constructor(private readonly store: ActorStoreService, private readonly tasks: Tasks) {}
 
   report(cause: Cause.Cause<unknown>): void {
-    this.tasks.warn("store", `${textOf(Cause.squash(cause))}. The node tries again`)
+    this.tasks.warn("store", `${textOf(cause)}. The node tries again`)
   }
 
   /** Runs an effect until it succeeds. */
   insist<A>(reader: Reader, effect: Effect.Effect<A, unknown>, onValue: (value: A) => void): void {
     this.tasks.run(effect, (exit) => {
       if (!reader.isOpen) return
-      if (exit._tag === "Success") return onValue(exit.value)
+      if (exit._tag === "Success") return this.tasks.guard(() => onValue(exit.value), reader)
       this.report(exit.cause)
-      this.tasks.run(Durations.sleep(retryMillis), () => this.insist(reader, effect, onValue))
+      this.tasks.run(Durations.sleep(retryMillis), () => reader.isOpen && this.insist(reader, effect, onValue))
     })
   }
 
@@ -72,7 +74,7 @@ export class Reads {
         }
       }
       this.insist(any, this.store.get(reads.map(({ key }) => key)), (values) => {
-        reads.forEach(({ onValue, reader }, j) => reader.isOpen && this.tasks.guard(() => onValue(values[j])))
+        reads.forEach(({ onValue, reader }, j) => reader.isOpen && this.tasks.guard(() => onValue(values[j]), reader))
       })
     }
   }

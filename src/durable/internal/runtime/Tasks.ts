@@ -21,8 +21,9 @@ export class Tasks {
     this.now = Durations.stopwatch(clock)
   }
 
-  timeOfDay(): number {
-    // oxlint-disable-next-line house/no-wall-clock -- reminders and keys outlive the process
+  /** Returns what the clock of this machine shows. `TimeOfDay` decides whether to believe it. */
+  wallClock(): number {
+    // oxlint-disable-next-line house/no-wall-clock -- reminders outlive the process
     return Clocks.timeOfDay(this.clock)
   }
 
@@ -45,21 +46,33 @@ export class Tasks {
     })
   }
 
-  /** Logs what a function throws. */
-  guard(f: () => void): void {
+  /** Runs code of the runtime. After a defect the memory of `owner` cannot be trusted, so it is aborted. */
+  guard(f: () => void, owner?: { readonly abort?: () => void }): void {
     try {
       f()
     } catch (error) {
-      this.warn("defect", "an input was dropped", Cause.die(error))
+      const consequence = owner?.abort === undefined ? "" : ". The partition starts again from the store"
+      if (this.isNews("defect")) {
+        this.run(Effect.logError(`durable actors: a defect of Synod has occurred${consequence}`, Cause.die(error)))
+      }
+      owner?.abort?.()
     }
+  }
+
+  private isNews(topic: string): boolean {
+    const now = this.now()
+    if (now - (this.warned.get(topic) ?? -Infinity) < quietMillis) return false
+    if (this.warned.size >= 1_000) this.warned.clear()
+    this.warned.set(topic, now)
+    return true
   }
 
   /** Logs a warning, unless one about the same topic is recent. */
   warn(topic: string, text: string, cause: Cause.Cause<unknown> = Cause.empty): void {
-    const now = this.now()
-    if (now - (this.warned.get(topic) ?? -Infinity) < quietMillis) return
-    if (this.warned.size >= 1_000) this.warned.clear()
-    this.warned.set(topic, now)
+    if (this.isNews(topic)) this.log(text, cause)
+  }
+
+  log(text: string, cause: Cause.Cause<unknown> = Cause.empty): void {
     this.run(Effect.logWarning(`durable actors: ${text}`, cause))
   }
 

@@ -1,4 +1,5 @@
 /** A type of durable actors at runtime: the codecs of its values, and the rules by which it reads other formats. */
+import * as Duration from "effect/Duration"
 import * as Either from "effect/Either"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
@@ -35,6 +36,8 @@ const options: ReadonlyArray<keyof Declared> = [
   "messages",
   "private",
   "jobs",
+  "jobOptions",
+  "stepTimeout",
   "state",
   "initial",
   "events",
@@ -59,6 +62,8 @@ export class ActorType {
   readonly manifest: Manifest
   readonly supervision: Supervision
   readonly keptEvents: number
+  /** In milliseconds. Undefined leaves it to the layer. */
+  readonly stepTimeout: number | undefined
   private readonly earlier: ActorType | undefined
   private readonly codecs: Readonly<Record<Kind, Map<string, Codec.Codec<unknown>>>> = {
     state: new Map(),
@@ -90,6 +95,8 @@ export class ActorType {
     if (this.earlier !== undefined && (this.earlier.name !== name || this.earlier.manifest.version >= version)) {
       this.refuse("`migration.from` must have the same name and a lower version")
     }
+    this.stepTimeout = this.millisOf("stepTimeout", declared.stepTimeout)
+    this.checkJobOptions()
     this.codecs.state.set("", codecOf(state))
     if (events !== undefined) this.codecs.event.set("", codecOf(events))
     for (const Class of [...declared.messages, ...declared.private ?? [], ...declared.jobs ?? []]) this.add(Class)
@@ -106,6 +113,29 @@ export class ActorType {
 
   private refuse(reason: string): never {
     throw new RangeError(`durable actor ${JSON.stringify(this.name)}: ${reason}`)
+  }
+
+  private millisOf(name: string, duration: Duration.DurationInput | undefined): number | undefined {
+    const millis = duration === undefined ? undefined : Duration.toMillis(duration)
+    return millis === undefined || millis >= 1 ? millis : this.refuse(`${name} must be at least 1 ms, got ${millis}`)
+  }
+
+  private checkJobOptions(): void {
+    const { jobOptions = {}, jobs = [] } = this.declared
+    for (const [tag, options = {}] of Object.entries(jobOptions)) {
+      if (!jobs.some((Class) => tagOf(Class) === tag)) this.refuse(`jobOptions names ${tag}, which is not in \`jobs\``)
+      assertKnown(`the job ${tag} of ${JSON.stringify(this.name)}`, options, [
+        "concurrency",
+        "timeout",
+        "retry",
+        "onGiveUp"
+      ])
+      const { concurrency = 1, onGiveUp = () => {}, retry, timeout } = options
+      this.millisOf(`the timeout of ${tag}`, timeout)
+      if (!(concurrency >= 1)) this.refuse(`the concurrency of ${tag} must be at least 1, got ${concurrency}`)
+      if (retry !== undefined && !Schedule.isSchedule(retry)) this.refuse(`\`retry\` of ${tag} must be a Schedule`)
+      if (typeof onGiveUp !== "function") this.refuse(`\`onGiveUp\` of ${tag} must be a function`)
+    }
   }
 
   private add(Class: AnyClass): void {

@@ -1,14 +1,19 @@
 /** What a running step has done so far. Nothing of it has an effect until the step is submitted. */
+import { Buffer } from "node:buffer"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { tagOf } from "../../../edition/Schemas.js"
-import { maxKeyLength } from "../../../protocols/durable-actors/Rows.js"
+import { hash } from "../../../protocols/durable-actors/Placement.js"
+import { maxKeyLength, overheadBytes } from "../../../protocols/durable-actors/Rows.js"
+import type { Origin } from "../calls/Origin.js"
+import type { MailboxItem, ReminderItem } from "../hosting/MailboxItem.js"
 import { nextTime, scheduleOf } from "../reminders/schedules.js"
 import * as records from "../rows/records.js"
-import { eventKey, ordered, timeOf } from "../rows/rowKeys.js"
-import type { Epoch, Row, Send } from "../runtime/Epoch.js"
-import { assertListed, type Origin } from "../runtime/Site.js"
+import { eventKey, ordered, part, reminderPrefix, timeOfReminder } from "../rows/rowKeys.js"
+import { assertListed } from "../runtime/Environment.js"
+import { type Epoch, removal, type Row, type Send } from "../runtime/Epoch.js"
 import { type ActorType, typeOf } from "../schemas/ActorType.js"
 import { maxNameLength, maxReminders } from "../settings.js"
+import { assertKnown } from "../stores/options.js"
 import type { Type, When } from "../types.js"
 
 /** The actor of a step. */
@@ -19,7 +24,10 @@ export interface Subject {
   readonly key: string
 }
 
-/** The name of the reminder that removes the events of a deleted actor. Those of users begin with `:`. */
+/**
+ * The reminder `purge/n` removes the events of a deleted actor up to the number n. Version 0.3.0 wrote it without a number.
+ * The reminders of users begin with `:`.
+ */
 const purge = "purge"
 const purgeAfterMillis = 60_000
 const purgedAtOnce = 100
@@ -31,82 +39,130 @@ export const assertName = (what: string, name: string): void => {
   }
 }
 
+/** The key of a repeated reminder ends with these hashes, so that `onWake` can compare it without a read. */
+const suffixOf = ({ message, repeat }: records.ReminderRow): readonly [ofRepeat: string, ofMessage: string] => {
+  if (repeat === undefined || message === undefined) return ["", ""]
+  const times = repeat._tag === "Every" ? repeat.millis : Object.entries(repeat).sort().join()
+  const content = message.format + message.tag + Buffer.from(message.bytes).toString("latin1")
+  return [`=${hash(String(times)).toString(36)}=`, hash(content).toString(36)]
+}
+
 export class Draft {
   readonly rows: Array<Row> = []
   readonly sends: Array<Send> = []
   readonly events: Array<records.Value> = []
-  readonly jobs: Array<readonly [key: string, row: records.JobRow]> = []
+  jobs: Array<readonly [key: string, row: records.JobRow]> = []
+  /** The escaped names of the earlier jobs that end with this step. */
+  readonly cancelledJobs: Array<string> = []
+  /** The repeated reminders that `onWake` has given another message, by their former keys. */
+  renewed: Map<string, Pick<ReminderItem, "key" | "row">> | undefined = undefined
   isDeleted = false
   /** Set when the handler has returned an Effect. */
   origin: Origin | undefined = undefined
+  /** Stands for this step in promises and timers. */
+  owner: object | undefined = undefined
   trace: records.Trace | undefined = undefined
   /** The row of the actor after this step, except for its state. */
   row: records.ActorRow
+  /** The size of that row, if the step writes it. */
+  rowBytes: number | undefined = undefined
 
-  constructor(private readonly subject: Subject, readonly before: records.ActorRow) {
+  constructor(private readonly subject: Subject, readonly item: MailboxItem, readonly before: records.ActorRow) {
     this.row = before
   }
 
   private messageOf(type: ActorType, message: Tagged): records.Value {
     const value = type.write("message", message._tag, message)
-    const most = Math.floor(this.subject.epoch.site.settings.maxStepBytes / 2)
+    const most = Math.floor(this.subject.epoch.env.settings.maxStepBytes / 2)
     if (value.bytes.length <= most) return value
     throw new RangeError(
       `${message._tag} has ${value.bytes.length} bytes, and the maximum is ${most} (maxStepBytes / 2)`
     )
   }
 
+  /** The trace for a row. Only layout 2 has a place for it. */
+  private get storedTrace(): { readonly trace?: records.Trace } {
+    return this.trace !== undefined && this.subject.epoch.isUpgraded ? { trace: this.trace } : {}
+  }
+
   send(to: Type<never>, id: string, message: Tagged): void {
     const { epoch, key } = this.subject
     assertName("the id", id)
     const type = typeOf(to.declared)
-    assertListed(epoch.site, type)
-    this.sends.push(epoch.sendOf(key, to.name, id, this.messageOf(type, message), this.trace))
+    assertListed(epoch.env, type)
+    this.sends.push(epoch.sendOf(key, { type: to.name, id, message: this.messageOf(type, message), trace: this.trace }))
   }
 
   remind(name: string, when: When, message: Tagged): void {
     const { epoch, id, type } = this.subject
     assertName("the name of a reminder", name)
-    const [due, repeat] = scheduleOf(when, epoch.site.tasks.timeOfDay())
-    this.schedule(due, { type: type.name, id, name: `:${name}`, repeat, message: this.messageOf(type, message) })
+    const [due, repeat] = scheduleOf(when, epoch.env.time.now())
+    const row = {
+      type: type.name,
+      id,
+      name: `:${name}`,
+      repeat,
+      message: this.messageOf(type, message),
+      ...this.storedTrace
+    }
+    const earlier = this.item._tag === "Wake" && repeat !== undefined ? this.keyOf(row.name) : undefined
+    if (earlier === undefined) return void this.schedule(due, row)
+    // an actor that wakes more often than its reminder repeats would put it off for ever
+    const [ofRepeat, ofMessage] = suffixOf(row)
+    if (earlier.endsWith(ofRepeat + ofMessage)) return
+    const isSame = earlier.includes(ofRepeat) || (!/^~|=/.test(earlier) && timeOfReminder(earlier) <= due)
+    const key = this.schedule(isSame ? timeOfReminder(earlier) : due, row)
+    if (isSame) (this.renewed ??= new Map()).set(earlier, { key, row })
   }
 
-  private schedule(due: number, reminder: records.ReminderRow): void {
-    const { name } = reminder
+  private keyOf(name: string): string | undefined {
+    return this.row.reminders.find(([other]) => other === name)?.[1]
+  }
+
+  private schedule(due: number, reminder: records.ReminderRow): string {
+    const { env: { time, unique }, isUpgraded } = this.subject.epoch
+    const { name, repeat, type } = reminder
     this.cancel(name)
     if (this.row.reminders.length >= maxReminders) {
       throw new RangeError(`an actor has at most ${maxReminders} reminders`)
     }
-    const key = `${ordered(due)}/${this.subject.epoch.site.unique()}`
-    this.rows.push({ table: "reminders", key, value: records.reminderRow.encode(reminder) })
+    const key = `${isUpgraded ? reminderPrefix(type) : ""}${ordered(due)}/${unique()}${suffixOf(reminder).join("")}`
+    const row = isUpgraded && repeat !== undefined ? { ...reminder, scheduledAt: time.now() } : reminder
+    this.rows.push({ table: "reminders", key, value: records.reminderRow.encode(row) })
     this.row = { ...this.row, reminders: [...this.row.reminders, [name, key]] }
+    return key
   }
 
   cancel(name: string): void {
-    const { reminders } = this.row
-    const found = reminders.find(([other]) => other === name)
-    if (found === undefined) return
-    this.rows.push({ table: "reminders", key: found[1], value: undefined })
-    this.row = { ...this.row, reminders: reminders.filter((other) => other !== found) }
+    const key = this.keyOf(name)
+    if (key === undefined) return
+    this.rows.push(removal("reminders", key))
+    this.row = { ...this.row, reminders: this.row.reminders.filter(([other]) => other !== name) }
   }
 
+  /** The first purge that waits stays, so that repeated deletions do not put it off. */
   delete(): void {
+    const first = this.row.reminders.find(([name]) => name.startsWith(`${purge}/`))
     this.isDeleted = true
-    for (const [name] of this.row.reminders) this.cancel(name)
+    for (const entry of this.row.reminders) if (entry !== first) this.cancel(entry[0])
   }
 
-  /** Removes a reminder that fires, or moves it to its next time. */
-  fire(key: string, reminder: records.ReminderRow): void {
+  /** Removes a reminder that fires, or moves it to its next time. Only its first time continues a trace. */
+  fire({ isDue, key }: ReminderItem, row: records.ReminderRow): void {
+    const reminder = { ...row, trace: undefined }
     const { name, repeat } = reminder
+    const now = this.subject.epoch.env.time.now()
     if (repeat === undefined) this.cancel(name)
-    else this.schedule(nextTime(repeat, timeOf(key), this.subject.epoch.site.tasks.timeOfDay()), reminder)
-    if (name !== purge || this.row.state !== undefined) return
-    this.purge()
-    if (this.row.firstEvent <= this.row.lastEvent) this.schedule(timeOf(key), reminder)
+    else this.schedule(nextTime(repeat, isDue ? timeOfReminder(key) : now, now), reminder)
+    if (!name.startsWith(purge) || (name === purge && this.row.state !== undefined)) return
+    const last = name === purge ? this.row.lastEvent : Number(name.slice(purge.length + 1))
+    this.purge(last)
+    if (this.row.firstEvent <= last) this.schedule(timeOfReminder(key), reminder)
   }
 
-  private purge(): void {
-    this.trim(0, Math.ceil(Math.min(this.subject.epoch.site.settings.maxStepBytes / 2 / maxKeyLength, purgedAtOnce)))
+  private purge(last: number): void {
+    const most = Math.ceil(Math.min(this.subject.epoch.env.settings.maxStepBytes / 2 / maxKeyLength, purgedAtOnce))
+    this.trim(this.row.lastEvent - last, most)
   }
 
   publish(event: unknown): number {
@@ -123,36 +179,67 @@ export class Draft {
   private trim(kept: number, most: number): void {
     const { firstEvent, lastEvent } = this.row
     const end = Math.min(lastEvent - kept + 1, firstEvent + most)
-    for (let n = firstEvent; n < end; n++) {
-      this.rows.push({ table: "events", key: eventKey(this.subject.key, n), value: undefined })
-    }
+    for (let n = firstEvent; n < end; n++) this.rows.push(removal("events", eventKey(this.subject.key, n)))
     if (end > firstEvent) this.row = { ...this.row, firstEvent: end }
   }
 
-  run(job: Tagged): void {
+  /** The key of a job ends with its name. */
+  run(job: Tagged, options: { readonly name?: string | undefined } = {}): void {
     const { epoch, id, type } = this.subject
     if (type.declared.jobs?.some((Class) => tagOf(Class) === job._tag) !== true) {
       throw new TypeError(`${type.name} has no job ${job._tag}`)
     }
-    const row = { type: type.name, id, key: epoch.site.unique(), job: this.messageOf(type, job) }
-    const key = `${epoch.epoch}/${row.key}`
-    this.rows.push({ table: "jobs", key, value: records.jobRow.encode(row) })
-    this.jobs.push([key, row])
+    // `jobs.forEach(self.run)` passes an index
+    const { name } = typeof options === "object" ? options : { name: undefined }
+    if (typeof options === "object") assertKnown("self.run", options, ["name"])
+    const row = { type: type.name, id, key: epoch.env.unique(), job: this.messageOf(type, job), ...this.storedTrace }
+    if (name !== undefined) this.cancelJob(name)
+    this.jobs.push([`${epoch.epoch}/${row.key}${name === undefined ? "" : `/${part(name)}`}`, row])
   }
 
-  /** Adds the row of the actor if it has changed. `state` is undefined if it has none. */
+  cancelJob(name: string): void {
+    assertName("the name of a job", name)
+    this.cancelledJobs.push(part(name))
+    this.jobs = this.jobs.filter(([key]) => key.split("/")[2] !== part(name))
+  }
+
+  /** Adds the jobs, and the row of the actor if it has changed. `state` is undefined if it has none. */
   complete(state: records.Value | undefined): void {
     const { epoch, id, key, type } = this.subject
-    const { driver, tasks } = epoch.site
+    const { capacity, time } = epoch.env
+    for (const [key, row] of this.jobs) this.rows.push({ table: "jobs", key, value: records.jobRow.encode(row) })
     // a full store would refuse a deletion that adds the reminder and frees less
-    if (this.isDeleted && tasks.now() - driver.fullAt < purgeAfterMillis) this.purge()
-    if (this.isDeleted && this.row.firstEvent <= this.row.lastEvent) {
-      const reminder = { type: type.name, id, name: purge, repeat: undefined, message: undefined }
-      this.schedule(tasks.timeOfDay() + purgeAfterMillis, reminder)
+    if (this.isDeleted && capacity.isTight) this.purge(this.row.lastEvent)
+    const name = `${purge}/${this.row.lastEvent}`
+    if (this.isDeleted && this.row.firstEvent <= this.row.lastEvent && this.keyOf(name) === undefined) {
+      this.schedule(time.now() + purgeAfterMillis, { type: type.name, id, name, repeat: undefined, message: undefined })
     }
     if (state !== this.row.state) this.row = { ...this.row, state }
     if (this.row === this.before) return
     const isEmpty = state === undefined && this.row.lastEvent === 0 && this.row.reminders.length === 0
-    this.rows.push({ table: "actors", key, value: isEmpty ? undefined : records.actorRow.encode(this.row) })
+    const value = isEmpty ? undefined : records.actorRow.encode(this.row)
+    this.rowBytes = value?.length ?? 0
+    this.rows.push({ table: "actors", key, value })
+  }
+
+  /**
+   * Returns the most by which a complete step makes the store grow. It is `isExact` unless the step deletes rows of unknown
+   * size. `rowBytes` is the size of the actor's row before the step.
+   */
+  growth(rowBytes: number): { readonly bytes: number; readonly isExact: boolean } {
+    const { item } = this
+    let [bytes, isExact] = [0, true]
+    for (const { key, table, value } of this.rows) {
+      if (value !== undefined) bytes += overheadBytes + key.length + value.length
+      const replaced = table === "actors"
+        ? rowBytes
+        : item._tag === "Reminder" && key === item.key
+        ? item.bytes
+        : undefined
+      if (replaced === undefined) isExact &&= value !== undefined
+      else if (replaced > 0) bytes -= overheadBytes + key.length + replaced
+    }
+    for (const { body, from, to } of this.sends) bytes += 2 * overheadBytes + body.length + from.length + to.length
+    return { bytes, isExact }
   }
 }

@@ -2,52 +2,64 @@
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
-import * as ExecutionStrategy from "effect/ExecutionStrategy"
-import * as Exit from "effect/Exit"
+import type * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
 import { Buffer } from "node:buffer"
 import { Answered, isLater } from "../../../actor/internal/Envelope.js"
-import { type AnyFiber, closeEmpty, contextHere, ended, interrupt, makeScope } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
-import { textOf } from "../errors.js"
-import type { Subscribers } from "../events/Subscribers.js"
+import { CurrentOrigin, Origin } from "../calls/Origin.js"
+import { invariant, textOf } from "../errors.js"
+import { deliveryOf, identityOf, isAsk, type MailboxItem, traceOf } from "../hosting/MailboxItem.js"
 import type { Jobs } from "../jobs/Jobs.js"
+import type { SpentKeys } from "../keys/SpentKeys.js"
 import * as records from "../rows/records.js"
 import { done, type Epoch, sizeOf } from "../runtime/Epoch.js"
-import { callKeys, CurrentOrigin } from "../runtime/Site.js"
 import type { ActorType } from "../schemas/ActorType.js"
-import type { Code, Handlers, Self } from "../types.js"
+import type { Code, Handlers } from "../types.js"
+import { detached, detachedEffect } from "./asyncContext.js"
 import { Draft, type Subject } from "./Draft.js"
-import { isAsk, isStored, isWake, type Item } from "./Item.js"
+import { chargeOfJob, chargeOfSend, type Outbox } from "./Outbox.js"
+import { Resources } from "./Resources.js"
+import { selfOf } from "./self.js"
+import { TimedOut } from "./timeouts.js"
 
-export class OutboxFull extends RangeError {}
-export class NodeFull extends OutboxFull {}
-
-/** What the actors of a node share. */
-export interface Host {
+/** What the steps of a node share. */
+export interface StepServices {
   readonly jobs: Jobs
+  readonly outbox: Outbox
+  readonly spentKeys: SpentKeys
   readonly onResize: (bytes: number) => void
 }
 
-/** The mailbox decides what becomes of a message whose step was not submitted. The step has been undone by then. */
-export interface Mailbox extends Subject {
-  readonly subscribers: Subscribers | undefined
-  /** Runs an effect while the mailbox waits. */
-  wait<A, E>(effect: Effect.Effect<A, E>, onExit: (exit: Exit.Exit<A, E>) => void): void
-  decline(item: Item, reason: "Overloaded", detail: string): void
-  postpone(item: Item, error: OutboxFull): void
-  crash(item: Item, cause: Cause.Cause<unknown>): void
-  giveUp(item: Item, text: string): void
+export interface Actor extends Subject {
+  /** Returns the steps that wait for the actor. */
+  blocked(): Iterable<string>
+  onEvents(events: ReadonlyArray<records.Value>): void
 }
 
-/** Runs a handler in a Scope below that of its actor, so that what a failed attempt has started can be ended. */
-const inOwnScope = (item: Item, handler: Effect.Effect<unknown, unknown>) =>
-  Effect.scope.pipe(
-    Effect.flatMap((parent) => Scope.fork(parent, ExecutionStrategy.sequential)),
-    Effect.flatMap((scope) => Effect.provideService(handler, Scope.Scope, item.scope = scope))
-  )
+/** How an attempt has ended. Only the first two have submitted a step. The others have changed nothing. */
+export type Result =
+  | { readonly _tag: "Succeeded" | "Failed" }
+  | { readonly _tag: "StoreFull"; readonly bytes: number }
+  | { readonly _tag: "Crashed"; readonly cause: Cause.Cause<unknown> }
+  /** A declared failure that nobody receives. */
+  | { readonly _tag: "Unheard"; readonly detail: string }
+  /** `isOwn` says that the actor has reached its own limit, and not its share of that of the node. */
+  | { readonly _tag: "OutboxFull"; readonly detail: string; readonly isOwn: boolean }
+
+/** A handler that has returned an Effect. Pass its exit to `end`. */
+export interface Running {
+  readonly _tag: "Running"
+  readonly effect: Effect.Effect<unknown, unknown>
+}
+
+const succeeded: Result = { _tag: "Succeeded" }
+const crashed = (error: unknown): Result => ({ _tag: "Crashed", cause: Cause.die(error) })
+
+/** The types whose handlers have `self` and return Effects. A late callback of theirs can meet a step that waits. */
+const waitingTypes = new WeakSet<ActorType>()
 
 export class Steps implements Subject {
   readonly epoch: Epoch
@@ -57,27 +69,30 @@ export class Steps implements Subject {
   /** The row after the last step, and the ticket of that step. */
   row: records.ActorRow
   ticket = 0
+  draft: Draft | undefined = undefined
+  renewed: Draft["renewed"] = undefined
+  resources: Resources | undefined = undefined
+  private rowBytes = 0
   private state: unknown = undefined
   /** The encoded state. It is the initial one while the row has none. */
   private bytes: Uint8Array | undefined = undefined
   private isMigrated = false
-  private draft: Draft | undefined = undefined
   private handlers: Handlers | undefined = undefined
-  private scope: Scope.CloseableScope | undefined = undefined
 
-  constructor(private readonly mailbox: Mailbox, private readonly code: Code, private readonly node: Host) {
-    this.epoch = mailbox.epoch
-    this.type = mailbox.type
-    this.id = mailbox.id
-    this.key = mailbox.key
+  constructor(private readonly actor: Actor, private readonly code: Code, private readonly services: StepServices) {
+    this.epoch = actor.epoch
+    this.type = actor.type
+    this.id = actor.id
+    this.key = actor.key
     this.row = { id: this.id, state: undefined, reminders: [], firstEvent: 1, lastEvent: 0 }
   }
 
   /** Reads the state of a row, whose format this node has fetched. Throws if it cannot. */
-  start(row: records.ActorRow): void {
+  start(row: records.ActorRow, rowBytes: number): void {
     const { epoch, id, type } = this
     const { state } = this.row = row
-    const format = state && epoch.site.formats.of(type, state)
+    const format = state && epoch.env.formats.of(type, state)
+    this.rowBytes = rowBytes
     this.isMigrated = this.isOld(state)
     if (state === undefined) this.reset(type.declared.initial(id))
     else if (format === undefined) this.setState(state.bytes, type.read("state", state, undefined))
@@ -85,7 +100,7 @@ export class Steps implements Subject {
   }
 
   private isOld(value: records.Value | undefined): boolean {
-    return value !== undefined && this.epoch.site.formats.versionOf(this.type, value) < this.type.manifest.version
+    return value !== undefined && this.epoch.env.formats.versionOf(this.type, value) < this.type.manifest.version
   }
 
   private reset(state: unknown): void {
@@ -94,71 +109,47 @@ export class Steps implements Subject {
   }
 
   private setState(bytes: Uint8Array, state: unknown): void {
-    this.node.onResize(bytes.length - (this.bytes?.length ?? 0))
+    this.services.onResize(bytes.length - (this.bytes?.length ?? 0))
     this.bytes = bytes
     this.state = state
   }
 
-  /** A repeated reminder of an earlier version continues with its `converted` message. */
-  private open({ reminder }: Item, converted?: Tagged): Draft {
-    const draft = new Draft(this, this.row)
-    if (reminder === undefined) return draft
-    const { key, row } = reminder
-    const isRenewed = converted !== undefined && row.repeat !== undefined && this.isOld(row.message)
-    draft.fire(key, isRenewed ? { ...row, message: this.type.write("message", converted._tag, converted) } : row)
+  /** Begins a draft. A reminder fires in it, and continues with the changes in `row`. */
+  private open(item: MailboxItem, row?: Partial<records.ReminderRow>): Draft {
+    const draft = new Draft(this, item, this.row)
+    if (item._tag === "Reminder") draft.fire(item, { ...item.row, ...row })
     return draft
   }
 
   /** Takes a step without a handler. */
-  pass(item: Item): void {
-    this.submit(item, this.open(item), this.row.state, done())
+  pass(item: MailboxItem): Result {
+    return this.submit(() => this.open(item), this.row.state, done())
   }
 
-  private makeHandlers(): Handlers {
-    const { handlers } = this.code
-    if (typeof handlers !== "function") return handlers
-    const current = (): Draft => {
-      const { draft } = this
-      // a fiber that an earlier step has forked does not belong to the step that waits now
-      const context = draft?.origin === undefined ? undefined : contextHere()
-      const origin = context && Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
-      if (draft !== undefined && (origin === undefined || origin === draft.origin)) return draft
-      throw new Error(`self of ${this.type.name} was used outside of a step. Tell the actor a message instead`)
-    }
-    const self: Self<Tagged, unknown, Tagged> = {
-      id: this.id,
-      send: (type, id, message) => current().send(type, id, message as Tagged), // a type has only such messages
-      remind: (name, when, message) => current().remind(name, when, message),
-      cancel: (name) => current().cancel(`:${name}`),
-      publish: (event) => current().publish(event),
-      run: (job) => current().run(job),
-      delete: () => current().delete()
-    }
-    return handlers(self)
-  }
-
-  /** Runs the handler of a message. */
-  handle(item: Item, message: Tagged): void {
-    const trace = item.body?._tag === "Message" && this.epoch.site.settings.tracing ? item.body.trace : undefined
+  /** Calls the handler of a message. */
+  begin(item: MailboxItem, message: Tagged): Result | Running {
+    invariant(this.draft === undefined, "an actor has one step at a time")
+    const { code, epoch, type } = this
+    const trace = epoch.env.settings.tracing ? traceOf(item) : undefined
     let result: unknown
-    let draft: Draft
     try {
-      const handler = (this.handlers ??= this.makeHandlers())[message._tag]
+      this.handlers ??= typeof code.handlers === "function" ? code.handlers(selfOf(this)) : code.handlers
+      const handler = this.handlers[message._tag]
       if (typeof handler !== "function") throw new TypeError(`there is no handler for ${message._tag}`)
-      draft = this.draft = this.open(item, message)
-      result = trace === undefined ? handler(this.state, message) : this.traced(draft, trace, message, handler)
+      if (item._tag === "Call") item.reservation?.identify(message)
+      // a repeated reminder of an earlier version continues with its converted message
+      const isRenewed = item._tag === "Reminder" && item.row.repeat !== undefined && this.isOld(item.message)
+      const draft = this.open(item, isRenewed ? { message: type.write("message", message._tag, message) } : undefined)
+      this.draft = draft
+      if (trace !== undefined) result = this.traced(draft, trace, message, handler)
+      else if (waitingTypes.has(type)) result = detached(() => handler(this.state, message), draft.owner = {})
+      else result = handler(this.state, message)
     } catch (error) {
-      return this.crash(item, Cause.die(error))
+      this.undo()
+      return crashed(error)
     }
-    if (result instanceof Answered || !Effect.isEffect(result)) return this.finish(item, message, draft, result)
-    const effect = result as Effect.Effect<unknown, unknown>
-    this.mailbox.wait(
-      Effect.provide(isWake(item) ? inOwnScope(item, effect) : effect, this.contextOf(item, draft)),
-      (exit) => {
-        if (exit._tag === "Success") this.finish(item, message, draft, exit.value)
-        else this.fail(item, message, exit.cause)
-      }
-    )
+    if (result instanceof Answered || !Effect.isEffect(result)) return this.finish(message._tag, result)
+    return { _tag: "Running", effect: this.provide(this.draft, result as Effect.Effect<unknown, unknown>) }
   }
 
   private traced(draft: Draft, trace: records.Trace, message: Tagged, handler: NonNullable<Handlers[string]>): unknown {
@@ -172,141 +163,174 @@ export class Steps implements Subject {
     })
   }
 
-  /** Returns a name of a message that is the same each time that it is handled. */
-  private nameOf({ body, claim, delivery, reminder }: Item): string {
-    const { epoch } = this
-    const resent = body?._tag === "Message" ? body.origin : undefined
-    const call = delivery && `${delivery.call.session}/${epoch.partition}/${delivery.call.sequence}`
-    return resent ?? claim?.name ?? reminder?.key ?? call ?? epoch.site.unique()
+  private provide(draft: Draft, handler: Effect.Effect<unknown, unknown>): Effect.Effect<unknown, unknown> {
+    const { actor, code, epoch, key } = this
+    const scope = (this.resources ??= new Resources()).open()
+    let name: string | undefined
+    const step = { scope, blocked: () => actor.blocked() }
+    const origin = draft.origin = new Origin(epoch, key, () => name ??= identityOf(draft.item, epoch), step)
+    if (typeof code.handlers === "function") {
+      waitingTypes.add(this.type)
+      draft.owner ??= {}
+    }
+    const context = Context.add(Context.make(CurrentOrigin, origin), Scope.Scope, scope)
+    return Effect.provide(detachedEffect(origin.enter(handler), draft.owner), context)
   }
 
-  private contextOf(item: Item, draft: Draft): Context.Context<CurrentOrigin | Scope.Scope> {
-    let keys: ReturnType<typeof callKeys> | undefined
-    const keyFor = (actorKey: string, tag: string): string | undefined => {
-      if (this.draft !== draft) return undefined
-      if (actorKey === this.key) throw new Error(`${this.type.name} would wait for itself. Use self.send instead`)
-      return (keys ??= callKeys(this.nameOf(item)))(actorKey, tag)
+  /** Ends the attempt whose handler has returned an Effect. */
+  end(tag: string, exit: Exit.Exit<unknown, unknown>): Result {
+    if (exit._tag === "Success") return this.finish(tag, exit.value)
+    const { cause } = exit
+    const { item, origin } = this.draft!
+    const failure = Cause.isDie(cause) || Cause.isInterrupted(cause) ? Option.none() : Cause.failureOption(cause)
+    this.undo()
+    if (Option.isNone(failure) || failure.value instanceof TimedOut) return { _tag: "Crashed", cause }
+    let value: records.Value
+    try {
+      value = this.type.write("failure", tag, failure.value)
+    } catch {
+      return { _tag: "Crashed", cause } // the request has not declared it
     }
-    draft.origin = { keyFor, gate: this.epoch.gateOf(this.key, false) }
-    return Context.add(Context.make(CurrentOrigin, draft.origin), Scope.Scope, this.scope ??= makeScope())
+    if (!isAsk(item)) return { _tag: "Unheard", detail: `nobody receives its failure: ${textOf(cause)}` }
+    const outcome = records.outcome.encode({ _tag: "Failure", value })
+    const result = this.submit(() => Object.assign(this.open(item), { origin }), this.row.state, outcome)
+    return result === succeeded ? { _tag: "Failed" } : result
   }
 
   /** Checks what a handler has returned, and submits the step. */
-  private finish(item: Item, message: Tagged, draft: Draft, result: unknown): void {
-    const { type } = this
-    this.draft = undefined
+  private finish(tag: string, returned: unknown): Result {
+    const draft = this.draft!
+    let checked: ReturnType<Steps["check"]>
+    this.close()
     try {
-      const tag = message._tag
-      const isReply = result instanceof Answered
-      if (result instanceof Promise) throw new TypeError("the handler returned a Promise. Wrap it in Effect.promise")
-      if (type.has("success", tag) && (!isReply || isLater(result))) throw new TypeError("a request needs Actor.reply")
-      const outcome = isReply && type.has("success", tag) && (isAsk(item) || item.claim !== undefined)
-        ? records.outcome.encode({ _tag: "Success", value: type.write("success", tag, result.value) })
-        : done()
-      const next: unknown = draft.isDeleted ? type.declared.initial(this.id) : isReply ? result.next : result
-      // the handler may have changed the state in place
-      const bytes = Object.is(next, this.state) && !this.isMigrated ? type.uncheckedBytes(next) : undefined
-      if (bytes !== undefined && Buffer.compare(bytes, this.bytes!) === 0) {
-        return this.submit(item, draft, draft.isDeleted ? undefined : this.row.state, outcome)
-      }
-      const [value, checked] = type.check("state", "", next)
-      const isSame = !this.isMigrated && Buffer.compare(value.bytes, this.bytes!) === 0
-      this.submit(item, draft, draft.isDeleted ? undefined : isSame ? this.row.state : value, outcome)
-      this.isMigrated = false
-      this.setState(value.bytes, checked)
+      checked = this.check(draft, tag, returned)
     } catch (error) {
       this.undo()
-      if (error instanceof OutboxFull) this.mailbox.postpone(item, error)
-      else this.mailbox.crash(item, Cause.die(error))
+      return crashed(error)
     }
+    const { next, outcome, stored } = checked
+    const result = this.submit(() => draft, draft.isDeleted ? undefined : stored, outcome)
+    if (result !== succeeded) this.undo()
+    else if (next !== undefined) {
+      this.isMigrated = false
+      this.setState(next[0].bytes, next[1])
+    }
+    return result
   }
 
-  /** Throws if the step exceeds a limit. */
-  private submit(item: Item, draft: Draft, state: records.Value | undefined, outcome: Uint8Array): void {
-    const { epoch, key } = this
-    const { counters, settings: { maxStepBytes, outboxCapacity } } = epoch.site
-    const { claim, reminder } = item
-    const { events, jobs, rows, sends } = draft
-    draft.complete(state)
+  /** Returns the encoded answer, the state for the row, and the `next` state unless it is the present one. */
+  private check({ isDeleted, item }: Draft, tag: string, returned: unknown) {
+    const { row, type } = this
+    const isReply = returned instanceof Answered
+    if (returned instanceof Promise) throw new TypeError("the handler returned a Promise. Wrap it in Effect.promise")
+    if (type.has("success", tag) && (!isReply || isLater(returned))) throw new TypeError("a request needs Actor.reply")
+    const isWanted = item._tag === "Call" && (item.body.isAsk || item.reservation !== undefined)
+    const outcome = isReply && isWanted && type.has("success", tag)
+      ? records.outcome.encode({ _tag: "Success", value: type.write("success", tag, returned.value) })
+      : done()
+    const state: unknown = isDeleted ? type.declared.initial(this.id) : isReply ? returned.next : returned
+    // the handler may have changed the state in place
+    const bytes = Object.is(state, this.state) && !this.isMigrated ? type.uncheckedBytes(state) : undefined
+    if (bytes !== undefined && Buffer.compare(bytes, this.bytes!) === 0) {
+      return { outcome, stored: row.state, next: undefined }
+    }
+    const next = type.check("state", "", state)
+    const isSame = !this.isMigrated && Buffer.compare(next[0].bytes, this.bytes!) === 0
+    return { outcome, stored: isSame ? row.state : next[0], next }
+  }
+
+  /** Submits a step, unless it exceeds a limit. */
+  private submit(open: () => Draft, state: records.Value | undefined, outcome: Uint8Array): Result {
+    const { epoch, key, services: { jobs, spentKeys } } = this
+    const { capacity, counters, settings: { maxStepBytes }, tasks } = epoch.env
+    let draft: Draft
+    try {
+      draft = open()
+      draft.complete(state)
+    } catch (error) {
+      return crashed(error)
+    }
+    const { cancelledJobs, events, item, origin, rows, sends } = draft
+    const cancelled = cancelledJobs.flatMap((name) => jobs.named(key, name) ?? [])
+    for (const row of cancelled.flatMap((job) => jobs.removalOf(job))) rows.push(row)
+    const reservation = item._tag === "Call" ? item.reservation : undefined
     // a handler that runs again must see the present, unless its earlier call had an effect
-    const isKept = claim !== undefined && (!claim.isDerived || rows.length + sends.length > 0)
-    for (const row of isKept ? claim.rowsFor(outcome) : []) rows.push(row)
+    const isRepeatable = reservation?.isDerived === true && rows.length + sends.length === 0
+    for (const row of isRepeatable ? [] : reservation?.rowsFor(outcome) ?? []) rows.push(row)
     const bytes = sizeOf(rows, sends, outcome)
     if (bytes > maxStepBytes) {
-      throw new RangeError(`the step has ${bytes} bytes, and the maximum is ${maxStepBytes} (maxStepBytes)`)
+      return crashed(new RangeError(`the step has ${bytes} bytes, and the maximum is ${maxStepBytes} (maxStepBytes)`))
     }
-    const added = sends.length + jobs.length
-    // the result of a job and a send to itself are in the outbox until their step ends
-    const capacity = isStored(item) ? 2 * outboxCapacity : outboxCapacity
-    if (added > 0 && added + epoch.backlog(key) + this.node.jobs.countOf(key) > capacity) {
-      const Refusal = added > capacity ? RangeError : OutboxFull
-      throw new Refusal(`the actor would have more than ${outboxCapacity} unfinished sends and jobs (outboxCapacity)`)
+    const refusal = sends.length + draft.jobs.length > 0 ? this.checkOutbox(draft) : undefined
+    if (refusal !== undefined) return refusal
+    const growth = draft.growth(this.rowBytes)
+    if ((growth.isExact || growth.bytes < 0) && !capacity.take(growth.bytes)) {
+      return { _tag: "StoreFull", bytes: growth.bytes }
     }
-    const isSend = item.delivery !== undefined && isStored(item)
-    const shortage = added > 0 ? this.node.jobs.shortage(isSend ? 2 : 1) : undefined
-    if (shortage !== undefined) throw new NodeFull(shortage)
-    const starts = jobs.map(([name, row]) => this.node.jobs.add(epoch, name, row))
-    const onCommitted = claim === undefined && reminder === undefined && starts.length === 0 ? undefined : () => {
-      claim?.release()
-      reminder?.onEnd(true)
-      for (const start of starts) start()
+    if (draft.isDeleted && draft.rowBytes !== undefined) capacity.reopen()
+    const after = [...cancelled.map((job) => jobs.cancel(job)), ...draft.jobs.map((job) => jobs.add(epoch, job))]
+    if (reservation !== undefined) after.push(reservation.release)
+    if (item._tag === "Reminder") after.push(() => item.onEnd(true))
+    if (origin !== undefined && origin.keys.length > 0 && !isRepeatable) {
+      after.push(() => spentKeys.add(origin, item._tag === "Call" ? Math.max(0, item.deadline - tasks.now()) : 0))
     }
     counters.steps++
     this.row = draft.row
-    this.ticket = epoch.step(rows, sends, item.delivery, outcome, onCommitted)
-    if (events.length > 0) this.mailbox.subscribers?.notify(events)
+    this.rowBytes = draft.rowBytes ?? this.rowBytes
+    this.renewed = draft.renewed ?? this.renewed
+    const onCommitted = after.length === 0 ? undefined : () => after.forEach((f) => f())
+    const mayGrow = growth.bytes > 0
+    this.ticket = epoch.step({ writes: rows, sends, delivery: deliveryOf(item), outcome, mayGrow, onCommitted })
+    if (events.length > 0) this.actor.onEvents(events)
+    return succeeded
+  }
+
+  private checkOutbox({ item, jobs, sends }: Draft): Result | undefined {
+    const { epoch, key, services } = this
+    const { outboxCapacity } = epoch.env.settings
+    const added = sends.length + jobs.length
+    // the result of a job and a send to itself are in the outbox until their step ends
+    const capacity = item._tag === "Call" ? outboxCapacity : 2 * outboxCapacity
+    if (added + (epoch.owned?.backlog.get(key) ?? 0) + services.jobs.countOf(key) > capacity) {
+      const name = `${this.type.name} ${JSON.stringify(this.id)}`
+      const detail = `${name} would have more than ${outboxCapacity} unfinished sends and jobs (outboxCapacity)`
+      return added > capacity ? crashed(new RangeError(detail)) : { _tag: "OutboxFull", detail, isOwn: true }
+    }
+    const charges = () => [...sends.map(chargeOfSend), ...jobs.map(([, row]) => chargeOfJob(key, row))]
+    const detail = services.outbox.shortage(charges, item._tag === "Send" ? 2 : 1)
+    return detail === undefined ? undefined : { _tag: "OutboxFull", detail, isOwn: false }
+  }
+
+  /** Ends the attempt. Its fibers and promises can no longer use `self`, and their calls are those of outsiders. */
+  private close(): void {
+    if (this.draft?.origin !== undefined) this.draft.origin.isEnded = true
+    this.draft = undefined
   }
 
   /** Forgets what the handler has done, also to the state in place. */
   private undo(): void {
     const { bytes, type } = this
-    this.draft = undefined
+    this.close()
     this.state = type.read("state", { format: type.format, tag: "", bytes: bytes! }, undefined)
   }
 
-  private crash(item: Item, cause: Cause.Cause<unknown>): void {
-    this.undo()
-    this.mailbox.crash(item, cause)
-  }
-
-  private fail(item: Item, { _tag: tag }: Tagged, cause: Cause.Cause<unknown>): void {
-    const failure = Cause.isDie(cause) || Cause.isInterrupted(cause) ? Option.none() : Cause.failureOption(cause)
-    if (Option.isNone(failure) || !this.type.has("failure", tag)) return this.crash(item, cause)
-    this.undo()
-    try {
-      const value = this.type.write("failure", tag, failure.value)
-      if (!isAsk(item)) return this.mailbox.giveUp(item, `nobody receives its failure: ${textOf(failure.value)}`)
-      this.submit(item, this.open(item), this.row.state, records.outcome.encode({ _tag: "Failure", value }))
-    } catch {
-      this.crash(item, cause) // the request has not declared it
-    }
-  }
-
-  /** Makes a message a dead letter, in a step that leaves the state as it is. */
-  bury(item: Item, text: string): void {
+  /** Makes a message a dead letter, in a step that leaves the state as it is. A repeated reminder has one, with a count. */
+  deadLetter(item: MailboxItem, text: string): Result {
     const { epoch, id, type } = this
-    const draft = this.open(item)
-    const cause = text.slice(0, epoch.site.settings.maxStepBytes / 16)
-    draft.rows.push(
-      epoch.deadLetter({ type: type.name, id, message: item.message!, isJob: false, origin: this.nameOf(item), cause })
-    )
-    try {
-      this.submit(item, draft, this.row.state, done())
-    } catch (error) {
-      epoch.site.tasks.warn(`bury ${type.name}`, `a dead letter of ${type.name} cannot be stored: ${textOf(error)}`)
-      this.mailbox.decline(item, "Overloaded", textOf(error))
+    const cause = text.slice(0, epoch.env.settings.maxStepBytes / 16)
+    const row = { type: type.name, id, message: item.message!, isJob: false, origin: identityOf(item, epoch), cause }
+    const isCounted = item._tag === "Reminder" && item.row.repeat !== undefined && epoch.isUpgraded
+    const { count, key } = (isCounted ? item.row.failures : undefined) ?? { key: epoch.deadLetterKey(), count: 0 }
+    const open = (): Draft => {
+      const draft = this.open(item, isCounted ? { failures: { key, count: count + 1 } } : undefined)
+      draft.rows.push(epoch.deadLetter(isCounted ? { ...row, count: count + 1 } : row, key))
+      return draft
     }
+    return this.submit(open, this.row.state, done())
   }
 
-  /** Interrupts the handler, and closes the Scope. Returns what is left to do for that. */
-  close(fiber: AnyFiber | undefined): Effect.Effect<void> | undefined {
-    const { scope } = this
-    this.draft = undefined
-    this.node.onResize(-(this.bytes?.length ?? 0))
-    if (fiber !== undefined) interrupt(fiber)
-    if (scope === undefined || (fiber === undefined && closeEmpty(scope, Exit.void))) return undefined
-    return Effect.uninterruptible(
-      Effect.zipRight(fiber === undefined ? Effect.void : ended(fiber), Scope.close(scope, Exit.void))
-    )
+  stop(): void {
+    this.close()
+    this.services.onResize(-(this.bytes?.length ?? 0))
   }
 }

@@ -29,11 +29,11 @@ const reasons = ["Unreachable", "Overloaded", "OutboxFull", "Unsupported", "Dead
 const maxAppendsInQuota = 50
 
 const refTo = (id: string) =>
-  Effect.flatMap(DurableActors.DurableActors, ({ site }) =>
+  Effect.flatMap(DurableActors.DurableActors, ({ env }) =>
     // the node's own release of the type
     DurableActor.ref<Append | Read, unknown, string>({
       name: "Journal",
-      declared: site.types.get("Journal")!.type.declared
+      declared: env.types.get("Journal")!.type.declared
     }, id))
 
 export const drawOptions = ({ allows, configuration: { tempo }, draws }: Run) => ({

@@ -4,7 +4,7 @@ import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { Buffer } from "node:buffer"
-import type { Ownership, Table, View } from "../../../../protocols/durable-actors/Rows.js"
+import { isNote, type Ownership, type Table, type View } from "../../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../../time/Durations.js"
 import type { ActorStoreError, ActorStoreService, Range } from "../types.js"
 import { ActorArchiveError } from "./error.js"
@@ -45,13 +45,17 @@ export const areEqual = (a: ReadonlyArray<Ownership>, b: ReadonlyArray<Ownership
  */
 export const idle = (store: ActorStoreService): Effect.Effect<ReadonlyArray<Ownership>, Failure> =>
   Effect.gen(function*() {
-    const first = yield* viewOf(store)
+    const hosts = Effect.map(
+      viewOf(store),
+      (view) => ({ ...view, members: view.members.filter(([key]) => !isNote(key)) })
+    )
+    const first = yield* hosts
     // its host writes no heartbeats while it is idle, and cannot crash without the store
     if (store.isExclusive === true && first.members.length > 0) return yield* inUse
     const before = new Map(first.members)
     for (let waited = 0; before.size > 0 && waited < watchMillis; waited += pollMillis) {
       yield* Durations.sleep(pollMillis)
-      const { members } = yield* viewOf(store)
+      const { members } = yield* hosts
       if (members.some(([key, value]) => !before.has(key) || Buffer.compare(before.get(key)!, value) !== 0)) {
         return yield* inUse
       }

@@ -1,15 +1,18 @@
 /** What the parts of a node share. */
-import * as Context from "effect/Context"
-import type * as Effect from "effect/Effect"
-import type { Refused } from "../errors.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Formats } from "../schemas/Formats.js"
 import type { Settings } from "../settings.js"
 import type { ActorStoreService } from "../stores/types.js"
 import type { Code } from "../types.js"
+import type { Capacity } from "./Capacity.js"
 import type { Driver } from "./Driver.js"
+import type { Membership } from "./Membership.js"
 import type { Reads } from "./Reads.js"
+import type { Scheduler } from "./Scheduler.js"
 import type { Tasks } from "./Tasks.js"
+import type { Ticker } from "./Ticker.js"
+import type { TimeOfDay } from "./TimeOfDay.js"
+import type { Waits } from "./Waits.js"
 
 export interface Counters {
   steps: number
@@ -17,14 +20,21 @@ export interface Counters {
   deadLetters: number
   reminders: number
   wakes: number
+  overloads: number
 }
 
-export interface Site {
+export interface Environment {
   readonly settings: Settings
   readonly store: ActorStoreService
+  readonly capacity: Capacity
   readonly tasks: Tasks
+  readonly scheduler: Scheduler
+  readonly ticker: Ticker
+  readonly time: TimeOfDay
+  readonly waits: Waits
   readonly reads: Reads
   readonly formats: Formats
+  readonly membership: Membership
   readonly driver: Driver
   /** The types of this node by name. Only a host has their code. */
   readonly types: ReadonlyMap<string, { readonly type: ActorType; readonly code: Code | undefined }>
@@ -34,33 +44,10 @@ export interface Site {
 }
 
 /** Throws unless the node has this type. Only then are its Schemas in the store. */
-export const assertListed = ({ types }: Site, { format, name }: ActorType): void => {
+export const assertListed = ({ types }: Environment, { format, name }: ActorType): void => {
   const listed = types.get(name)?.type
   if (listed === undefined) throw new TypeError(`${name} is not in the list of DurableActors.layer`)
   if (listed.format !== format) {
     throw new TypeError(`DurableActors.layer has another declaration of ${name}; use that one`)
-  }
-}
-
-/** The step or the job in which a fiber runs. */
-export interface Origin {
-  /** Returns the key of a call, which is the same when the step or the job runs again. Undefined after its end. */
-  readonly keyFor: (actorKey: string, tag: string) => string | undefined
-  /** Waits until the earlier steps of the actor are durable, and their sends to the called actor have been handled. */
-  readonly gate: (
-    to: { readonly key: string; readonly partition: number },
-    deadline: number
-  ) => Effect.Effect<void, Refused>
-}
-
-export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}
-
-/** Numbers the calls of one run for each actor and tag. So the calls to different actors may change their order. */
-export const callKeys = (name: string): (actorKey: string, tag: string) => string => {
-  const counts = new Map<string, number>()
-  return (actorKey, tag) => {
-    const target = `${actorKey}/${tag}`
-    counts.set(target, (counts.get(target) ?? 0) + 1)
-    return `${name}/${tag}/${counts.get(target)}`
   }
 }

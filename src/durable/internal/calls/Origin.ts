@@ -1,0 +1,187 @@
+/**
+ * The step or the job in which a fiber runs. It gives each call a key that is the same when the step runs again, and lets
+ * the call leave only after the earlier steps of the actor.
+ *
+ * A call also names the steps that wait for it: its own, and those that wait for its actor. An actor that finds its running
+ * step among them is in a cycle. Calls are repeated, so the names also travel around a cycle that closes later.
+ *
+ * Source: K. M. Chandy, J. Misra and L. Haas, "Distributed Deadlock Detection", 1983.
+ */
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
+import { Buffer } from "node:buffer"
+import { type AnyFiber, hasFinalizers, withFiber } from "../../../actor/internal/fiber.js"
+import { laneOf } from "../../../protocols/durable-actors/Lanes.js"
+import { lastSend } from "../../../protocols/durable-actors/Owner.js"
+import { sessionOf } from "../../../protocols/durable-actors/Types.js"
+import * as Durations from "../../../time/Durations.js"
+import { Refused } from "../errors.js"
+import type { Value } from "../rows/records.js"
+import type { Epoch } from "../runtime/Epoch.js"
+
+export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}
+
+/** Ends the name of a step whose call comes from a fiber that it has forked. The step may not wait for that fiber. */
+export const perhaps = "?"
+
+/** Maximum number of steps that a call names. */
+const maxBlocked = 64
+
+/** A job calls without a commit for this time after the store has confirmed its epoch. */
+export const jobLeaseMillis = 10_000
+
+/** What an origin knows of its step. A job has none, because its actor does not wait for it. */
+export interface RunningStep {
+  readonly scope: Scope.CloseableScope
+  /** Returns the steps that wait for the actor. */
+  readonly blocked: () => Iterable<string>
+}
+
+export interface Callee {
+  readonly key: string
+  readonly partition: number
+}
+
+/** An automatic key, and the actor that stores it. */
+export interface DerivedKey {
+  readonly callee: Callee
+  readonly text: string
+  readonly message: Value
+}
+
+const hasMoved = () => new Refused({ reason: "Unreachable", detail: "the calling actor has moved" })
+
+const confirmedAt = new WeakMap<Epoch, number>()
+
+export class Origin {
+  isEnded = false
+  /** The name of this run of the step, once it has made a call. */
+  runId: string | undefined = undefined
+  /** The automatic keys so far, and the longest timeout of their calls. */
+  readonly keys: Array<DerivedKey> = []
+  longestTimeout = 0
+  private fiber: AnyFiber | undefined = undefined
+  private counts: Map<string, number> | undefined = undefined
+  private readonly unanswered: Array<DerivedKey> = []
+
+  /** `name` returns a name of the message or the job that is the same each time that it is handled. */
+  constructor(
+    private readonly epoch: Epoch,
+    readonly actorKey: string,
+    private readonly name: () => string,
+    private readonly step?: RunningStep
+  ) {}
+
+  /** Notes the fiber of the handler itself. */
+  enter<A, E, R>(handler: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {
+    return withFiber((fiber) => {
+      this.fiber = fiber
+      return handler
+    })
+  }
+
+  /** Whether a call would wait for the step that makes it. */
+  isOwnActor(callee: Callee): boolean {
+    return this.step !== undefined && callee.key === this.actorKey
+  }
+
+  isHandler(fiber: AnyFiber): boolean {
+    return fiber === this.fiber
+  }
+
+  /**
+   * Numbers the calls for each actor and tag, so the calls to different actors may change their order. A message that
+   * had no answer gets its earlier key, because this call repeats it.
+   */
+  keyFor(callee: Callee, message: Value, timeout: number): DerivedKey {
+    this.longestTimeout = Math.max(this.longestTimeout, timeout)
+    const index = this.unanswered.findIndex((earlier) =>
+      earlier.callee.key === callee.key && earlier.message.tag === message.tag &&
+      Buffer.compare(earlier.message.bytes, message.bytes) === 0
+    )
+    if (index >= 0) return this.unanswered.splice(index, 1)[0]!
+    const target = `${callee.key}/${message.tag}`
+    const count = ((this.counts ??= new Map()).get(target) ?? 0) + 1
+    this.counts.set(target, count)
+    const key = { callee, text: `${this.name()}/${message.tag}/${count}`, message }
+    if (this.keys.length < 10_000) this.keys.push(key)
+    return key
+  }
+
+  /** Keeps the key of a call that has ended without an answer. */
+  reuse(key: DerivedKey): void {
+    if (this.unanswered.push(key) > 1_000) this.unanswered.shift()
+  }
+
+  /** Returns a function that lists the steps which wait for a call of this fiber, if any do. */
+  blockedBy(fiber: AnyFiber, isAsk: boolean): (() => ReadonlyArray<string> | undefined) | undefined {
+    const { step } = this
+    const suffix = this.isHandler(fiber) ? "" : perhaps
+    if (step === undefined || (suffix === perhaps && !isAsk)) return undefined
+    const own = this.runId ??= this.epoch.env.unique()
+    return () => {
+      // a fiber that was forked into the Scope is meant to outlive the step
+      if (this.isEnded || (suffix === perhaps && hasFinalizers(step.scope))) return undefined
+      const names = new Set([own + suffix])
+      for (const name of step.blocked()) {
+        if (names.add(name.endsWith(perhaps) ? name : name + suffix).size >= maxBlocked) break
+      }
+      return [...names]
+    }
+  }
+
+  /** Waits until the earlier steps of the actor are durable, and their sends to the called actor have been handled. */
+  gate({ key, partition }: Callee, deadline: number): Effect.Effect<void, Refused> {
+    return Effect.suspend(() => {
+      const { env: { tasks }, owned } = this.epoch
+      const sequence = owned && lastSend(owned, this.actorKey, key)
+      if (sequence !== undefined) {
+        return Effect.flatMap(this.commit(), () => this.delivery(partition, sequence, deadline, 1))
+      }
+      const isLeased = owned !== undefined && tasks.now() - (confirmedAt.get(this.epoch) ?? -Infinity) < jobLeaseMillis
+      return this.step === undefined && isLeased ? Effect.void : this.commit()
+    })
+  }
+
+  /** Waits until the steps so far are durable, and the store has confirmed the epoch. */
+  private commit(): Effect.Effect<void, Refused> {
+    const { epoch } = this
+    return Effect.async((resume) => {
+      const refuse = () => resume(Effect.fail(hasMoved()))
+      if (!epoch.isOpen) return refuse()
+      const now = epoch.env.tasks.now()
+      epoch.onClose.add(refuse)
+      epoch.step({
+        onCommitted: () => {
+          confirmedAt.set(epoch, now)
+          epoch.onClose.delete(refuse)
+          resume(Effect.void)
+        }
+      })
+    })
+  }
+
+  /** Waits until a committed send has been handled. It looks at growing intervals. */
+  private delivery(
+    partition: number,
+    sequence: number,
+    deadline: number,
+    millis: number
+  ): Effect.Effect<void, Refused> {
+    const { epoch } = this
+    const { driver, tasks } = epoch.env
+    if (epoch.owned === undefined) return Effect.fail(hasMoved())
+    if (laneOf(driver.state, sessionOf(epoch.partition), partition)?.calls.has(String(sequence)) !== true) {
+      return Effect.void
+    }
+    if (tasks.now() < deadline) {
+      return Effect.flatMap(
+        Durations.sleep(millis),
+        () => this.delivery(partition, sequence, deadline, Math.min(2 * millis, 50))
+      )
+    }
+    const detail = "an earlier send of the calling actor to this one has not been handled before the deadline"
+    return Effect.fail(new Refused({ reason: "Unreachable", detail }))
+  }
+}

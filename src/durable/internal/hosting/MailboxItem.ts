@@ -1,0 +1,82 @@
+/** The entries of a mailbox. */
+import type { Restarts } from "../../../actor/internal/Restarts.js"
+import type { Reservation } from "../keys/Keys.js"
+import type * as records from "../rows/records.js"
+import type { Delivery, Epoch } from "../runtime/Epoch.js"
+import type { Suspect } from "./Quarantine.js"
+
+/** What has happened to the earlier attempts of an item at this activation. */
+interface Attempts {
+  crashes?: number
+  restarts?: Restarts
+  /** Since when it waits for room in the outbox. */
+  blockedSince?: number
+  suspect?: Suspect | undefined
+}
+
+/** An ask or a tell. Its caller waits, and can be refused. The times are monotonic. */
+export interface CallItem extends Attempts {
+  readonly _tag: "Call"
+  readonly message: records.Value
+  readonly delivery: Delivery
+  readonly body: records.BodyOf<"Message">
+  readonly reservation: Reservation | undefined
+  readonly arrivedAt: number
+  readonly deadline: number
+  /** The steps that wait for it. */
+  blocked: ReadonlyArray<string> | undefined
+}
+
+/** A message of another actor, which stays in the outbox of that actor until it has been handled. */
+export interface SendItem extends Attempts {
+  readonly _tag: "Send"
+  readonly message: records.Value
+  readonly delivery: Delivery
+  readonly body: records.BodyOf<"Message">
+}
+
+/** A reminder that fires if it `isDue`. Otherwise it only gets a new time. */
+export interface ReminderItem extends Attempts {
+  readonly _tag: "Reminder"
+  readonly message: records.Value | undefined
+  readonly key: string
+  readonly row: records.ReminderRow
+  /** The size of the stored row. */
+  readonly bytes: number
+  readonly isDue: boolean
+  /** Called when its step is durable, or with false if it must be tried again later. */
+  readonly onEnd: (isDone: boolean) => void
+}
+
+/** The message of `onWake`. */
+export interface WakeItem extends Attempts {
+  readonly _tag: "Wake"
+  readonly message: records.Value
+}
+
+export type MailboxItem = CallItem | SendItem | ReminderItem | WakeItem
+
+export const isAsk = (item: MailboxItem): item is CallItem => item._tag === "Call" && item.body.isAsk
+
+export const deliveryOf = (item: MailboxItem): Delivery | undefined =>
+  item._tag === "Call" || item._tag === "Send" ? item.delivery : undefined
+
+export const callIdOf = ({ partition, sequence, session }: Delivery["call"]): string =>
+  `${session}/${partition}/${sequence}`
+
+/** Returns a name of a message that is the same each time that it is handled. Each wake has another. */
+export const identityOf = (item: MailboxItem, epoch: Epoch): string => {
+  switch (item._tag) {
+    case "Call":
+      return item.reservation?.name() ?? callIdOf(item.delivery.call)
+    case "Send":
+      return item.body.origin ?? callIdOf(item.delivery.call)
+    case "Reminder":
+      return item.key
+    case "Wake":
+      return epoch.env.unique()
+  }
+}
+
+export const traceOf = (item: MailboxItem): records.Trace | undefined =>
+  item._tag === "Wake" ? undefined : item._tag === "Reminder" ? item.row.trace : item.body.trace

@@ -1,0 +1,149 @@
+/**
+ * Finds stored messages that end or block their process. After an unclean takeover, each stored message gets a mark before
+ * it begins, and loses it when it has ended. A message that already has a mark runs alone: no other such message runs at
+ * its node. If the node is lost then too, the mark counts that. An innocent message ends before the next one begins.
+ */
+import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
+import { Ring } from "../../../actor/internal/Ring.js"
+import * as Durations from "../../../time/Durations.js"
+import { suspectRow } from "../rows/records.js"
+import { hashed } from "../rows/rowKeys.js"
+import type { Environment } from "../runtime/Environment.js"
+import { type Epoch, removal } from "../runtime/Epoch.js"
+
+const prefix = "~suspect/"
+const maxLosses = 3
+const maxAloneMillis = 300_000
+/** After this time a mark is deleted if its message has not come. */
+const markLifetimeMillis = 600_000
+
+export const quarantined = `it is quarantined, because its host was lost ${maxLosses} times while it ran alone. ` +
+  "Its handler may end the process, or block it for longer than lostAfter"
+
+export interface Suspect {
+  readonly epoch: Epoch
+  readonly key: string
+  /** `new` has its first mark. `inherited` had one at the takeover, and has not asked to run. */
+  status: "new" | "inherited" | "queued" | "admitted" | "cleared"
+  readonly losses: number
+  readonly timeouts: number
+  /** The ticket of the first mark. */
+  readonly ticket: number
+}
+
+export class Quarantine {
+  private readonly suspects = new WeakMap<Epoch, Map<string, Suspect>>()
+  private readonly queue = new Ring<readonly [Suspect, proceed: () => void]>()
+  private alone: { readonly suspect: Suspect; timer?: AnyFiber | undefined } | undefined = undefined
+
+  constructor(private readonly env: Environment) {}
+
+  open(epoch: Epoch): void {
+    const suspects = new Map<string, Suspect>()
+    for (const [key, value] of epoch.inheritance.notes) {
+      if (key.startsWith(prefix)) {
+        suspects.set(key, { epoch, key, status: "inherited", ...suspectRow.decode(value), ticket: 0 })
+      }
+    }
+    this.suspects.set(epoch, suspects)
+    if (suspects.size === 0) return
+    const timer = epoch.run(Durations.sleep(markLifetimeMillis), () => {
+      for (const suspect of suspects.values()) if (suspect.status === "inherited") this.clear(suspect)
+    })
+    epoch.onClose.add(() => {
+      if (timer !== undefined) interrupt(timer)
+      if (this.alone?.suspect.epoch === epoch) this.release(this.alone.suspect)
+    })
+  }
+
+  /** Whether a message that has been waiting for `millis` may have been there when the last owner was lost. */
+  isEarly({ inheritance, openedAt }: Epoch, millis = 0): boolean {
+    return inheritance.isUnclean && this.env.tasks.now() - millis - openedAt < 4 * this.env.settings.lostAfter
+  }
+
+  /** Returns the suspect of this name. It marks a new one if `isEarly`. Marks of many messages share a commit. */
+  find(epoch: Epoch, name: () => string, isEarly: boolean): Suspect | undefined {
+    const suspects = this.suspects.get(epoch)!
+    if (suspects.size === 0 && !isEarly) return undefined
+    const key = prefix + hashed(name())
+    if (!suspects.has(key) && isEarly && epoch.isUpgraded) {
+      const counts = { losses: 0, timeouts: 0 }
+      suspects.set(key, { epoch, key, status: "new", ...counts, ticket: this.mark(epoch, key, counts) })
+    }
+    return suspects.get(key)
+  }
+
+  private mark(
+    epoch: Epoch,
+    key: string,
+    counts: Pick<Suspect, "losses" | "timeouts">,
+    onCommitted?: () => void
+  ): number {
+    return epoch.step({ writes: [{ table: "counters", key, value: suspectRow.encode(counts) }], onCommitted })
+  }
+
+  /** Says whether a message may begin. After `wait` it calls `proceed`, and the message asks again. */
+  admit(suspect: Suspect, proceed: () => void): "run" | "wait" | "quarantine" {
+    const { epoch, status } = suspect
+    if (status === "admitted" || status === "cleared" || (status === "new" && suspect.ticket <= epoch.committed)) {
+      return "run"
+    }
+    if (status === "new") epoch.step({ onCommitted: proceed })
+    else if (suspect.losses >= maxLosses) return "quarantine"
+    else {
+      suspect.status = "queued"
+      this.queue.push([suspect, proceed])
+      this.next()
+    }
+    return "wait"
+  }
+
+  /** Removes the mark of a message that has ended, or that will not run. */
+  clear(suspect: Suspect | undefined): void {
+    if (suspect === undefined || suspect.status === "cleared") return
+    const { epoch, key } = suspect
+    suspect.status = "cleared"
+    this.suspects.get(epoch)!.delete(key)
+    epoch.step({ writes: [removal("counters", key)], onCommitted: () => this.release(suspect) })
+  }
+
+  private release(suspect: Suspect): void {
+    if (this.alone?.suspect !== suspect) return
+    const { timer } = this.alone
+    this.alone = undefined
+    if (timer !== undefined) interrupt(timer)
+    this.next()
+  }
+
+  private next(): void {
+    while (this.alone === undefined && this.queue.length > 0) {
+      const [suspect, proceed] = this.queue.shift()!
+      if (suspect.epoch.status === "serving" && suspect.status === "queued") this.runAlone(suspect, proceed)
+      else if (suspect.epoch.isOpen) proceed()
+    }
+  }
+
+  /** A message that outlasts its time lets the next one begin, and no longer counts a loss. It gets more time next. */
+  private runAlone(suspect: Suspect, proceed: () => void): void {
+    const { epoch, key, losses, timeouts } = suspect
+    const alone: typeof this.alone = this.alone = { suspect }
+    this.mark(epoch, key, { losses: losses + 1, timeouts }, () => {
+      if (suspect.status === "queued") {
+        suspect.status = "admitted"
+        const millis = Math.min(maxAloneMillis, this.env.settings.lostAfter * 4 ** timeouts)
+        alone.timer = epoch.run(Durations.sleep(millis), () => {
+          if (this.alone !== alone || suspect.status !== "admitted") return
+          this.mark(epoch, key, { losses, timeouts: timeouts + 1 }, () => this.release(suspect))
+        })
+      }
+      proceed()
+    })
+  }
+
+  /** A handover is no loss. */
+  drain(epoch: Epoch): void {
+    const suspect = this.alone?.suspect
+    if (suspect?.epoch !== epoch || suspect.status === "cleared") return
+    this.mark(epoch, suspect.key, { losses: suspect.losses, timeouts: suspect.timeouts })
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * The places in which the jobs of a node run. Each class has a few places that no other class takes. A free place goes to
+ * the class that has the fewest, and there to its actors in turns. The last eighth of the places is for actors that have
+ * none.
+ */
+import { Ring } from "../../../actor/internal/Ring.js"
+import { tagOf } from "../../../edition/Schemas.js"
+import type { Environment } from "../runtime/Environment.js"
+import type { Wait } from "../runtime/Waits.js"
+
+export interface Placed {
+  readonly actorKey: string
+  /** The name of its class, from `classOf`. */
+  readonly className: string
+}
+
+interface JobClass<A extends Placed> {
+  readonly name: string
+  readonly concurrency: number
+  /** The number of places that other classes leave free for it. */
+  readonly reserved: number
+  running: number
+  readonly runningByActor: Map<string, number>
+  /** The actors in the order of their turns. */
+  readonly waiting: Map<string, Ring<A>>
+  /** Lasts from the last start of a job, while others wait. */
+  wait: Wait | undefined
+}
+
+export const classOf = (type: string, tag: string): string => `${tag} of ${type}`
+
+export class Places<A extends Placed> {
+  private readonly classes = new Map<string, JobClass<A>>()
+  private running = 0
+
+  constructor(private readonly env: Environment) {
+    const declared = [...env.types.values()].flatMap(({ type: { declared: { jobOptions, jobs = [] }, name } }) =>
+      jobs.map((Class) => String(tagOf(Class))).map((tag) =>
+        [classOf(name, tag), jobOptions?.[tag]?.concurrency ?? Infinity] as const
+      )
+    )
+    const share = Math.max(1, Math.floor(env.settings.maxRunningJobs / 4 / declared.length))
+    for (const [name, concurrency] of declared) this.classOf(name, concurrency, Math.min(share, concurrency))
+  }
+
+  private classOf(name: string, concurrency = Infinity, reserved = 0): JobClass<A> {
+    const found = this.classes.get(name) ??
+      { name, concurrency, reserved, running: 0, runningByActor: new Map(), waiting: new Map(), wait: undefined }
+    this.classes.set(name, found)
+    return found
+  }
+
+  offer(job: A): void {
+    const jobClass = this.classOf(job.className)
+    const ring = jobClass.waiting.get(job.actorKey) ?? new Ring<A>()
+    ring.push(job)
+    jobClass.waiting.set(job.actorKey, ring)
+    if (jobClass.wait === undefined) this.watch(jobClass)
+  }
+
+  /** Removes the waiting jobs of an actor that are not wanted. */
+  retain({ actorKey, className }: Placed, isWanted: (job: A) => boolean): void {
+    const jobClass = this.classOf(className)
+    const ring = jobClass.waiting.get(actorKey)
+    ring?.retain(isWanted)
+    if (ring?.length === 0) jobClass.waiting.delete(actorKey)
+    if (jobClass.waiting.size === 0) this.watch(jobClass)
+  }
+
+  private watch(jobClass: JobClass<A>): void {
+    const { waits } = this.env
+    const describe = () => `the wait of the jobs ${jobClass.name} for a place (${this.running} jobs run)`
+    waits.end(jobClass.wait)
+    jobClass.wait = jobClass.waiting.size === 0 ? undefined : waits.begin("job", describe)
+  }
+
+  private next(): readonly [JobClass<A>, actorKey: string] | undefined {
+    const { maxRunningJobs } = this.env.settings
+    const free = maxRunningJobs - this.running
+    if (free < 1) return undefined
+    const unused = ({ reserved, running }: JobClass<A>) => running < reserved ? reserved - running : 0
+    const all = [...this.classes.values()]
+    for (const jobClass of all.filter(({ waiting }) => waiting.size > 0).sort((a, b) => a.running - b.running)) {
+      const reserved = all.reduce((sum, other) => other === jobClass ? sum : sum + unused(other), 0)
+      const open = free === Infinity ? free : free - Math.min(reserved, Math.floor(maxRunningJobs / 2))
+      if (jobClass.running + 1 > jobClass.concurrency || (open < 1 && unused(jobClass) === 0)) continue
+      const isScarce = open < Infinity && open <= Math.floor(maxRunningJobs / 8) && unused(jobClass) === 0
+      for (const actorKey of jobClass.waiting.keys()) {
+        if (!isScarce || !jobClass.runningByActor.has(actorKey)) return [jobClass, actorKey]
+      }
+    }
+    return undefined
+  }
+
+  get hasNext(): boolean {
+    return this.next() !== undefined
+  }
+
+  /** Gives a place to the next job. It requires `hasNext`. */
+  take(): A {
+    const [jobClass, actorKey] = this.next()!
+    const ring = jobClass.waiting.get(actorKey)!
+    const job = ring.shift()!
+    jobClass.waiting.delete(actorKey)
+    if (ring.length > 0) jobClass.waiting.set(actorKey, ring)
+    this.watch(jobClass)
+    this.count(job, 1)
+    return job
+  }
+
+  release(job: A): void {
+    this.count(job, -1)
+  }
+
+  private count({ actorKey, className }: A, change: 1 | -1): void {
+    const jobClass = this.classOf(className)
+    const count = (jobClass.runningByActor.get(actorKey) ?? 0) + change
+    this.running += change
+    jobClass.running += change
+    if (count === 0) jobClass.runningByActor.delete(actorKey)
+    else jobClass.runningByActor.set(actorKey, count)
+  }
+}

@@ -1,0 +1,102 @@
+/** The user's side of a job: one attempt of its handler, the delay before the next, and its last message. */
+import * as Cause from "effect/Cause"
+import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
+import * as Tracer from "effect/Tracer"
+import type { Tagged } from "../../../actor/internal/types.js"
+import * as Clocks from "../../../edition/Clocks.js"
+import { tagOf } from "../../../edition/Schemas.js"
+import * as Durations from "../../../time/Durations.js"
+import { CurrentOrigin, type Origin } from "../calls/Origin.js"
+import type * as records from "../rows/records.js"
+import { done, type Epoch, type Send, sizeOf } from "../runtime/Epoch.js"
+import type { ActorType } from "../schemas/ActorType.js"
+import { detachedEffect } from "../steps/asyncContext.js"
+import type { JobOptions } from "../types.js"
+
+export interface Attempted {
+  readonly epoch: Epoch
+  readonly actorKey: string
+  readonly row: records.JobRow
+  readonly options: JobOptions<Tagged, Tagged> | undefined
+  /** The number of failed attempts, at all owners. */
+  failures: number
+  schedule?: Schedule.ScheduleDriver<unknown, unknown>
+}
+
+const read = ({ epoch: { env: { formats, types } }, row }: Attempted) =>
+  Effect.gen(function*() {
+    const { code, type } = types.get(row.type) ?? (yield* Effect.fail(`this node has no actor ${row.type}`))
+    const job = type.read("message", row.job, yield* formats.fetch(type, row.job)) as Tagged // it is a message class
+    return { code, type, job }
+  })
+
+const sendsOf = (
+  { actorKey, epoch, row }: Attempted,
+  type: ActorType,
+  result: Tagged,
+  trace: records.Trace | undefined
+): Effect.Effect<ReadonlyArray<Send>, string> => {
+  const message = type.write("message", result._tag, result)
+  const sends = [epoch.sendOf(actorKey, { type: row.type, id: row.id, message, trace })]
+  const isLarge = sizeOf([], sends, done()) > epoch.env.settings.maxStepBytes / 2
+  return isLarge ? Effect.fail("its result is larger than half of maxStepBytes") : Effect.succeed(sends)
+}
+
+/** Runs the handler, and returns the send of its result. */
+export const attempt = (attempted: Attempted, origin: Origin): Effect.Effect<ReadonlyArray<Send>, unknown> => {
+  const { actorKey, epoch, row } = attempted
+  const run = (trace?: records.Trace) =>
+    Effect.gen(function*() {
+      const { code, job, type } = yield* read(attempted)
+      const handler = code?.jobs[job._tag] ?? (yield* Effect.fail(`${row.type} has no job ${job._tag}`))
+      const result = yield* Effect.scoped(handler(job, { id: row.id, key: row.key }))
+      // a job whose type is `void` may return anything, but a message of another actor is refused
+      if (typeof result !== "object" || result === null) return []
+      if (!type.has("message", result._tag) && tagOf(result.constructor ?? {}) === undefined) return []
+      return yield* sendsOf(attempted, type, result, trace)
+    })
+  const parent = epoch.env.settings.tracing && row.trace !== undefined ? Tracer.externalSpan(row.trace) : undefined
+  const traced = parent === undefined ? run() : Effect.useSpan(
+    `synod.durable.${row.job.tag}`,
+    { parent, kind: "consumer", attributes: { actor: actorKey } },
+    (span) => Effect.withParentSpan(run({ traceId: span.traceId, spanId: span.spanId }), span)
+  )
+  return Effect.provideService(detachedEffect(traced), CurrentOrigin, origin)
+}
+
+/** Waits before the next attempt. Returns false if there is none. */
+export const delay = (attempted: Attempted, cause: Cause.Cause<unknown>): Effect.Effect<boolean> =>
+  Effect.gen(function*() {
+    const { epoch, failures, options } = attempted
+    if (options?.retry === undefined) {
+      if (failures >= epoch.env.settings.maxJobAttempts) return false
+      return yield* Effect.as(Durations.sleep(Math.min(60_000, 100 * 2 ** failures)), true)
+    }
+    const missed = attempted.schedule === undefined ? Math.min(failures - 1, 1_000) : 0
+    const schedule = attempted.schedule ??= yield* Schedule.driver(options.retry)
+    const next = Effect.suspend(() => schedule.next(Cause.squash(cause)))
+    // the Schedule skips the delays that earlier owners have waited for
+    const clock = yield* Effect.clock
+    const instant = Clocks.make(
+      () => Number(Clocks.monotonic(clock) / 1_000_000n),
+      () => Clocks.monotonic(clock),
+      () => Effect.void
+    )
+    const skip = Effect.withClock(
+      Effect.forEach(Array.from({ length: missed }), () => next, { discard: true }),
+      instant
+    )
+    return (yield* Effect.exit(Effect.all([skip, Durations.steadily(next), Durations.sleep(1)])))._tag === "Success"
+  })
+
+/** Returns the send of the message of `onGiveUp`. It fails if the class has none. */
+export const lastMessage = (attempted: Attempted, cause: string): Effect.Effect<ReadonlyArray<Send>, unknown> => {
+  const onGiveUp = attempted.options?.onGiveUp
+  return onGiveUp === undefined
+    ? Effect.fail("none")
+    : Effect.flatMap(
+      read(attempted),
+      ({ job, type }) => sendsOf(attempted, type, onGiveUp(job, cause), attempted.row.trace)
+    )
+}

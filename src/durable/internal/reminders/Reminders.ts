@@ -1,0 +1,121 @@
+/** The reminders of one partition. Each type has its own range of keys, so a backlog of one type delays no other. */
+import * as Effect from "effect/Effect"
+import * as Durations from "../../../time/Durations.js"
+import type { ReminderItem } from "../hosting/MailboxItem.js"
+import * as records from "../rows/records.js"
+import { endOf, endOfTimes, ordered, prefixOfReminder, timeOfReminder } from "../rows/rowKeys.js"
+import type { Cursor, DueRows } from "../runtime/DueRows.js"
+import type { Epoch } from "../runtime/Epoch.js"
+
+/** A time that lies further in the future was set by a clock that was ahead. */
+const skewMillis = 10_000
+const retryMillis = 60_000
+
+export class Reminders {
+  private readonly cursors = new Map<string, Cursor>()
+  private pullBacks = 0
+
+  /** `offer` passes an item to its actor. */
+  constructor(
+    private readonly epoch: Epoch,
+    private readonly dueRows: DueRows,
+    private readonly offer: (item: ReminderItem) => void
+  ) {
+    this.cursorOf("")
+    this.findTypes("~")
+  }
+
+  /** Reads one row of each type that has reminders. */
+  private findTypes(after: string): void {
+    const { env: { reads, store }, partition } = this.epoch
+    reads.insist(
+      this.epoch,
+      store.scan([{ table: "reminders", partition, after, before: undefined, limit: 1 }]),
+      ([page]) => {
+        const key = page!.rows[0]?.[0]
+        if (key === undefined) return
+        const prefix = prefixOfReminder(key)
+        this.cursorOf(prefix)
+        this.findTypes(prefix === "" ? key : endOf(prefix.slice(0, -1)))
+      }
+    )
+  }
+
+  /** Takes note of a durable row. */
+  add(key: string): void {
+    this.cursorOf(prefixOfReminder(key)).add(key)
+  }
+
+  private cursorOf(prefix: string): Cursor {
+    const { epoch } = this
+    const cursor = this.cursors.get(prefix) ?? this.dueRows.open(epoch, {
+      table: "reminders",
+      group: prefix,
+      start: prefix,
+      end: prefix === "" ? endOfTimes : endOf(prefix.slice(0, -1)),
+      now: () => epoch.env.time.now(),
+      timeOf: timeOfReminder,
+      boundOf: (time) => prefix + ordered(time),
+      onDue: ([key, value], onEnd) => {
+        let row: records.ReminderRow
+        try {
+          row = records.reminderRow.decode(value)
+        } catch (error) {
+          return epoch.setAside("reminders", [key, value], error, () => onEnd(true))
+        }
+        epoch.env.counters.reminders++
+        this.offer({ _tag: "Reminder", message: row.message, key, row, bytes: value.length, isDue: true, onEnd })
+      }
+    })
+    this.cursors.set(prefix, cursor)
+    return cursor
+  }
+
+  /** If the time has moved back, it gives a new time to each repeated reminder that got one in the false future. */
+  pullBack(): void {
+    const { env: { time }, latestTime } = this.epoch
+    if (time.isSettled && latestTime > time.now() + skewMillis) this.pullBackAfter("", ++this.pullBacks)
+  }
+
+  private pullBackAfter(after: string, number: number): void {
+    const { epoch } = this
+    const { env: { reads, store, time }, partition } = epoch
+    if (number !== this.pullBacks || !epoch.isOpen) return
+    reads.insist(
+      epoch,
+      store.scan([{ table: "reminders", partition, after, before: undefined, limit: 256 }]),
+      ([page]) => {
+        let [left, hasFailed] = [1, false]
+        const onEnd = (isDone: boolean): void => {
+          hasFailed ||= !isDone
+          if (--left > 0) return
+          if (hasFailed || page!.hasMore) {
+            const [pause, next] = hasFailed
+              ? [Durations.sleep(retryMillis), after]
+              : [Effect.yieldNow(), page!.rows.at(-1)![0]]
+            epoch.run(pause, () => this.pullBackAfter(next, number))
+          } else if (number === this.pullBacks) {
+            epoch.latestTime = -Infinity
+            epoch.storeClock(0)
+          }
+        }
+        for (const [key, value] of page!.rows) {
+          const row = readable(value)
+          if (row === undefined || !((row.scheduledAt ?? -Infinity) > time.now() + skewMillis)) continue
+          left++
+          this.offer({ _tag: "Reminder", message: undefined, key, row, bytes: value.length, isDue: false, onEnd })
+        }
+        onEnd(true)
+      }
+    )
+  }
+}
+
+/** A row that cannot be read becomes a dead letter when it is due. */
+const readable = (value: Uint8Array): records.ReminderRow | undefined => {
+  try {
+    return records.reminderRow.decode(value)
+  } catch {
+    return undefined
+  }
+}

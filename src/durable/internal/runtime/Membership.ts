@@ -1,0 +1,86 @@
+/**
+ * What the nodes learn of each other from the table `members`, beside the placement: their versions, their clocks, and two
+ * shared numbers. Version 0.3.0 ignores all of it.
+ *
+ * The id of a later host ends its incarnation with `+`, and its heartbeat is its time of day. When all hosts are later,
+ * one of them writes the row `#format`. Owners then use layout 2, and a host of 0.3.0 no longer counts as a member.
+ * Safety does not depend on this row: each partition has its own mark, which such a host cannot load.
+ */
+import type { View, Write } from "../../../protocols/durable-actors/Rows.js"
+import { nodeOf, type State, type Stored } from "../../../protocols/durable-actors/Types.js"
+import { stored } from "../rows/records.js"
+import type { Tasks } from "./Tasks.js"
+import type { Heartbeat, TimeOfDay } from "./TimeOfDay.js"
+
+type V = Uint8Array
+
+export const idSuffix = "+"
+
+/** Whether the host with this id reads layout 2. */
+export const isLater = (id: string): boolean => id[id.indexOf(":") - 1] === idSuffix
+
+const counter = (key: string, value: number): Write<V> => ({
+  table: "members",
+  key,
+  value: stored.encode({ _tag: "Counter", value })
+})
+
+export class Membership {
+  /** Whether the store has the row `#format`, or a partition with the mark. */
+  isUpgraded = false
+  /** Whether this node is the only member. */
+  isAlone = false
+  private hasFormatRow = false
+  private areAllLater = false
+  /** The rows of the hosts of 0.3.0 in an upgraded store. */
+  private outdated: ReadonlyArray<string> = []
+  /** Owners refuse retries that were sent up to this time, which a clock that was ahead has put into the future. */
+  private forgotten = 0
+  private lastBeat = 0
+
+  constructor(private readonly tasks: Tasks, private readonly time: TimeOfDay, private readonly node: string) {}
+
+  /** Returns the `sentAt` of a new call. */
+  stamp(): number {
+    return Math.max(this.time.now(), this.forgotten + 1)
+  }
+
+  readonly encode = (value: Stored<V>): V => {
+    if (value._tag !== "Member") return stored.encode(value)
+    const time = this.tasks.wallClock()
+    this.lastBeat = Math.floor(this.lastBeat) === time ? this.lastBeat + 1 / 1_024 : time // each heartbeat differs
+    return stored.encode({ ...value, beat: this.lastBeat })
+  }
+
+  /** Returns what a host adds to a round. */
+  writes({ owned }: State<V>): ReadonlyArray<Write<V>> {
+    const writes = this.outdated.map((key): Write<V> => ({ table: "members", key, value: undefined }))
+    if (!this.hasFormatRow && (this.areAllLater || this.isUpgraded)) writes.push(counter("#format", 2))
+    const forgotten = owned.reduce((most, one) => Math.max(most, one?.forgotten ?? 0), 0)
+    if (forgotten > this.stamp()) writes.push(counter("#forgotten", forgotten))
+    return writes
+  }
+
+  /** Returns the view for the protocol. The round before this one began at the monotonic time `since`. */
+  observe(view: View<V>, since: number): View<V> {
+    const heartbeats: Array<Heartbeat> = []
+    const earlier = new Map<string, string>()
+    this.hasFormatRow = false
+    for (const [key, value] of view.members) {
+      const row = stored.decode(value)
+      if (row._tag === "Counter" && key === "#format") this.isUpgraded = this.hasFormatRow = true
+      else if (row._tag === "Counter" && key === "#forgotten") this.forgotten = row.value
+      else if (row._tag !== "Member" || nodeOf(row.id) === this.node) continue
+      else if (isLater(row.id)) heartbeats.push({ node: nodeOf(row.id), time: row.beat })
+      else earlier.set(key, nodeOf(row.id))
+    }
+    this.time.observe(heartbeats, since)
+    this.areAllLater = earlier.size === 0
+    this.isAlone = earlier.size + heartbeats.length === 0
+    this.outdated = this.isUpgraded ? [...earlier.keys()] : []
+    if (this.outdated.length === 0) return view
+    const names = [...earlier.values()].join(", ")
+    this.tasks.warn("outdated", `${names} runs Synod 0.3.0, and gets no actors of this upgraded store; upgrade it`)
+    return { ...view, members: view.members.filter(([key]) => !earlier.has(key)) }
+  }
+}

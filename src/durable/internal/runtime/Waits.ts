@@ -1,0 +1,68 @@
+/** What has begun at a node and has not ended. It logs each wait that is long, again at twice the age, and so on. */
+import type { Tasks } from "./Tasks.js"
+
+export type Kind = "step" | "job" | "send" | "stop"
+
+export interface Wait {
+  readonly kind: Kind
+  readonly since: number
+  /** Returns the subject of a sentence, with the type, the id and the message. */
+  readonly describe: () => string
+  reportAt: number
+}
+
+/** Maximum number of lines for one kind in one check. The other waits are only counted. */
+const maxLines = 10
+
+export const secondsOf = (millis: number): string => `${(millis / 1_000).toFixed(millis < 10_000 ? 1 : 0)} s`
+
+/** Returns an actor as logs and errors name it. */
+export const nameOf = (type: string, id: string): string => `${type} ${JSON.stringify(id.slice(0, 200))}`
+
+export class Waits {
+  /** Each set begins with its oldest wait. */
+  private readonly all: Readonly<Record<Kind, Set<Wait>>> = {
+    step: new Set(),
+    job: new Set(),
+    send: new Set(),
+    stop: new Set()
+  }
+
+  constructor(private readonly tasks: Tasks, private readonly warnAfter: number) {}
+
+  begin(kind: Kind, describe: () => string): Wait {
+    const since = this.tasks.now()
+    const wait = { kind, since, describe, reportAt: since + this.warnAfter }
+    this.all[kind].add(wait)
+    return wait
+  }
+
+  end(wait: Wait | undefined): void {
+    if (wait !== undefined) this.all[wait.kind].delete(wait)
+  }
+
+  get isEmpty(): boolean {
+    return Object.values(this.all).every(({ size }) => size === 0)
+  }
+
+  /** Returns the age of the oldest wait, in seconds. */
+  oldest(kind: Kind): number {
+    const [first] = this.all[kind]
+    return first === undefined ? 0 : (this.tasks.now() - first.since) / 1_000
+  }
+
+  check(): void {
+    const now = this.tasks.now()
+    for (const [kind, waits] of Object.entries(this.all)) {
+      let count = 0
+      for (const wait of waits) {
+        const age = now - wait.since
+        if (age < this.warnAfter) break
+        if (now < wait.reportAt) continue
+        wait.reportAt = now + age
+        if (++count <= maxLines) this.tasks.log(`${wait.describe()} has not ended after ${secondsOf(age)}`)
+      }
+      if (count > maxLines) this.tasks.log(`${count - maxLines} further ${kind}s take long`)
+    }
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * The memory of the unfinished sends and jobs of a node, divided among those who cause it. Each send counts for its sender,
+ * its receiver and the type of its receiver, and each job for its actor and its class. An account may grow only while it
+ * is smaller than a multiple of the free memory, so some memory always stays for the others.
+ *
+ * Source: A. Choudhury and E. Hahne, "Dynamic Queue Length Thresholds for Shared-Memory Packet Switches", 1998.
+ */
+import type { Lane } from "../../../protocols/durable-actors/Types.js"
+import { invariant } from "../errors.js"
+import * as records from "../rows/records.js"
+import { unescaped } from "../rows/rowKeys.js"
+import type { Environment } from "../runtime/Environment.js"
+import type { Epoch, Send } from "../runtime/Epoch.js"
+import { nameOf, type Wait } from "../runtime/Waits.js"
+
+/** A send or a job. The first character of an account is its kind. */
+export interface Charge {
+  readonly accounts: ReadonlyArray<string>
+  readonly bytes: number
+}
+
+/** What each send and job takes beside its message. */
+const overheadBytes = 512
+
+const describeActor = (key: string): string => {
+  const [type = "", id = ""] = key.split("/").map(unescaped)
+  return nameOf(type, id)
+}
+
+const kinds: Readonly<Record<string, { readonly multiple: number; readonly describe: (name: string) => string }>> = {
+  f: { multiple: 1, describe: (key) => `the sends and jobs of ${describeActor(key)}` },
+  t: { multiple: 1, describe: (key) => `the sends to ${describeActor(key)}` },
+  T: { multiple: 16, describe: (type) => `the sends to actors of ${unescaped(type)}` },
+  J: { multiple: 16, describe: (name) => `the jobs ${name}` }
+}
+
+export const chargeOfSend = ({ body, from, to }: Pick<Send, "body" | "from" | "to">): Charge => ({
+  accounts: [`t${to}`, `f${from}`, `T${to.slice(0, to.indexOf("/"))}`],
+  bytes: overheadBytes + body.length
+})
+
+export const chargeOfJob = (actorKey: string, { id, job, type }: records.JobRow): Charge => ({
+  accounts: [`f${actorKey}`, `J${job.tag} of ${type}`],
+  bytes: overheadBytes + job.bytes.length + id.length
+})
+
+const total = ""
+
+export class Outbox {
+  private bytes = 0
+  private readonly epochs = new Map<Epoch, Map<string, number>>()
+  private readonly oldest = new Map<string, { readonly floor: number; readonly wait: Wait }>()
+
+  constructor(private readonly env: Environment) {}
+
+  /** Counts the sends that an epoch has taken over. */
+  open(epoch: Epoch): void {
+    const accounts = new Map<string, number>()
+    this.epochs.set(epoch, accounts)
+    epoch.onClose.add(() => {
+      this.bytes -= accounts.get(total) ?? 0
+      this.epochs.delete(epoch)
+    })
+    for (const [, { calls, source }] of this.env.driver.state.lanes) {
+      if (source === epoch.partition) { for (const [, call] of calls) this.count(epoch, chargeOfSend(call), 1) }
+    }
+  }
+
+  count(epoch: Epoch, { accounts, bytes }: Charge, sign: 1 | -1): void {
+    const sums = this.epochs.get(epoch)
+    if (sums === undefined) return
+    this.bytes += sign * bytes
+    for (const account of [total, ...accounts]) {
+      const sum = (sums.get(account) ?? 0) + sign * bytes
+      invariant(sum >= 0, "a send or a job ends once")
+      if (sum === 0) sums.delete(account)
+      else sums.set(account, sum)
+    }
+  }
+
+  /** Returns why there is no room for these charges, within a multiple of the limit. */
+  shortage(charges: () => ReadonlyArray<Charge>, multiple: number): string | undefined {
+    const { settings: { maxOutboxBytes }, store } = this.env
+    const free = multiple * maxOutboxBytes - this.bytes
+    if (free > this.bytes) return undefined
+    const limit = `${store.node} has room for ${maxOutboxBytes} bytes of unfinished sends and jobs (maxOutboxBytes)`
+    for (const account of new Set(charges().flatMap(({ accounts }) => accounts))) {
+      let used = 0
+      for (const sums of this.epochs.values()) used += sums.get(account) ?? 0
+      const kind = kinds[account[0]!]!
+      if (used > 0 && used >= kind.multiple * free) {
+        return `${kind.describe(account.slice(1))} take ${used} bytes, and ${limit}`
+      }
+    }
+    return free > 0 ? undefined : `${limit}, and ${this.largest()}`
+  }
+
+  private largest(): string {
+    const sums = new Map<string, number>()
+    for (const accounts of this.epochs.values()) {
+      for (const [name, bytes] of accounts) if (/^[TJ]/.test(name)) sums.set(name, (sums.get(name) ?? 0) + bytes)
+    }
+    const [name, bytes] = [...sums].reduce((a, b) => b[1] > a[1] ? b : a)
+    return `${kinds[name[0]!]!.describe(name.slice(1))} take ${bytes}`
+  }
+
+  /** Follows the oldest send of each lane. Returns the number of all sends. */
+  watch(): number {
+    const { driver, waits } = this.env
+    const { lanes } = driver.state
+    let count = 0
+    for (const [key, { floor, wait }] of this.oldest) {
+      const lane = lanes.get(key)
+      if (lane?.floor === floor && lane.calls.size > 0) continue
+      waits.end(wait)
+      this.oldest.delete(key)
+    }
+    for (const [key, lane] of lanes) {
+      if (lane.source < 0 || lane.calls.size === 0) continue
+      count += lane.calls.size
+      if (!this.oldest.has(key)) this.oldest.set(key, { floor: lane.floor, wait: waits.begin("send", describer(lane)) })
+    }
+    return count
+  }
+}
+
+const describer = ({ calls, floor }: Lane<Uint8Array>): () => string => {
+  const { body, from, to } = calls.get(String(floor))!
+  return () => {
+    let tag = "a message"
+    try {
+      tag = (records.body.decode(body) as records.BodyOf<"Message">).message.tag // a send is one
+    } catch {
+      // a later version has written it
+    }
+    return `the send of ${tag} from ${describeActor(from)} to ${describeActor(to)}`
+  }
+}

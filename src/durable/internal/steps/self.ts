@@ -1,0 +1,35 @@
+/** The `self` of an actor. It passes each call to the running step, if the calling code belongs to that step. */
+import * as Context from "effect/Context"
+import * as Option from "effect/Option"
+import { contextHere } from "../../../actor/internal/fiber.js"
+import type { Tagged } from "../../../actor/internal/types.js"
+import { CurrentOrigin } from "../calls/Origin.js"
+import type { Self } from "../types.js"
+import { currentOwner } from "./asyncContext.js"
+import type { Draft, Subject } from "./Draft.js"
+
+/** While a step waits, the fibers, promises and timers of earlier steps may run. */
+const isInside = (draft: Draft): boolean => {
+  if (draft.origin === undefined) return true
+  const context = contextHere()
+  const origin = context && Option.getOrUndefined(Context.getOption(context, CurrentOrigin))
+  return origin === undefined ? (currentOwner() ?? draft.owner) === draft.owner : origin === draft.origin
+}
+
+export const selfOf = (steps: Subject & { readonly draft: Draft | undefined }): Self<Tagged, unknown, Tagged> => {
+  const current = (): Draft => {
+    const { draft, type } = steps
+    if (draft !== undefined && isInside(draft)) return draft
+    throw new Error(`self of ${type.name} was used outside of a step. Tell the actor a message instead`)
+  }
+  return {
+    id: steps.id,
+    send: (type, id, message) => current().send(type, id, message as Tagged), // a type has only such messages
+    remind: (name, when, message) => current().remind(name, when, message),
+    cancel: (name) => current().cancel(`:${name}`),
+    publish: (event) => current().publish(event),
+    run: (job, options) => current().run(job, options),
+    cancelJob: (name) => current().cancelJob(name),
+    delete: () => current().delete()
+  }
+}
