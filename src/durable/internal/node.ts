@@ -175,9 +175,9 @@ class Parts implements Node, Listener {
     // nobody else watches the heartbeats of a store that one node has for itself
     const isUnwatched = isBeat && store.isExclusive === true && membership.isAlone && !capacity.isTight &&
       !time.isInDoubt && hosting.partitions.size === store.partitions
-    const longest = waits.isEmpty
-      ? maxRestMillis
-      : Math.min(maxRestMillis, Math.max(beatMillis, settings.warnAfter / 8))
+    const longest = tasks.canJump
+      ? Math.min(maxRestMillis, waits.isEmpty ? Infinity : Math.max(beatMillis, settings.warnAfter / 8))
+      : waits.nextReport - now
     return Math.min(due, isUnwatched ? longest : this.beatAt + beatMillis - now)
   }
 

@@ -45,7 +45,7 @@ export const tidy = <V>(owned: Owned<V>, writes: ReadonlyArray<Write<V>>): Owned
   return queue === owned.queue ? owned : withSteps(owned, queue, owned.inFlight)
 }
 
-const stepsOf = <V>(queue: Queue<V> | undefined): Array<Staged<V>> => {
+export const stepsOf = <V>(queue: Queue<V> | undefined): Array<Staged<V>> => {
   const steps: Array<Staged<V>> = []
   for (let rest = queue; rest !== undefined; rest = rest.earlier) steps.push(rest.last)
   return steps.toReversed()

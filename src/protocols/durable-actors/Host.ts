@@ -21,6 +21,7 @@ import * as Commits from "./Commits.js"
 import * as Lanes from "./Lanes.js"
 import * as Owner from "./Owner.js"
 import * as Placement from "./Placement.js"
+import * as Releases from "./Releases.js"
 import type { Write } from "./Rows.js"
 import * as Sessions from "./Sessions.js"
 import {
@@ -66,6 +67,7 @@ export const protocol = <V>(config: Config<V>): Host<V> => ({
       case "Call":
         return called(config, state, { from, call: message }, out)
       case "Answer":
+        if (message.epoch === 0) Releases.repeat(state, from, message, out)
         return answered(config, state, message, out)
       case "Release": {
         const owned = state.owned[message.partition]
@@ -176,6 +178,7 @@ const fire = <V>(config: Config<V>, state: State<V>, timer: Timer, out: Out<V>):
         ...state,
         owned: state.owned.map((owned) => {
           if (owned?.phase !== "active") return owned
+          Releases.request(state, owned, out)
           const writes: Array<Write<V>> = []
           const swept = Commits.tidy(Sessions.sweep(config, owned, writes), writes)
           if (swept.tombstones.size <= Sessions.maxTombstones) return swept

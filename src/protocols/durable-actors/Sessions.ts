@@ -153,12 +153,17 @@ export const maxTombstones = 1_000
 export const isForgotten = <V>(owned: Owned<V>, { isRetry, sentAt, sequence, session }: Call<V>): boolean =>
   !isDurable(session) && (isRetry ? sentAt <= owned.forgotten : sequence <= (owned.tombstones.get(session) ?? 0))
 
+/** Whether a session has more than its floor. */
+export const hasRows = <V>({ answered, entries }: Session<V>): boolean => entries.size + answered.length > 0
+
 /** Forgets the sessions of nodes that have been idle since the last sweep, and marks the others. */
 export const sweep = <V>(config: Config<V>, owned: Owned<V>, writes: Array<Write<V>>): Owned<V> => {
   let { forgotten, sessions, tombstones } = owned
   for (const [name, session] of owned.sessions) {
-    if (isDurable(name) || [...session.entries].some(([, { outcome }]) => outcome === undefined)) continue
-    if (session.isIdle) {
+    if ([...session.entries].some(([, { outcome }]) => outcome === undefined)) continue
+    if (isDurable(name)) {
+      if (hasRows(session)) sessions = sessions.set(name, { ...session, isIdle: true })
+    } else if (session.isIdle) {
       raise(config, name, session, Infinity, writes)
       forgotten = Math.max(forgotten, session.latestSentAt)
       let last = Math.max(session.floor - 1, session.answered.at(-1)?.[1] ?? 0, tombstones.get(name) ?? 0)

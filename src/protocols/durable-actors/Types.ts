@@ -321,6 +321,8 @@ export const nodeOf = (id: string): NodeId => id.slice(id.indexOf(":") + 1) as N
 /** Returns the name of the session of a partition. That of a node begins with a digit. */
 export const sessionOf = (partition: number): string => `p${partition}`
 
+export const sourceOf = (session: string): number => Number(session.slice(1))
+
 export const isDurable = (session: string): boolean => session.startsWith("p")
 
 // Each call changes the state several times. V8 copies a spread object slowly once that object is itself such a copy,

@@ -27,6 +27,11 @@ export class Tasks {
     return Clocks.timeOfDay(this.clock)
   }
 
+  /** Whether the time of day can change apart from the monotonic clock. */
+  get canJump(): boolean {
+    return Clocks.asTestClock(this.clock) === undefined
+  }
+
   /** Starts a fiber. `onExit` may be called before this returns. It is not called after the node has stopped. */
   run<A, E>(effect: Effect.Effect<A, E>, onExit?: (exit: Exit.Exit<A, E>) => void): AnyFiber | undefined {
     if (this.isStopped) return undefined

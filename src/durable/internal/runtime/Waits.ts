@@ -45,6 +45,12 @@ export class Waits {
     return Object.values(this.all).every(({ size }) => size === 0)
   }
 
+  get nextReport(): number {
+    let next = Infinity
+    for (const waits of Object.values(this.all)) for (const { reportAt } of waits) next = Math.min(next, reportAt)
+    return next
+  }
+
   /** Returns the age of the oldest wait, in seconds. */
   oldest(kind: Kind): number {
     const [first] = this.all[kind]
