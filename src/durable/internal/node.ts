@@ -216,7 +216,7 @@ class Parts implements Node, Listener {
   /** Hands the partitions over, and waits for the calls of this node, both within a deadline. */
   stop(isHost: boolean): Effect.Effect<void> {
     return Effect.gen(this, function*() {
-      const { caller, hosting, env: { driver, settings, tasks } } = this
+      const { caller, hosting, env: { driver, settings, tasks, waits } } = this
       if (this.isStarted) {
         if (isHost) driver.request({ _tag: "Leave" })
         driver.hurry()
@@ -228,7 +228,12 @@ class Parts implements Node, Listener {
       caller.problem = new Refused({ reason: "Unreachable", detail: "the node has stopped" })
       caller.expire()
       for (const partition of hosting.partitions.keys()) hosting.close(partition)
-      yield* tasks.stop
+      const report = Effect.suspend(() =>
+        Effect.logWarning(
+          `durable actors: the node waits for ${waits.first("stop") ?? "a job that it has interrupted"}`
+        )
+      )
+      yield* tasks.stop(Effect.forever(Effect.zipRight(Durations.sleep(settings.warnAfter), report)))
       yield* Deferred.interrupt(this.readiness)
     })
   }

@@ -1,5 +1,5 @@
 /** The actors of a node whose finalizers have not ended. Such an actor does not wake at this node. */
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import type { Environment } from "../runtime/Environment.js"
 import type { Epoch } from "../runtime/Epoch.js"
 import type { Activation } from "./Activation.js"
@@ -28,7 +28,7 @@ export class Stops {
   }
 
   stop(actor: Activation): void {
-    const rest: Effect.Effect<void> | undefined = actor.stop()
+    const rest = actor.stop()
     if (rest === undefined) return
     const { epoch, key, name } = actor
     const { tasks, ticker, waits } = this.env
@@ -36,8 +36,7 @@ export class Stops {
     const wait = waits.begin("stop", () => `the stop of ${name}`)
     this.all.set(key, stop)
     ticker.rouse()
-    tasks.run(rest, () => {
-      waits.end(wait)
+    tasks.run(Effect.ensuring(rest, Effect.sync(() => waits.end(wait))), () => {
       this.all.delete(key)
       stop.next?.load()
       this.onEnd(epoch)

@@ -65,7 +65,7 @@ export const attempt = (attempted: Attempted, origin: Origin): Effect.Effect<Rea
   return Effect.provideService(detachedEffect(traced), CurrentOrigin, origin)
 }
 
-/** Waits before the next attempt. Returns false if there is none. */
+/** Waits before the next attempt. Returns false if the job is given up. */
 export const delay = (attempted: Attempted, cause: Cause.Cause<unknown>): Effect.Effect<boolean> =>
   Effect.gen(function*() {
     const { epoch, failures, options } = attempted

@@ -48,7 +48,7 @@ const digestOfBytes = ({ bytes }: records.Value): string =>
   createHash("sha256").update(bytes).digest("base64url").slice(0, 16)
 
 const secondDigits = 6
-/** With it each second begins with a letter, so it sorts behind the times of 0.3.0. */
+/** With it each second begins with one of a to z, so it sorts behind the times of 0.3.0. */
 const firstSecond = 10 * 36 ** (secondDigits - 1)
 const boundOfSecond = (second: number): string => (firstSecond + Math.max(0, second)).toString(36)
 const [never, always] = [-1e15, 8.64e15]

@@ -113,7 +113,9 @@ export class Epoch {
     const due = writes.filter(({ table, value }) =>
       value !== undefined && (table === "reminders" || table === "expiry")
     )
-    if (writes.length > 0 && this.isUpgraded) this.storeClock(due.length > 0 ? 1_000 : Infinity)
+    if (writes.length > 0 && this.isUpgraded) {
+      this.storeClock(due.length === 0 ? Infinity : this.env.time.now() > this.latestTime + 5_000 ? 0 : 1_000)
+    }
     const ticket = ++this.ticket
     if (due.length > 0) this.waiting.push([ticket, () => due.forEach((row) => observer.onDueRow(this, row))])
     if (onCommitted !== undefined) this.waiting.push([ticket, onCommitted])

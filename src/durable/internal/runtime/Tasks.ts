@@ -86,8 +86,12 @@ export class Tasks {
     this.run(Effect.annotateLogs(Effect.logWarning(`durable actors: ${text}`, cause), { actor }))
   }
 
-  readonly stop: Effect.Effect<void> = Effect.suspend(() => {
-    this.isStopped = true
-    return interruptAll([...this.fibers])
-  })
+  /** Interrupts all fibers, and waits for them. `watch` runs meanwhile. */
+  stop(watch: Effect.Effect<void>): Effect.Effect<void> {
+    return Effect.suspend(() => {
+      this.isStopped = true
+      const watcher = fork(this.references, watch)
+      return Effect.zipRight(interruptAll([...this.fibers]), interruptAll([watcher]))
+    })
+  }
 }

@@ -45,6 +45,12 @@ export class Waits {
     return Object.values(this.all).every(({ size }) => size === 0)
   }
 
+  /** Returns the subject of the oldest wait. */
+  first(kind: Kind): string | undefined {
+    const [first] = this.all[kind]
+    return first?.describe()
+  }
+
   get nextReport(): number {
     let next = Infinity
     for (const waits of Object.values(this.all)) for (const { reportAt } of waits) next = Math.min(next, reportAt)

@@ -107,7 +107,7 @@ export class Draft {
     }
     const earlier = this.item._tag === "Wake" && repeat !== undefined ? this.keyOf(row.name) : undefined
     if (earlier === undefined) return void this.schedule(due, row)
-    // an actor that wakes more often than its reminder repeats would put it off for ever
+    // an actor that wakes more often than its reminder repeats would put it off forever
     const [ofRepeat, ofMessage] = suffixOf(row)
     if (earlier.endsWith(ofRepeat + ofMessage)) return
     const isSame = earlier.includes(ofRepeat) || (!/^~|=/.test(earlier) && timeOfReminder(earlier) <= due)
