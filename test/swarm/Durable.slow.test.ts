@@ -1,13 +1,10 @@
 import * as Effect from "effect/Effect"
 import { describe, expect, it } from "vitest"
-import { abuses } from "../../src/swarm/durable/Setting.js"
 import { runRange } from "../../src/swarm/run.js"
 import { scaled } from "../scale.js"
 
-const without = [...abuses, "clock jumps", "days", "full store", "idle store", "onWake"]
-
 const run = (from: number, to: number, trace = false) =>
-  Effect.runPromise(runRange({ from, to }, { profile: "durable", trace, without }))
+  Effect.runPromise(runRange({ from, to }, { profile: "durable", trace }))
 
 describe("the durable profile of the swarm", () => {
   it("finds no violation", { timeout: scaled(120_000) }, async () => {

@@ -18,29 +18,49 @@ export const rareEvents = [
   "StepFailed"
 ]
 
+/** How far the clock of a busy node may be ahead of the virtual time, in milliseconds. */
+const clockLead = 200
+
 type Failure = DurableActor.Refused | DurableActor.StepFailed | DurableActor.OutcomeUnknown
 
 /** The key under which the history has the automatic key of an operation. */
-export const automaticKey = ({ id }: Operation): string => `automatic ${id}`
+const automaticKey = ({ id }: Operation): string => `automatic ${id}`
 
 export class Calls {
   constructor(private readonly stage: Stage, private readonly history: History, private readonly types: Types) {}
 
   /** Returns the error, or `undefined` after an answer. */
   ask(operation: Operation, key?: string): Effect.Effect<string | undefined, never, DurableActors> {
+    return this.await(operation, key, (ref, message) => DurableActor.ask(ref, message, { key }))
+  }
+
+  /** Like `ask`, but a success does not name its execution. */
+  execute(operation: Operation, key?: string): Effect.Effect<string | undefined, never, DurableActors> {
+    return this.await(
+      operation,
+      key,
+      (ref, message) => Effect.as(DurableActor.execute(ref, message, { key }), undefined)
+    )
+  }
+
+  private await(
+    operation: Operation,
+    key: string | undefined,
+    send: (ref: DurableActor.Ref<Execute>, message: Execute) => Effect.Effect<number | undefined, number | Failure>
+  ): Effect.Effect<string | undefined, never, DurableActors> {
     const { history, stage: { violation } } = this
     return Effect.flatMap(this.types.refTo(operation.cell), (ref) => {
       const call = this.begin(operation, operation.way === "ask" ? automaticKey(operation) : key)
       const floor = call.key === undefined ? history.floorOf(operation.cell) : 0
-      const answer = (id: number, outcome: "taken" | "failure"): undefined => {
-        const execution = history.execution(id)
-        this.end(call, outcome, `${id}`)
+      const answer = (id: number | undefined, outcome: "taken" | "failure"): undefined => {
+        this.end(call, outcome, `${id ?? "executed"}`)
+        if (id === undefined) return
+        const execution = call.answer = history.execution(id)
         if (execution?.operation !== operation) violation("an answer belongs to its call", describe(operation))
         else if (outcome === "taken") history.expose(id, "its caller")
         else history.readings.push({ cell: operation.cell, floor, state: execution.previous })
-        call.answer = execution
       }
-      return Effect.match(DurableActor.ask(ref, new Execute({ operation: operation.id, cause: 0 }), { key }), {
+      return Effect.match(send(ref, new Execute({ operation: operation.id, cause: 0 })), {
         onSuccess: (id) => answer(id, "taken"),
         onFailure: (error) => typeof error === "number" ? answer(error, "failure") : this.fail(call, error)
       })
@@ -81,13 +101,26 @@ export class Calls {
   }
 
   private begin(operation: Operation, key: string | undefined): Call {
-    const call: Call = { operation, key, startedAt: this.stage.now(), outcome: "unknown" }
+    const { isHealed, now } = this.stage
+    // each actor has its own keys
+    const call: Call = {
+      operation,
+      key: key && `${key} at ${nameOf(operation.cell)}`,
+      startedAt: now(),
+      isAfterFaults: isHealed(),
+      outcome: "unknown"
+    }
     this.history.calls.push(call)
     this.stage.tell(`a call of ${describe(operation)} begins${key === undefined ? "" : ` with the key ${key}`}`)
     return call
   }
 
   private end(call: Call, outcome: Call["outcome"], text: string): void {
+    const { now, setting: { options: { timeout }, tempo }, violation } = this.stage
+    const millis = now() - call.startedAt
+    if (call.isAfterFaults && millis > timeout + 2 * tempo + clockLead) {
+      violation("a call ends at its deadline", `${describe(call.operation)} has taken ${millis} ms`)
+    }
     call.outcome = outcome
     this.stage.tell(`a call of ${describe(call.operation)} ends: ${text}`)
   }
@@ -97,22 +130,25 @@ export class Calls {
     const reason = error._tag === "StepFailed" ? error._tag : error.reason
     count(reason)
     this.end(call, error._tag === "OutcomeUnknown" ? "unknown" : "declined", error.message)
-    if (!this.isExplained(call, reason)) {
+    if (!this.isExplained(call, reason, error.message)) {
       violation("a call fails for a reason", `${describe(call.operation)}: ${error.message}`)
     }
     return error.message
   }
 
-  private isExplained({ key, operation, startedAt }: Call, reason: string): boolean {
-    const { history } = this
+  private isExplained({ key, operation, startedAt }: Call, reason: string, message: string): boolean {
+    const { history, stage: { now, setting: { options: { stepTimeout = Infinity, timeout } } } } = this
     const failed = history.executionsOf(operation).filter(({ hasFailed }) => hasFailed)
     switch (reason) {
       case "StepFailed":
-        return failed.some((execution) => execution.startedAt >= startedAt)
+        return failed.some((execution) => execution.startedAt >= startedAt) ||
+          (message.includes("stepTimeout") && now() - startedAt >= stepTimeout - clockLead)
+      case "Deadline":
+        return now() - startedAt >= timeout - clockLead
       case "KeyReused":
         return failed.length > 0 || history.calls.some((other) => other.key === key && other.operation !== operation)
       default:
-        return reason !== "TooLarge" && reason !== "Unsupported"
+        return reason !== "TooLarge" && reason !== "Unsupported" && reason !== "Deadlock"
     }
   }
 }

@@ -1,18 +1,30 @@
-/** The handlers and the jobs of the well-behaved actors. They follow the `Script`, and write the `History`. */
+/** The handlers of the well-behaved actors. They follow the `Script`, and write the `History`. */
 import * as Cron from "effect/Cron"
 import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
 import * as Actor from "../../actor/Actor.js"
-import type { JobContext, Self, When } from "../../durable/DurableActor.js"
+import type { Self, When } from "../../durable/DurableActor.js"
+import type { DurableActors } from "../../durable/DurableActors.js"
 import type { Process } from "../../lab/testing/internal/Process.js"
 import type { Calls } from "./Calls.js"
 import type { Execution, History } from "./History.js"
-import { Execute, Job, Pulse, type State, type Types } from "./messages.js"
-import { type Action, type Cell, describe, isDeletion, type Operation, type Script, type Timing } from "./Script.js"
-import { day, hour, type Stage } from "./Setting.js"
+import { Jobs } from "./Jobs.js"
+import { Execute, GuardedJob, Job, Pulse, type State, type Types } from "./messages.js"
+import {
+  type Action,
+  type Cell,
+  describe,
+  isDeletion,
+  type Mishap,
+  type Operation,
+  type Script,
+  type Timing
+} from "./Script.js"
+import { day, hour, type Stage, timeAt } from "./Setting.js"
 
-export const rareEvents = ["a handler runs again", "a job runs again"]
+export const rareEvents = ["a handler runs again"]
 
-type Own = Self<Execute | Pulse, number, Job>
+type Own = Self<Execute | Pulse, number, Job | GuardedJob>
 
 export interface Parts {
   readonly script: Script
@@ -27,10 +39,11 @@ export class Cells {
   readonly pulse: Timing
   /** The sentinels whose Scope is open. */
   private readonly awake = new Set<{ readonly process: Process; readonly id: string }>()
-  private readonly jobKeys = new Map<string, string>()
-  private readonly jobsByKey = new Map<string, string>()
+
+  private readonly jobs: Jobs
 
   constructor(private readonly stage: Stage, private readonly parts: Parts) {
+    this.jobs = new Jobs(stage, parts)
     const { draws, setting: { isLong, tempo } } = stage
     this.pulse = draws.chance(isLong ? 0.7 : 0.3)
       ? { kind: "cron", millis: isLong ? day : 5_000 }
@@ -45,8 +58,7 @@ export class Cells {
   }
 
   behaviorsOf(process: Process) {
-    const running = { jobs: 0 }
-    const jobs = { Job: (job: Job, context: JobContext) => this.work(process, running, job, context) }
+    const jobs = this.jobs.handlersOf(process)
     return [...new Set(this.parts.script.cells.map(({ type }) => type))].map((type) =>
       this.parts.types[type].on((self) => this.handlersOf(process, type, self), jobs)
     )
@@ -79,13 +91,9 @@ export class Cells {
     }
   }
 
-  private timeAt(process: Process): number {
-    return this.stage.now() + process.clock.lead
-  }
-
   private begin(process: Process, { last }: State, operation: Operation, cause: number): Execution {
     const { parts: { history, onStep }, stage: { count, tell, violation } } = this
-    const execution = history.begin(operation, last, cause, this.timeAt(process))
+    const execution = history.begin(operation, last, cause, timeAt(this.stage, process))
     const before = history.execution(last)
     tell(`${process.name} begins execution ${execution.id} of ${describe(operation)}, after ${last}, from ${cause}`)
     if (operation.way !== "repetition" && history.executionsOf(operation).length > 1) count("a handler runs again")
@@ -99,37 +107,59 @@ export class Cells {
   }
 
   private execute(process: Process, self: Own, state: State, execution: Execution) {
-    const { calls, history } = this.parts
     const { actions, costMillis, mishap, waitMillis } = execution.operation
-    const asks = actions.flatMap((action) => action._tag === "Ask" ? action.next : [])
-    const fails = mishap !== undefined && history.executionsOf(execution.operation).length <= mishap.runs
+    const fails = mishap !== undefined && this.parts.history.executionsOf(execution.operation).length <= mishap.runs
+    const waits = actions.flatMap((action) => this.waitOf(self, execution, action) ?? [])
     const finish = () => {
-      execution.actedAt = this.timeAt(process)
+      execution.actedAt = timeAt(this.stage, process)
       for (const action of actions) this.act(process, self, execution, action)
       return this.conclude(state, execution, fails ? mishap.kind : undefined)
     }
     if (costMillis > 0) process.spend(costMillis)
-    if (asks.length === 0 && waitMillis === 0) return finish()
+    if (waits.length === 0 && waitMillis === 0) return finish()
     return Effect.gen(function*() {
-      for (const next of asks) {
-        if ((yield* calls.ask(next)) === undefined) {
-          history.expose(execution.previous, "an actor that the next step asks")
-        }
-      }
+      for (const wait of waits) yield* wait
       if (waitMillis > 0) yield* Effect.sleep(waitMillis)
       const result = finish()
       return "next" in result ? result : yield* result
     })
   }
 
+  /** Returns what an action does before the other ones, if it needs a fiber. */
+  private waitOf(
+    self: Own,
+    execution: Execution,
+    action: Action
+  ): Effect.Effect<unknown, never, DurableActors | Scope.Scope> | undefined {
+    const { parts: { calls, history }, stage: { now, violation } } = this
+    const { id, previous } = execution
+    if (action._tag === "Read") return calls.read(action.cell)
+    if (action._tag === "Ask") {
+      return Effect.map(
+        calls.ask(action.next),
+        (error) => error ?? history.expose(previous, "an actor that the next step asks")
+      )
+    }
+    if (action._tag !== "Stray") return undefined
+    const stray = Effect.match(Effect.try(() => self.publish(id)), {
+      onSuccess: () => violation("a step owns its effects", `a fiber of execution ${id} has published an event`),
+      onFailure: () => {}
+    })
+    return Effect.forkScoped(
+      Effect.delay(Effect.when(stray, () => execution.hasEnded && now() > execution.actedAt), action.millis)
+    )
+  }
+
   /** A step that fails has changed its state in place, and so have some others. */
-  private conclude(state: State, execution: Execution, mishap: NonNullable<Operation["mishap"]>["kind"] | undefined) {
+  private conclude(state: State, execution: Execution, mishap: Mishap | undefined) {
     const { maxCommitBytes, options: { maxStepBytes = maxCommitBytes } } = this.stage.setting
     const { id } = execution
     const padding = "-".repeat(mishap === "oversize" ? maxStepBytes : id % 5 === 0 ? id % 400 : 0)
     const next = Object.assign(mishap !== undefined || id % 3 === 0 ? state : {}, { last: id, padding })
+    execution.hasEnded = mishap !== "hang"
     execution.hasFailed = mishap !== undefined
     if (mishap === "throw") throw new Error("a planted crash")
+    if (mishap === "hang") return Effect.never
     if (mishap === "die") return Effect.die(new Error("a planted crash"))
     return mishap === "failure" ? Effect.fail(id) : Actor.reply(id, next)
   }
@@ -140,6 +170,8 @@ export class Cells {
     const send = (next: Operation) => self.send(types[next.cell.type], next.cell.id, new Execute(fieldsOf(next)))
     switch (action._tag) {
       case "Ask":
+      case "Read":
+      case "Stray":
         return
       case "Send":
         return send(action.next)
@@ -147,8 +179,12 @@ export class Cells {
         return self.remind(action.name, this.whenOf(action.timing, process), new Execute(fieldsOf(action.next)))
       case "Cancel":
         return self.cancel(action.name)
-      case "Job":
-        return self.run(new Job(fieldsOf(action.next)))
+      case "Job": {
+        const Class = action.next.work?.isGuarded === true ? GuardedJob : Job
+        return self.run(new Class(fieldsOf(action.next)), { name: action.name })
+      }
+      case "CancelJob":
+        return self.cancelJob(action.name)
       case "Publish":
         return void execution.events.push(self.publish(execution.id))
       case "Delete":
@@ -159,7 +195,7 @@ export class Cells {
 
   private whenOf({ kind, millis }: Timing, process: Process): When {
     if (kind === "cron") return { cron: crons.get(millis)! } // the script draws only these periods
-    if (kind === "at") return { at: new Date(this.stage.setting.beginning + this.timeAt(process) + millis) }
+    if (kind === "at") return { at: new Date(this.stage.setting.beginning + timeAt(this.stage, process) + millis) }
     return kind === "after" ? { after: millis } : { every: millis }
   }
 
@@ -177,38 +213,6 @@ export class Cells {
       }),
       () => Effect.map(millis > 0 ? Effect.sleep(millis) : Effect.void, () => awake.delete(own))
     )
-  }
-
-  private work(process: Process, running: { jobs: number }, { cause, operation }: Job, { key }: JobContext) {
-    const { parts: { calls, history, script }, stage: { setting: { options }, tell, violation } } = this
-    const next = script.operations[operation]!
-    const { ask, failures, millis } = next.work! // only such an operation has a job
-    const attempt = Effect.gen(this, function*() {
-      const attempts = 1 + (history.attempts.get(next) ?? 0)
-      tell(`${process.name} begins attempt ${attempts} of the job for ${describe(next)}, with the key ${key}`)
-      history.attempts.set(next, attempts)
-      history.expose(cause, "its job")
-      this.judgeKey(`${operation} from ${cause}`, key)
-      if (running.jobs > (options.maxRunningJobs ?? 64)) violation("limits hold", `${running.jobs} jobs run`)
-      if (ask !== undefined) yield* calls.ask(ask)
-      if (millis > 0) yield* Effect.sleep(millis)
-      return attempts <= failures ? yield* Effect.fail("a planted failure") : new Execute({ operation, cause })
-    })
-    return Effect.acquireUseRelease(
-      Effect.sync(() => running.jobs++),
-      () => attempt,
-      () => Effect.sync(() => running.jobs--)
-    )
-  }
-
-  private judgeKey(job: string, key: string): void {
-    const { jobKeys, jobsByKey, stage: { count, violation } } = this
-    if (jobKeys.has(job)) count("a job runs again")
-    if ((jobKeys.get(job) ?? key) !== key || (jobsByKey.get(key) ?? job) !== job) {
-      violation("a job has a key of its own", `the job ${job} has the key ${key}`)
-    }
-    jobKeys.set(job, key)
-    jobsByKey.set(key, job)
   }
 }
 

@@ -18,6 +18,9 @@ export class Clients {
   /** The dead letters that a call has removed. */
   private readonly removed = new Set<string>()
 
+  /** The number of keys of each actor. */
+  private readonly keys = new Map<Cell, number>()
+
   constructor(private readonly stage: Stage, private readonly cluster: Cluster, private readonly parts: Parts) {}
 
   anywhere<A>(effect: Effect.Effect<A, never, DurableActors.DurableActors>) {
@@ -48,7 +51,7 @@ export class Clients {
   /** Some callers give up early. */
   private call(operation: Operation, key?: string): Effect.Effect<unknown, never, DurableActors.DurableActors> {
     const { parts: { calls }, stage: { allows, draws, setting: { tempo } } } = this
-    const call = draws.chance(0.25) ? calls.tell(operation, key) : calls.ask(operation, key)
+    const call = calls[draws.pick(["ask", "ask", "ask", "ask", "tell", "execute"])](operation, key)
     return allows("interruptions") && draws.chance(0.1) ? Effect.timeoutOption(call, draws.size(1, tempo)) : call
   }
 
@@ -71,7 +74,9 @@ export class Clients {
   /** Calls with one key: at the same moment, later, and with another message. */
   private keyed(operation: Operation): Effect.Effect<unknown> {
     const { parts: { script }, stage: { count, draws, setting: { options, tempo }, used } } = this
-    const key = `key ${operation.id}`
+    const number = 1 + (this.keys.get(operation.cell) ?? 0)
+    const key = `${number % 7 === 0 ? "long ".repeat(60) : ""}key ${number}`
+    this.keys.set(operation.cell, number)
     const [copies, repetitions] = [draws.pick([1, 1, 2, 3]), draws.pick([0, 1, 1, 2])]
     used("keys")
     return Effect.gen(this, function*() {
@@ -163,6 +168,12 @@ export class Clients {
     const { parts: { history }, stage: { setting: { attempts, options: { maxJobAttempts = 20 } } } } = this
     if (/outboxCapacity|maxOutboxBytes/.test(cause)) return true
     if (operation === undefined) return false
+    // a handler that waits for other actors may be too slow, and a host may be lost three times while a message runs
+    const runs = history.executionsOf(operation).length + (history.attempts.get(operation) ?? 0)
+    if (cause.includes("stepTimeout") && operation.actions.some(({ _tag }) => _tag === "Ask" || _tag === "Read")) {
+      return runs >= attempts
+    }
+    if (cause.includes("quarantined")) return runs >= 3
     if (message instanceof Job) {
       return Math.min(operation.work!.failures, history.attempts.get(operation) ?? 0) >= maxJobAttempts
     }

@@ -15,10 +15,12 @@ import type { Stage } from "./Setting.js"
 import type { SharedStore } from "./SharedStore.js"
 
 /** The crashes that the application plants, and those with which the runtime enforces a limit. */
-export const expectedCrash = /planted|maxStepBytes|outboxCapacity|maxOutboxBytes/
+const expectedCrash = /planted|stepTimeout|maxStepBytes|outboxCapacity|maxOutboxBytes/
 
 export class Cluster {
   readonly nodes = new Map<string, Nodes.Node<DurableActors>>()
+
+  private readonly expected: Array<{ readonly text: string; isLogged: boolean }> = []
 
   private constructor(private readonly stage: Stage, readonly network: Nodes.Cluster) {}
 
@@ -64,8 +66,16 @@ export class Cluster {
     return Logger.make(({ cause, logLevel, message }) => {
       const text = [message, ...Cause.isEmpty(cause) ? [] : [Cause.squash(cause)]].join(": ")
       this.stage.tell(`${node} logs ${logLevel.label}: ${text}`)
+      for (const warning of this.expected) warning.isLogged ||= text.includes(warning.text)
       if (logLevel._tag === "Error") this.stage.violation("no defect", `${node}: ${text}`)
     })
+  }
+
+  /** Watches the logs of all nodes for a text, from now on. */
+  expectWarning(text: string): { readonly isLogged: boolean } {
+    const warning = { text, isLogged: false }
+    this.expected.push(warning)
+    return warning
   }
 
   get names(): ReadonlyArray<string> {

@@ -88,7 +88,7 @@ export class Faults {
   /** Called by each step, with its host or its caller. */
   onStep(node: string): void {
     const { after, draws, isHealed } = this.stage
-    if (this.ambushesLeft === 0 || isHealed() || !draws.chance(0.01)) return
+    if (this.ambushesLeft === 0 || isHealed() || !draws.chance(0.02)) return
     this.ambushesLeft--
     after(draws.size(1, 30) - 1, () => isHealed() || this.ambush(node))
   }

@@ -19,6 +19,8 @@ export interface Execution {
   actedAt: number
   /** The numbers of its events. */
   readonly events: Array<number>
+  /** Whether its handler has returned, and whether that was a failure. */
+  hasEnded: boolean
   hasFailed: boolean
 }
 
@@ -26,6 +28,7 @@ export interface Call {
   readonly operation: Operation
   readonly key: string | undefined
   readonly startedAt: number
+  readonly isAfterFaults: boolean
   /** `taken` is an answer, or the end of a `tell`. `declined` is a refusal or a crash. */
   outcome: "unknown" | "taken" | "failure" | "declined"
   /** The execution that has given the answer or the failure. */
@@ -57,12 +60,24 @@ export class History {
   readonly discarded = new Set<Operation>()
   /** The number of attempts of the job that returns each operation. */
   readonly attempts = new Map<Operation, number>()
+  /** When the job that returns each operation has first succeeded. */
+  readonly successes = new Map<Operation, number>()
   private readonly byOperation = new Map<Operation, Array<Execution>>()
   private readonly floors = new Map<Cell, number>()
 
   begin(operation: Operation, previous: number, cause: number, startedAt: number): Execution {
     const id = this.executions.length + 1
-    const execution = { id, operation, previous, cause, startedAt, actedAt: startedAt, events: [], hasFailed: false }
+    const execution = {
+      id,
+      operation,
+      previous,
+      cause,
+      startedAt,
+      actedAt: startedAt,
+      events: [],
+      hasEnded: false,
+      hasFailed: false
+    }
     this.executions.push(execution)
     append(this.byOperation, operation, execution)
     return execution

@@ -19,11 +19,17 @@ export class Spread extends Actor.Request("Spread", {
   payload: { ...deed, way: Schema.Literal(...ways), to: Schema.String, first: Schema.Int, times: Schema.Int },
   success: Schema.Void
 }) {}
+export class Compute extends Actor.Request("Compute", { success: Schema.Void }) {}
+/** Asks the next rogue of a ring. Returns the reason for which the last ask has failed. */
+export class Chase
+  extends Actor.Request("Chase", { payload: { size: Schema.Int, hop: Schema.Int }, success: Schema.String })
+{}
 /** Returns the number of deeds that the rogue has finished. */
 export class Total extends Actor.Request("Total", { success: Schema.Int }) {}
 
 export const Rogue = DurableActor.make("Rogue", {
-  messages: [Deed, Spread, Total],
+  messages: [Deed, Spread, Compute, Chase, Total],
+  stepTimeout: "1 day",
   jobs: [Errand],
   state: Schema.Int,
   initial: () => 0
@@ -65,6 +71,16 @@ export class Rogues {
         }
         return Actor.reply(undefined, total)
       },
+      Compute: (total) => {
+        this.commit(process, "compute")
+        return Actor.reply(undefined, total + 1)
+      },
+      Chase: (total, { hop, size }) =>
+        DurableActor.ref(Rogue, `ring ${(hop + 1) % size}`).pipe(
+          Effect.flatMap(DurableActor.ask(new Chase({ size, hop: hop + 1 }))),
+          Effect.catchAll((error) => Effect.succeed(error._tag === "StepFailed" ? error.message : error.reason)),
+          Effect.map((reason) => Actor.reply(reason, total))
+        ),
       Total: (total) => Actor.reply(total, total)
     }), {
       Errand: ({ deed }) =>

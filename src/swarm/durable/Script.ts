@@ -21,16 +21,23 @@ export type Timing =
 export type Action =
   | { readonly _tag: "Send" | "Ask"; readonly next: Operation }
   | { readonly _tag: "Remind"; readonly name: string; readonly timing: Timing; readonly next: Operation }
-  | { readonly _tag: "Cancel"; readonly name: string }
-  | { readonly _tag: "Job"; readonly next: Operation }
+  | { readonly _tag: "Cancel" | "CancelJob"; readonly name: string }
+  | { readonly _tag: "Job"; readonly name: string | undefined; readonly next: Operation }
+  | { readonly _tag: "Read"; readonly cell: Cell }
+  /** It forks a fiber that uses `self` after this time. That must fail if the step has ended. */
+  | { readonly _tag: "Stray"; readonly millis: number }
   | { readonly _tag: "Publish" }
   /** It sends `next` to the archive, because the state that would show this step is gone. */
   | { readonly _tag: "Delete"; readonly next: Operation }
 
-export const mishaps = ["throw", "die", "failure", "oversize"] as const
+const mishaps = ["throw", "die", "failure", "oversize", "hang"] as const
+
+export type Mishap = (typeof mishaps)[number]
 
 /** The job that returns the message of an operation. */
 export interface Work {
+  /** Whether its class has a timeout, a concurrency and a Schedule. */
+  readonly isGuarded: boolean
   readonly millis: number
   /** The number of its attempts that fail. */
   readonly failures: number
@@ -48,12 +55,13 @@ export interface Operation {
   costMillis: number
   waitMillis: number
   /** Its first runs end in this way, after all of their actions. */
-  mishap?: { readonly kind: (typeof mishaps)[number]; readonly runs: number }
+  mishap?: { readonly kind: Mishap; readonly runs: number }
 }
 
 export const reminderNames = ["first", "second", "third"]
 
-const ids = ["p", "", "q/r", "\u00e4 %", "s", "t"]
+/** The keys of their rows begin alike, or need escapes, or end with a digest. */
+const ids = ["p", "p0", "", "p/q", "\u00e4 %", "l".repeat(260), "l".repeat(261)]
 
 const kinds = ["sends", "sends", "asks", "reminders", "reminders", "jobs", "events", "events", "deletions"] as const
 
@@ -69,8 +77,8 @@ export class Script {
 
   constructor(private readonly stage: Stage) {
     const { allows, draws } = stage
-    const plain = ids.slice(0, draws.between(2, ids.length)).map((id) => ["Cell", id] as const)
-    const sentinels = allows("onWake") ? ["singleton", "sleeper"].map((id) => ["Sentinel", id] as const) : []
+    const plain = draws.shuffled(ids).slice(0, draws.between(2, 6)).map((id) => ["Cell", id] as const)
+    const sentinels = allows("onWake") ? ["singleton", "p"].map((id) => ["Sentinel", id] as const) : []
     this.draws = draws
     this.cells = [...plain, ...sentinels].map(([type, id], rank) => ({ type, id, rank }))
     this.kinds = kinds.filter((kind) => allows(kind) || draws.fork(kind).chance(0.5))
@@ -89,7 +97,7 @@ export class Script {
 
   /** Adds an operation with drawn actions, to this depth. */
   draw(cell: Cell, way: Operation["way"], depth: number, parent?: Operation): Operation {
-    const { draws, stage: { allows, setting: { tempo } } } = this
+    const { draws, stage: { allows, setting: { options, tempo } } } = this
     const operation = this.plain(cell, way, parent)
     const count = depth === 0 || this.kinds.length === 0 ? 0 : draws.pick([0, 1, 1, 2, 3])
     const actions = Array.from({ length: count }).flatMap(() => this.action(operation, depth - 1) ?? [])
@@ -97,7 +105,7 @@ export class Script {
     if (allows("processor time") && draws.chance(0.2)) operation.costMillis = draws.size(1, 10)
     if (allows("slow handlers") && draws.chance(0.1)) operation.waitMillis = draws.size(1, tempo)
     if (allows("crashes") && draws.chance(0.06)) {
-      const kind = draws.pick(mishaps)
+      const kind = draws.pick(mishaps.filter((one) => one !== "hang" || options.stepTimeout !== undefined))
       // the state of a deletion is never too large
       operation.mishap = { kind: actions.some(isDeletion) ? "throw" : kind, runs: draws.pick([1, 1, 2, 5]) }
     }
@@ -116,19 +124,29 @@ export class Script {
           next: this.draw(draws.chance(0.4) ? cells[0]! : draws.pick(cells), "send", depth, parent)
         }
       case "asks": {
+        const higher = cells.at(-1)!
+        if (higher !== cell && draws.chance(0.25)) return { _tag: "Read", cell: higher }
         const next = this.askOf(parent, depth)
         return next && { _tag: "Ask", next }
       }
       case "reminders":
         return this.reminder(parent, depth)
       case "jobs": {
+        const name = this.stage.allows("named jobs") && draws.chance(0.5) ? draws.pick(["one", "two"]) : undefined
+        if (name !== undefined && draws.chance(0.3)) return { _tag: "CancelJob", name }
+        const isGuarded = this.stage.allows("guarded jobs") && draws.chance(0.3)
         const next = this.draw(cell, "job", depth, parent)
         const ask = this.kinds.includes("asks") && draws.chance(0.4) ? this.askOf(parent, 0) : undefined
-        next.work = { millis: draws.size(1, 3 * tempo) - 1, failures: draws.pick([0, 0, 0, 1, 3]), ask }
-        return { _tag: "Job", next }
+        next.work = {
+          isGuarded,
+          millis: draws.size(1, (isGuarded ? 1 : 3) * tempo) - 1,
+          failures: draws.pick([0, 0, 0, 1, 3]),
+          ask
+        }
+        return { _tag: "Job", name, next }
       }
       case "events":
-        return { _tag: "Publish" }
+        return draws.chance(0.1) ? { _tag: "Stray", millis: draws.size(1, tempo) } : { _tag: "Publish" }
       case "deletions":
         return cell.type === "Cell" && cell.rank % 2 === 1 && draws.chance(0.5)
           ? { _tag: "Delete", next: this.plain(this.archive, "tombstone", parent) }
@@ -150,7 +168,7 @@ export class Script {
       const timing = { kind, millis: draws.size(1, 6 * tempo) }
       return { _tag: "Remind", name, timing, next: this.draw(parent.cell, "reminder", depth, parent) }
     }
-    const period = isLong ? hour : tempo < 400 ? 1_000 : 5_000
+    const period = isLong ? hour : tempo < 500 ? 1_000 : 5_000
     const timing = { kind, millis: kind === "cron" ? period : draws.size(tempo, 6 * tempo) }
     return { _tag: "Remind", name, timing, next: this.plain(parent.cell, "repetition", parent) }
   }
@@ -158,6 +176,7 @@ export class Script {
 
 export const isDeletion = ({ _tag }: Action): boolean => _tag === "Delete"
 
-export const nameOf = ({ id, type }: Cell): string => `${type} ${JSON.stringify(id)}`
+export const nameOf = ({ id, type }: Cell): string =>
+  `${type} ${JSON.stringify(id.length > 20 ? `${id.length} letters` : id)}`
 
 export const describe = ({ cell, id, way }: Operation): string => `operation ${id} (${way} to ${nameOf(cell)})`

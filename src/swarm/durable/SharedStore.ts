@@ -13,6 +13,7 @@ import { ActorStore, ActorStoreError, type ActorStoreService } from "../../durab
 import type { Process } from "../../lab/testing/internal/Process.js"
 import { Network } from "../../network/Network.js"
 import type { Table } from "../../protocols/durable-actors/Rows.js"
+import { nodeOf } from "../../protocols/durable-actors/Types.js"
 import type { Stage } from "./Setting.js"
 
 export const rareEvents = ["slow call of the store", "lost request", "lost reply", "late write", "fenced commit"]
@@ -125,6 +126,11 @@ export class SharedStore {
   /** The epoch of each partition. */
   get epochs(): ReadonlyArray<number> {
     return this.look((memory) => memory.coordinate([], []))?.partitions.map(({ epoch }) => epoch) ?? []
+  }
+
+  /** The node that owns each partition. */
+  get owners(): ReadonlyArray<string> {
+    return this.look((memory) => memory.coordinate([], []))?.partitions.map(({ owner }) => nodeOf(owner)) ?? []
   }
 
   private look<A>(f: (memory: ActorStoreService) => Effect.Effect<A, ActorStoreError>): A | undefined {

@@ -1,5 +1,5 @@
 /**
- * One abuse on a cluster without faults. Well-behaved actors must keep their rate beside it, and no host may lose its
+ * One abuse on a healthy cluster. Well-behaved actors must keep their rate beside it, and no host may lose its
  * partitions. Poison must become a dead letter. Afterwards each message of the rogue has been handled once.
  */
 import * as Effect from "effect/Effect"
@@ -7,20 +7,21 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import * as DurableActor from "../../durable/DurableActor.js"
 import * as DurableActors from "../../durable/DurableActors.js"
+import { actorKey, partitionOf } from "../../durable/internal/rows/rowKeys.js"
 import { together } from "../workloads/callers.js"
-import type { Parts } from "./Cells.js"
-import type { Clients } from "./Clients.js"
-import { Rogue, type Rogues, Spread, Total } from "./Rogues.js"
-import { describe, type Operation } from "./Script.js"
-import type { Abuse, Stage } from "./Setting.js"
-import type { SharedStore } from "./SharedStore.js"
+import type { Scene } from "./incidents.js"
+import { Chase, Compute, Rogue, type Rogues, Spread, Total } from "./Rogues.js"
+import type { Abuse } from "./Setting.js"
 
 /** Poison may cost this many processes. */
 const maxDeaths = 8
 
+/** The receipts that a lane keeps behind a send that waits. */
+export const maxReceipts = 32
+
 type Plan = Pick<Spread, "deed" | "way"> & { readonly messages: number }
 
-const plans: Readonly<Record<Exclude<Abuse, "poison">, Plan>> = {
+const plans: Readonly<Record<Exclude<Abuse, "poison" | "overload" | "cycle of asks">, Plan>> = {
   "backlog": { deed: "compute", way: "send", messages: 160 },
   "stuck send": { deed: "hang", way: "send", messages: 1 },
   "flood of sends": { deed: "hang", way: "send", messages: 200 },
@@ -34,30 +35,27 @@ export class Siege {
   private doubtful = 0
   private target = "victim"
 
-  constructor(
-    private readonly stage: Stage,
-    private readonly parts: Parts,
-    private readonly others: { readonly clients: Clients; readonly rogues: Rogues; readonly store: SharedStore }
-  ) {}
+  constructor(private readonly scene: Scene, private readonly rogues: Rogues) {}
 
   begin(abuse: Abuse): Effect.Effect<void> {
-    const { others: { store }, stage: { tell, used, violation } } = this
+    const { cluster, probes, stage: { setting: { options: { warnAfter } }, violation }, store } = this.scene
+    if (abuse === "poison") return this.poison
     return Effect.gen(this, function*() {
-      yield* this.calm
-      used(abuse)
-      tell(`the abuse begins: ${abuse}`)
-      if (abuse === "poison") return yield* this.poison
-      const before = store.epochs.join()
-      yield* this.spread(plans[abuse])
-      const probes = yield* this.probe
-      if (store.epochs.join() !== before) violation("no host is expelled for its load", `beside a ${abuse}`)
-      for (const problem of probes) violation(`actors keep their rate beside a ${abuse}`, problem)
+      const [before, warning] = [store.epochs.join(), cluster.expectWarning(Rogue.name)]
+      const probing = probes.run(`actors keep their rate beside: ${abuse}`)
+      if (abuse === "overload") yield* together([this.overload, probing])
+      else if (abuse === "cycle of asks") yield* together([this.cycle, probing])
+      else yield* Effect.zipRight(this.spread(plans[abuse]), probing)
+      if (abuse === "stuck send") yield* this.overtake
+      if (store.epochs.join() !== before) violation("no host is expelled for its load", abuse)
+      const waits = abuse === "stuck send" || abuse === "silent service"
+      if (waits && warnAfter !== undefined && !warning.isLogged) violation("no wait is silent", abuse)
     })
   }
 
   /** Ends the abuse, and waits for the work that it has held up. */
   readonly end: Effect.Effect<void> = Effect.suspend(() => {
-    const { others: { clients, rogues }, stage: { eventually, violation } } = this
+    const { clients, stage: { eventually, violation } } = this.scene
     const total = Effect.flatMap(DurableActor.ref(Rogue, this.target), DurableActor.ask(new Total()))
     const obstacle = Effect.map(clients.anywhere(Effect.orElseSucceed(total, () => -1)), (answer) => {
       const handled = Option.getOrElse(answer, () => -1)
@@ -66,36 +64,31 @@ export class Siege {
       }
       return handled < this.accepted ? `the rogue has handled ${handled} of ${this.accepted} messages` : undefined
     })
-    return Effect.zipRight(rogues.end, eventually("an abuse ends", Effect.zipRight(this.resend, obstacle)))
+    return Effect.zipRight(this.rogues.end, eventually("an abuse ends", Effect.zipRight(this.resend, obstacle)))
   })
 
-  /** Waits until no partition has moved for longer than it takes to lose a host. */
-  private readonly calm = Effect.suspend(() => {
-    const { others: { store }, stage: { eventually, setting: { options: { lostAfter } } } } = this
-    return eventually(
-      "partitions come to rest",
-      Effect.gen(function*() {
-        const before = store.lateWrites === 0 ? store.epochs.join() : undefined
-        yield* Effect.sleep(1.5 * lostAfter)
-        return store.epochs.join() === before ? undefined : `the epochs are ${store.epochs.join()}`
-      })
-    )
+  /** Sends many messages on the lane of the stuck one, to another actor. */
+  private readonly overtake = Effect.suspend(() => {
+    const placeOf = (id: string) => partitionOf(actorKey(Rogue.name, id), this.scene.stage.setting.partitions)
+    let number = 0
+    while (placeOf(`neighbour ${number}`) !== placeOf("victim")) number++
+    return this.spread({ deed: "count", way: "send", messages: 2 * maxReceipts }, `neighbour ${number}`)
   })
 
-  private spread({ deed, messages, way }: Plan): Effect.Effect<unknown> {
+  private spread({ deed, messages, way }: Plan, to = "victim"): Effect.Effect<unknown> {
     const times = Math.min(messages, 8)
     if (way !== "send") this.target = "source"
     const step = (first: number) =>
       DurableActor.ref(Rogue, "source").pipe(
-        Effect.flatMap(DurableActor.ask(new Spread({ deed, way, to: "victim", first, times }))),
+        Effect.flatMap(DurableActor.ask(new Spread({ deed, way, to, first, times }))),
         Effect.match({ onSuccess: () => "accepted", onFailure: ({ _tag }) => _tag })
       )
     return together(
       Array.from(
         { length: messages / times },
         (_, i) =>
-          Effect.map(this.others.clients.anywhere(step(i * times)), (result) => {
-            const outcome = Option.getOrElse(result, () => "OutcomeUnknown")
+          Effect.map(this.scene.clients.anywhere(step(i * times)), (result) => {
+            const outcome = to === "victim" ? Option.getOrElse(result, () => "OutcomeUnknown") : undefined
             if (outcome === "accepted") {
               this.accepted += times
             }
@@ -105,45 +98,36 @@ export class Siege {
     )
   }
 
-  /** Each bystander sends, runs a job and sets a reminder, at a steady rate. Returns what was refused or late. */
-  private readonly probe: Effect.Effect<ReadonlyArray<string>> = Effect.gen(this, function*() {
-    const { others: { clients }, parts: { calls, history, script }, stage: { now, setting: { tempo } } } = this
-    const bound = 6 * tempo + 500
-    const problems: Array<string> = []
-    const one = (round: number) =>
-      Effect.gen(this, function*() {
-        yield* Effect.sleep(round * tempo)
-        const [operation, since] = [this.probeOf(round), now()]
-        const error = Option.getOrUndefined(yield* clients.anywhere(calls.ask(operation)))
-        if (error !== undefined) return void problems.push(`${describe(operation)}: ${error}`)
-        if (now() - since > bound) problems.push(`${describe(operation)} has taken ${now() - since} ms`)
-        yield* Effect.sleep(bound)
-        const late = script.operations.find((next) =>
-          next.parent === operation && history.executionsOf(next).length === 0
-        )
-        if (late !== undefined) problems.push(`${describe(late)} has not begun ${bound} ms after its step`)
-      })
-    yield* together(Array.from({ length: 9 }, (_, round) => one(round)))
-    return problems
+  /** At three times its capacity, an actor still gives 80 % of that capacity as answers. */
+  private readonly overload: Effect.Effect<void> = Effect.gen(this, function*() {
+    const { rogues: { costMillis }, scene: { clients, stage: { setting: { tempo }, violation } } } = this
+    const capacity = 100
+    let answers = 0
+    const ask = DurableActor.ref(Rogue, "worker").pipe(
+      Effect.flatMap(DurableActor.ask(new Compute(), { timeout: 2 * tempo })),
+      Effect.match({ onSuccess: () => answers++, onFailure: () => {} })
+    )
+    yield* together(
+      Array.from({ length: 3 * capacity }, (_, i) => Effect.delay(clients.anywhere(ask), i * costMillis / 3))
+    )
+    if (answers < 0.8 * capacity) violation("overload is refused early", `${answers} of ${capacity} possible answers`)
   })
 
-  private probeOf(round: number): Operation {
-    const { script } = this.parts
-    const [cell, other] = [script.bystanders[round % 3]!, script.bystanders[(round + 1) % 3]!]
-    const operation = script.plain(cell, "call")
-    const [result, reminded] = [script.plain(cell, "job", operation), script.plain(cell, "reminder", operation)]
-    result.work = { millis: 0, failures: 0, ask: undefined }
-    operation.actions = [
-      { _tag: "Send", next: script.plain(other, "send", operation) },
-      { _tag: "Job", next: result },
-      { _tag: "Remind", name: `probe ${round}`, timing: { kind: "after", millis: 1 }, next: reminded }
-    ]
-    return operation
-  }
+  private readonly cycle: Effect.Effect<void> = Effect.gen(this, function*() {
+    const { clients, probes: { bound }, stage: { draws, now, violation } } = this.scene
+    const [size, since] = [draws.between(2, 4), now()]
+    const chase = Effect.flatMap(DurableActor.ref(Rogue, "ring 0"), DurableActor.ask(new Chase({ size, hop: 0 })))
+    const end = Option.getOrUndefined(
+      yield* clients.anywhere(Effect.catchAll(chase, ({ _tag }) => Effect.succeed(_tag)))
+    )
+    if (end !== "Deadlock" || now() - since > bound) {
+      violation("a cycle of asks fails at once", `${end} after ${now() - since} ms`)
+    }
+  })
 
   /** Stores one message that ends its host, among innocent ones. */
   private readonly poison: Effect.Effect<void> = Effect.gen(this, function*() {
-    const { others: { clients, rogues }, stage: { draws, eventually, setting: { tempo }, violation } } = this
+    const { rogues, scene: { clients, stage: { draws, eventually, setting: { tempo }, violation } } } = this
     const way = draws.pick(["send", "reminder", "job"])
     const obstacle = Effect.map(this.letters, (letters) => {
       if (rogues.deaths > maxDeaths) violation("poison is quarantined", `a ${way} has ended ${rogues.deaths} processes`)
@@ -169,18 +153,14 @@ export class Siege {
   private get letters(): Effect.Effect<ReadonlyArray<DurableActors.DeadLetter>> {
     const all = Stream.runCollect(Stream.filter(DurableActors.deadLetters, ({ type }) => type === Rogue.name))
     return Effect.map(
-      this.others.clients.anywhere(Effect.orElseSucceed(all, () => [])),
+      this.scene.clients.anywhere(Effect.orElseSucceed(all, () => [])),
       (letters) => Option.isSome(letters) ? [...letters.value] : []
     )
   }
 
   private get resend(): Effect.Effect<void> {
-    return Effect.flatMap(
-      this.letters,
-      (letters) =>
-        Effect.forEach(letters, ({ key }) => this.others.clients.anywhere(Effect.ignore(DurableActors.resend(key))), {
-          discard: true
-        })
-    )
+    const one = ({ key }: DurableActors.DeadLetter) =>
+      this.scene.clients.anywhere(Effect.ignore(DurableActors.resend(key)))
+    return Effect.flatMap(this.letters, Effect.forEach(one, { discard: true }))
   }
 }

@@ -1,5 +1,6 @@
 /** The declarations of the well-behaved actors. */
 import * as Effect from "effect/Effect"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Actor from "../../actor/Actor.js"
 import * as Supervision from "../../actor/Supervision.js"
@@ -15,17 +16,32 @@ export class Execute extends Actor.Request("Execute", { payload: fields, success
 export class Forward extends Actor.Message("Forward", { operation: Schema.Int }) {}
 export class Read extends Actor.Request("Read", { success: Schema.Int }) {}
 export class Job extends Actor.Message("Job", fields) {}
+/** A job with options of its own. When it is given up, its actor gets the message that a success would return. */
+export class GuardedJob extends Actor.Message("GuardedJob", fields) {}
 export class Pulse extends Actor.Message("Pulse") {}
 class Wake extends Actor.Message("Wake") {}
 
 const State = Schema.Struct({ last: Schema.Int, padding: Schema.String })
 export type State = typeof State.Type
 
-export const declare = ({ attempts, keptEvents }: Setting) => {
+export const guardedJobs = { concurrency: 1, attempts: 3 }
+
+export const declare = ({ attempts, keptEvents, tempo }: Setting, onGiveUp: (operation: number) => void) => {
   const options = {
     messages: [Execute, Forward, Read],
     private: [Pulse, Wake],
-    jobs: [Job],
+    jobs: [Job, GuardedJob],
+    jobOptions: {
+      GuardedJob: {
+        concurrency: guardedJobs.concurrency,
+        timeout: 2 * tempo,
+        retry: Schedule.addDelay(Schedule.recurs(guardedJobs.attempts - 1), () => tempo / 4),
+        onGiveUp: ({ cause, operation }: GuardedJob) => {
+          onGiveUp(operation)
+          return new Execute({ operation, cause })
+        }
+      }
+    },
     state: State,
     events: Schema.Int,
     keptEvents,

@@ -21,20 +21,24 @@ import { Clients, rareEvents as ofClients } from "./Clients.js"
 import { Cluster } from "./Cluster.js"
 import { Faults, rareEvents as ofFaults } from "./Faults.js"
 import { History } from "./History.js"
+import { incidents, type Scene } from "./incidents.js"
+import { rareEvents as ofJobs } from "./Jobs.js"
 import { judgeCalls, missingCalls } from "./judges/calls.js"
 import { Chains, type Finding } from "./judges/Chains.js"
 import { judgeEffects, missingEffects } from "./judges/effects.js"
+import { misreport } from "./judges/listings.js"
 import { type Calendar, judgeReminders, missingReminders } from "./judges/reminders.js"
-import { type Allowance, excess } from "./judges/size.js"
-import { declare } from "./messages.js"
+import { type Allowance, excess, leftovers } from "./judges/size.js"
+import { declare, guardedJobs } from "./messages.js"
+import { Probes } from "./Probes.js"
 import { Rogues } from "./Rogues.js"
 import { type Cell, nameOf, reminderNames, Script } from "./Script.js"
 import { day, drawSetting, minute, type Setting, type Stage } from "./Setting.js"
 import { rareEvents as ofStore, SharedStore } from "./SharedStore.js"
-import { Siege } from "./Siege.js"
+import { maxReceipts, Siege } from "./Siege.js"
 
 export const durable = {
-  rareEvents: [...ofCalls, ...ofCells, ...ofClients, ...ofFaults, ...ofStore],
+  rareEvents: [...ofCalls, ...ofCells, ...ofClients, ...ofFaults, ...ofJobs, ...ofStore, "a job is given up"],
   perform: (draws: Draws, observations: Observations): Effect.Effect<void, never, Scope.Scope> =>
     Effect.gen(function*() {
       const setting = drawSetting(draws.fork("setting"), observations.allows)
@@ -76,6 +80,7 @@ class Trial {
   private readonly cells: Cells
   private readonly clients: Clients
   private readonly rogues: Rogues
+  private readonly scene: Scene
   private readonly siege: Siege
   private unsubscribe = (): void => {}
 
@@ -87,27 +92,37 @@ class Trial {
     const stage = this.stage = stageOf("trial")
     const store = this.store = new SharedStore(stageOf("store"))
     const faults = this.faults = new Faults(stageOf("faults"), cluster, store)
-    const [history, types, script] = [new History(), declare(stage.setting), new Script(stageOf("script"))]
+    const [history, script] = [new History(), new Script(stageOf("script"))]
+    const types = declare(stage.setting, (id) => {
+      const attempts = history.attempts.get(script.operations[id]!) ?? 0
+      stage.count("a job is given up")
+      if (attempts < guardedJobs.attempts) {
+        stage.violation("a job follows its Schedule", `${id} had ${attempts} attempts`)
+      }
+    })
     const calls = new Calls(stage, history, types)
     const parts = this.parts = { calls, history, script, types, onStep: (node: string) => faults.onStep(node) }
     const clients = this.clients = new Clients(stageOf("clients"), cluster, parts)
     const rogues = this.rogues = new Rogues(stageOf("rogues"), cluster)
     this.cells = new Cells(stageOf("cells"), parts)
-    this.siege = new Siege(stageOf("siege"), parts, { clients, rogues, store })
+    this.scene = { stage: stageOf("scene"), cluster, store, clients, probes: new Probes(stage, parts, clients) }
+    this.siege = new Siege(this.scene, rogues)
   }
 
   /** The run ends after the first phase with a violation. */
   get phases(): ReadonlyArray<Effect.Effect<unknown, never, Scope.Scope>> {
-    const { abuse } = this.stage.setting
+    const { abuse, incident } = this.stage.setting
+    const struck = incident === undefined ? [] : [this.calm(incident), incidents[incident](this.scene), this.settle]
     const besieged = abuse === undefined ? [] : [
+      this.calm(abuse),
       this.siege.begin(abuse),
       // the sends of a rogue hold no row of the others
-      ...abuse === "stuck send" ? [this.rest({ outbox: 1 })] : [],
+      ...abuse === "stuck send" ? [this.rest({ outbox: 1, answers: maxReceipts, counters: 4 })] : [],
       this.siege.end,
       this.settle
     ]
     const idle = this.stage.setting.isLong || this.stage.allows("idle store") ? [this.rest({})] : []
-    return [this.start, this.storm, this.settle, ...besieged, ...idle, this.judge, this.stop]
+    return [this.start, this.storm, this.settle, ...struck, ...besieged, ...idle, this.judge, this.stop]
   }
 
   private readonly start = Effect.suspend(() => {
@@ -127,10 +142,10 @@ class Trial {
 
   private readonly storm = Effect.gen(this, function*() {
     const { clients, faults, stage: { draws, eventually, now, setting: { isLong, tempo }, tell, used } } = this
-    const duration = tempo * draws.between(20, 40)
+    const duration = tempo * draws.between(15, 30)
     if (isLong) used("days")
     else yield* this.subscribe // each subscriber polls every few seconds
-    const load = yield* Effect.forkScoped(clients.load(draws.between(60, 140), duration))
+    const load = yield* Effect.forkScoped(clients.load(draws.size(30, 120), duration))
     const tidying = yield* Effect.forkScoped(Effect.forever(Effect.delay(clients.tidy, 5 * tempo)))
     yield* faults.inject(duration)
     this.healing.at = now()
@@ -139,6 +154,22 @@ class Trial {
     Fibers.interrupt(tidying)
     yield* eventually("calls end", Effect.as(Fibers.exitOf(load), undefined))
   })
+
+  /** Waits until no partition has moved for longer than it takes to lose a host, and announces what follows. */
+  private calm(next: string): Effect.Effect<void> {
+    const { stage: { eventually, setting: { options: { lostAfter } }, tell, used }, store } = this
+    const movement = Effect.gen(function*() {
+      const before = store.lateWrites === 0 ? store.epochs.join() : undefined
+      yield* Effect.sleep(1.5 * lostAfter)
+      return store.epochs.join() === before ? undefined : `the epochs are ${store.epochs.join()}`
+    })
+    // a host that is alone keeps a false time for a minute
+    const doubt = Effect.suspend(() => Effect.sleep(this.faults.hasMisled ? 1.1 * minute : 0))
+    return Effect.map(Effect.zipRight(doubt, eventually("partitions come to rest", movement)), () => {
+      used(next)
+      tell(`the cluster is calm, and now has: ${next}`)
+    })
+  }
 
   /** Returns the chains of all actors, or why a state could not be read. */
   private readonly chains: Effect.Effect<Chains | string> = Effect.gen(this, function*() {
@@ -188,11 +219,14 @@ class Trial {
 
   /** Cancels the reminders of the script, and leaves the cluster alone until its store has shrunk. */
   private rest(allowance: Allowance): Effect.Effect<void, never, Scope.Scope> {
-    const { clients, parts: { calls, script }, stage, store } = this
+    const { clients, parts: { calls, script, types }, stage, store } = this
     const cancel = (cell: Cell) =>
       Effect.suspend(() => {
         const operation = script.plain(cell, "call")
-        operation.actions = reminderNames.map((name) => ({ _tag: "Cancel", name }))
+        operation.actions = [
+          { _tag: "Ask", next: script.plain(script.bystanders[0]!, "ask", operation) },
+          ...reminderNames.map((name) => ({ _tag: "Cancel", name } as const))
+        ]
         return Effect.map(clients.anywhere(calls.ask(operation)), Option.getOrElse(() => "its caller has ended"))
       })
     return Effect.gen(this, function*() {
@@ -200,12 +234,25 @@ class Trial {
         yield* this.subscribe
         yield* this.settle
       }
+      const [epochs, earlier] = [store.epochs.join(), new Set(store.keysOf("keys"))]
       for (const cell of script.cells) yield* stage.eventually("actors answer", cancel(cell))
       let chains: Chains | undefined
       yield* this.until((found) => (chains = found, []))
       const property = `the store shrinks${allowance["outbox"] === undefined ? "" : " beside a stuck send"}`
       this.unsubscribe()
-      yield* stage.eventually(property, Effect.sync(() => chains && excess(stage, store, chains, allowance)))
+      yield* stage.eventually(
+        property,
+        Effect.sync(() => chains && excess(stage, store, chains, allowance, this.faults.hasMisled))
+      )
+      const automatic = () =>
+        store.epochs.join() === epochs ? store.keysOf("keys").find((key) => !earlier.has(key)) : undefined
+      if (stage.setting.isPatient) yield* stage.eventually("automatic keys go", Effect.sync(automatic))
+      for (const node of this.cluster.names) {
+        const left = this.cluster.at(node, leftovers(stage, allowance))
+        yield* stage.eventually("a node forgets its work", Effect.map(left, Option.getOrUndefined))
+      }
+      const listings = Effect.suspend(() => chains === undefined ? Effect.succeed(undefined) : misreport(chains, types))
+      yield* stage.eventually("listings are exact", Effect.map(clients.anywhere(listings), Option.getOrUndefined))
     })
   }
 

@@ -40,7 +40,10 @@ const idsOf = (executions: ReadonlyArray<Execution>): string => executions.map((
 function* judgeKey(chains: Chains, key: string, calls: ReadonlyArray<Call>, lifetime: number): Iterable<Finding> {
   const operations = [...new Set(calls.map(({ operation }) => operation))]
   if (hasRepeatedAncestor(chains, operations[0]!)) return
-  const failures = calls.flatMap(({ answer, outcome }) => outcome === "failure" && answer ? answer : [])
+  // an automatic key keeps no call that has changed nothing
+  const failures = calls.flatMap(({ answer, operation, outcome }) =>
+    outcome === "failure" && operation.way !== "ask" && answer ? answer : []
+  )
   const outcomes = [...new Set([...operations.flatMap((operation) => chains.of(operation)), ...failures])]
     .sort((a, b) => a.id - b.id)
   // a dead letter has used its key before it is executed

@@ -12,13 +12,44 @@ const messagesOf = ({ operation }: Execution): ReadonlyArray<Operation> =>
     action._tag === "Send" || action._tag === "Job" || action._tag === "Delete" ? action.next : []
   )
 
+/** Yields each job of a chain that a later action has cancelled or replaced, its execution, and that of the action. */
+function* cancellations(
+  chain: ReadonlyArray<Execution>
+): Iterable<readonly [next: Operation, start: Execution, end: Execution]> {
+  const named = new Map<string, readonly [Operation, Execution]>()
+  for (const execution of chain) {
+    for (const action of execution.operation.actions) {
+      if ((action._tag !== "Job" && action._tag !== "CancelJob") || action.name === undefined) continue
+      const earlier = named.get(action.name)
+      if (earlier !== undefined) yield [...earlier, execution]
+      if (action._tag === "Job") named.set(action.name, [action.next, execution])
+      else named.delete(action.name)
+    }
+  }
+}
+
+/** A cancelled job has a result only if it had ended before. */
+function* judgeCancellations(chains: Chains, chain: ReadonlyArray<Execution>): Iterable<Finding> {
+  const { dead, successes } = chains.history
+  for (const [next, start, end] of cancellations(chain)) {
+    if (arrivalsOf(chains, next, start).length === 0 || dead.has(next) || next.work?.isGuarded === true) continue
+    if (start === end || (successes.get(next) ?? Infinity) > end.actedAt) {
+      yield ["a cancelled job has no result", `execution ${end.id} has cancelled the job for ${describe(next)}`]
+    }
+  }
+}
+
 const arrivalsOf = (chains: Chains, next: Operation, { id }: Execution): ReadonlyArray<Execution> =>
   chains.of(next).filter(({ cause }) => cause === id)
 
 export function* missingEffects(chains: Chains): Iterable<Finding> {
-  for (const execution of [...chains.byCell.values()].flat()) {
+  const all = [...chains.byCell.values()]
+  const cancelled = new Set(all.flatMap((chain) => Array.from(cancellations(chain), ([next]) => next)))
+  for (const execution of all.flat()) {
     for (const next of messagesOf(execution)) {
-      if (arrivalsOf(chains, next, execution).length > 0 || chains.history.discarded.has(next)) continue
+      if (arrivalsOf(chains, next, execution).length > 0 || chains.history.discarded.has(next) || cancelled.has(next)) {
+        continue
+      }
       yield ["exactly once", `${describe(next)} from execution ${execution.id} has not arrived`]
     }
   }
@@ -39,6 +70,7 @@ export function* judgeEffects(chains: Chains): Iterable<Finding> {
       if (twin !== undefined) yield ["at most once", `${describe(operation)} has the executions ${twin.id} and ${id}`]
     }
     yield* judgeOrder(chains, chain)
+    yield* judgeCancellations(chains, chain)
     yield* judgeEvents(chains, cell)
   }
 }

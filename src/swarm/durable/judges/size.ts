@@ -1,4 +1,6 @@
-/** The law of an idle store: it returns to the size of its states. */
+/** The laws of an idle cluster: the store returns to the size of its states, and the nodes forget their work. */
+import * as Effect from "effect/Effect"
+import { DurableActors } from "../../../durable/DurableActors.js"
 import { ownedTables } from "../../../protocols/durable-actors/Rows.js"
 import { isDeletion } from "../Script.js"
 import type { Stage } from "../Setting.js"
@@ -10,11 +12,19 @@ import { eventsOf } from "./effects.js"
 export type Allowance = Readonly<Partial<Record<string, number>>>
 
 /** Returns the first table that has more rows than the actors need. */
-export const excess = (stage: Stage, store: SharedStore, chains: Chains, abuse: Allowance): string | undefined => {
-  const { hosts, isLong, keptEvents, options: { keyLifetime }, partitions, tempo } = stage.setting
+export const excess = (
+  stage: Stage,
+  store: SharedStore,
+  chains: Chains,
+  abuse: Allowance,
+  wasMisled: boolean
+): string | undefined => {
+  const { hosts, isLong, isPatient, keptEvents, options: { keyLifetime }, partitions, tempo } = stage.setting
+  // a deletion sets a reminder that removes the events after a minute. It keeps the time that a wrong clock has given it
+  const isPurged = isPatient && !wasMisled
   const cells = [...chains.byCell]
   const events = cells.map(([cell, chain]) => {
-    const isGone = chain.at(-1)?.operation.actions.some(isDeletion) === true
+    const isGone = isPurged && chain.at(-1)?.operation.actions.some(isDeletion) === true
     return isGone ? 0 : Math.min(keptEvents, eventsOf(chains, cell).length)
   })
   const keys = isLong || keyLifetime <= 60 * tempo ? 0 : lastingKeys(chains)
@@ -25,11 +35,10 @@ export const excess = (stage: Stage, store: SharedStore, chains: Chains, abuse: 
     expiry: keys,
     keys,
     members: hosts.length + 2,
-    // a deletion leaves a reminder for a minute, which removes the events
-    reminders:
-      cells.filter(([cell, chain]) =>
-        cell.type === "Sentinel" || chain.some(({ operation }) => operation.actions.some(isDeletion))
-      ).length
+    reminders: cells.reduce((sum, [cell, chain]) => {
+      const wasDeleted = chain.some(({ operation }) => operation.actions.some(isDeletion))
+      return sum + (cell.type === "Sentinel" ? 1 : wasDeleted && !isPurged ? 2 : 0)
+    }, 0)
   }
   for (const table of [...ownedTables, "members"] as const) {
     const [rows, most] = [store.keysOf(table), (needed[table] ?? 0) + (abuse[table] ?? 0)]
@@ -38,4 +47,19 @@ export const excess = (stage: Stage, store: SharedStore, chains: Chains, abuse: 
   return undefined
 }
 
+/** Returns what a node still keeps in memory. */
+export const leftovers = (
+  { setting: { options: { maxAwakeActors = Infinity, sleepAfter } } }: Stage,
+  abuse: Allowance
+): Effect.Effect<string | undefined, never, DurableActors> =>
+  Effect.map(DurableActors, (node) => {
+    const { awake, calls, jobs, sends } = node.figures()
+    const stuck = abuse["outbox"] ?? 0
+    // the two sentinels may be awake for their reminders
+    const mayBeAwake = 2 + stuck + (sleepAfter === undefined ? maxAwakeActors : 0)
+    const isIdle = calls + jobs === 0 && sends <= stuck && awake <= mayBeAwake
+    return isIdle ? undefined : `${awake} actors are awake, with ${calls} calls, ${sends} sends and ${jobs} jobs`
+  })
+
+/** An automatic key may stay too, if its caller has failed or its host was lost. */
 const lastingKeys = ({ history }: Chains): number => new Set(history.calls.flatMap(({ key }) => key ?? [])).size
