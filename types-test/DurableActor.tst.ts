@@ -3,6 +3,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import type * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
+import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
 import * as Actor from "synod/actor/Actor"
 import type { ActorStore } from "synod/durable/ActorStore"
@@ -44,4 +45,44 @@ test("a state is not an Effect, because a handler that returns it would be run",
   expect(DurableActor.make).type.not.toBeCallableWith("x", { messages: [Add], state, initial })
   const inField = { state: Schema.Struct({ found: state }), initial: () => ({ found: initial() }) }
   expect(DurableActor.make).type.toBeCallableWith("x", { messages: [Add], ...inField })
+})
+
+test("execute accepts the public messages, and has the errors of an ask and no answer", () => {
+  type Errors = DurableActor.Refused | DurableActor.StepFailed | DurableActor.OutcomeUnknown
+  const mailbox = {} as DurableActor.Ref<Mail>
+  expect(DurableActor.execute(ref, new Add({ by: 1 }))).type.toBe<Effect.Effect<void, string | Errors>>()
+  expect(DurableActor.execute(new Mail({ text: "" }), { key: "k" })(mailbox)).type.toBe<Effect.Effect<void, Errors>>()
+  expect(DurableActor.execute).type.not.toBeCallableWith(ref, new Hidden())
+})
+
+test("jobOptions has the tags of the jobs, and onGiveUp turns that job into a message of the actor", () => {
+  const withJobs = { ...options, jobs: [Mail], stepTimeout: "1 second" } as const
+  DurableActor.make("x", {
+    ...withJobs,
+    jobOptions: {
+      Mail: {
+        concurrency: 2,
+        timeout: "1 minute",
+        retry: Schedule.recurs(3),
+        onGiveUp: (job, cause) => {
+          expect(job).type.toBe<Mail>()
+          expect(cause).type.toBe<string>()
+          return new Hidden()
+        }
+      }
+    }
+  })
+  expect(DurableActor.make).type.toBeCallableWith("x", { ...withJobs, jobOptions: { Mail: {} } })
+  expect(DurableActor.make).type.not.toBeCallableWith("x", { ...withJobs, jobOptions: { Add: {} } })
+  const onGiveUp = (job: Mail) => job
+  expect(DurableActor.make).type.not.toBeCallableWith("x", { ...withJobs, jobOptions: { Mail: { onGiveUp } } })
+  const retry = Schedule.mapEffect(Schedule.forever, () => Rates)
+  expect(DurableActor.make).type.not.toBeCallableWith("x", { ...withJobs, jobOptions: { Mail: { retry } } })
+})
+
+test("self runs only the declared jobs, with or without a name", () => {
+  const self = {} as DurableActor.Self<Add, never, Mail>
+  expect(self.run).type.toBeCallableWith(new Mail({ text: "" }), { name: "welcome" })
+  expect(self.run).type.not.toBeCallableWith(new Hidden(), { name: "welcome" })
+  expect(self.cancelJob).type.toBe<(name: string) => void>()
 })

@@ -1,0 +1,63 @@
+import { Effect } from "effect"
+import { expect } from "vitest"
+import { call, message, notes, puppet, story, work } from "./stage.js"
+
+const Bank = puppet("Bank", { slow: (_, text) => Effect.as(Effect.sleep(1_500), text) })
+const starts = { handler: (script) => script, job: (script) => `run ${script}` }
+const run = (self, script) => self.run(work(script))
+
+for (const [place, start] of Object.entries(starts)) {
+  story(`Effect.retry in a ${place} repeats a call whose outcome is unknown with the same key`, function*({ host }) {
+    let attempts = 0
+    const pay = Effect.suspend(() => (attempts++, call(Bank, "x", "slow paid", { timeout: 1_000 })))
+    const Shop = puppet("Shop", { run, pay: () => Effect.orDie(Effect.retry(pay, { times: 5 })) })
+    const a = yield* host("a", [Shop, Bank])
+    yield* Effect.zipRight(a.run(call(Shop, "x", start("pay"))), Effect.sleep(5_000))
+    expect(attempts).toBe(2)
+    expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([["paid"], ["paid"]])
+  })
+
+  story(`a ${place} that repeats an answered call makes a new one`, function*({ host }) {
+    const Shop = puppet("Shop", { run, pay: () => Effect.replicateEffect(call(Bank, "x", "note paid"), 2) })
+    const a = yield* host("a", [Shop, Bank])
+    yield* Effect.zipRight(a.run(call(Shop, "x", start("pay"))), Effect.sleep(500))
+    expect(yield* a.run(notes(Bank, "x"))).toEqual(["paid", "paid"])
+  })
+
+  story(`the automatic keys of a ${place} go long before those of users`, function*({ host, keys }) {
+    const Shop = puppet("Shop", { run, pay: () => call(Bank, "x", "note paid") })
+    const a = yield* host("a", [Shop, Bank], { sessionLifetime: 10_000, lostAfter: 20_000 })
+    yield* a.run(Effect.all([call(Shop, "x", start("pay")), call(Bank, "x", "note own", { key: "k" })]))
+    expect(yield* Effect.delay(keys("keys"), 60_000)).toHaveLength(2)
+    yield* Effect.sleep(60_000)
+    expect([(yield* keys("keys")).length, (yield* keys("expiry")).length]).toEqual([1, 1])
+    yield* a.run(call(Bank, "x", "note own", { key: "k" }))
+    expect(yield* a.run(notes(Bank, "x"))).toHaveLength(2)
+  })
+}
+
+story("a call that Effect.timeout has interrupted is repeated with the same key", function*({ host }) {
+  const pay = Effect.timeout(call(Bank, "x", "slow paid"), 1_000)
+  const Shop = puppet("Shop", { pay: () => Effect.orDie(Effect.retry(pay, { times: 5 })) })
+  const a = yield* host("a", [Shop, Bank])
+  expect(yield* a.run(call(Shop, "x", "pay"))).toBe("paid")
+  expect(yield* Effect.delay(a.run(notes(Bank, "x")), 5_000)).toEqual(["paid"])
+})
+
+story("another message after an unknown outcome gets a key of its own", function*({ host }) {
+  const first = Effect.ignore(call(Bank, "x", "slow first", { timeout: 1_000 }))
+  const Shop = puppet("Shop", { pay: () => Effect.zipRight(first, call(Bank, "x", "slow second")) })
+  const a = yield* host("a", [Shop, Bank])
+  expect(yield* a.run(call(Shop, "x", "pay"))).toBe("second")
+})
+
+story("the automatic key of a step that has not ended stays", function*({ host }) {
+  let runs = 0
+  const Shop = puppet("Shop", {
+    send: (self) => self.send(Shop, "y", message("pay")),
+    pay: () => Effect.tap(call(Bank, "x", "note paid"), () => ++runs === 1 ? Effect.never : Effect.void)
+  })
+  const a = yield* host("a", [Shop, Bank], { sessionLifetime: 10_000, lostAfter: 20_000 })
+  yield* Effect.all([a.run(call(Shop, "x", "send")), Effect.sleep(150_000), a.stop, a.restart(), Effect.sleep(30_000)])
+  expect(yield* a.run(Effect.all([notes(Shop, "y"), notes(Bank, "x")]))).toEqual([["paid"], ["paid"]])
+})

@@ -1,0 +1,111 @@
+import { Effect } from "effect"
+import { describe, expect } from "vitest"
+import { call, mail, message, notes, outcomeOf, puppet, range, story, together, work } from "./stage.js"
+
+describe("the outbox", () => {
+  const begin = function*(host) {
+    const Sink = puppet("Sink")
+    const Source = puppet("Source", {
+      send: (self, to) => self.send(Sink, to, message(to.startsWith("hung") ? "hang" : "note sent")),
+      run: (self) => self.run(work("hang"))
+    })
+    const a = yield* host("a", [Source, Sink], { maxOutboxBytes: 50_000, handoverTimeout: 1 })
+    /** Makes calls until one fails, and gives that failure. */
+    const fill = (next) => Effect.flip(a.run(Effect.forEach(range(200), (n) => call(Source, ...next(n)))))
+    const expectRoom = Effect.gen(function*() {
+      yield* a.run(call(Source, "good", "send healthy"))
+      expect(yield* Effect.delay(a.run(notes(Sink, "healthy")), 100)).toEqual(["sent"])
+    })
+    return { expectRoom, fill }
+  }
+  const cases = {
+    "one hung receiver": [(n) => [`${n}`, "send hung"], /the sends to Sink "hung"/],
+    "one sender": [(n) => ["greedy", `send hung${n}`], /the sends and jobs of Source "greedy"/],
+    "one class of jobs": [(n) => [`${n}`, "run"], /the jobs Work of Source/]
+  }
+  for (const [name, [next, culprit]] of Object.entries(cases)) {
+    story(`refuses ${name} by name, and keeps room for the others`, function*({ host }) {
+      const { expectRoom, fill } = yield* begin(host)
+      expect(yield* fill(next)).toMatchObject({ reason: "OutboxFull", detail: expect.stringMatching(culprit) })
+      yield* expectRoom
+    })
+  }
+
+  story("refuses the sends to one type by name, and keeps room for other types", function*({ host }) {
+    const Hung = puppet("Hung")
+    const Source = puppet("Source", {
+      send: (self) => self.send(Hung, self.id, message("hang")),
+      own: (self) => self.send(Source, "other", message("pass"))
+    })
+    const a = yield* host("a", [Source, Hung], { maxOutboxBytes: 50_000 })
+    const error = yield* Effect.flip(a.run(Effect.forEach(range(200), (n) => call(Source, `${n}`, "send"))))
+    expect(error.detail).toMatch(/the sends to actors of Hung/)
+    expect(yield* a.run(outcomeOf(call(Source, "good", "own")))).toBe("")
+  })
+})
+
+describe("jobs that hang", () => {
+  const begin = function*(host) {
+    const running = []
+    const scripts = {
+      stall: ({ id }) => (running.push(id), Effect.never),
+      flood: (self, count) => range(Number(count)).forEach(() => self.run(work("stall"))),
+      work: (self) => self.run(work("note worked")),
+      mail: (self) => self.run(mail("note mailed"))
+    }
+    const [Bad, Good] = [puppet("Bad", scripts), puppet("Good", scripts)]
+    const a = yield* host("a", [Bad, Good])
+    const notesAfter = (type, id, script) =>
+      a.run(Effect.zipRight(call(type, id, script), Effect.delay(notes(type, id), 100)))
+    return { a, Bad, Good, notesAfter, running }
+  }
+
+  story("in many actors leave places to other classes and types", function*({ host }) {
+    const { Bad, Good, a, notesAfter, running } = yield* begin(host)
+    yield* a.run(together(range(100), (n) => call(Bad, `${n}`, "flood 1")))
+    expect(yield* notesAfter(Bad, "x", "mail")).toEqual(["mailed"])
+    expect(yield* notesAfter(Good, "x", "work")).toEqual(["worked"])
+    expect(running.length).toBeGreaterThanOrEqual(48)
+    expect(running.length).toBeLessThan(64)
+  })
+
+  story("in one actor leave places to the other actors of their class", function*({ host }) {
+    const { Bad, a, notesAfter } = yield* begin(host)
+    yield* Effect.zipRight(a.run(call(Bad, "greedy", "flood 100")), Effect.sleep(100))
+    expect(yield* notesAfter(Bad, "x", "work")).toEqual(["worked"])
+  })
+})
+
+story("the actors of a class of jobs get its places in turns", function*({ host }) {
+  const order = []
+  const Shop = puppet("Shop", {
+    take: ({ id }) => (order.push(id), Effect.sleep(100)),
+    run: (self, count) => range(Number(count)).forEach(() => self.run(work("take")))
+  }, { jobOptions: { Work: { concurrency: 1 } } })
+  const a = yield* host("a", [Shop])
+  yield* a.run(Effect.zipRight(call(Shop, "a", "run 6"), call(Shop, "b", "run 2")))
+  yield* Effect.sleep(1_000)
+  expect(order.join("")).toBe("aababaaa")
+})
+
+story("a backlog of reminders keeps to the rate, and does not delay another type", function*({ host }) {
+  const fired = { Many: 0, Few: 0 }
+  const typeOf = (name) =>
+    puppet(name, {
+      plan: (self, words) => {
+        const [count, after] = words.split(" ").map(Number)
+        for (const n of range(count)) self.remind(`${n}`, { after }, message("fire"))
+      },
+      fire: () => fired[name]++
+    })
+  const [Many, Few] = [typeOf("Many"), typeOf("Few")]
+  const a = yield* host("a", [Many, Few], { maxRemindersPerSecond: 100 })
+  yield* a.run(
+    together(range(8), (n) => Effect.all([call(Many, `${n}`, "plan 80 1000"), call(Few, `${n}`, "plan 2 2000")]))
+  )
+  yield* Effect.sleep(3_000)
+  expect(fired.Few).toBe(16)
+  expect(fired.Many + fired.Few).toBeLessThanOrEqual(220)
+  yield* Effect.sleep(6_000)
+  expect(fired).toEqual({ Many: 640, Few: 16 })
+})

@@ -1,0 +1,99 @@
+import { Clock, Effect } from "effect"
+import { describe, expect } from "vitest"
+import { call, notes, outcomeOf, puppet, range, story, together, work } from "./stage.js"
+
+/** `pass a b` asks a, which asks b. The answer is that of the last actor, or the reason why it has none. */
+const relay = (wrap = (effect) => effect) => {
+  const Relay = puppet("Relay", {
+    pass: (_, path) => {
+      const [next, ...rest] = path.split(" ")
+      return next === "" ? "end" : Effect.delay(outcomeOf(wrap(call(Relay, next, `pass ${rest.join(" ")}`))), 50)
+    }
+  })
+  return Relay
+}
+
+const within = (millis, effect) =>
+  Effect.gen(function*() {
+    const begin = yield* Clock.currentTimeMillis
+    const result = yield* effect
+    expect((yield* Clock.currentTimeMillis) - begin).toBeLessThan(millis)
+    return result
+  })
+
+for (const hosts of ["a", "abc"]) {
+  describe(`a cycle of asks on ${hosts.length === 1 ? "one host" : "three hosts"}`, () => {
+    const begin = function*(host, type) {
+      const [a] = yield* Effect.forEach(hosts, (name) => host(name, [type]))
+      return yield* Effect.as(Effect.sleep(2_000), a)
+    }
+
+    story("fails at once at the call that closes it", function*({ host, logged }) {
+      const Relay = relay()
+      const a = yield* begin(host, Relay)
+      expect(yield* within(400, a.run(call(Relay, "1", "pass 2 3 4 1")))).toBe("Deadlock")
+      expect(logged(/Relay "1" waits for the step that calls it with Ask/)).toHaveLength(1)
+      expect(yield* a.run(call(Relay, "1", "pass 2 3 4"))).toBe("end")
+    })
+
+    for (const size of [2, 4]) {
+      story(`fails if ${size} actors close it at the same time`, function*({ host }) {
+        const Relay = relay()
+        const a = yield* begin(host, Relay)
+        const calls = together(range(size), (n) => call(Relay, `${n}`, `pass ${(n + 1) % size}`))
+        const answers = yield* within(4_000, a.run(calls))
+        expect(answers).toContain("Deadlock")
+        expect(answers.filter((answer) => answer !== "Deadlock" && answer !== "end")).toEqual([])
+      }, { seeds: 3 })
+    }
+
+    story("fails also under Effect.timeout", function*({ host }) {
+      const Relay = relay(Effect.timeout(10_000))
+      const a = yield* begin(host, Relay)
+      expect(yield* within(4_000, a.run(call(Relay, "1", "pass 2 3 1")))).toBe("Deadlock")
+    })
+  })
+}
+
+describe("there is no cycle", () => {
+  story("if many actors wait for one slow actor", function*({ host }) {
+    const Relay = puppet("Relay", {
+      slow: () => Effect.as(Effect.delay(outcomeOf(call(Relay, "last", "pass")), 2_000), "end"),
+      ask: () => outcomeOf(call(Relay, "hub", "slow"))
+    })
+    const a = yield* host("a", [Relay])
+    expect(yield* a.run(together(range(4), (n) => call(Relay, `${n}`, "ask")))).toEqual(Array(4).fill("end"))
+  })
+
+  const backgrounds = {
+    "a fiber in the Scope of a long step": [Effect.forkScoped, 3_000],
+    "a daemon of a short step": [Effect.forkDaemon, 500]
+  }
+  for (const [name, [fork, millis]] of Object.entries(backgrounds)) {
+    for (const words of ["note back", "back"]) {
+      story(`if ${name} asks its actor ${words === "back" ? "through another" : "directly"}`, function*({ host }) {
+        const answers = []
+        const Relay = puppet("Relay", {
+          start: () => {
+            const ask = outcomeOf(call(Relay, words === "back" ? "y" : "x", words))
+            return Effect.zipRight(fork(Effect.map(ask, (answer) => answers.push(answer))), Effect.sleep(millis))
+          },
+          back: () => outcomeOf(call(Relay, "x", "note back"))
+        })
+        const a = yield* host("a", [Relay])
+        yield* Effect.zipRight(a.run(call(Relay, "x", "start")), Effect.sleep(1_000))
+        expect(answers).toEqual(["back"])
+      })
+    }
+  }
+
+  story("if a job asks its actor", function*({ host }) {
+    const Relay = puppet("Relay", {
+      run: (self) => self.run(work("back")),
+      back: () => outcomeOf(call(Relay, "x", "note back"))
+    })
+    const a = yield* host("a", [Relay])
+    yield* a.run(call(Relay, "x", "run"))
+    expect(yield* Effect.delay(a.run(notes(Relay, "x")), 500)).toEqual(["back", "back"])
+  })
+})

@@ -1,0 +1,147 @@
+import { Clock, Effect, Schedule } from "effect"
+import { describe, expect } from "vitest"
+import { call, deadLetters, mail, message, notes, outcomeOf, puppet, range, story, together, work } from "./stage.js"
+
+const shop = (scripts, options = {}) =>
+  puppet("Shop", {
+    run: (self, words) => self.run(work(words)),
+    mail: (self, words) => self.run(mail(words)),
+    ...scripts
+  }, { jobOptions: { Work: options } })
+
+/** A job that fails, and the seconds at which it has begun. */
+const failing = () => {
+  const seconds = []
+  const fail = () =>
+    Effect.flatMap(Clock.currentTimeMillis, (now) => (seconds.push(Math.floor(now / 1_000)), Effect.fail("no luck")))
+  return { fail, seconds }
+}
+
+describe("a class of jobs", () => {
+  story("keeps to its concurrency, which does not bind another class", function*({ host }) {
+    const [running, most] = [{ work: 0, mail: 0 }, { work: 0, mail: 0 }]
+    const take = (_, kind) => {
+      most[kind] = Math.max(most[kind], ++running[kind])
+      return Effect.map(Effect.sleep(500), () => (running[kind]--, kind))
+    }
+    const Shop = shop({ take }, { concurrency: 2 })
+    const a = yield* host("a", [Shop])
+    yield* a.run(
+      together(range(6), () => Effect.all([call(Shop, "x", "run take work"), call(Shop, "x", "mail take mail")]))
+    )
+    expect(yield* Effect.delay(a.run(notes(Shop, "x")), 2_000)).toHaveLength(12)
+    expect(most).toEqual({ work: 2, mail: 6 })
+  })
+
+  story("interrupts an attempt at its timeout, and tries again with the same key", function*({ host, logged }) {
+    const keys = []
+    const Shop = shop({ once: ({ key }) => keys.push(key) === 1 ? Effect.never : "done" }, { timeout: 1_000 })
+    const a = yield* host("a", [Shop])
+    yield* a.run(call(Shop, "x", "run once"))
+    expect(yield* Effect.delay(a.run(notes(Shop, "x")), 2_000)).toEqual(["done"])
+    expect(keys).toEqual([keys[0], keys[0]])
+    expect(logged(/attempt 1 of the job Work of Shop "x" has failed: .*1000 ms \(timeout\)/)).toHaveLength(1)
+  })
+
+  story("follows its Schedule, and then becomes a dead letter", function*({ host }) {
+    const { fail, seconds } = failing()
+    const Shop = shop({ fail }, { retry: Schedule.intersect(Schedule.exponential(1_000), Schedule.recurs(3)) })
+    const a = yield* host("a", [Shop])
+    yield* Effect.zipRight(a.run(call(Shop, "x", "run fail")), Effect.sleep(20_000))
+    expect(seconds).toEqual([0, 1, 3, 7])
+    expect(yield* a.run(deadLetters)).toMatchObject([{ tag: "Work", cause: "no luck" }])
+  })
+
+  story("gives the error to its Schedule", function*({ host }) {
+    const errors = []
+    const retry = Schedule.recurs(1).pipe(Schedule.tapInput((error) => Effect.sync(() => errors.push(error))))
+    const Shop = shop(failing(), { retry })
+    yield* Effect.zipRight((yield* host("a", [Shop])).run(call(Shop, "x", "run fail")), Effect.sleep(1_000))
+    expect(errors).toEqual(["no luck", "no luck"])
+  })
+
+  story("with onGiveUp tells its actor once, and leaves no row", function*({ host, keys }) {
+    const onGiveUp = ({ text }, cause) => message(`note ${text}: ${cause}`)
+    const Shop = shop(failing(), { onGiveUp })
+    const a = yield* host("a", [Shop], { maxJobAttempts: 3 })
+    yield* a.run(call(Shop, "x", "run fail order"))
+    expect(yield* Effect.delay(a.run(notes(Shop, "x")), 3_000)).toEqual(["order: no luck"])
+    expect([yield* keys("jobs"), yield* keys("dead_letters")]).toEqual([[], []])
+    expect((yield* keys("counters")).filter((key) => key.startsWith("~failures"))).toEqual([])
+  })
+
+  story("whose onGiveUp throws becomes a dead letter", function*({ host }) {
+    const Shop = shop(failing(), { onGiveUp: () => JSON.parse("{") })
+    const a = yield* host("a", [Shop], { maxJobAttempts: 1 })
+    yield* a.run(call(Shop, "x", "run fail"))
+    expect(yield* Effect.delay(a.run(deadLetters), 100)).toMatchObject([{ tag: "Work", cause: "no luck" }])
+  }, { crashes: true })
+})
+
+describe("the failures of a job count across owners", () => {
+  const limits = {
+    maxJobAttempts: [{}, { maxJobAttempts: 6 }],
+    "a Schedule": [{ retry: Schedule.intersect(Schedule.spaced(1_000), Schedule.recurs(5)) }, {}]
+  }
+  for (const [name, [ofClass, ofLayer]] of Object.entries(limits)) {
+    story(`for ${name}`, function*({ host }) {
+      const { fail, seconds } = failing()
+      const Shop = shop({ fail }, ofClass)
+      const a = yield* host("a", [Shop], ofLayer)
+      yield* a.run(call(Shop, "x", "run fail"))
+      yield* Effect.zipRight(Effect.delay(a.stop, 1_200), a.restart())
+      yield* Effect.zipRight(Effect.delay(a.kill, 500), a.restart())
+      expect(yield* Effect.delay(a.run(deadLetters), 15_000)).toHaveLength(1)
+      expect(seconds).toHaveLength(6)
+    })
+  }
+})
+
+describe("a job with a name", () => {
+  const begin = function*(host, options?) {
+    const events = []
+    const Shop = shop({
+      take: (_, text) =>
+        Effect.as(Effect.sleep(2_000), text).pipe(
+          Effect.onInterrupt(() => Effect.sync(() => events.push(`stop ${text}`)))
+        ),
+      start: (self, text) => self.run(work(`take ${text}`), { name: "a/b" }),
+      cancel: (self) => self.cancelJob("a/b"),
+      both: (self) => (self.run(work("take never"), { name: "a/b" }), self.cancelJob("a/b")),
+      regret: (self) => (self.cancelJob("a/b"), Effect.fail("regret"))
+    }, options)
+    const a = yield* host("a", [Shop], { handoverTimeout: 1 })
+    const perform = (words, id = "x") => Effect.zipRight(a.run(outcomeOf(call(Shop, id, words))), Effect.sleep(100))
+    return { a, events, perform, results: Effect.delay(a.run(notes(Shop, "x")), 5_000) }
+  }
+
+  story("is interrupted by cancelJob, and leaves no row", function*({ host, keys }) {
+    const { events, perform, results } = yield* begin(host)
+    yield* Effect.forEach(["start first", "cancel", "both"], (words) => perform(words))
+    expect([events, yield* keys("jobs"), yield* results]).toEqual([["stop first"], [], []])
+  })
+
+  story("replaces one of the same name and actor", function*({ host }) {
+    const { events, perform, results } = yield* begin(host)
+    yield* Effect.all([perform("start first"), perform("start second"), perform("start other", "y")])
+    expect([yield* results, events]).toEqual([["second"], ["stop first"]])
+  })
+
+  story("is not cancelled by a step that fails", function*({ host }) {
+    const { perform, results } = yield* begin(host)
+    yield* Effect.all([perform("start first"), perform("regret")])
+    expect(yield* results).toEqual(["first"])
+  })
+
+  story("can be cancelled while it waits for a place", function*({ host }) {
+    const { events, perform, results } = yield* begin(host, { concurrency: 1 })
+    yield* Effect.forEach(["run take first", "start second", "run take third", "cancel"], (words) => perform(words))
+    expect([yield* results, events]).toEqual([["first", "third"], []])
+  })
+
+  story("can be cancelled at the next owner", function*({ host, keys }) {
+    const { a, perform, results } = yield* begin(host)
+    yield* Effect.all([perform("start first"), a.stop, a.restart(), perform("cancel")])
+    expect([yield* results, yield* keys("jobs")]).toEqual([[], []])
+  })
+})

@@ -1,0 +1,69 @@
+import { Clock, Effect, Fiber } from "effect"
+import { expect } from "vitest"
+import { call, notes, outcomeOf, puppet, range, story, together } from "./stage.js"
+
+const slow = (ran = []) => puppet("Slow", { take: (_, millis) => (ran.push(millis), Effect.sleep(Number(millis))) })
+
+/** Gives the outcome of a call, and its duration. */
+const timed = (effect) =>
+  Effect.gen(function*() {
+    const begin = yield* Clock.currentTimeMillis
+    return { outcome: yield* outcomeOf(effect), millis: (yield* Clock.currentTimeMillis) - begin }
+  })
+
+for (const place of ["its host", "another node"]) {
+  story(
+    `at three times its capacity from ${place}, an actor answers 80 % of its capacity, and refuses the rest early`,
+    function*({ caller, host, logged }) {
+      const ran = []
+      const Slow = slow(ran)
+      const a = yield* host("a", [Slow])
+      const from = place === "its host" ? a : yield* caller("b", [Slow])
+      const one = timed(call(Slow, "x", "take 60", { timeout: 1_000 }))
+      const results = yield* from.run(together(range(600), (n) => Effect.delay(one, 20 * n)))
+      const [answered, refused] = ["", "Overloaded"].map((kind) => results.filter(({ outcome }) => outcome === kind))
+      expect(answered.length).toBeGreaterThanOrEqual(0.8 * 200)
+      expect(answered.length + refused.length).toBe(600)
+      expect(ran).toHaveLength(answered.length)
+      expect(refused.filter(({ millis }) => millis < 100).length).toBeGreaterThan(0.9 * refused.length)
+      expect(logged(/calls are refused, because Slow "x" cannot answer within/)).not.toEqual([])
+    }
+  )
+}
+
+story("an ask whose deadline passes in the mailbox never runs, and its key stays unused", function*({ host }) {
+  const Slow = slow()
+  const a = yield* host("a", [Slow])
+  const long = yield* Effect.fork(a.run(call(Slow, "x", "take 5000")))
+  const late = outcomeOf(call(Slow, "x", "note late", { timeout: 1_000, key: "k" }))
+  expect(["Overloaded", "Deadline"]).toContain(yield* Effect.delay(a.run(late), 100))
+  yield* Fiber.join(long)
+  expect(yield* a.run(notes(Slow, "x"))).toEqual([])
+  expect(yield* a.run(late)).toBe("late")
+})
+
+story("asks that have expired behind a hung handler leave room in the mailbox", function*({ host }) {
+  const Slow = slow()
+  const a = yield* host("a", [Slow], { mailboxCapacity: 5 })
+  yield* Effect.fork(a.run(call(Slow, "x", "take 5000")))
+  yield* Effect.sleep(100)
+  yield* a.run(together(range(5), () => outcomeOf(call(Slow, "x", "note late", { timeout: 500 }))))
+  expect(yield* Effect.delay(a.run(call(Slow, "x", "note patient")), 1_000)).toBe("patient")
+})
+
+story("one long step does not make an actor refuse the next calls", function*({ host }) {
+  const Slow = slow()
+  const a = yield* host("a", [Slow])
+  yield* a.run(call(Slow, "x", "take 10000"))
+  const quick = outcomeOf(call(Slow, "x", "take 1", { timeout: 1_000 }))
+  expect(yield* a.run(together(range(20), () => quick))).toEqual(Array(20).fill(""))
+})
+
+story("an actor whose steps were slow serves short deadlines again when they are quick", function*({ host }) {
+  const Slow = slow()
+  const a = yield* host("a", [Slow])
+  yield* a.run(Effect.replicateEffect(call(Slow, "x", "take 5000"), 5))
+  const quick = outcomeOf(call(Slow, "x", "take 1", { timeout: 1_000 }))
+  expect(yield* a.run(Effect.replicateEffect(quick, 10))).toEqual(Array(10).fill(""))
+  expect(yield* a.run(together(range(20), () => quick))).toEqual(Array(20).fill(""))
+})

@@ -1,0 +1,78 @@
+import { Effect, Queue } from "effect"
+import { describe, expect } from "vitest"
+import { call, deadLetters, message, notes, outcomeOf, puppet, range, story, together, work } from "./stage.js"
+
+/** A host that is started again whenever the script `poison` has ended its process. */
+const begin = function*({ host, keys }) {
+  const deaths = yield* Queue.unbounded()
+  const counts = { deaths: 0 }
+  const Shop = puppet("Shop", {
+    poison: () => Effect.zipRight(Queue.offer(deaths, counts.deaths++), Effect.never),
+    slow: (_, text) => Effect.as(Effect.sleep(300), text),
+    send: (self, words) => self.send(Shop, `${self.id} 2`, message(words)),
+    reminder: (self, words) => self.remind("r", { after: 100 }, message(words)),
+    job: (self, words) => self.run(work(words))
+  })
+  const a = yield* host("a", [Shop], { lostAfter: 1_000 })
+  yield* Effect.fork(Effect.forever(Effect.zipRight(Queue.take(deaths), a.restart())))
+  const marks = Effect.map(keys("counters"), (all) => all.filter((key) => key.startsWith("~suspect/")))
+  return { a, counts, marks, Shop }
+}
+
+const quarantined = expect.stringMatching(/quarantined, because its host was lost 3 times/)
+const targetOf = (kind, id) => kind === "send" ? `${id} 2` : id
+
+for (const kind of ["send", "reminder", "job"]) {
+  story(`a ${kind} that ends its process becomes a dead letter, and those beside it pass`, function*(stage) {
+    const { Shop, a, counts, marks } = yield* begin(stage)
+    const innocents = ["send", "reminder", "job"].flatMap((kind) => range(3).map((n) => [kind, `${kind} ${n}`]))
+    yield* a.run(together(innocents, ([kind, id]) => call(Shop, id, `${kind} slow done`)))
+    yield* Effect.zipRight(outcomeOf(a.run(call(Shop, "bad", `${kind} poison`))), Effect.sleep(30_000))
+    expect(yield* a.run(deadLetters)).toMatchObject([{ id: targetOf(kind, "bad"), cause: quarantined }])
+    expect(counts.deaths).toBe(5)
+    const results = yield* a.run(together(innocents, ([kind, id]) => notes(Shop, targetOf(kind, id))))
+    expect(results).toEqual(innocents.map(() => ["done"]))
+    expect(yield* marks).toEqual([])
+  }, { seeds: 2 })
+}
+
+story("an onWake that ends its process no longer runs, and other actors serve", function*(stage) {
+  const deaths = yield* Queue.unbounded()
+  let count = 0
+  const Shop = puppet("Shop", {
+    wake: ({ id }) =>
+      id === "bad" ? Effect.delay(Effect.zipRight(Queue.offer(deaths, count++), Effect.never), 50) : "awake"
+  }, { singletons: ["bad"], onWake: () => message("wake") })
+  const a = yield* stage.host("a", [Shop], { lostAfter: 1_000 })
+  yield* Effect.fork(Effect.forever(Effect.zipRight(Queue.take(deaths), a.restart())))
+  yield* Effect.sleep(20_000)
+  expect(yield* Effect.flip(a.run(notes(Shop, "bad")))).toMatchObject({ reason: "Unsupported", detail: quarantined })
+  expect(yield* a.run(notes(Shop, "good"))).toEqual(["awake"])
+  expect(count).toBe(5)
+})
+
+describe("an innocent message", () => {
+  story("gets no mark after a handover", function*(stage) {
+    const { Shop, a, marks } = yield* begin(stage)
+    yield* a.run(together(["send", "reminder", "job"], (kind) => call(Shop, kind, `${kind} hang`)))
+    yield* Effect.all([a.stop, a.restart(), Effect.sleep(2_000)])
+    expect(yield* marks).toEqual([])
+    yield* Effect.all([a.restart(), Effect.sleep(3_000)])
+    expect(yield* marks).toHaveLength(3)
+  })
+
+  story("that is a suspect outlives many handovers", function*(stage) {
+    const { Shop, a } = yield* begin(stage)
+    yield* a.run(call(Shop, "x", "job hang"))
+    yield* Effect.all([a.restart(), Effect.sleep(2_000)])
+    yield* Effect.replicateEffect(Effect.all([a.stop, a.restart(), Effect.sleep(300)]), 6)
+    expect(yield* a.run(deadLetters)).toEqual([])
+  })
+
+  story("that runs for long outlives the deaths that another one causes", function*(stage) {
+    const { Shop, a } = yield* begin(stage)
+    yield* a.run(call(Shop, "long", "job hang"))
+    yield* Effect.zipRight(outcomeOf(a.run(call(Shop, "bad", "job poison"))), Effect.sleep(120_000))
+    expect(yield* a.run(deadLetters)).toMatchObject([{ id: "bad" }])
+  })
+})

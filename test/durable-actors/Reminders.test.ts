@@ -1,0 +1,96 @@
+import { it } from "@effect/vitest"
+import { Clock, Effect, Stream, TestClock } from "effect"
+import { DurableActor, DurableActors, Supervision } from "synod"
+import { describe, expect } from "vitest"
+import { alone } from "./bank.js"
+import { call, deadLetters, message, notes, puppet, range, story } from "./stage.js"
+import { all } from "./worker.js"
+
+describe("a repeated reminder that onWake sets", () => {
+  /** The actor sleeps after 500 ms, and a call wakes it every 2 seconds for 11 seconds. */
+  const firings = function*(host, plan) {
+    const fired = []
+    let wakes = 0
+    const Shop = puppet("Shop", {
+      wake: (self) => {
+        const [every, text] = plan(wakes++)
+        self.remind("r", { every }, message(`fire ${text}`))
+      },
+      fire: (_, text) => Effect.map(Clock.currentTimeMillis, (now) => fired.push([Math.floor(now / 1_000), text]))
+    }, { onWake: () => message("wake") })
+    const a = yield* host("a", [Shop], { sleepAfter: 500 })
+    yield* Effect.replicateEffect(Effect.zipRight(a.run(notes(Shop, "x")), Effect.sleep(1_900)), 6)
+    expect(wakes).toBeGreaterThanOrEqual(6)
+    return fired
+  }
+
+  story("keeps its time", function*({ host }) {
+    expect(yield* firings(host, () => [5_000, "same"])).toEqual([[5, "same"], [10, "same"]])
+  })
+
+  story("keeps its time with another message", function*({ host }) {
+    expect(yield* firings(host, (wake) => [5_000, `${wake}`])).toEqual([[5, "3"], [10, "6"]])
+  })
+
+  story("begins anew with another interval", function*({ host }) {
+    expect(yield* firings(host, (wake) => [wake === 0 ? 5_000 : 7_000, "same"])).toEqual([[8, "same"]])
+  })
+})
+
+story("a repeated reminder that fails has one dead letter, with a count and the latest cause", function*({ host }) {
+  let runs = 0
+  const Shop = puppet("Shop", {
+    plan: (self) => self.remind("r", { every: 1_000 }, message("fail")),
+    fail: () => Effect.die(`failure ${++runs}`)
+  }, { supervision: Supervision.restart({ intensity: 0 }) })
+  const a = yield* host("a", [Shop])
+  yield* Effect.all([a.run(call(Shop, "x", "plan")), Effect.sleep(2_500), a.stop, a.restart(), Effect.sleep(2_000)])
+  expect(yield* a.run(deadLetters)).toMatchObject([{ count: 4, cause: "failure 4" }])
+}, { crashes: true })
+
+describe("the events of a deleted actor", () => {
+  const Shop = puppet("Shop", {
+    publish: (self, count) => (range(Number(count)).forEach((n) => self.publish(`${n}`)), "published"),
+    delete: (self) => self.delete()
+  })
+
+  story("go after a minute, and those of a new actor with its id stay", function*({ host, keys }) {
+    const a = yield* host("a", [Shop], { lostAfter: 10_000 })
+    yield* a.run(Effect.forEach(["publish 150", "delete", "publish 2"], (words) => call(Shop, "x", words)))
+    expect(yield* Effect.delay(keys("events"), 55_000)).toHaveLength(152)
+    expect(yield* Effect.delay(keys("events"), 10_000)).toHaveLength(2)
+    const events = Effect.flatMap(
+      DurableActor.ref(Shop, "x"),
+      (ref) => all(Stream.take(DurableActor.events(ref, { after: 150 }), 2))
+    )
+    expect(yield* a.run(events)).toEqual([{ number: 151, event: "0" }, { number: 152, event: "1" }])
+    expect(yield* keys("reminders")).toEqual([])
+  })
+
+  story("go also if its id is used and deleted again and again", function*({ host, keys }) {
+    const a = yield* host("a", [Shop], { lostAfter: 10_000 })
+    const round = Effect.all([call(Shop, "x", "publish 1"), call(Shop, "x", "delete"), Effect.sleep(20_000)])
+    yield* a.run(Effect.replicateEffect(round, 12))
+    expect((yield* keys("events")).length).toBeLessThanOrEqual(6)
+    expect(yield* Effect.delay(keys("events"), 60_000)).toEqual([])
+  })
+})
+
+it.effect("an idle node rests, so a distant reminder fires with one adjustment of a TestClock", () =>
+  Effect.gen(function*() {
+    let sleeps = 0
+    const clock = yield* Effect.clock
+    const { sleep } = clock
+    Object.assign(clock, { sleep: (duration) => (sleeps++, sleep.call(clock, duration)) })
+    const Shop = puppet("Shop", { plan: (self) => self.remind("r", { after: "10 minutes" }, message("note fired")) })
+    yield* Effect.provide(
+      Effect.gen(function*() {
+        yield* Effect.zipRight(DurableActors.ready, call(Shop, "x", "plan"))
+        yield* TestClock.adjust("10 minutes")
+        yield* TestClock.adjust("1 second")
+        expect(yield* notes(Shop, "x")).toEqual(["fired"])
+        expect(sleeps).toBeLessThan(40)
+      }),
+      alone([Shop])
+    )
+  }))

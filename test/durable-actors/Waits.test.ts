@@ -1,0 +1,87 @@
+import { Effect } from "effect"
+import * as Metric from "effect/Metric"
+import { describe, expect } from "vitest"
+import { call, deadLetters, message, notes, post, puppet, story, work } from "./stage.js"
+
+describe("stepTimeout", () => {
+  story("interrupts a handler, whose step then changes nothing, and the actor continues", function*({ host }) {
+    let isInterrupted = false
+    const Slow = puppet("Slow", {
+      stall: (self) => {
+        self.send(Slow, "x", message("note sent"))
+        return Effect.onInterrupt(Effect.never, () => Effect.sync(() => isInterrupted = true))
+      }
+    })
+    const a = yield* host("a", [Slow], { stepTimeout: 1_000 })
+    expect(yield* Effect.flip(a.run(call(Slow, "x", "stall")))).toMatchObject({
+      _tag: "StepFailed",
+      detail: expect.stringMatching(/more than 1000 ms \(stepTimeout\)/)
+    })
+    expect(isInterrupted).toBe(true)
+    expect(yield* Effect.delay(a.run(notes(Slow, "x")), 100)).toEqual([])
+  })
+
+  story("of a type replaces that of the layer", function*({ host }) {
+    const Patient = puppet("Patient", { take: () => Effect.as(Effect.sleep(2_000), "done") }, { stepTimeout: 3_000 })
+    const a = yield* host("a", [Patient], { stepTimeout: 1_000 })
+    expect(yield* a.run(call(Patient, "x", "take"))).toBe("done")
+  })
+
+  story("makes a told message a dead letter after its attempts", function*({ host }) {
+    let runs = 0
+    const Slow = puppet("Slow", { stall: () => (runs++, Effect.never) }, { stepTimeout: 100 })
+    const a = yield* host("a", [Slow])
+    yield* a.run(post(Slow, "x", "stall"))
+    expect(yield* a.run(deadLetters)).toMatchObject([{ id: "x", cause: expect.stringMatching(/stepTimeout/) }])
+    expect(runs).toBe(5)
+  })
+})
+
+const gauge = (node, kind) =>
+  Effect.map(
+    Metric.snapshot,
+    (all) =>
+      all.find(({ metricKey: { name, tags } }) =>
+        name === `synod_durable_oldest_${kind}_seconds` && tags.some(({ value }) => value === node)
+      ).metricState.value
+  )
+
+const subjects = {
+  step: "the step of Tell at Slow \"y\"",
+  send: "the send of Tell from Slow \"x\" to Slow \"y\"",
+  job: "the job Work of Slow \"x\"",
+  stop: "the stop of Slow \"x\""
+}
+
+for (const [kind, subject] of Object.entries(subjects)) {
+  story(`a long ${kind} is logged each time its age doubles, and has a gauge`, function*({ host, logged }) {
+    const gate = yield* Effect.makeLatch()
+    const send = (self) => self.send(Slow, "y", message("wait"))
+    const Slow = puppet("Slow", {
+      wait: () => gate.await,
+      send,
+      step: send,
+      job: (self) => self.run(work("wait")),
+      stop: () => Effect.addFinalizer(() => gate.await)
+    })
+    // the metrics of all tests are in one registry
+    const name = `long-${kind}`
+    const node = yield* host(name, [Slow], { warnAfter: 5_000, sleepAfter: 100 })
+    const ages = () =>
+      logged(new RegExp(`${subject} has not ended`)).map((text) =>
+        Math.floor(Number.parseFloat(text.split(" after ")[1]) / 5)
+      )
+    yield* Effect.zipRight(node.run(call(Slow, "x", kind)), Effect.sleep(30_000))
+    expect(ages()).toEqual([1, 2, 4])
+    expect(Math.round((yield* node.run(gauge(name, kind))) / 5)).toBe(6)
+    yield* Effect.zipRight(gate.open, Effect.sleep(20_000))
+    expect([ages(), yield* node.run(gauge(name, kind))]).toEqual([[1, 2, 4], 0])
+  })
+}
+
+story("a job that finds no place is logged", function*({ host, logged }) {
+  const Slow = puppet("Slow", { run: (self) => self.run(work("hang")) }, { jobOptions: { Work: { concurrency: 1 } } })
+  const a = yield* host("a", [Slow], { warnAfter: 5_000 })
+  yield* Effect.zipRight(a.run(Effect.replicateEffect(call(Slow, "x", "run"), 2)), Effect.sleep(7_000))
+  expect(logged(/the wait of the jobs Work of Slow for a place/)).toHaveLength(1)
+})

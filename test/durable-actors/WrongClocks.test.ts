@@ -1,0 +1,104 @@
+import { Effect } from "effect"
+import { DurableActors } from "synod"
+import { describe, expect } from "vitest"
+import { call, message, notes, puppet, range, story, together } from "./stage.js"
+import { all } from "./worker.js"
+
+const day = 86_400_000
+
+const Shop = puppet("Shop", {
+  once: (self, after) => self.remind("once", { after: Number(after) }, message("note once")),
+  every: (self, every) => self.remind("every", { every: Number(every) }, message("note every"))
+})
+
+const ids = range(8).map(String)
+const forAll = (node, f) => node.run(together(ids, f))
+const expectNotes = (node, expected) =>
+  Effect.map(forAll(node, (id) => notes(Shop, id)), (found) => expect(found).toEqual(ids.map(() => expected)))
+const pay = (id) => call(Shop, id, "note paid", { key: "k" })
+
+for (const names of ["a", "ab", "abc"]) {
+  for (const [direction, offsetMillis] of [["ahead of", 2 * day], ["behind", -2 * day]]) {
+    story(
+      `one clock of ${names.length} that is ${direction} the time for 5 seconds loses no key and moves no reminder`,
+      function*({ host, logged }) {
+        const [a] = yield* Effect.forEach(names, (name) => host(name, [Shop]))
+        yield* Effect.delay(forAll(a, pay), 2_000)
+        yield* a.skew({ offsetMillis })
+        yield* forAll(a, (id) => call(Shop, id, "once 10000"))
+        yield* Effect.all([Effect.sleep(5_000), a.skew({}), Effect.sleep(3_000), forAll(a, pay)])
+        yield* expectNotes(a, ["paid"])
+        yield* Effect.delay(expectNotes(a, ["paid", "once"]), 3_000)
+        expect(logged(new RegExp(`the clock of a is 17280\\d s ${direction}`))).not.toEqual([])
+        expect(logged(/the clock of [bc]/)).toEqual([])
+      }
+    )
+  }
+}
+
+describe("a clock that stays ahead", () => {
+  for (const names of ["ab", "abc"]) {
+    story(`is not believed by one of ${names.length} hosts`, function*({ host }) {
+      const [a] = yield* Effect.forEach(names, (name) => host(name, [Shop], { lostAfter: 10_000 }))
+      yield* Effect.delay(forAll(a, (id) => call(Shop, id, `once ${day}`)), 5_000)
+      yield* a.skew({ offsetMillis: 2 * day })
+      yield* Effect.delay(expectNotes(a, []), 90_000)
+    })
+  }
+
+  story("is not believed by a host that joins two others with it", function*({ host }) {
+    const [a] = yield* Effect.forEach("abc", (name) => host(name, [Shop]))
+    yield* Effect.delay(forAll(a, (id) => call(Shop, id, `once ${day}`)), 2_000)
+    yield* Effect.all([a.stop, a.skew({ offsetMillis: 2 * day }), a.restart()])
+    yield* Effect.delay(expectNotes(a, []), 10_000)
+  })
+
+  story("is believed if most hosts have it", function*({ host }) {
+    const [a, b, c] = yield* Effect.forEach("abc", (name) => host(name, [Shop]))
+    yield* Effect.delay(forAll(c, (id) => call(Shop, id, `once ${day}`)), 2_000)
+    yield* together([a, b], (node) => node.skew({ offsetMillis: 2 * day }))
+    yield* Effect.delay(expectNotes(c, ["once"]), 3_000)
+  })
+
+  story("is believed by a single host after a minute, and its keys stay", function*({ host }) {
+    const a = yield* host("a", [Shop], { lostAfter: 10_000 })
+    yield* forAll(a, (id) => Effect.zipRight(pay(id), call(Shop, id, `once ${day}`)))
+    yield* a.skew({ offsetMillis: 2 * day })
+    yield* Effect.all([Effect.sleep(50_000), expectNotes(a, ["paid"]), Effect.sleep(20_000), forAll(a, pay)])
+    yield* expectNotes(a, ["paid", "once"])
+  })
+})
+
+describe("a repeated reminder that got its time from a wrong clock is pulled back", () => {
+  const corrections = {
+    "by its host": () => Effect.sleep(65_000),
+    "by the next owner": (a) => Effect.zipRight(a.stop, a.restart())
+  }
+  for (const [name, correct] of Object.entries(corrections)) {
+    story(name, function*({ host }) {
+      const a = yield* host("a", [Shop], { lostAfter: 10_000 })
+      yield* forAll(a, (id) => call(Shop, id, "every 200000"))
+      yield* Effect.all([a.stop, a.skew({ offsetMillis: day }), a.restart(), Effect.sleep(5_000)])
+      yield* Effect.all([expectNotes(a, ["every"]), a.skew({}), correct(a), Effect.sleep(5_000)])
+      const times = (yield* a.run(all(DurableActors.reminders))).map(({ due }) => due.getTime())
+      expect(times).toHaveLength(8)
+      expect(Math.max(...times)).toBeLessThan(300_000)
+      yield* expectNotes(a, ["every"])
+    })
+  }
+})
+
+story(
+  "a caller whose clock was ahead does not spoil the retries of later callers",
+  function*({ caller, cluster, host }) {
+    const a = yield* host("a", [Shop], { sessionLifetime: 2_000 })
+    const [wrong, right] = yield* Effect.forEach(["wrong", "right"], (name) => caller(name, [Shop]))
+    yield* Effect.all([wrong.skew({ offsetMillis: day }), wrong.restart()])
+    yield* Effect.all([forAll(wrong, (id) => call(Shop, id, "note wrong")), wrong.stop, Effect.sleep(8_000)])
+    // the first attempts are lost, so each call arrives as a retry
+    yield* cluster.cut(right, a)
+    yield* Effect.fork(Effect.delay(cluster.heal, 500))
+    yield* forAll(right, (id) => call(Shop, id, "note right"))
+    yield* expectNotes(right, ["wrong", "right"])
+  }
+)
