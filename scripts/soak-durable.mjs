@@ -10,11 +10,11 @@ import { createServer } from "node:net"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
 import process from "node:process"
-import { setTimeout as pause } from "node:timers/promises"
 import { fileURLToPath } from "node:url"
 import { Actor, ActorStore, DurableActor, DurableActors, Network, Raft, Storage } from "../dist/index.js"
 
 const [kind = "consensus", minutes = "15", rate = "150"] = process.argv.slice(2)
+const pause = (millis) => Effect.runPromise(Effect.sleep(millis))
 const nodes = ["a", "b", "c"]
 const accounts = 200
 const tables = ["actors", "answers", "counters", "expiry", "keys", "outbox"]

@@ -111,7 +111,13 @@ const chainOf = (error: unknown, seen: Set<unknown>): string => {
 }
 
 const ownText = (error: object): string => {
-  if (error instanceof Error && error.message !== "") return error.message
+  const tag: unknown = Reflect.get(error, "_tag")
+  // the default message of a tagged error has only its fields
+  if (error instanceof Error && error.message !== "") {
+    return typeof tag === "string" && /^(\{|An error has occurred$)/.test(error.message)
+      ? `${tag}: ${error.message}`
+      : error.message
+  }
   const fields = JSON.stringify(error, (_, value: unknown) => typeof value === "bigint" ? String(value) : value)
   return error instanceof Error && fields === "{}" ? error.name : fields
 }

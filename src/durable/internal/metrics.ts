@@ -25,6 +25,8 @@ const counters = {
   crashes: counter("crashes", "Steps that crashed."),
   deadLetters: counter("dead_letters", "Messages and jobs that became dead letters."),
   reminders: counter("reminders", "Reminders that became due."),
+  jobFailures: counter("job_failures", "Attempts of jobs that failed."),
+  jobsGivenUp: counter("jobs_given_up", "Jobs that got no further attempt."),
   wakes: counter("wakes", "Actors that were loaded."),
   overloads: counter("overloads", "Calls that were refused because of a full mailbox or of their deadline.")
 }

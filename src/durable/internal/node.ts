@@ -230,7 +230,7 @@ class Parts implements Node, Listener {
       for (const partition of hosting.partitions.keys()) hosting.close(partition)
       const report = Effect.suspend(() =>
         Effect.logWarning(
-          `durable actors: the node waits for ${waits.first("stop") ?? "a job that it has interrupted"}`
+          `durable actors: the node waits for ${waits.first("job") ?? waits.first("stop") ?? "a handler"}`
         )
       )
       yield* tasks.stop(Effect.forever(Effect.zipRight(Durations.sleep(settings.warnAfter), report)))
@@ -270,12 +270,11 @@ export const make = (
     const time = new TimeOfDay(tasks, store.node, settings.lostAfter)
     const membership = new Membership(tasks, time, store.node)
     const capacity = new Capacity(store, tasks, settings.lostAfter)
-    const shared = { store, tasks, reads, membership, capacity }
+    const shared = { settings, store, tasks, reads, membership, capacity }
     const driver: Driver = new Driver(shared, () => parts, { isHost, incarnation: Math.abs(incarnation) })
     let serial = 0
     const env: Environment = {
       ...shared,
-      settings,
       time,
       driver,
       types,
@@ -283,7 +282,16 @@ export const make = (
       ticker: new Ticker(tasks, settings.lostAfter / lostAfterRounds / ticksPerBeat, () => parts.tick()),
       waits: new Waits(tasks, settings.warnAfter),
       formats: new Formats(store),
-      counters: { steps: 0, crashes: 0, deadLetters: 0, reminders: 0, wakes: 0, overloads: 0 },
+      counters: {
+        steps: 0,
+        crashes: 0,
+        deadLetters: 0,
+        reminders: 0,
+        wakes: 0,
+        overloads: 0,
+        jobFailures: 0,
+        jobsGivenUp: 0
+      },
       unique: () => `${driver.state.session}.${(serial++).toString(36)}`
     }
     const parts: Parts = new Parts(env, yield* Deferred.make<void, IncompatibleActor>())

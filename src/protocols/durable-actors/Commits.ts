@@ -63,7 +63,11 @@ const seal = <V>(config: Config<V>, owned: Owned<V>): Owned<V> => {
   let bytes = overheadBytes
   let taken = 0
   for (const { writes } of steps) {
-    const most = writes.reduce((sum, write) => sum + sizeOf(config, write), bytes)
+    let most = writes.reduce((sum, write) => sum + sizeOf(config, write), bytes)
+    if (most > config.maxCommitBytes) {
+      const replaced = new Set(writes.map(({ key, table }) => rows.get(`${table}/${key}`)))
+      for (const write of replaced) most -= sizeOf(config, write)
+    }
     if (taken > 0 && most > config.maxCommitBytes) break
     for (const write of writes) {
       const row = `${write.table}/${write.key}`

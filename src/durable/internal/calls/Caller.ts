@@ -8,6 +8,7 @@ import { Refused, unfinishedImport } from "../errors.js"
 import * as records from "../rows/records.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import type { Environment } from "../runtime/Environment.js"
+import type { Blocked } from "./Origin.js"
 
 type Result = Effect.Effect<records.Outcome, Refused | OutcomeUnknown>
 
@@ -15,8 +16,7 @@ export interface OutgoingCall {
   readonly partition: number
   readonly body: Uint8Array
   readonly timeout: number
-  /** Returns the steps that wait for the call. */
-  readonly blocked?: (() => ReadonlyArray<string> | undefined) | undefined
+  readonly blocked?: Blocked | undefined
 }
 
 interface Waiting {
@@ -27,6 +27,9 @@ interface Waiting {
   readonly resume: (result: Result) => void
   /** Whether it has left, so that it may have been executed. */
   isSent: boolean
+  /** The last attempt of a call for which steps wait, and those steps. */
+  last?: { readonly call: Call<Uint8Array>; readonly blocked: string }
+  probe?: () => void
 }
 
 export class Caller {
@@ -56,12 +59,19 @@ export class Caller {
       const sequence = nextSequence(driver.state, partition)
       const waiting: Waiting = { partition, sequence, blocked, deadline: tasks.now() + timeout, resume, isSent: false }
       this.waiting.set(this.keyOf(waiting), waiting)
+      blocked?.probes.add(waiting.probe = () => this.probe(waiting))
       driver.request({ _tag: "Ask", partition, sentAt: membership.stamp(), body })
       return Effect.sync(() => this.abandon(waiting))
     })
   }
 
+  /** Repeats a call at once if other steps wait for it than its last attempt has named. */
+  private probe({ blocked, last }: Waiting): void {
+    if (last !== undefined && String(blocked?.list()) !== last.blocked) this.env.driver.repeat(last.call)
+  }
+
   private remove(waiting: Waiting): boolean {
+    waiting.blocked?.probes.delete(waiting.probe!)
     const isThere = this.waiting.delete(this.keyOf(waiting))
     if (this.waiting.size === 0) this.onIdle?.()
     return isThere
@@ -78,7 +88,9 @@ export class Caller {
     const timeout = (waiting?.deadline ?? -Infinity) - this.env.tasks.now()
     if (waiting === undefined || timeout <= 0) return undefined
     waiting.isSent = true
-    return { timeout, blocked: waiting.blocked?.() }
+    const blocked = waiting.blocked?.list()
+    if (blocked !== undefined) waiting.last = { call, blocked: String(blocked) }
+    return { timeout, blocked }
   }
 
   onAnswer(answer: Answer<Uint8Array>): void {

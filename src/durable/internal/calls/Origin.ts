@@ -18,6 +18,7 @@ import { sessionOf } from "../../../protocols/durable-actors/Types.js"
 import * as Durations from "../../../time/Durations.js"
 import { Refused } from "../errors.js"
 import type { Value } from "../rows/records.js"
+import { hashed } from "../rows/rowKeys.js"
 import type { Epoch } from "../runtime/Epoch.js"
 
 export class CurrentOrigin extends Context.Tag("synod/DurableActors/Origin")<CurrentOrigin, Origin>() {}
@@ -31,12 +32,36 @@ const maxBlocked = 64
 /** A job calls without a commit for this time after the store has confirmed its epoch. */
 export const jobLeaseMillis = 10_000
 
+/** The name of a message or a job. 0.3.0 knows only `name`, which depends on the bytes of a message with a key. */
+export interface Identity {
+  readonly name: string
+  readonly stable?: string
+}
+
+/** An actor, as its calls see it. */
+export interface Blocker {
+  /** Set when it stops. The next activation waits for its finalizers, as a mailbox does for a step. */
+  readonly stopId: string | undefined
+  /** Returns the steps that wait for it. */
+  blocked(): Iterable<string>
+  /** Called when those have changed. */
+  readonly probes: Set<() => void>
+}
+
+/** The steps that wait for one call. */
+export interface Blocked {
+  readonly list: () => ReadonlyArray<string> | undefined
+  readonly probes: Blocker["probes"]
+}
+
 /** What an origin knows of its step. A job has none, because its actor does not wait for it. */
 export interface RunningStep {
   readonly scope: Scope.CloseableScope
-  /** Returns the steps that wait for the actor. */
-  readonly blocked: () => Iterable<string>
+  readonly actor: Blocker
 }
+
+/** The name of a step or a stop begins with that of its actor. */
+export const runIdOf = ({ env }: Epoch, actorKey: string): string => `${hashed(actorKey)}${env.unique()}`
 
 export interface Callee {
   readonly key: string
@@ -47,7 +72,16 @@ export interface Callee {
 export interface DerivedKey {
   readonly callee: Callee
   readonly text: string
+  readonly stable: string | undefined
   readonly message: Value
+}
+
+/** A call that waits for the send with this number. */
+interface Behind {
+  readonly callee: Callee
+  readonly sequence: number
+  readonly deadline: number
+  readonly blocked: Blocked | undefined
 }
 
 const hasMoved = () => new Refused({ reason: "Unreachable", detail: "the calling actor has moved" })
@@ -65,11 +99,11 @@ export class Origin {
   private counts: Map<string, number> | undefined = undefined
   private readonly unanswered: Array<DerivedKey> = []
 
-  /** `name` returns a name of the message or the job that is the same each time that it is handled. */
+  /** `identity` is the same each time that the message or the job is handled. */
   constructor(
     private readonly epoch: Epoch,
     readonly actorKey: string,
-    private readonly name: () => string,
+    private readonly identity: () => Identity,
     private readonly step?: RunningStep
   ) {}
 
@@ -104,7 +138,10 @@ export class Origin {
     const target = `${callee.key}/${message.tag}`
     const count = ((this.counts ??= new Map()).get(target) ?? 0) + 1
     this.counts.set(target, count)
-    const key = { callee, text: `${this.name()}/${message.tag}/${count}`, message }
+    const { name, stable } = this.identity()
+    const place = `/${message.tag}/${count}`
+    const isStable = stable !== undefined && this.epoch.isUpgraded
+    const key = { callee, text: name + place, stable: isStable ? stable + place : undefined, message }
     if (this.keys.length < 10_000) this.keys.push(key)
     return key
   }
@@ -114,30 +151,30 @@ export class Origin {
     if (this.unanswered.push(key) > 1_000) this.unanswered.shift()
   }
 
-  /** Returns a function that lists the steps which wait for a call of this fiber, if any do. */
-  blockedBy(fiber: AnyFiber, isAsk: boolean): (() => ReadonlyArray<string> | undefined) | undefined {
-    const { step } = this
-    const suffix = this.isHandler(fiber) ? "" : perhaps
-    if (step === undefined || (suffix === perhaps && !isAsk)) return undefined
-    const own = this.runId ??= this.epoch.env.unique()
-    return () => {
+  /** Returns the steps which wait for a call of this fiber, if any do. A long list keeps its greatest names. */
+  blockedBy(fiber: AnyFiber, isAsk: boolean): Blocked | undefined {
+    if (this.step === undefined) return undefined
+    const { actor, scope } = this.step
+    const isFinalizer = this.isEnded
+    const suffix = isFinalizer || this.isHandler(fiber) ? "" : perhaps
+    const own = isFinalizer ? actor.stopId : this.runId ??= runIdOf(this.epoch, this.actorKey)
+    if (own === undefined || (suffix === perhaps && !isAsk)) return undefined
+    const list = () => {
       // a fiber that was forked into the Scope is meant to outlive the step
-      if (this.isEnded || (suffix === perhaps && hasFinalizers(step.scope))) return undefined
-      const names = new Set([own + suffix])
-      for (const name of step.blocked()) {
-        if (names.add(name.endsWith(perhaps) ? name : name + suffix).size >= maxBlocked) break
-      }
-      return [...names]
+      if (!isFinalizer && (this.isEnded || (suffix === perhaps && hasFinalizers(scope)))) return undefined
+      const others = new Set(Array.from(actor.blocked(), (name) => name.endsWith(perhaps) ? name : name + suffix))
+      return [own + suffix, ...[...others].sort().slice(-maxBlocked)]
     }
+    return { list, probes: actor.probes }
   }
 
   /** Waits until the earlier steps of the actor are durable, and their sends to the called actor have been handled. */
-  gate({ key, partition }: Callee, deadline: number): Effect.Effect<void, Refused> {
+  gate(callee: Callee, deadline: number, blocked: Blocked | undefined): Effect.Effect<void, Refused> {
     return Effect.suspend(() => {
       const { env: { tasks }, owned } = this.epoch
-      const sequence = owned && lastSend(owned, this.actorKey, key)
+      const sequence = owned && lastSend(owned, this.actorKey, callee.key)
       if (sequence !== undefined) {
-        return Effect.flatMap(this.commit(), () => this.delivery(partition, sequence, deadline, 1))
+        return Effect.flatMap(this.commit(), () => this.delivery({ callee, sequence, deadline, blocked }, 1))
       }
       const isLeased = owned !== undefined && tasks.now() - (confirmedAt.get(this.epoch) ?? -Infinity) < jobLeaseMillis
       return this.step === undefined && isLeased ? Effect.void : this.commit()
@@ -163,23 +200,22 @@ export class Origin {
   }
 
   /** Waits until a committed send has been handled. It looks at growing intervals. */
-  private delivery(
-    partition: number,
-    sequence: number,
-    deadline: number,
-    millis: number
-  ): Effect.Effect<void, Refused> {
+  private delivery(behind: Behind, millis: number): Effect.Effect<void, Refused> {
+    const { blocked, callee, deadline, sequence } = behind
     const { epoch } = this
     const { driver, tasks } = epoch.env
     if (epoch.owned === undefined) return Effect.fail(hasMoved())
-    if (laneOf(driver.state, sessionOf(epoch.partition), partition)?.calls.has(String(sequence)) !== true) {
+    if (laneOf(driver.state, sessionOf(epoch.partition), callee.partition)?.calls.has(String(sequence)) !== true) {
       return Effect.void
     }
+    const prefix = hashed(callee.key)
+    if (blocked?.list()?.some((name) => name.startsWith(prefix) && !name.endsWith(perhaps)) === true) {
+      const detail =
+        "the called actor waits for the calling one, and has not handled its earlier send; use self.send instead"
+      return Effect.fail(new Refused({ reason: "Deadlock", detail }))
+    }
     if (tasks.now() < deadline) {
-      return Effect.flatMap(
-        Durations.sleep(millis),
-        () => this.delivery(partition, sequence, deadline, Math.min(2 * millis, 50))
-      )
+      return Effect.flatMap(Durations.sleep(millis), () => this.delivery(behind, Math.min(2 * millis, 50)))
     }
     const detail = "an earlier send of the calling actor to this one has not been handled before the deadline"
     return Effect.fail(new Refused({ reason: "Unreachable", detail }))

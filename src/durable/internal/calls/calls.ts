@@ -12,6 +12,7 @@ import { type OutcomeUnknown, ResultUnreadable } from "../../../services/Replica
 import * as Durations from "../../../time/Durations.js"
 import { EventsLost, Refused, StepFailed, textOf } from "../errors.js"
 import { pollMillis } from "../events/Subscribers.js"
+import { deadLetterOf } from "../keys/Keys.js"
 import type { Node } from "../node.js"
 import * as records from "../rows/records.js"
 import type { ActorType, Kind } from "../schemas/ActorType.js"
@@ -80,8 +81,7 @@ const resultOf = (
   if (outcome._tag === "Failure") return Effect.flatMap(answerOf(target, "failure", outcome.value), Effect.fail)
   if (outcome._tag === "Crashed") return Effect.fail(new StepFailed({ detail: outcome.detail }))
   if (!target.type.has("success", tag)) return Effect.void
-  const detail = `the key belongs to an earlier ${tag}, a dead letter that \`resend\` may have executed`
-  return Effect.fail(new Refused({ reason: "KeyReused", detail }))
+  return Effect.fail(new Refused({ reason: "KeyReused", detail: deadLetterOf(tag) }))
 }
 
 /** A message outside of its Schema is a defect of the caller. */
@@ -113,7 +113,10 @@ export const call = (
     if (isOwn && origin.isHandler(fiber)) throw new Error(`${type.name} would wait for itself. Use self.send instead`)
     const derived = isOwn ? undefined : origin?.keyFor(target, message, timeout)
     const text = given ?? derived?.text
-    const key = text === undefined ? undefined : { text, isDerived: given === undefined, layout: type.layoutOf(tag) }
+    const stable = given === undefined && derived?.stable !== undefined ? { stable: derived.stable } : undefined
+    const key = text === undefined
+      ? undefined
+      : { text, isDerived: given === undefined, layout: type.layoutOf(tag), ...stable }
     const span = settings.tracing ? Fibers.spanOf(fiber) : undefined
     const trace = span?.sampled === true ? { traceId: span.traceId, spanId: span.spanId } : undefined
     const body = records.body.encode({
@@ -126,13 +129,13 @@ export const call = (
       trace,
       origin: undefined
     })
-    const blocked = origin?.blockedBy(fiber, isAsk)
+    const blocked = current?.blockedBy(fiber, isAsk)
     const result = (outcome: records.Outcome) => resultOf(target, tag, mode, outcome)
     if (origin === undefined || derived === undefined) {
       return Effect.flatMap(caller.call({ partition, body, timeout, blocked }), result)
     }
     const deadline = tasks.now() + timeout
-    return origin.gate(target, deadline).pipe(
+    return origin.gate(target, deadline, blocked).pipe(
       Effect.flatMap(() => caller.call({ partition, body, timeout: deadline - tasks.now(), blocked })),
       Effect.onExit((exit) =>
         Effect.sync(() => (exit._tag === "Failure" || exit.value._tag === "Crashed") && origin.reuse(derived))

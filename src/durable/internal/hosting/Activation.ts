@@ -14,6 +14,7 @@ import { type AnyFiber, ended, interrupt } from "../../../actor/internal/fiber.j
 import { Restarts } from "../../../actor/internal/Restarts.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import * as Durations from "../../../time/Durations.js"
+import { runIdOf } from "../calls/Origin.js"
 import { invariant, textOf } from "../errors.js"
 import { Subscribers } from "../events/Subscribers.js"
 import * as records from "../rows/records.js"
@@ -25,7 +26,7 @@ import { nameOf, secondsOf, type Wait } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Subject } from "../steps/Draft.js"
 import { type Actor, type Result, Steps, type StepServices } from "../steps/Steps.js"
-import { runWithin } from "../steps/timeouts.js"
+import { hasTimedOut, runWithin } from "../steps/timeouts.js"
 import type { Code } from "../types.js"
 import { Mailbox } from "./Mailbox.js"
 import { callIdOf, deliveryOf, identityOf, isAsk, type MailboxItem, type ReminderItem } from "./MailboxItem.js"
@@ -65,6 +66,12 @@ export class Activation implements Actor, Runnable {
   subscribers: Subscribers | undefined = undefined
   /** Why this node cannot run the actor. */
   problem: string | undefined = undefined
+  stopId: string | undefined = undefined
+  /** The activations of this actor before and after this one, while the earlier one stops. */
+  predecessor: Activation | undefined = undefined
+  successor: Activation | undefined = undefined
+  private ownProbes: Set<() => void> | undefined = undefined
+  private isProbeDue = false
   private status: Status = "Loading"
   private readonly steps: Steps
   /** The stored row while the status is `Loaded`, and the polls that have come before it. */
@@ -94,7 +101,7 @@ export class Activation implements Actor, Runnable {
   }
 
   get runId(): string | undefined {
-    return this.steps.draft?.origin?.runId
+    return this.predecessor?.stopId ?? this.steps.draft?.origin?.runId
   }
 
   get isReady(): boolean {
@@ -108,12 +115,31 @@ export class Activation implements Actor, Runnable {
 
   /** Whether the store has all that the actor is. */
   get canSleep(): boolean {
-    return this.status === "Idle" && this.mailbox.length === 0 && this.steps.ticket <= this.epoch.committed &&
+    const isResting = this.status === "Idle" || (this.status === "Loading" && this.earlyPolls === undefined)
+    return isResting && this.mailbox.length === 0 && this.steps.ticket <= this.epoch.committed &&
       this.subscribers?.isEmpty !== false
   }
 
   blocked(): Iterable<string> {
-    return this.mailbox.blocked()
+    return this.status === "Stopped" ? this.successor?.blocked() ?? [] : this.mailbox.blocked()
+  }
+
+  get probes(): Set<() => void> {
+    return this.ownProbes ??= new Set()
+  }
+
+  onBlocked(): void {
+    const probes = (this.predecessor ?? this).ownProbes
+    if (probes === undefined || probes.size === 0 || this.isProbeDue) return
+    this.isProbeDue = true
+    this.epoch.env.tasks.soon(() => {
+      this.isProbeDue = false
+      for (const probe of probes) probe()
+    })
+  }
+
+  get isOpen(): boolean {
+    return this.status !== "Stopped"
   }
 
   onEvents(events: ReadonlyArray<records.Value>): void {
@@ -153,10 +179,13 @@ export class Activation implements Actor, Runnable {
 
   /** Reads the row of the actor. */
   load(): void {
-    this.epoch.get("actors", this.key, (value) => {
+    const { epoch: { env, partition }, key } = this
+    const onValue = (value: Uint8Array | undefined): void => {
       this.stored = value
-      if (this.status === "Loading") this.become("Loaded")
-    })
+      this.become("Loaded")
+    }
+    this.predecessor = undefined
+    env.reads.get({ key: { table: "actors", partition, key }, reader: this, onValue })
   }
 
   turn(): void {
@@ -180,7 +209,9 @@ export class Activation implements Actor, Runnable {
       this.steps.start(row, stored?.length ?? 0)
       const wake = type.declared.onWake?.()
       if (wake !== undefined) {
-        this.mailbox.retry(this.screen({ _tag: "Wake", message: type.write("message", wake._tag, wake) }))
+        this.mailbox.retry(
+          this.screen({ _tag: "Wake", name: epoch.env.unique(), message: type.write("message", wake._tag, wake) })
+        )
       }
     } catch (error) {
       this.problem = `${this.name} cannot start at ${store.node}: ${textOf(error)}`
@@ -212,7 +243,7 @@ export class Activation implements Actor, Runnable {
     const overdue = item._tag === "Reminder" && epoch.inheritance.isUnclean
       ? epoch.env.time.now() - timeOfReminder(item.key)
       : 0
-    const name = () => item._tag === "Wake" ? `wake ${this.key}` : identityOf(item, epoch)
+    const name = () => item._tag === "Wake" ? `wake ${this.key}` : identityOf(item).name
     item.suspect = quarantine.find(epoch, name, quarantine.isEarly(epoch, overdue))
     return item
   }
@@ -243,6 +274,7 @@ export class Activation implements Actor, Runnable {
     else if (item._tag === "Send" && !capacity.hasRoomForSend(() => callIdOf(item.delivery.call))) {
       this.decline(item, "Full", fullDetail)
     } else if (item._tag === "Reminder" && !this.hasReminder(item.key)) this.dropReminder(item)
+    else if (this.steps.isAhead) this.waitFor(item, (resume) => void epoch.step({ onCommitted: resume }), again)
     else if (message === undefined) this.settle(item, this.steps.pass(item))
     else if (!formats.has(type, message)) {
       this.waitFor(item, (resume) => reads.insist(epoch, formats.fetch(type, message), resume), again)
@@ -280,17 +312,18 @@ export class Activation implements Actor, Runnable {
     const begun = steps.begin(item, message)
     const tag = message._tag
     if (begun._tag === "Running") {
-      this.become("Running", () => `the step of ${tag} at ${this.name}`)
-      const timeout = { millis: type.stepTimeout ?? settings.stepTimeout, option: "stepTimeout" }
+      const describe = () => `the step of ${tag} at ${this.name}`
+      this.become("Running", describe)
+      const timeout = { millis: type.stepTimeout ?? settings.stepTimeout, option: "stepTimeout", describe }
       const fiber = runWithin(epoch, begun.effect, timeout, (exit) => {
         if (this.status === "Stopped") return
         this.become("Idle")
         this.mailbox.record(item, tasks.now() - beganAt)
         const result = steps.end(tag, exit)
-        const cleanUp = result._tag === "Succeeded" ? undefined : steps.resources!.discard()
+        const cleanUp = result._tag === "Succeeded" ? undefined : steps.resources!.discard(hasTimedOut(exit))
         if (result._tag === "Succeeded" && item._tag === "Wake") steps.resources!.keepForWake()
         if (cleanUp === undefined) this.settle(item, result)
-        else this.waitFor(item, (resume) => epoch.run(cleanUp, resume), () => this.settle(item, result))
+        else this.waitFor(item, (resume) => runWithin(epoch, cleanUp, timeout, resume), () => this.settle(item, result))
         epoch.env.scheduler.add(this)
       })
       if (fiber !== undefined && this.isRunning) this.fiber = fiber
@@ -406,6 +439,7 @@ export class Activation implements Actor, Runnable {
   stop(): Effect.Effect<void> | undefined {
     const { fiber, steps, wakeTimer } = this
     this.become("Stopped")
+    if (steps.resources !== undefined) this.stopId = runIdOf(this.epoch, this.key)
     steps.stop()
     if (wakeTimer !== undefined) interrupt(wakeTimer)
     if (fiber === undefined) return steps.resources?.close()

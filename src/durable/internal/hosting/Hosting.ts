@@ -162,7 +162,10 @@ export class Hosting implements ActorServices, Observer {
     const offer = (reservation?: Reservation): void =>
       wake(id)?.offer({ _tag: "Call", message, delivery, body, reservation, arrivedAt, deadline, blocked })
     if (key === undefined) offer()
-    else keys.admit({ type, actorKey: actorKey(type.name, id), key, message, delivery }, offer)
+    else {keys.admit(
+        { type, actorKey: actorKey(type.name, id), key, message, delivery, deadline, isAsk: body.isAsk },
+        offer
+      )}
   }
 
   /** Another attempt of a call has arrived, which names the steps that wait for it now. */

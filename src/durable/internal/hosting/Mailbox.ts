@@ -14,6 +14,9 @@ export interface Owner {
   readonly name: string
   /** The name of the running step, if it has made a call. */
   readonly runId: string | undefined
+  readonly isRunning: boolean
+  /** Called when other steps wait for the actor. */
+  onBlocked(): void
   decline(item: MailboxItem, reason: Refusal, detail: string): void
 }
 
@@ -21,6 +24,8 @@ export interface Owner {
 const doubtMillis = 1_000
 /** Shorter steps are not recorded. */
 const minCostMillis = 0.5
+/** An actor that has been idle for this time expects nothing of its next steps. */
+const costLifetimeMillis = 1_000
 /** Maximum size of the reminders in a mailbox. Further ones wait in the store. */
 const maxReminderBytes = 2 ** 20
 
@@ -31,6 +36,7 @@ export class Mailbox {
   /** The expected duration of all waiting items. */
   private millis = 0
   private reminderBytes = 0
+  private recordedAt = 0
   /** The expected and the last duration of the steps of each tag. */
   private costs: Map<string | undefined, { expected: number; last: number }> | undefined = undefined
   /** The calls for which steps wait, with the one that is being handled. */
@@ -46,11 +52,12 @@ export class Mailbox {
     return this.costs?.get(message?.tag)?.expected ?? 0
   }
 
-  /** Records the duration of a step. One long step alone raises no expectation. */
+  /** Records the duration of a step. One long step alone raises no expectation, and one short step ends it. */
   record({ message }: MailboxItem, millis: number): void {
     const cost = this.costs?.get(message?.tag)
+    if (cost !== undefined || millis >= minCostMillis) this.recordedAt = this.env.tasks.now()
     if (cost !== undefined) {
-      cost.expected = (cost.expected + Math.min(millis, cost.last)) / 2
+      cost.expected = Math.min((cost.expected + Math.min(millis, cost.last)) / 2, 4 * millis)
       cost.last = millis
     } else if (millis >= minCostMillis) (this.costs ??= new Map()).set(message?.tag, { expected: 0, last: millis })
   }
@@ -79,6 +86,8 @@ export class Mailbox {
   /** Adds an item, or declines it. Returns whether it was added. */
   offer(item: MailboxItem): boolean {
     const { mailboxCapacity } = this.env.settings
+    const isIdle = this.costs !== undefined && this.length === 0 && !this.owner.isRunning
+    if (isIdle && this.env.tasks.now() - this.recordedAt > costLifetimeMillis) this.costs = undefined
     if (this.length >= mailboxCapacity || (item._tag === "Reminder" && this.reminderBytes > maxReminderBytes)) {
       this.refuse(item, `${this.length} messages wait for ${this.owner.name} (mailboxCapacity)`)
     } else if (item._tag === "Call" && this.closesCycle(item)) this.refuseCycle(item)
@@ -86,7 +95,10 @@ export class Mailbox {
       const timeout = secondsOf(item.deadline - item.arrivedAt)
       this.refuse(item, `${this.owner.name} cannot answer within ${timeout}: ${this.length} messages wait for it`)
     } else {
-      if (item._tag === "Call" && item.blocked) (this.blocking ??= new Map()).set(callIdOf(item.delivery.call), item)
+      if (item._tag === "Call" && item.blocked !== undefined) {
+        ;(this.blocking ??= new Map()).set(callIdOf(item.delivery.call), item)
+        this.owner.onBlocked()
+      }
       this.items.push(this.count(item, 1))
       return true
     }
@@ -142,6 +154,7 @@ export class Mailbox {
   update(call: Delivery["call"]): void {
     const item = this.blocking?.get(callIdOf(call))
     if (item === undefined) return
+    if (String(item.blocked) !== String(call.blocked)) this.owner.onBlocked()
     item.blocked = call.blocked
     if (this.closesCycle(item) && this.items.take((other) => other === item)) this.refuseCycle(this.count(item, -1))
   }

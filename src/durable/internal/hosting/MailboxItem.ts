@@ -1,8 +1,9 @@
 /** The entries of a mailbox. */
 import type { Restarts } from "../../../actor/internal/Restarts.js"
+import type { Identity } from "../calls/Origin.js"
 import type { Reservation } from "../keys/Keys.js"
 import type * as records from "../rows/records.js"
-import type { Delivery, Epoch } from "../runtime/Epoch.js"
+import type { Delivery } from "../runtime/Epoch.js"
 import type { Suspect } from "./Quarantine.js"
 
 /** What has happened to the earlier attempts of an item at this activation. */
@@ -51,6 +52,8 @@ export interface ReminderItem extends Attempts {
 /** The message of `onWake`. */
 export interface WakeItem extends Attempts {
   readonly _tag: "Wake"
+  /** Each wake has another name. */
+  readonly name: string
   readonly message: records.Value
 }
 
@@ -64,17 +67,17 @@ export const deliveryOf = (item: MailboxItem): Delivery | undefined =>
 export const callIdOf = ({ partition, sequence, session }: Delivery["call"]): string =>
   `${session}/${partition}/${sequence}`
 
-/** Returns a name of a message that is the same each time that it is handled. Each wake has another. */
-export const identityOf = (item: MailboxItem, epoch: Epoch): string => {
+/** Returns the names of a message that are the same each time that it is handled. */
+export const identityOf = (item: MailboxItem): Identity => {
   switch (item._tag) {
     case "Call":
-      return item.reservation?.name() ?? callIdOf(item.delivery.call)
+      return item.reservation?.identity() ?? { name: callIdOf(item.delivery.call) }
     case "Send":
-      return item.body.origin ?? callIdOf(item.delivery.call)
+      return { name: item.body.origin ?? callIdOf(item.delivery.call) }
     case "Reminder":
-      return item.key
+      return { name: item.key }
     case "Wake":
-      return epoch.env.unique()
+      return { name: item.name }
   }
 }
 

@@ -4,27 +4,21 @@ import type { Environment } from "../runtime/Environment.js"
 import type { Epoch } from "../runtime/Epoch.js"
 import type { Activation } from "./Activation.js"
 
-interface Stop {
-  readonly epoch: Epoch
-  /** The activation that waits to load. */
-  next: Activation | undefined
-}
-
 export class Stops {
-  private readonly all = new Map<string, Stop>()
+  private readonly all = new Map<string, Activation>()
 
   constructor(private readonly env: Environment, private readonly onEnd: (epoch: Epoch) => void) {}
 
   hasAny(epoch: Epoch): boolean {
-    for (const stop of this.all.values()) if (stop.epoch === epoch) return true
+    for (const actor of this.all.values()) if (actor.epoch === epoch) return true
     return false
   }
 
   /** Loads an actor, as soon as its last activation has stopped. */
   start(actor: Activation): void {
-    const stop = this.all.get(actor.key)
-    if (stop === undefined) actor.load()
-    else stop.next = actor
+    actor.predecessor = this.all.get(actor.key)
+    if (actor.predecessor === undefined) actor.load()
+    else actor.predecessor.successor = actor
   }
 
   stop(actor: Activation): void {
@@ -32,13 +26,14 @@ export class Stops {
     if (rest === undefined) return
     const { epoch, key, name } = actor
     const { tasks, ticker, waits } = this.env
-    const stop: Stop = { epoch, next: undefined }
+
     const wait = waits.begin("stop", () => `the stop of ${name}`)
-    this.all.set(key, stop)
+    this.all.set(key, actor)
     ticker.rouse()
     tasks.run(Effect.ensuring(rest, Effect.sync(() => waits.end(wait))), () => {
       this.all.delete(key)
-      stop.next?.load()
+      actor.successor?.load()
+      actor.successor = actor.stopId = undefined
       this.onEnd(epoch)
     })
   }

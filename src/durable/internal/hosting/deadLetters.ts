@@ -32,7 +32,7 @@ export const removeDeadLetter = (
   delivery: Delivery,
   { isResent, key }: records.BodyOf<"Remove">
 ): void =>
-  locks.hold("dead_letters", key, () => [key], ([value], release) => {
+  locks.hold({ table: "dead_letters", name: key, keys: () => [key] }, ([value], release) => {
     const decline = (reason: records.Refusal, detail: string): void => {
       release()
       epoch.decline(delivery, reason, detail)
@@ -50,7 +50,7 @@ export const removeDeadLetter = (
     const { job, row, send } = revival
     const sends = send === undefined ? [] : [send]
     const charges = job === undefined ? sends.map(chargeOfSend) : [chargeOfJob(actorKey(job.type, job.id), job)]
-    const shortage = charges.length > 0 ? services.outbox.shortage(() => charges, 1) : undefined
+    const shortage = charges.length > 0 ? services.outbox.shortage(() => charges) : undefined
     if (shortage !== undefined) return decline("OutboxFull", shortage)
     const writes: Array<Row> = [removal("dead_letters", key), ...row === undefined ? [] : [row]]
     let start: (() => void) | undefined

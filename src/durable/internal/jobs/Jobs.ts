@@ -4,7 +4,7 @@
  */
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
-import type * as Effect from "effect/Effect"
+import * as Effect from "effect/Effect"
 import type * as Exit from "effect/Exit"
 import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
 import { overheadBytes } from "../../../protocols/durable-actors/Rows.js"
@@ -19,9 +19,9 @@ import type { Environment } from "../runtime/Environment.js"
 import { type Epoch, removal, type Row, type Send } from "../runtime/Epoch.js"
 import type { Runnable } from "../runtime/Scheduler.js"
 import { nameOf } from "../runtime/Waits.js"
-import { chargeOfJob, type Outbox } from "../steps/Outbox.js"
+import { chargeOfJob, chargeOfResult, type Outbox } from "../steps/Outbox.js"
 import { runWithin } from "../steps/timeouts.js"
-import { attempt, type Attempted, delay, lastMessage } from "./attempts.js"
+import { attempt, type Attempted, lastMessage, nextDelay } from "./attempts.js"
 import { classOf, type Placed, Places } from "./Places.js"
 
 export interface Job extends Attempted, Placed {
@@ -46,6 +46,8 @@ interface End {
   readonly sends?: ReadonlyArray<Send>
   readonly deadLetter?: Row
   readonly origin?: Origin
+  /** Frees its place. A result that waits for room keeps it, which bounds the memory of such results. */
+  readonly release?: () => void
 }
 
 const failuresKey = ({ key }: records.JobRow): string => `~failures/${key}`
@@ -80,7 +82,7 @@ export class Jobs implements Runnable {
   /** Whether the first attempt of a job runs in this epoch. */
   isBusy(epoch: Epoch): boolean {
     for (const { failures, status } of this.epochs.get(epoch) ?? []) {
-      if (status === "running" && failures === 0) return true
+      if (status === "running" && failures === undefined) return true
     }
     return false
   }
@@ -118,7 +120,9 @@ export class Jobs implements Runnable {
       actorKey: actorKey(row.type, row.id),
       className: classOf(row.type, row.job.tag),
       options: this.env.types.get(row.type)?.type.declared.jobOptions?.[row.job.tag],
-      failures: failures === undefined || key.startsWith(`${epoch.epoch}/`) ? 0 : records.failuresRow.decode(failures),
+      failures: failures === undefined || key.startsWith(`${epoch.epoch}/`)
+        ? undefined
+        : records.failuresRow.decode(failures),
       status: "waiting",
       fiber: undefined,
       isEarly,
@@ -128,7 +132,9 @@ export class Jobs implements Runnable {
     if (name !== undefined) this.names.set(name, job)
     this.epochs.get(epoch)!.add(job)
     this.count(job, 1)
-    return () => this.offer(job)
+    if (job.failures === undefined) return () => this.offer(job)
+    const { delay, lastAt } = job.failures
+    return () => this.offerAfter(job, Math.min(delay, lastAt + delay - this.env.time.now()))
   }
 
   private count({ actorKey, epoch, row }: Job, change: 1 | -1): void {
@@ -141,7 +147,9 @@ export class Jobs implements Runnable {
 
   /** Returns the writes that delete a job. */
   removalOf({ failures, key, row }: Job): ReadonlyArray<Row> {
-    return failures === 0 ? [removal("jobs", key)] : [removal("jobs", key), removal("counters", failuresKey(row))]
+    return failures === undefined
+      ? [removal("jobs", key)]
+      : [removal("jobs", key), removal("counters", failuresKey(row))]
   }
 
   /** Forgets a job, so that its result is ignored. Returns a function that interrupts it. */
@@ -168,6 +176,10 @@ export class Jobs implements Runnable {
 
   private dequeue(job: Job): void {
     this.places.retain(job, ({ status }) => status === "queued")
+  }
+
+  private offerAfter(job: Job, millis: number): void {
+    this.after(job, Durations.sleep(Math.max(0, millis)), () => this.offer(job))
   }
 
   private offer(job: Job): void {
@@ -207,38 +219,41 @@ export class Jobs implements Runnable {
   private start(job: Job, release: () => void): void {
     const { epoch, options, row } = job
     const { tasks, ticker, waits } = this.env
-    const origin = new Origin(epoch, job.actorKey, () => row.key)
+    const origin = new Origin(epoch, job.actorKey, () => ({ name: row.key }))
     const subject = () => `the job ${row.job.tag} of ${nameOf(row.type, row.id)}`
     const wait = waits.begin("job", subject)
-    const timeout = { millis: Duration.toMillis(options?.timeout ?? Infinity), option: "timeout" }
+    const timeout = { millis: Duration.toMillis(options?.timeout ?? Infinity), option: "timeout", describe: subject }
     job.status = "running"
     ticker.rouse()
-    const fiber = runWithin(epoch, attempt(job, origin), timeout, (exit) => {
+    const handler = Effect.ensuring(attempt(job, origin), Effect.sync(() => waits.end(wait)))
+    const fiber = runWithin(epoch, handler, timeout, (exit) => {
       origin.isEnded = true
       waits.end(wait)
-      release()
+      if (job.status !== "running" || exit._tag === "Failure") release()
       if (job.status !== "running") return
       job.status = "waiting"
       job.fiber = undefined
-      if (exit._tag === "Success") return this.end(job, { sends: exit.value, origin })
-      const cause = textOf(exit.cause)
+      if (exit._tag === "Success") return this.end(job, { sends: exit.value, origin, release })
       if (Cause.isDie(exit.cause)) tasks.crashed(job.actorKey, `the job ${row.job.tag} has crashed`, exit.cause)
-      tasks.warn(`job ${job.className}`, `attempt ${job.failures + 1} of ${subject()} has failed: ${cause}`)
-      this.countFailure(job)
-      this.after(
-        job,
-        delay(job, exit.cause),
-        (again) => again._tag === "Success" && again.value ? this.offer(job) : this.giveUp(job, cause)
-      )
+      const number = (job.failures?.count ?? 0) + 1
+      tasks.warn(`job ${job.className}`, `attempt ${number} of ${subject()} has failed: ${textOf(exit.cause)}`)
+      this.retry(job, number, exit.cause)
     })
     if (fiber !== undefined) job.fiber = fiber
   }
 
-  private countFailure(job: Job): void {
+  private retry(job: Job, count: number, cause: Cause.Cause<unknown>): void {
     const { epoch, row } = job
-    const value = records.failuresRow.encode(++job.failures)
+    const lastAt = this.env.time.now()
+    const failures = { count, firstAt: job.failures?.firstAt ?? lastAt, lastAt }
+    this.env.counters.jobFailures++
     this.services.quarantine.clear(job.suspect)
-    if (epoch.isUpgraded) epoch.step({ writes: [{ table: "counters", key: failuresKey(row), value }] })
+    this.after(job, nextDelay(job, failures, cause), (exit) => {
+      if (exit._tag === "Failure" || exit.value === undefined) return this.giveUp(job, textOf(cause))
+      const value = records.failuresRow.encode(job.failures = { ...failures, delay: exit.value })
+      if (epoch.isUpgraded) epoch.step({ writes: [{ table: "counters", key: failuresKey(row), value }] })
+      this.offerAfter(job, exit.value)
+    })
   }
 
   /** Runs an effect for a job that waits, and continues unless the job has been removed. */
@@ -254,6 +269,7 @@ export class Jobs implements Runnable {
 
   private giveUp(job: Job, text: string): void {
     const { epoch, row: { id, job: message, key: origin, type } } = job
+    this.env.counters.jobsGivenUp++
     const cause = text.slice(0, this.env.settings.maxStepBytes / 16)
     this.after(job, lastMessage(job, cause), (exit) => {
       if (exit._tag === "Success") {
@@ -268,16 +284,25 @@ export class Jobs implements Runnable {
     })
   }
 
-  /** Deletes the row of a job. If the store has no room for what replaces it, the job waits. */
+  /** Deletes the row of a job. If the outbox or the store has no room for what replaces it, the job waits. */
   private end(job: Job, end: End): void {
-    const { deadLetter, origin, sends = [] } = end
-    const { epoch, key, row } = job
+    const { deadLetter, origin, release, sends = [] } = end
+    const { actorKey, epoch, key, row } = job
+    if (job.status !== "waiting") return release?.()
     const added = sends.reduce(
       (sum, { body, from, to }) => sum + overheadBytes + body.length + from.length + to.length,
       (deadLetter?.key.length ?? 0) + (deadLetter?.value?.length ?? 0)
     )
     const growth = added - key.length - row.key.length - row.job.bytes.length
-    if (!this.env.capacity.take(growth)) return this.after(job, Durations.sleep(1_000), () => this.end(job, end))
+    // only earlier results make room for this one, so the first always passes
+    const isCrowded = growth > 0 && epoch.owned?.backlog.has(actorKey) === true &&
+      this.services.outbox.shortage(() => sends.map(chargeOfResult)) !== undefined
+    if (isCrowded || !this.env.capacity.take(growth)) {
+      job.fiber = epoch.run(Durations.sleep(200), () => this.end(job, end))
+      return
+    }
+    job.fiber = undefined
+    release?.()
     const writes = [...this.removalOf(job), ...deadLetter === undefined ? [] : [deadLetter]]
     const onCommitted = origin && (() => this.services.spentKeys.add(origin, 0))
     const stop = this.remove(job)

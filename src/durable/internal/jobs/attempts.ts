@@ -1,12 +1,13 @@
 /** The user's side of a job: one attempt of its handler, the delay before the next, and its last message. */
 import * as Cause from "effect/Cause"
+import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
 import * as Tracer from "effect/Tracer"
 import type { Tagged } from "../../../actor/internal/types.js"
 import * as Clocks from "../../../edition/Clocks.js"
 import { tagOf } from "../../../edition/Schemas.js"
-import * as Durations from "../../../time/Durations.js"
+
 import { CurrentOrigin, type Origin } from "../calls/Origin.js"
 import type * as records from "../rows/records.js"
 import { done, type Epoch, type Send, sizeOf } from "../runtime/Epoch.js"
@@ -19,8 +20,8 @@ export interface Attempted {
   readonly actorKey: string
   readonly row: records.JobRow
   readonly options: JobOptions<Tagged, Tagged> | undefined
-  /** The number of failed attempts, at all owners. */
-  failures: number
+  /** The failed attempts, at all owners. */
+  failures: records.Failures | undefined
   schedule?: Schedule.ScheduleDriver<unknown, unknown>
 }
 
@@ -65,29 +66,36 @@ export const attempt = (attempted: Attempted, origin: Origin): Effect.Effect<Rea
   return Effect.provideService(detachedEffect(traced), CurrentOrigin, origin)
 }
 
-/** Waits before the next attempt. Returns false if the job is given up. */
-export const delay = (attempted: Attempted, cause: Cause.Cause<unknown>): Effect.Effect<boolean> =>
+/** Returns the delay before the next attempt, or undefined if the job is given up. `failures` has the latest failure. */
+export const nextDelay = (
+  attempted: Attempted,
+  { count, firstAt, lastAt }: Omit<records.Failures, "delay">,
+  cause: Cause.Cause<unknown>
+): Effect.Effect<number | undefined> =>
   Effect.gen(function*() {
-    const { epoch, failures, options } = attempted
+    const { epoch: { env: { settings, tasks } }, options, row } = attempted
     if (options?.retry === undefined) {
-      if (failures >= epoch.env.settings.maxJobAttempts) return false
-      return yield* Effect.as(Durations.sleep(Math.min(60_000, 100 * 2 ** failures)), true)
+      return count < settings.maxJobAttempts
+        ? Math.min(60_000, 100 * 2 ** count)
+        : undefined
     }
-    const missed = attempted.schedule === undefined ? Math.min(failures - 1, 1_000) : 0
+    // the Schedule runs on a clock of its own, so it can repeat the steps of earlier owners without waiting
+    let now = firstAt
+    const sleep = (duration: Duration.Duration) => Effect.sync(() => void (now += Duration.toMillis(duration)))
+    const clock = Clocks.make(() => now, () => BigInt(Math.round(now)) * 1_000_000n, sleep)
+    const missed = attempted.schedule === undefined ? Math.min(count - 1, 10_000) : 0
     const schedule = attempted.schedule ??= yield* Schedule.driver(options.retry)
-    const next = Effect.suspend(() => schedule.next(Cause.squash(cause)))
-    // the Schedule skips the delays that earlier owners have waited for
-    const clock = yield* Effect.clock
-    const instant = Clocks.make(
-      () => Number(Clocks.monotonic(clock) / 1_000_000n),
-      () => Clocks.monotonic(clock),
-      () => Effect.void
-    )
-    const skip = Effect.withClock(
-      Effect.forEach(Array.from({ length: missed }), () => next, { discard: true }),
-      instant
-    )
-    return (yield* Effect.exit(Effect.all([skip, Durations.steadily(next), Durations.sleep(1)])))._tag === "Success"
+    const next = Effect.withClock(Effect.suspend(() => schedule.next(Cause.squash(cause))), clock)
+    const exit = yield* Effect.exit(Effect.gen(function*() {
+      for (let i = 0; i < missed; i++) yield* next
+      now = lastAt
+      yield* next
+    }))
+    if (exit._tag === "Success") return Math.max(1, now - lastAt)
+    if (Cause.isDie(exit.cause)) {
+      tasks.crashed(attempted.actorKey, `\`retry\` of ${row.job.tag} has crashed`, exit.cause)
+    }
+    return undefined
   })
 
 /** Returns the send of the message of `onGiveUp`. It fails if the class has none. */

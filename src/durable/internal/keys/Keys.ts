@@ -6,8 +6,10 @@
  * rows of 0.3.0, which expire by the time of day. After the upgrade those count as made at the age 0.
  */
 import * as Effect from "effect/Effect"
+import { Buffer } from "node:buffer"
 import { createHash } from "node:crypto"
 import type { Tagged } from "../../../actor/internal/types.js"
+import type { Identity } from "../calls/Origin.js"
 import { textOf } from "../errors.js"
 import * as records from "../rows/records.js"
 import { endOfTimes, hashed, ordered, part, timeOf } from "../rows/rowKeys.js"
@@ -20,11 +22,11 @@ import type { RowLocks } from "./RowLocks.js"
 /** The right to execute a message with a key. Others with that key wait until it is released. */
 export interface Reservation {
   /** Returns the name of the message, which is the same for each repetition. */
-  readonly name: () => string
+  readonly identity: () => Identity
   readonly isDerived: boolean
   /** Call it before the handler, which may change the message. */
   readonly identify: (message: Tagged) => void
-  readonly rowsFor: (outcome: Uint8Array) => ReadonlyArray<Row>
+  readonly rowsFor: (outcome: Uint8Array, isDeadLetter: boolean) => ReadonlyArray<Row>
   /** Call it when the rows are durable, or when the message is not executed. */
   readonly release: () => void
 }
@@ -36,10 +38,15 @@ export interface KeyedCall {
   readonly key: records.Key
   readonly message: records.Value
   readonly delivery: Delivery
+  readonly deadline: number
+  readonly isAsk: boolean
 }
 
 const nameOf = (actorKey: string, { isDerived, text }: Pick<records.Key, "isDerived" | "text">): string =>
   `${actorKey}/${isDerived ? "d" : "k"}${part(text)}`
+
+const stableNameOf = ({ actorKey, key }: KeyedCall): string =>
+  nameOf(actorKey, { ...key, text: key.stable ?? key.text })
 
 export const hashOfDerived = (actorKey: string, text: string): string =>
   hashed(nameOf(actorKey, { isDerived: true, text }))
@@ -52,6 +59,8 @@ const secondDigits = 6
 const firstSecond = 10 * 36 ** (secondDigits - 1)
 const boundOfSecond = (second: number): string => (firstSecond + Math.max(0, second)).toString(36)
 const [never, always] = [-1e15, 8.64e15]
+/** The outcome in the row of a key whose message has become a dead letter. */
+const deadLettered = () => records.outcome.encode({ _tag: "Absent" })
 const nothing = new Uint8Array(0)
 const present = Uint8Array.of(2)
 
@@ -105,29 +114,39 @@ export class Keys {
   admit(call: KeyedCall, onNew: (reservation: Reservation) => void): void {
     const { epoch } = this
     const name = nameOf(call.actorKey, call.key)
-    const hash = hashed(name)
+    const hash = hashed(stableNameOf(call))
+    const onExpired = () => epoch.decline(call.delivery, "Overloaded", "its key could not be read before the deadline")
     const rows = () => [epoch.isUpgraded ? hash : undefined, this.byTime.isEmpty ? undefined : name]
-    this.locks.hold("keys", hash, rows, ([hashedRow, namedRow], release) => {
-      if (hashedRow === undefined && namedRow === undefined) return onNew(this.reserve(call, name, hash, release))
-      release()
-      const first = Effect.suspend(() =>
-        hashedRow === undefined ? Effect.succeed(firstByName(call, namedRow!)) : this.firstByHash(call, hashedRow)
-      )
-      epoch.env.reads.insist(
-        epoch,
-        Effect.catchAllDefect(first, (error) => Effect.succeed(textOf(error))),
-        (result) => {
-          if (typeof result === "string") {
-            epoch.decline(
-              call.delivery,
-              "Unsupported",
-              `the message or the answer of this key cannot be read: ${result}`
-            )
-          } else if (result.isSame) epoch.step({ delivery: call.delivery, outcome: result.outcome })
-          else epoch.decline(call.delivery, "KeyReused", reuseOf(call))
-        }
-      )
-    })
+    this.locks.hold(
+      { table: "keys", name: hash, keys: rows, expiry: { at: call.deadline, onExpired } },
+      ([hashedRow, namedRow], release) => {
+        if (hashedRow === undefined && namedRow === undefined) return onNew(this.reserve(call, name, hash, release))
+        release()
+        const first = Effect.suspend(() =>
+          hashedRow === undefined ? Effect.succeed(firstByName(call, namedRow!)) : this.firstByHash(call, hashedRow)
+        )
+        epoch.env.reads.insist(
+          epoch,
+          Effect.catchAllDefect(first, (error) => Effect.succeed(textOf(error))),
+          (result) => {
+            if (typeof result === "string") {
+              epoch.decline(
+                call.delivery,
+                "Unsupported",
+                `the message or the answer of this key cannot be read: ${result}`
+              )
+            } else if (!result.isSame) epoch.decline(call.delivery, "KeyReused", reuseOf(call))
+            else if (Buffer.compare(result.outcome, deadLettered()) !== 0) {
+              epoch.step({
+                delivery: call.delivery,
+                outcome: result.outcome
+              })
+            } else if (call.isAsk) epoch.decline(call.delivery, "KeyReused", deadLetterOf(call.message.tag))
+            else epoch.step({ delivery: call.delivery })
+          }
+        )
+      }
+    )
   }
 
   private firstByHash({ message, type }: KeyedCall, value: Uint8Array) {
@@ -140,11 +159,12 @@ export class Keys {
     })
   }
 
-  private reserve({ key, message, type }: KeyedCall, name: string, hash: string, release: () => void): Reservation {
+  private reserve(call: KeyedCall, name: string, hash: string, release: () => void): Reservation {
+    const { key, message, type } = call
     const { epoch } = this
     const { settings, time, unique } = epoch.env
     let digest: Uint8Array = nothing
-    const rowsFor = (outcome: Uint8Array): ReadonlyArray<Row> => {
+    const rowsFor = (outcome: Uint8Array, isDeadLetter: boolean): ReadonlyArray<Row> => {
       if (!epoch.isUpgraded) {
         const row = { layout: key.layout, tag: message.tag, digest: digestOfBytes(message), outcome }
         const due = `${ordered(time.now() + settings.keyLifetime)}/${unique()}`
@@ -155,14 +175,22 @@ export class Keys {
       }
       const second = Math.ceil(epoch.age / 1_000)
       const format = formatOf(outcome) === undefined ? type.format : undefined
-      const row = { digest, format, second: key.isDerived ? second : undefined, outcome }
+      const row = {
+        digest,
+        format,
+        second: key.isDerived ? second : undefined,
+        outcome: isDeadLetter ? deadLettered() : outcome
+      }
       return [
         { table: "keys", key: hash, value: records.keyRow.encode(row) },
         { table: "expiry", key: boundOfSecond(second) + hash, value: present }
       ]
     }
     return {
-      name: () => `${name}/${digestOfBytes(message)}`,
+      identity: () => ({
+        name: `${name}/${digestOfBytes(message)}`,
+        stable: key.isDerived ? hash : `${hash}/${Buffer.from(digest).toString("base64url")}`
+      }),
       isDerived: key.isDerived,
       identify: (decoded) => digest = digestOf(type, decoded),
       rowsFor,
@@ -174,7 +202,7 @@ export class Keys {
   forget(hashes: ReadonlyArray<string>, delivery: Delivery): void {
     const { epoch } = this
     for (const hash of hashes) {
-      this.locks.hold("keys", hash, () => [hash], ([value], release) => {
+      this.locks.hold({ table: "keys", name: hash, keys: () => [hash] }, ([value], release) => {
         const second = value?.[0] === present[0] ? records.keyRow.decode(value!).second : undefined
         if (second === undefined) return release()
         const expiry = boundOfSecond(second) + hash
@@ -195,6 +223,9 @@ const firstByName = ({ key, message }: KeyedCall, value: Uint8Array) => {
   // the bytes of another Schema cannot be compared
   return { outcome, isSame: tag === message.tag && (layout !== key.layout || digest === digestOfBytes(message)) }
 }
+
+export const deadLetterOf = (tag: string): string =>
+  `the key belongs to an earlier ${tag}, a dead letter that \`resend\` may have executed`
 
 const reuseOf = ({ key, message }: KeyedCall): string =>
   key.isDerived

@@ -28,8 +28,8 @@ export class SpentKeys {
     const delay = Math.max(marginMillis, sessionLifetime) + extra
     if (!membership.isUpgraded || extra > maxTimeoutMillis || 2 * delay > keyLifetime) return
     const at = tasks.now() + delay
-    for (const { callee: { key, partition }, text } of keys) {
-      if (this.waiting.length < maxKeys) this.waiting.push({ at, partition, hash: hashOfDerived(key, text) })
+    for (const { callee: { key, partition }, stable, text } of keys) {
+      if (this.waiting.length < maxKeys) this.waiting.push({ at, partition, hash: hashOfDerived(key, stable ?? text) })
     }
   }
 

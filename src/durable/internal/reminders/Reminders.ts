@@ -6,9 +6,8 @@ import * as records from "../rows/records.js"
 import { endOf, endOfTimes, ordered, prefixOfReminder, timeOfReminder } from "../rows/rowKeys.js"
 import type { Cursor, DueRows } from "../runtime/DueRows.js"
 import type { Epoch } from "../runtime/Epoch.js"
+import { skewMillis } from "./schedules.js"
 
-/** A time that lies further in the future was set by a clock that was ahead. */
-const skewMillis = 10_000
 const retryMillis = 60_000
 
 export class Reminders {

@@ -6,6 +6,9 @@ import type { Repeat } from "../rows/records.js"
 import type { When } from "../types.js"
 import { nextMatch } from "./cron.js"
 
+/** A time that lies further in the future than expected was set by a clock that was ahead. */
+export const skewMillis = 10_000
+
 /** Returns the next time of a reminder that was due and fires now. The times that it has missed are left out. */
 export const nextTime = (repeat: Repeat, due: number, now: number): number => {
   if (repeat._tag === "Every") return due + repeat.millis * (Math.floor(Math.max(0, now - due) / repeat.millis) + 1)

@@ -64,32 +64,38 @@ export type Value = typeof Value.Type
 const actor = { type: Text, id: Text }
 
 /** A key that a handler's call got by itself is `isDerived`. `layout` names the Schema of the message. */
-const Key = Struct({ text: Text, isDerived: Flag, layout: Text })
+const key = { text: Text, isDerived: Flag, layout: Text }
+
+/** A derived `text` is that of 0.3.0. `stable` replaces it where the text depends on the bytes of an earlier message. */
+const Key = Struct({ ...key, stable: optional(Text) })
 export type Key = typeof Key.Type
 
 const Trace = Struct({ traceId: Text, spanId: Text })
 export type Trace = typeof Trace.Type
 
+/** A dead letter that is sent again has the `origin` from which the keys of its calls were derived. */
+const message = { ...actor, origin: UndefinedOr(Text), message: Value, isAsk: Flag }
+
 const Body = Union(
-  /** A dead letter that is sent again has the `origin` from which the keys of its calls were derived. */
-  TaggedStruct("Message", {
-    ...actor,
-    origin: UndefinedOr(Text),
-    message: Value,
-    isAsk: Flag,
-    key: UndefinedOr(Key),
-    trace: UndefinedOr(Trace)
-  }),
+  TaggedStruct("Message", { ...message, key: UndefinedOr(Struct(key)), trace: UndefinedOr(Trace) }),
   /** Asks for the events after a number, and waits for one. Without a number it asks for the number of the last. */
   TaggedStruct("Poll", { ...actor, after: UndefinedOr(Num) }),
   /** Removes a dead letter, and sends it again if `isResent`. */
   TaggedStruct("Remove", { key: Text, isResent: Flag })
 )
-/** Deletes these rows of `keys`, which belong to the calls of steps that cannot run again. */
-const Forget = TaggedStruct("Forget", { rows: List(Text) })
-export type Body = typeof Body.Type | typeof Forget.Type
+
+const LaterBody = Union(
+  TaggedStruct("Message", { ...message, key: UndefinedOr(Key), trace: UndefinedOr(Trace) }),
+  /** Deletes these rows of `keys`, which belong to the calls of steps that cannot run again. */
+  TaggedStruct("Forget", { rows: List(Text) })
+)
+export type Body = Exclude<typeof Body.Type, { readonly _tag: "Message" }> | typeof LaterBody.Type
 export type BodyOf<Tag> = Extract<Body, { readonly _tag: Tag }>
-export const body = twoLayouts(Body, Forget, ({ _tag }) => _tag === "Forget")
+export const body: Layout<Body> = twoLayouts(
+  Body,
+  LaterBody,
+  (one) => one._tag === "Forget" || (one._tag === "Message" && one.key !== undefined && "stable" in one.key)
+)
 
 const refusals = ["Unreachable", "Overloaded", "OutboxFull", "Full", "TooLarge", "KeyReused", "Unsupported"] as const
 
@@ -221,8 +227,10 @@ export const clockRow = layoutOf(Struct({ age: Num, time: Num }), 2)
  */
 export const suspectRow = layoutOf(Struct({ losses: Num, timeouts: Num }), 2)
 
-/** A row `~failures/key` of `counters`: the number of failed attempts of a job. */
-export const failuresRow = layoutOf(Num, 2)
+/** A row `~failures/key` of `counters`: the failed attempts of a job, the times of the first and the last, and its delay. */
+const Failures = Struct({ count: Num, firstAt: Num, lastAt: Num, delay: Num })
+export type Failures = typeof Failures.Type
+export const failuresRow = layoutOf(Failures, 2)
 
 export const eventRow = layoutOf(Value)
 

@@ -7,7 +7,7 @@ import type { NodeId } from "../../../core/NodeId.js"
 import { requestId } from "../../../core/Protocol.js"
 import type { Endpoint } from "../../../network/Network.js"
 import * as Host from "../../../protocols/durable-actors/Host.js"
-import type * as Protocol from "../../../protocols/durable-actors/Types.js"
+import * as Protocol from "../../../protocols/durable-actors/Types.js"
 import { type CallWithTerms, stored, type Terms } from "../rows/records.js"
 import { idSuffix, isLater } from "./Membership.js"
 import { type Dependencies, StoreLink } from "./StoreLink.js"
@@ -42,6 +42,7 @@ export class Driver {
   private readonly host: Host.Host<V>
   private readonly out: Protocol.Out<V>
   private readonly later = new Ring<() => void>()
+  private readonly unreachable = new Map<NodeId, number>()
   private depth = 1
   private isFlushDue = false
   private isFlushScheduled = false
@@ -122,6 +123,14 @@ export class Driver {
     if (epoch !== undefined) this.request({ _tag: "Abort", partition, epoch })
   }
 
+  /** Sends a call again before its time. To its owner this is a duplicate like any other. */
+  repeat(call: Protocol.Call<V>): void {
+    const { epoch, owner } = this.state.routes[call.partition]!
+    if (epoch !== call.epoch) return
+    this.out.send(Protocol.nodeOf(owner), { ...call, isRetry: true })
+    this.drain()
+  }
+
   receive(from: NodeId, message: Protocol.PeerMessage<V> | CallWithTerms): void {
     this.listener().onWork()
     if (
@@ -178,13 +187,25 @@ export class Driver {
     if (to === storeId) return this.link.ask(message as Protocol.StoreRequest<V>) // the protocol sends nothing else there
     const isLocal = to === this.env.store.node
     if (!isLocal && this.endpoint?.reachable(to) !== true) {
-      if (message._tag === "Call") this.env.tasks.warn(`node ${to}`, `${to} owns actors, and cannot be reached`)
+      if (message._tag === "Call") this.noteUnreachable(to)
       return
     }
+    if (!isLocal) this.unreachable.delete(to)
     const ready = this.prepare(message as Protocol.PeerMessage<V>) // nor anything else to a node
     if (ready === undefined) return
     if (isLocal) this.receive(to, ready)
     else this.endpoint!.send(to, ready)
+  }
+
+  /** A node that has left is unreachable until the next view. */
+  private noteUnreachable(node: NodeId): void {
+    const { settings, tasks } = this.env
+    if (this.unreachable.size >= 1_000) this.unreachable.clear()
+    const since = this.unreachable.get(node) ?? tasks.now()
+    this.unreachable.set(node, since)
+    if (tasks.now() - since >= settings.lostAfter / 2) {
+      tasks.warn(`node ${node}`, `${node} owns actors, and cannot be reached`)
+    }
   }
 
   /** Returns a message in the form that its receiver reads, or undefined if it must not leave. */

@@ -21,6 +21,8 @@ export interface Counters {
   reminders: number
   wakes: number
   overloads: number
+  jobFailures: number
+  jobsGivenUp: number
 }
 
 export interface Environment {

@@ -58,6 +58,8 @@ export class Epoch {
   /** The ticket of the last step, and of the last durable one. */
   ticket = 0
   committed = 0
+  /** The bytes of the steps of actors that are not durable yet. */
+  unconfirmedBytes = 0
   readonly openedAt: number
   /** The latest time of day that an owner has stored. It is lowered when the reminders have been pulled back. */
   latestTime: number
@@ -65,7 +67,7 @@ export class Epoch {
   readonly onClose = new Set<() => void>()
   private readonly waiting = new Ring<readonly [ticket: number, then: () => void]>()
   private isMarked: boolean
-  /** The monotonic time at which the age was 0. */
+  /** The value of `StoreLink.served` at which the age was 0. */
   private born: number | undefined = undefined
   private storedAge = 0
 
@@ -82,7 +84,7 @@ export class Epoch {
     this.latestTime = clock?.time ?? -Infinity
     this.isMarked = clock !== undefined
     if (clock === undefined) return
-    this.born = this.openedAt - (this.storedAge = clock.age)
+    this.born = env.driver.link.served - (this.storedAge = clock.age)
     env.membership.isUpgraded = true
   }
 
@@ -98,7 +100,7 @@ export class Epoch {
   /** The time for which upgraded hosts have served this partition. No clock can make it run faster than real time. */
   get age(): number {
     invariant(this.isUpgraded, "only an upgraded partition has an age")
-    const now = this.env.tasks.now()
+    const now = this.env.driver.link.served
     return now - (this.born ??= now)
   }
 
@@ -151,6 +153,7 @@ export class Epoch {
   confirm(ticket: number): void {
     invariant(ticket > this.committed && ticket <= this.ticket, "steps are committed once, and in order")
     this.committed = ticket
+
     while (this.isOpen && (this.waiting.peek()?.[0] ?? Infinity) <= ticket) this.waiting.shift()![1]()
   }
 
@@ -173,10 +176,6 @@ export class Epoch {
   isNext({ call }: Delivery): boolean {
     const { owned } = this
     return owned !== undefined && isNext(owned, call)
-  }
-
-  get(table: Table, key: string, onValue: (value: Uint8Array | undefined) => void): void {
-    this.env.reads.get(this, { table, partition: this.partition, key }, onValue)
   }
 
   sendOf(

@@ -2,7 +2,7 @@
  * What the nodes learn of each other from the table `members`, beside the placement: their versions, their clocks, and two
  * shared numbers. Version 0.3.0 ignores all of it.
  *
- * The id of a later host ends its incarnation with `+`, and its heartbeat is its time of day. When all hosts are later,
+ * The id of a later host ends its incarnation with `+`, and its heartbeat is its time of day. When all hosts have been later for a while,
  * one of them writes the row `#format`. Owners then use layout 2, and a host of 0.3.0 no longer counts as a member.
  * Safety does not depend on this row: each partition has its own mark, which such a host cannot load.
  */
@@ -19,6 +19,9 @@ export const idSuffix = "+"
 /** Whether the host with this id reads layout 2. */
 export const isLater = (id: string): boolean => id[id.indexOf(":") - 1] === idSuffix
 
+/** A store that has been used stays in the earlier format for this time, so that a deploy can go back. */
+const upgradeAfterMillis = 600_000
+
 const counter = (key: string, value: number): Write<V> => ({
   table: "members",
   key,
@@ -31,7 +34,8 @@ export class Membership {
   /** Whether this node is the only member. */
   isAlone = false
   private hasFormatRow = false
-  private areAllLater = false
+  /** The monotonic time from which this node may write the row `#format`. */
+  private upgradeAt = Infinity
   /** The rows of the hosts of 0.3.0 in an upgraded store. */
   private outdated: ReadonlyArray<string> = []
   /** Owners refuse retries that were sent up to this time, which a clock that was ahead has put into the future. */
@@ -55,7 +59,9 @@ export class Membership {
   /** Returns what a host adds to a round. */
   writes({ owned }: State<V>): ReadonlyArray<Write<V>> {
     const writes = this.outdated.map((key): Write<V> => ({ table: "members", key, value: undefined }))
-    if (!this.hasFormatRow && (this.areAllLater || this.isUpgraded)) writes.push(counter("#format", 2))
+    if (!this.hasFormatRow && (this.isUpgraded || this.tasks.now() >= this.upgradeAt)) {
+      writes.push(counter("#format", 2))
+    }
     const forgotten = owned.reduce((most, one) => Math.max(most, one?.forgotten ?? 0), 0)
     if (forgotten > this.stamp()) writes.push(counter("#forgotten", forgotten))
     return writes
@@ -75,7 +81,8 @@ export class Membership {
       else earlier.set(key, nodeOf(row.id))
     }
     this.time.observe(heartbeats, since)
-    this.areAllLater = earlier.size === 0
+    const delay = view.partitions.every(({ epoch }) => epoch === 0) ? 0 : upgradeAfterMillis
+    this.upgradeAt = earlier.size > 0 ? Infinity : Math.min(this.upgradeAt, this.tasks.now() + delay)
     this.isAlone = earlier.size + heartbeats.length === 0
     this.outdated = this.isUpgraded ? [...earlier.keys()] : []
     if (this.outdated.length === 0) return view

@@ -1,6 +1,7 @@
 /** Reads of the store that do not fail: they are repeated until they succeed, or until nobody needs them. */
 import type * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import { Ring } from "../../../actor/internal/Ring.js"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
 import * as Durations from "../../../time/Durations.js"
 import { textOf } from "../errors.js"
@@ -9,6 +10,8 @@ import type { Tasks } from "./Tasks.js"
 
 const retryMillis = 200
 const keysPerCall = 256
+/** Maximum number of calls in flight. After a failure it is one. */
+const maxCalls = 16
 
 export interface Reader {
   /** False when it needs no further result. */
@@ -17,10 +20,17 @@ export interface Reader {
   readonly abort?: () => void
 }
 
+/** When a read is no longer needed, and what happens instead. */
+export interface Expiry {
+  readonly at: number
+  readonly onExpired: () => void
+}
+
 interface Read {
   readonly key: RowKey
   readonly reader: Reader
   readonly onValue: (value: Uint8Array | undefined) => void
+  readonly expiry?: Expiry | undefined
 }
 
 /** Reads all rows of a table in one partition. */
@@ -40,7 +50,10 @@ export const allRows = (
   })
 
 export class Reads {
-  private waiting: Array<Read> = []
+  private readonly waiting = new Ring<Read>()
+  private calls = 0
+  private isFailing = false
+  private isScheduled = false
 
   constructor(private readonly store: ActorStoreService, private readonly tasks: Tasks) {}
 
@@ -59,23 +72,55 @@ export class Reads {
   }
 
   /** Reads a row, together with the others of this turn of the event loop. */
-  get(reader: Reader, key: RowKey, onValue: Read["onValue"]): void {
-    if (this.waiting.push({ key, reader, onValue }) === 1) this.tasks.soon(() => this.flush())
+  get(read: Read): void {
+    this.waiting.push(read)
+    if (this.isScheduled) return
+    this.isScheduled = true
+    this.tasks.soon(() => {
+      this.isScheduled = false
+      this.flush()
+    })
+  }
+
+  private isWanted({ expiry, reader }: Read): boolean {
+    if (!reader.isOpen) return false
+    if (expiry === undefined || expiry.at > this.tasks.now()) return true
+    this.tasks.guard(expiry.onExpired, reader)
+    return false
   }
 
   private flush(): void {
     const { waiting } = this
-    this.waiting = []
-    for (let i = 0; i < waiting.length; i += keysPerCall) {
-      const reads = waiting.slice(i, i + keysPerCall)
-      const any: Reader = {
-        get isOpen() {
-          return reads.some(({ reader }) => reader.isOpen)
-        }
+    while (waiting.length > 0 && this.calls < (this.isFailing ? 1 : maxCalls)) {
+      const reads: Array<Read> = []
+      while (waiting.length > 0 && reads.length < keysPerCall) {
+        const read = waiting.shift()!
+        if (this.isWanted(read)) reads.push(read)
       }
-      this.insist(any, this.store.get(reads.map(({ key }) => key)), (values) => {
-        reads.forEach(({ onValue, reader }, j) => reader.isOpen && this.tasks.guard(() => onValue(values[j]), reader))
-      })
+      if (reads.length > 0) this.call(reads)
     }
+  }
+
+  /** Reads that have failed go behind the others, so a row that never arrives holds back no other. */
+  private call(reads: ReadonlyArray<Read>): void {
+    const { store, tasks, waiting } = this
+    const next = (): void => {
+      this.calls--
+      if (waiting.length > 0) tasks.soon(() => this.flush())
+    }
+    this.calls++
+    tasks.run(store.get(reads.map(({ key }) => key)), (exit) => {
+      this.isFailing = exit._tag === "Failure"
+      if (exit._tag === "Success") {
+        reads.forEach(({ onValue, reader }, i) => reader.isOpen && tasks.guard(() => onValue(exit.value[i]), reader))
+        return next()
+      }
+      this.report(exit.cause)
+      tasks.run(Durations.sleep(retryMillis), () => {
+        for (const read of reads) waiting.push(read)
+        waiting.retain((read) => this.isWanted(read))
+        next()
+      })
+    })
   }
 }

@@ -8,6 +8,7 @@ import {
   type StoreReply,
   type StoreRequest
 } from "../../../protocols/durable-actors/Types.js"
+import type { Settings } from "../settings.js"
 import type { ActorStoreService } from "../stores/types.js"
 import type { Capacity } from "./Capacity.js"
 import type { Membership } from "./Membership.js"
@@ -22,6 +23,7 @@ export interface Dependencies {
   readonly reads: Reads
   readonly capacity: Capacity
   readonly membership: Membership
+  readonly settings: Settings
 }
 
 interface Client {
@@ -64,6 +66,7 @@ export class StoreLink {
   private runningCommits = 0
   private runningRounds = 0
   private roundBeganAt = -Infinity
+  private lastRound = { at: 0, served: 0 }
   private readonly runningBatches = new Set<Batch<V>>()
   private readonly runningLoads = new Set<number>()
   /** The number of failed attempts of each batch. They may have written it. */
@@ -74,6 +77,13 @@ export class StoreLink {
 
   constructor(private readonly env: Dependencies, private readonly isHost: boolean, private readonly client: Client) {
     this.maxCommitBytes = env.store.maxCommitBytes
+  }
+
+  /** A clock that runs like the monotonic one, and stands still while the store has been silent for `lostAfter`. */
+  get served(): number {
+    const { env: { settings, store, tasks }, lastRound } = this
+    return lastRound.served +
+      Math.min(tasks.now() - lastRound.at, store.isExclusive === true ? Infinity : settings.lostAfter)
   }
 
   get canCommit(): boolean {
@@ -117,6 +127,7 @@ export class StoreLink {
     tasks.run(store.coordinate([...all.values()], claims), (exit) => {
       const { round: latest, routes } = client.state()
       this.runningRounds--
+      if (exit._tag === "Success") this.lastRound = { served: this.served, at: tasks.now() }
       if (exit._tag === "Failure") {
         this.roundBeganAt = -Infinity
         reads.report(exit.cause)

@@ -44,6 +44,11 @@ export class Tasks {
     return fiber
   }
 
+  /** A stop of the node does not wait for this fiber. */
+  abandon(fiber: AnyFiber): void {
+    this.fibers.delete(fiber)
+  }
+
   /** Calls a function in a later turn of the event loop. */
   soon(f: () => void): void {
     setImmediate(() => {

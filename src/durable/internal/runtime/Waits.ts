@@ -41,6 +41,10 @@ export class Waits {
     if (wait !== undefined) this.all[wait.kind].delete(wait)
   }
 
+  count(kind: Kind): number {
+    return this.all[kind].size
+  }
+
   get isEmpty(): boolean {
     return Object.values(this.all).every(({ size }) => size === 0)
   }

@@ -6,7 +6,7 @@ import { hash } from "../../../protocols/durable-actors/Placement.js"
 import { maxKeyLength, overheadBytes } from "../../../protocols/durable-actors/Rows.js"
 import type { Origin } from "../calls/Origin.js"
 import type { MailboxItem, ReminderItem } from "../hosting/MailboxItem.js"
-import { nextTime, scheduleOf } from "../reminders/schedules.js"
+import { nextTime, scheduleOf, skewMillis } from "../reminders/schedules.js"
 import * as records from "../rows/records.js"
 import { eventKey, ordered, part, reminderPrefix, timeOfReminder } from "../rows/rowKeys.js"
 import { assertListed } from "../runtime/Environment.js"
@@ -57,6 +57,7 @@ export class Draft {
   /** The repeated reminders that `onWake` has given another message, by their former keys. */
   renewed: Map<string, Pick<ReminderItem, "key" | "row">> | undefined = undefined
   isDeleted = false
+  isDeadLetter = false
   /** Set when the handler has returned an Effect. */
   origin: Origin | undefined = undefined
   /** Stands for this step in promises and timers. */
@@ -105,9 +106,13 @@ export class Draft {
       message: this.messageOf(type, message),
       ...this.storedTrace
     }
-    const earlier = this.item._tag === "Wake" && repeat !== undefined ? this.keyOf(row.name) : undefined
+    const earlier = this.item._tag === "Wake" ? this.keyOf(row.name) : undefined
     if (earlier === undefined) return void this.schedule(due, row)
-    // an actor that wakes more often than its reminder repeats would put it off forever
+    // an actor that its reminder wakes would put that reminder off forever
+    if (repeat === undefined) {
+      if (timeOfReminder(earlier) > epoch.env.time.now() || earlier.includes("=")) this.schedule(due, row)
+      return
+    }
     const [ofRepeat, ofMessage] = suffixOf(row)
     if (earlier.endsWith(ofRepeat + ofMessage)) return
     const isSame = earlier.includes(ofRepeat) || (!/^~|=/.test(earlier) && timeOfReminder(earlier) <= due)
@@ -153,7 +158,10 @@ export class Draft {
     const { name, repeat } = reminder
     const now = this.subject.epoch.env.time.now()
     if (repeat === undefined) this.cancel(name)
-    else this.schedule(nextTime(repeat, isDue ? timeOfReminder(key) : now, now), reminder)
+    else {this.schedule(
+        nextTime(repeat, isDue && timeOfReminder(key) <= now + skewMillis ? timeOfReminder(key) : now, now),
+        reminder
+      )}
     if (!name.startsWith(purge) || (name === purge && this.row.state !== undefined)) return
     const last = name === purge ? this.row.lastEvent : Number(name.slice(purge.length + 1))
     this.purge(last)

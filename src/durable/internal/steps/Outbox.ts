@@ -8,7 +8,7 @@
 import type { Lane } from "../../../protocols/durable-actors/Types.js"
 import { invariant } from "../errors.js"
 import * as records from "../rows/records.js"
-import { unescaped } from "../rows/rowKeys.js"
+import { part, unescaped } from "../rows/rowKeys.js"
 import type { Environment } from "../runtime/Environment.js"
 import type { Epoch, Send } from "../runtime/Epoch.js"
 import { nameOf, type Wait } from "../runtime/Waits.js"
@@ -36,6 +36,12 @@ const kinds: Readonly<Record<string, { readonly multiple: number; readonly descr
 
 export const chargeOfSend = ({ body, from, to }: Pick<Send, "body" | "from" | "to">): Charge => ({
   accounts: [`t${to}`, `f${from}`, `T${to.slice(0, to.indexOf("/"))}`],
+  bytes: overheadBytes + body.length
+})
+
+/** The result of a job waits only for the messages to its own actor. */
+export const chargeOfResult = ({ body, to }: Send): Charge => ({
+  accounts: [`t${to}`],
   bytes: overheadBytes + body.length
 })
 
@@ -78,21 +84,28 @@ export class Outbox {
     }
   }
 
-  /** Returns why there is no room for these charges, within a multiple of the limit. */
-  shortage(charges: () => ReadonlyArray<Charge>, multiple: number): string | undefined {
+  /**
+   * Returns why there is no room for these charges. `relay` is the type of an actor that handles a send. Its step frees
+   * that send, so it gets a larger share, and some room also while the node is beyond its limit.
+   */
+  shortage(charges: () => ReadonlyArray<Charge>, relay?: string): string | undefined {
     const { settings: { maxOutboxBytes }, store } = this.env
-    const free = multiple * maxOutboxBytes - this.bytes
+    const free = maxOutboxBytes - this.bytes
     if (free > this.bytes) return undefined
     const limit = `${store.node} has room for ${maxOutboxBytes} bytes of unfinished sends and jobs (maxOutboxBytes)`
     for (const account of new Set(charges().flatMap(({ accounts }) => accounts))) {
+      if (relay !== undefined && account === `T${part(relay)}`) continue
       let used = 0
       for (const sums of this.epochs.values()) used += sums.get(account) ?? 0
-      const kind = kinds[account[0]!]!
-      if (used > 0 && used >= kind.multiple * free) {
-        return `${kind.describe(account.slice(1))} take ${used} bytes, and ${limit}`
-      }
+      const { describe, multiple } = kinds[account[0]!]!
+      const share = relay === undefined
+        ? multiple * free
+        : multiple === 1
+        ? 3 * Math.max(free, maxOutboxBytes / 8)
+        : Math.max(multiple * free, maxOutboxBytes / 8)
+      if (used > 0 && used >= share) return `${describe(account.slice(1))} take ${used} bytes, and ${limit}`
     }
-    return free > 0 ? undefined : `${limit}, and ${this.largest()}`
+    return free + (relay === undefined ? 0 : maxOutboxBytes) > 0 ? undefined : `${limit}, and ${this.largest()}`
   }
 
   private largest(): string {

@@ -37,10 +37,10 @@ export class Resources {
     this.current = undefined
   }
 
-  /** Returns what is left to do for an attempt that has failed. */
-  discard(): Effect.Effect<void> | undefined {
+  /** Returns what is left to do for an attempt that has failed. One that may still run keeps no Scope. */
+  discard(isAbandoned: boolean): Effect.Effect<void> | undefined {
     const { current } = this
-    if (current === undefined || !hasFinalizers(current)) return undefined
+    if (current === undefined || !(isAbandoned || hasFinalizers(current))) return undefined
     this.current = undefined
     return closeAll([current], Exit.fail("the step has failed"))
   }

@@ -9,7 +9,7 @@ import * as Tracer from "effect/Tracer"
 import { Buffer } from "node:buffer"
 import { Answered, isLater } from "../../../actor/internal/Envelope.js"
 import type { Tagged } from "../../../actor/internal/types.js"
-import { CurrentOrigin, Origin } from "../calls/Origin.js"
+import { type Blocker, CurrentOrigin, type Identity, Origin } from "../calls/Origin.js"
 import { invariant, textOf } from "../errors.js"
 import { deliveryOf, identityOf, isAsk, type MailboxItem, traceOf } from "../hosting/MailboxItem.js"
 import type { Jobs } from "../jobs/Jobs.js"
@@ -33,9 +33,7 @@ export interface StepServices {
   readonly onResize: (bytes: number) => void
 }
 
-export interface Actor extends Subject {
-  /** Returns the steps that wait for the actor. */
-  blocked(): Iterable<string>
+export interface Actor extends Subject, Blocker {
   onEvents(events: ReadonlyArray<records.Value>): void
 }
 
@@ -55,6 +53,9 @@ export interface Running {
   readonly effect: Effect.Effect<unknown, unknown>
 }
 
+/** Maximum size of the steps of one actor that are not durable yet. A partition may have 8 times as much. */
+const maxUnconfirmedBytes = 2 ** 20
+
 const succeeded: Result = { _tag: "Succeeded" }
 const crashed = (error: unknown): Result => ({ _tag: "Crashed", cause: Cause.die(error) })
 
@@ -73,6 +74,7 @@ export class Steps implements Subject {
   renewed: Draft["renewed"] = undefined
   resources: Resources | undefined = undefined
   private rowBytes = 0
+  private unconfirmedBytes = 0
   private state: unknown = undefined
   /** The encoded state. It is the initial one while the row has none. */
   private bytes: Uint8Array | undefined = undefined
@@ -85,6 +87,11 @@ export class Steps implements Subject {
     this.id = actor.id
     this.key = actor.key
     this.row = { id: this.id, state: undefined, reminders: [], firstEvent: 1, lastEvent: 0 }
+  }
+
+  /** Whether the next step must wait for commits. */
+  get isAhead(): boolean {
+    return this.unconfirmedBytes > maxUnconfirmedBytes || this.epoch.unconfirmedBytes > 8 * maxUnconfirmedBytes
   }
 
   /** Reads the state of a row, whose format this node has fetched. Throws if it cannot. */
@@ -166,9 +173,8 @@ export class Steps implements Subject {
   private provide(draft: Draft, handler: Effect.Effect<unknown, unknown>): Effect.Effect<unknown, unknown> {
     const { actor, code, epoch, key } = this
     const scope = (this.resources ??= new Resources()).open()
-    let name: string | undefined
-    const step = { scope, blocked: () => actor.blocked() }
-    const origin = draft.origin = new Origin(epoch, key, () => name ??= identityOf(draft.item, epoch), step)
+    let identity: Identity | undefined
+    const origin = draft.origin = new Origin(epoch, key, () => identity ??= identityOf(draft.item), { scope, actor })
     if (typeof code.handlers === "function") {
       waitingTypes.add(this.type)
       draft.owner ??= {}
@@ -256,7 +262,7 @@ export class Steps implements Subject {
     const reservation = item._tag === "Call" ? item.reservation : undefined
     // a handler that runs again must see the present, unless its earlier call had an effect
     const isRepeatable = reservation?.isDerived === true && rows.length + sends.length === 0
-    for (const row of isRepeatable ? [] : reservation?.rowsFor(outcome) ?? []) rows.push(row)
+    for (const row of isRepeatable ? [] : reservation?.rowsFor(outcome, draft.isDeadLetter) ?? []) rows.push(row)
     const bytes = sizeOf(rows, sends, outcome)
     if (bytes > maxStepBytes) {
       return crashed(new RangeError(`the step has ${bytes} bytes, and the maximum is ${maxStepBytes} (maxStepBytes)`))
@@ -273,6 +279,14 @@ export class Steps implements Subject {
     if (item._tag === "Reminder") after.push(() => item.onEnd(true))
     if (origin !== undefined && origin.keys.length > 0 && !isRepeatable) {
       after.push(() => spentKeys.add(origin, item._tag === "Call" ? Math.max(0, item.deadline - tasks.now()) : 0))
+    }
+    if (rows.length + sends.length > 0) {
+      this.unconfirmedBytes += bytes
+      epoch.unconfirmedBytes += bytes
+      after.push(() => {
+        this.unconfirmedBytes -= bytes
+        epoch.unconfirmedBytes -= bytes
+      })
     }
     counters.steps++
     this.row = draft.row
@@ -297,7 +311,7 @@ export class Steps implements Subject {
       return added > capacity ? crashed(new RangeError(detail)) : { _tag: "OutboxFull", detail, isOwn: true }
     }
     const charges = () => [...sends.map(chargeOfSend), ...jobs.map(([, row]) => chargeOfJob(key, row))]
-    const detail = services.outbox.shortage(charges, item._tag === "Send" ? 2 : 1)
+    const detail = services.outbox.shortage(charges, item._tag === "Send" ? this.type.name : undefined)
     return detail === undefined ? undefined : { _tag: "OutboxFull", detail, isOwn: false }
   }
 
@@ -317,12 +331,21 @@ export class Steps implements Subject {
   /** Makes a message a dead letter, in a step that leaves the state as it is. A repeated reminder has one, with a count. */
   deadLetter(item: MailboxItem, text: string): Result {
     const { epoch, id, type } = this
+    const { name, stable } = identityOf(item)
     const cause = text.slice(0, epoch.env.settings.maxStepBytes / 16)
-    const row = { type: type.name, id, message: item.message!, isJob: false, origin: identityOf(item, epoch), cause }
+    const row = {
+      type: type.name,
+      id,
+      message: item.message!,
+      isJob: false,
+      origin: epoch.isUpgraded ? stable ?? name : name,
+      cause
+    }
     const isCounted = item._tag === "Reminder" && item.row.repeat !== undefined && epoch.isUpgraded
     const { count, key } = (isCounted ? item.row.failures : undefined) ?? { key: epoch.deadLetterKey(), count: 0 }
     const open = (): Draft => {
       const draft = this.open(item, isCounted ? { failures: { key, count: count + 1 } } : undefined)
+      draft.isDeadLetter = true
       draft.rows.push(epoch.deadLetter(isCounted ? { ...row, count: count + 1 } : row, key))
       return draft
     }

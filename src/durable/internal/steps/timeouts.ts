@@ -1,4 +1,5 @@
 /** The deadlines of handlers. */
+import * as Cause from "effect/Cause"
 import * as Data from "effect/Data"
 import type * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
@@ -8,37 +9,58 @@ import type { Epoch } from "../runtime/Epoch.js"
 
 export class TimedOut extends Data.TaggedError("TimedOut")<{ readonly message: string }> {}
 
+export const hasTimedOut = (exit: Exit.Exit<unknown, unknown>): boolean =>
+  exit._tag === "Failure" && Cause.squash(exit.cause) instanceof TimedOut
+
 export interface Timeout {
   readonly millis: number
   /** The name of the option that has set it. */
   readonly option: string
+  readonly describe: () => string
 }
 
+/** Maximum time that a handler gets to end after its interruption. */
+const maxGraceMillis = 5_000
+/** Beyond this number of stops that have not ended, a handler is no longer left behind. */
+const maxAbandoned = 1_000
+
 /**
- * Starts a handler, and interrupts it at its timeout. It then fails with `TimedOut`. Unlike `Effect.timeout`, this leaves the
- * handler in the fiber that it returns.
+ * Starts a handler, and interrupts it at its timeout. It then fails with `TimedOut`, also if it ignores the interruption.
+ * Unlike `Effect.timeout`, this leaves the handler in the fiber that it returns.
  */
 export const runWithin = <A>(
   epoch: Epoch,
   handler: Effect.Effect<A, unknown>,
-  { millis, option }: Timeout,
+  { describe, millis, option }: Timeout,
   onExit: (exit: Exit.Exit<A, unknown>) => void
 ): AnyFiber | undefined => {
+  const { tasks, waits } = epoch.env
+  const timedOut = () => Exit.fail(new TimedOut({ message: `it has taken more than ${millis} ms (${option})` }))
   let status: "running" | "late" | "ended" = "running"
   let timer: AnyFiber | undefined
   const fiber = epoch.run(handler, (exit) => {
+    if (status === "ended") return
     const isLate = status === "late" && exit._tag === "Failure"
     status = "ended"
     if (timer !== undefined) interrupt(timer)
-    onExit(isLate ? Exit.fail(new TimedOut({ message: `it has taken more than ${millis} ms (${option})` })) : exit)
+    onExit(isLate ? timedOut() : exit)
   })
   if (status !== "running" || fiber === undefined) return undefined
-  if (millis < Infinity) {
-    timer = epoch.run(Durations.sleep(millis), () => {
-      if (status !== "running") return
-      status = "late"
-      interrupt(fiber)
-    })
+  const abandon = (): void => {
+    if (status !== "late" || waits.count("stop") >= maxAbandoned) return
+    status = "ended"
+    const wait = waits.begin("stop", () => `${describe()}, which was left behind,`)
+    fiber.addObserver(() => waits.end(wait))
+    tasks.abandon(fiber)
+    tasks.warn(`abandoned ${option}`, `${describe()} ignores its interruption (${option}), and is left behind`)
+    onExit(timedOut())
   }
+  const expire = (): void => {
+    if (status !== "running") return
+    status = "late"
+    timer = epoch.run(Durations.sleep(Math.min(millis, maxGraceMillis)), abandon)
+    interrupt(fiber)
+  }
+  if (millis < Infinity) timer = epoch.run(Durations.sleep(millis), expire)
   return fiber
 }
