@@ -30,6 +30,7 @@ export const declared = (cause: Cause.Cause<unknown>): Effect.Effect<unknown, un
   if (defects.length > 0 && [...defects].every((defect) => defect === askerGone)) {
     return Effect.succeed(new Declared(askerGone))
   }
-  const failure = Cause.isInterrupted(cause) || Cause.isDie(cause) ? Option.none() : Cause.failureOption(cause)
+  // a concurrent operator adds the interruptions of its other fibers to a failure
+  const failure = Cause.isDie(cause) ? Option.none() : Cause.failureOption(cause)
   return Option.isSome(failure) ? Effect.succeed(new Declared(failure.value)) : Effect.failCause(cause)
 }

@@ -175,7 +175,8 @@ class Parts implements Node, Listener {
     // nobody else watches the heartbeats of a store that one node has for itself
     const isUnwatched = isBeat && store.isExclusive === true && membership.isAlone && !capacity.isTight &&
       !time.isInDoubt && hosting.partitions.size === store.partitions
-    const longest = tasks.canJump
+    // the time of day of a TestClock cannot jump
+    const longest = !tasks.isOnTestClock
       ? Math.min(maxRestMillis, waits.isEmpty ? Infinity : Math.max(beatMillis, settings.warnAfter / 8))
       : waits.nextReport - now
     return Math.min(due, isUnwatched ? longest : this.beatAt + beatMillis - now)
@@ -228,6 +229,7 @@ class Parts implements Node, Listener {
       caller.problem = new Refused({ reason: "Unreachable", detail: "the node has stopped" })
       caller.expire()
       for (const partition of hosting.partitions.keys()) hosting.close(partition)
+      this.env.scheduler.stop()
       const report = Effect.suspend(() =>
         Effect.logWarning(
           `durable actors: the node waits for ${waits.first("job") ?? waits.first("stop") ?? "a handler"}`

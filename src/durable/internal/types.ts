@@ -69,7 +69,10 @@ export interface Self<in M, in Event, in Job> {
   /** Publishes an event, and returns its number. */
   readonly publish: (event: Event) => number
   /** Starts a job after the commit. It runs at least once. A job with a `name` replaces one of the same name. */
-  readonly run: (job: Job, options?: { readonly name?: string | undefined }) => void
+  readonly run: {
+    (job: Job, options: { readonly name?: string | undefined }): void
+    (job: Job): void
+  }
   /** Interrupts and removes the job of this name. If the job has already ended, its result still arrives. */
   readonly cancelJob: (name: string) => void
   /** Deletes the reminders so far, and the state, whatever the handler returns. The next message finds the initial one. */

@@ -6,6 +6,7 @@ import type { Answer, Call } from "../../../protocols/durable-actors/Types.js"
 import { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import { Refused, unfinishedImport } from "../errors.js"
 import * as records from "../rows/records.js"
+import { unescaped } from "../rows/rowKeys.js"
 import { fullDetail } from "../runtime/Capacity.js"
 import type { Environment } from "../runtime/Environment.js"
 import type { Blocked } from "./Origin.js"
@@ -14,12 +15,15 @@ type Result = Effect.Effect<records.Outcome, Refused | OutcomeUnknown>
 
 export interface OutgoingCall {
   readonly partition: number
+  /** The key of the actor. The calls to one actor get only a share of `maxCalls`. */
+  readonly callee?: string
   readonly body: Uint8Array
   readonly timeout: number
   readonly blocked?: Blocked | undefined
 }
 
 interface Waiting {
+  readonly callee: string | undefined
   readonly blocked: OutgoingCall["blocked"]
   readonly partition: number
   readonly sequence: number
@@ -36,6 +40,7 @@ export class Caller {
   /** Why the node makes no calls. */
   problem: Refused | undefined = undefined
   private readonly waiting = new Map<number, Waiting>()
+  private readonly counts = new Map<string, number>()
   private onIdle: (() => void) | undefined = undefined
 
   constructor(private readonly env: Environment) {}
@@ -49,15 +54,29 @@ export class Caller {
   }
 
   /** A refusal of the owner is a failure, and every other outcome a success. */
-  call({ blocked, body, partition, timeout }: OutgoingCall): Result {
+  call({ blocked, body, callee, partition, timeout }: OutgoingCall): Result {
     return Effect.async((resume) => {
       const { driver, membership, settings: { maxCalls }, tasks } = this.env
       if (this.problem !== undefined) return resume(Effect.fail(this.problem))
       if (this.waiting.size >= maxCalls) {
         return resume(Effect.fail(new Refused({ reason: "Overloaded", detail: `${maxCalls} calls wait (maxCalls)` })))
       }
+      const count = callee === undefined ? 0 : this.counts.get(callee) ?? 0
+      if (count >= 8 * (maxCalls - this.waiting.size)) {
+        const detail = `${count} of ${this.waiting.size} calls wait for ${unescaped(callee!)} (maxCalls)`
+        return resume(Effect.fail(new Refused({ reason: "Overloaded", detail })))
+      }
+      if (callee !== undefined) this.counts.set(callee, count + 1)
       const sequence = nextSequence(driver.state, partition)
-      const waiting: Waiting = { partition, sequence, blocked, deadline: tasks.now() + timeout, resume, isSent: false }
+      const waiting: Waiting = {
+        partition,
+        callee,
+        sequence,
+        blocked,
+        deadline: tasks.now() + timeout,
+        resume,
+        isSent: false
+      }
       this.waiting.set(this.keyOf(waiting), waiting)
       blocked?.probes.add(waiting.probe = () => this.probe(waiting))
       driver.request({ _tag: "Ask", partition, sentAt: membership.stamp(), body })
@@ -73,6 +92,12 @@ export class Caller {
   private remove(waiting: Waiting): boolean {
     waiting.blocked?.probes.delete(waiting.probe!)
     const isThere = this.waiting.delete(this.keyOf(waiting))
+    const { callee } = waiting
+    if (isThere && callee !== undefined) {
+      const count = this.counts.get(callee)! - 1
+      if (count === 0) this.counts.delete(callee)
+      else this.counts.set(callee, count)
+    }
     if (this.waiting.size === 0) this.onIdle?.()
     return isThere
   }

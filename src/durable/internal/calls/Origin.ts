@@ -29,6 +29,8 @@ export const perhaps = "?"
 /** Maximum number of steps that a call names. */
 const maxBlocked = 64
 
+const jobKeyLifetimeMillis = 86_400_000
+
 /** A job calls without a commit for this time after the store has confirmed its epoch. */
 export const jobLeaseMillis = 10_000
 
@@ -106,6 +108,11 @@ export class Origin {
     private readonly identity: () => Identity,
     private readonly step?: RunningStep
   ) {}
+
+  /** The attempts of a job may outlast `keyLifetime`. */
+  get minKeyLifetime(): number | undefined {
+    return this.step === undefined && this.epoch.isUpgraded ? jobKeyLifetimeMillis : undefined
+  }
 
   /** Notes the fiber of the handler itself. */
   enter<A, E, R>(handler: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> {

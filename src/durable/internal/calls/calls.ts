@@ -113,10 +113,10 @@ export const call = (
     if (isOwn && origin.isHandler(fiber)) throw new Error(`${type.name} would wait for itself. Use self.send instead`)
     const derived = isOwn ? undefined : origin?.keyFor(target, message, timeout)
     const text = given ?? derived?.text
-    const stable = given === undefined && derived?.stable !== undefined ? { stable: derived.stable } : undefined
+    const later = given === undefined ? { stable: derived?.stable, minLifetime: origin?.minKeyLifetime } : undefined
     const key = text === undefined
       ? undefined
-      : { text, isDerived: given === undefined, layout: type.layoutOf(tag), ...stable }
+      : { text, isDerived: given === undefined, layout: type.layoutOf(tag), ...later }
     const span = settings.tracing ? Fibers.spanOf(fiber) : undefined
     const trace = span?.sampled === true ? { traceId: span.traceId, spanId: span.spanId } : undefined
     const body = records.body.encode({
@@ -132,11 +132,13 @@ export const call = (
     const blocked = current?.blockedBy(fiber, isAsk)
     const result = (outcome: records.Outcome) => resultOf(target, tag, mode, outcome)
     if (origin === undefined || derived === undefined) {
-      return Effect.flatMap(caller.call({ partition, body, timeout, blocked }), result)
+      return Effect.flatMap(caller.call({ partition, callee: target.key, body, timeout, blocked }), result)
     }
     const deadline = tasks.now() + timeout
     return origin.gate(target, deadline, blocked).pipe(
-      Effect.flatMap(() => caller.call({ partition, body, timeout: deadline - tasks.now(), blocked })),
+      Effect.flatMap(() =>
+        caller.call({ partition, callee: target.key, body, timeout: deadline - tasks.now(), blocked })
+      ),
       Effect.onExit((exit) =>
         Effect.sync(() => (exit._tag === "Failure" || exit.value._tag === "Crashed") && origin.reuse(derived))
       ),

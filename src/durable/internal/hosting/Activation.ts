@@ -53,6 +53,9 @@ export interface ActorServices extends StepServices {
 /** A step that finds the outbox full waits this long for room, and then counts as a crash. That ends a deadlock. */
 const outboxPatienceMillis = 60_000
 const wakeRetryMillis = 5_000
+const markedAtOnce = 32
+/** A repeated reminder that was quarantined leaves out its times for this long. */
+const quarantineMillis = 86_400_000
 /** A handler that holds the event loop for longer is logged. */
 const blockingMillis = 1_000
 
@@ -72,6 +75,7 @@ export class Activation implements Actor, Runnable {
   successor: Activation | undefined = undefined
   private ownProbes: Set<() => void> | undefined = undefined
   private isProbeDue = false
+  private isCalled = false
   private status: Status = "Loading"
   private readonly steps: Steps
   /** The stored row while the status is `Loaded`, and the polls that have come before it. */
@@ -198,7 +202,7 @@ export class Activation implements Actor, Runnable {
 
   private start(): void {
     const { epoch, stored, type } = this
-    const { formats, reads, store, tasks } = epoch.env
+    const { formats, reads } = epoch.env
     try {
       const row = stored === undefined ? this.steps.row : records.actorRow.decode(stored)
       const { state } = row
@@ -207,45 +211,83 @@ export class Activation implements Actor, Runnable {
         return reads.insist(epoch, formats.fetch(type, state), () => this.status === "Loading" && this.become("Loaded"))
       }
       this.steps.start(row, stored?.length ?? 0)
-      const wake = type.declared.onWake?.()
-      if (wake !== undefined) {
-        this.mailbox.retry(
-          this.screen({ _tag: "Wake", name: epoch.env.unique(), message: type.write("message", wake._tag, wake) })
-        )
-      }
+      if (this.isCalled) this.offerWake()
     } catch (error) {
-      this.problem = `${this.name} cannot start at ${store.node}: ${textOf(error)}`
-      tasks.warn(`state ${type.name}`, this.problem, stored === undefined ? Cause.die(error) : Cause.empty)
+      this.fail(error, stored === undefined ? Cause.die(error) : Cause.empty)
     }
     this.stored = undefined
     this.become("Idle")
     for (const [delivery, after] of this.earlyPolls?.splice(0) ?? []) this.poll(delivery, after)
   }
 
-  offer(item: MailboxItem): void {
-    if (!this.mailbox.offer(item)) return
-    this.screen(item)
-    if (this.mailbox.calls > 1 || (this.mailbox.calls > 0 && !this.isReady)) this.services.backlogged.add(this)
+  /** Lets `onWake` run before the first message. The runtime also loads an actor for its own work, which is no wake. */
+  call(): void {
+    if (this.isCalled) return
+    this.isCalled = true
+    if (this.status === "Loading" || this.status === "Loaded" || this.problem !== undefined) return
+    try {
+      this.offerWake()
+    } catch (error) {
+      this.fail(error, Cause.die(error))
+    }
     this.epoch.env.scheduler.add(this)
+  }
+
+  private offerWake(): void {
+    const { epoch, services: { quarantine }, type } = this
+    const wake = type.declared.onWake?.()
+    if (wake === undefined) return
+    const message = type.write("message", wake._tag, wake)
+    this.mailbox.retry({ _tag: "Wake", name: epoch.env.unique(), message, isEarly: quarantine.isEarly(epoch) })
+  }
+
+  private fail(error: unknown, cause: Cause.Cause<unknown>): void {
+    const { store, tasks } = this.epoch.env
+    tasks.warn(
+      `state ${this.type.name}`,
+      this.problem = `${this.name} cannot start at ${store.node}: ${textOf(error)}`,
+      cause
+    )
+  }
+
+  offer(item: MailboxItem): void {
+    const { epoch, mailbox, services: { backlogged, quarantine } } = this
+    if (item.message !== undefined) this.call()
+    if (!mailbox.offer(item)) return
+    if (
+      epoch.inheritance.isUnclean && item.message !== undefined && (item._tag !== "Call" || item.delivery.call.isRetry)
+    ) {
+      item.isEarly = quarantine.isEarly(
+        epoch,
+        item._tag === "Reminder" ? epoch.env.time.now() - timeOfReminder(item.key) : 0
+      )
+    }
+    if (mailbox.calls > 0 && (mailbox.length > 1 || !this.isReady)) backlogged.add(this)
+    epoch.env.scheduler.add(this)
   }
 
   /** A subscriber needs only the row, so it does not wait behind the mailbox. */
   poll(delivery: Delivery, after: number | undefined): void {
+    this.call()
     if (this.status === "Loading" || this.status === "Loaded") (this.earlyPolls ??= []).push([delivery, after])
     else if (this.problem !== undefined) this.epoch.decline(delivery, "Unsupported", this.problem)
     else (this.subscribers ??= new Subscribers(this, () => this.steps.row)).poll(delivery, after)
   }
 
-  /** Looks whether a stored message may have ended the last owner. */
-  private screen(item: MailboxItem): MailboxItem {
+  /** Looks whether a message may have ended the last owner. The marks of the next messages share the commit of its mark. */
+  private screen(first: MailboxItem): void {
     const { epoch, services: { quarantine } } = this
-    if (item._tag === "Call" || item.message === undefined) return item
-    const overdue = item._tag === "Reminder" && epoch.inheritance.isUnclean
-      ? epoch.env.time.now() - timeOfReminder(item.key)
-      : 0
-    const name = () => item._tag === "Wake" ? `wake ${this.key}` : identityOf(item).name
-    item.suspect = quarantine.find(epoch, name, quarantine.isEarly(epoch, overdue))
-    return item
+    const items = first.isEarly === true ? [first, ...this.mailbox.peek(markedAtOnce - 1)] : [first]
+    for (const item of items) {
+      const name = () =>
+        item._tag === "Wake"
+          ? `wake ${this.key}`
+          : item._tag === "Call"
+          ? callIdOf(item.delivery.call)
+          : identityOf(item).name
+      if (item.message !== undefined) item.suspect ??= quarantine.find(epoch, name, item.isEarly === true)
+      item.isEarly = false
+    }
   }
 
   /** Forgets an item that has its step or its refusal. */
@@ -266,7 +308,7 @@ export class Activation implements Actor, Runnable {
   private isAdmitted(item: MailboxItem): boolean {
     const { epoch, mailbox, problem, type } = this
     const { capacity, formats, reads } = epoch.env
-    const { message, suspect } = item
+    const { message } = item
     const delivery = deliveryOf(item)
     const again = () => mailbox.retry(item)
     if (problem !== undefined) this.decline(item, "Unsupported", problem)
@@ -278,17 +320,26 @@ export class Activation implements Actor, Runnable {
     else if (message === undefined) this.settle(item, this.steps.pass(item))
     else if (!formats.has(type, message)) {
       this.waitFor(item, (resume) => reads.insist(epoch, formats.fetch(type, message), resume), again)
-    } else if (suspect === undefined) return true
-    else {
-      let proceed: (() => void) | undefined
-      const verdict = this.services.quarantine.admit(suspect, () => proceed?.())
-      if (verdict === "wait") this.waitFor(item, (resume) => void (proceed = resume), again)
-      else if (verdict === "quarantine" && item._tag !== "Wake") this.giveUp(item, quarantined)
-      else if (verdict === "quarantine") {
-        epoch.env.tasks.warn(`state ${type.name}`, this.problem = `onWake of ${this.name} cannot run: ${quarantined}`)
-      }
-      return verdict === "run"
-    }
+    } else return this.isCleared(item)
+    return false
+  }
+
+  /** Like `isAdmitted`, for the quarantine. */
+  private isCleared(item: MailboxItem): boolean {
+    const { epoch, services: { quarantine }, type } = this
+    if (item.isEarly === true || quarantine.hasSuspects(epoch)) this.screen(item)
+    if (item.suspect === undefined) return true
+    let proceed: (() => void) | undefined
+    const subject = `${item.message!.tag} for ${this.name}`
+    const verdict = quarantine.admit(item.suspect, item._tag === "Call" ? "call" : "stored", subject, () => proceed?.())
+    if (verdict === "run") return true
+    if (verdict === "wait") this.waitFor(item, (resume) => void (proceed = resume), () => this.mailbox.retry(item))
+    else if (item._tag === "Wake") {
+      epoch.env.tasks.warn(`state ${type.name}`, this.problem = `onWake of ${this.name} cannot run: ${quarantined}`)
+    } else if (item._tag === "Call") {
+      epoch.env.tasks.log(`${subject} is refused: ${quarantined}`)
+      this.decline(item, "Unsupported", `${subject} is refused: ${quarantined}`)
+    } else this.giveUp(item, quarantined)
     return false
   }
 
@@ -427,7 +478,7 @@ export class Activation implements Actor, Runnable {
       })
       return
     }
-    const result = this.steps.deadLetter(item, text)
+    const result = this.steps.deadLetter(item, text, text === quarantined ? quarantineMillis : 0)
     if (result._tag === "Succeeded") return this.finish(item)
     const detail = result._tag === "Crashed" ? textOf(result.cause) : fullDetail
     tasks.warn(`dead letter ${type.name}`, `a dead letter of ${type.name} cannot be stored: ${detail}`)

@@ -23,6 +23,7 @@ interface Partition {
   readonly locks: RowLocks
   readonly keys: Keys
   readonly reminders: Reminders
+  readonly singletons: ReadonlyArray<readonly [type: string, id: string]>
   readonly actors: Map<string, Activation>
   /** When a handover no longer waits for handlers and finalizers. */
   deadline: number
@@ -30,6 +31,8 @@ interface Partition {
 
 /** The number of expired keys that a node deletes in a second. */
 const keysPerSecond = 100_000
+/** A singleton that cannot start tries again after this time. */
+const singletonRetryMillis = 5_000
 
 export class Hosting implements ActorServices, Observer {
   readonly jobs: Jobs
@@ -41,6 +44,7 @@ export class Hosting implements ActorServices, Observer {
   /** The actors that may sleep, from the one whose last message is the oldest. */
   private readonly awake = new Set<Activation>()
   private awakeBytes = 0
+  private retriedAt = 0
   private readonly polled = new Set<Activation>()
   private readonly stops: Stops
   private readonly reminders: DueRows
@@ -86,14 +90,13 @@ export class Hosting implements ActorServices, Observer {
       else actor.offer(item)
     })
     const keys = new Keys(epoch, locks, this.expiry)
-    this.partitions.set(number, { epoch, locks, keys, reminders, actors: new Map(), deadline: Infinity })
+    const singletons = [...env.types.values()]
+      .flatMap(({ type: { declared, name } }) => (declared.singletons ?? []).map((id) => [name, id] as const))
+      .filter(([type, id]) => partitionOf(actorKey(type, id), env.store.partitions) === number)
+    this.partitions.set(number, { epoch, locks, keys, reminders, singletons, actors: new Map(), deadline: Infinity })
     reminders.pullBack()
     this.jobs.open(epoch, jobs)
-    for (const { type } of env.types.values()) {
-      for (const id of type.declared.singletons ?? []) {
-        if (partitionOf(actorKey(type.name, id), env.store.partitions) === number) this.wake(number, type.name, id)
-      }
-    }
+    for (const [type, id] of singletons) this.wake(number, type, id)?.call()
   }
 
   /** Returns undefined if this node has no such type, or hands the partition over. */
@@ -264,8 +267,11 @@ export class Hosting implements ActorServices, Observer {
       if (actor.mailbox.calls === 0) this.backlogged.delete(actor)
       else tasks.guard(() => actor.mailbox.shed(tasks.now()), actor)
     }
-    for (const { epoch, keys } of this.partitions.values()) {
+    const isRetry = tasks.now() - this.retriedAt >= singletonRetryMillis
+    if (isRetry) this.retriedAt = tasks.now()
+    for (const { epoch, keys, singletons } of this.partitions.values()) {
       if (epoch.status === "serving") keys.storeAge(Math.max(1_000, keyLifetime / 16))
+      for (const [type, id] of isRetry ? singletons : []) this.wake(epoch.partition, type, id)?.call()
     }
   }
 

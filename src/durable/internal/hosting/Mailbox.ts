@@ -6,7 +6,7 @@ import { Ring } from "../../../actor/internal/Ring.js"
 import { perhaps } from "../calls/Origin.js"
 import type { Refusal } from "../rows/records.js"
 import type { Environment } from "../runtime/Environment.js"
-import type { Delivery } from "../runtime/Epoch.js"
+import type { Delivery, Epoch } from "../runtime/Epoch.js"
 import { secondsOf } from "../runtime/Waits.js"
 import { callIdOf, type CallItem, type MailboxItem } from "./MailboxItem.js"
 
@@ -14,6 +14,7 @@ export interface Owner {
   readonly name: string
   /** The name of the running step, if it has made a call. */
   readonly runId: string | undefined
+  readonly epoch: Epoch
   readonly isRunning: boolean
   /** Called when other steps wait for the actor. */
   onBlocked(): void
@@ -112,6 +113,11 @@ export class Mailbox {
     return item
   }
 
+  /** Returns the next items. */
+  peek(count: number): ReadonlyArray<MailboxItem> {
+    return this.items.toArray().slice(0, count)
+  }
+
   /** Puts an item back, so that it is the next. */
   retry(item: MailboxItem): void {
     this.items.unshift(this.count(item, 1))
@@ -147,7 +153,9 @@ export class Mailbox {
 
   /** Returns the steps that wait for this actor. */
   *blocked(): Iterable<string> {
-    for (const { blocked } of this.blocking?.values() ?? []) yield* blocked!
+    for (const { blocked, delivery } of this.blocking?.values() ?? []) {
+      if (this.owner.epoch.isNext(delivery)) yield* blocked!
+    }
   }
 
   /** Takes the steps that wait now for a call that has arrived before. */

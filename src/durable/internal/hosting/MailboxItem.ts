@@ -3,6 +3,7 @@ import type { Restarts } from "../../../actor/internal/Restarts.js"
 import type { Identity } from "../calls/Origin.js"
 import type { Reservation } from "../keys/Keys.js"
 import type * as records from "../rows/records.js"
+import { identityOfReminder } from "../rows/rowKeys.js"
 import type { Delivery } from "../runtime/Epoch.js"
 import type { Suspect } from "./Quarantine.js"
 
@@ -12,6 +13,8 @@ interface Attempts {
   restarts?: Restarts
   /** Since when it waits for room in the outbox. */
   blockedSince?: number
+  /** Whether it may have been there when the last owner was lost, and has not been marked yet. */
+  isEarly?: boolean
   suspect?: Suspect | undefined
 }
 
@@ -75,7 +78,7 @@ export const identityOf = (item: MailboxItem): Identity => {
     case "Send":
       return { name: item.body.origin ?? callIdOf(item.delivery.call) }
     case "Reminder":
-      return { name: item.key }
+      return { name: identityOfReminder(item.key) }
     case "Wake":
       return { name: item.name }
   }

@@ -1,5 +1,5 @@
 /**
- * Finds stored messages that end or block their process. After an unclean takeover, each stored message gets a mark before
+ * Finds messages that end or block their process. After an unclean takeover, each stored message and each repeated call gets a mark before
  * it begins, and loses it when it has ended. A message that already has a mark runs alone: no other such message runs at
  * its node. If the node is lost then too, the mark counts that. An innocent message ends before the next one begins.
  */
@@ -12,12 +12,13 @@ import type { Environment } from "../runtime/Environment.js"
 import { type Epoch, removal } from "../runtime/Epoch.js"
 
 const prefix = "~suspect/"
-const maxLosses = 3
+/** The losses after which a message is quarantined. A call is only refused, so one is enough. */
+const maxLosses = { stored: 3, call: 1 }
 const maxAloneMillis = 300_000
 /** After this time a mark is deleted if its message has not come. */
 const markLifetimeMillis = 600_000
 
-export const quarantined = `it is quarantined, because its host was lost ${maxLosses} times while it ran alone. ` +
+export const quarantined = "it is quarantined, because its host was lost again and again while it ran. " +
   "Its handler may end the process, or block it for longer than lostAfter"
 
 export interface Suspect {
@@ -41,14 +42,18 @@ export class Quarantine {
   open(epoch: Epoch): void {
     const suspects = new Map<string, Suspect>()
     for (const [key, value] of epoch.inheritance.notes) {
-      if (key.startsWith(prefix)) {
-        suspects.set(key, { epoch, key, status: "inherited", ...suspectRow.decode(value), ticket: 0 })
-      }
+      if (!key.startsWith(prefix)) continue
+      const counts = suspectRow.decode(value)
+      const isMarkedOnly = !epoch.inheritance.isUnclean && counts.losses === 0
+      suspects.set(key, { epoch, key, status: isMarkedOnly ? "new" : "inherited", ...counts, ticket: 0 })
     }
     this.suspects.set(epoch, suspects)
     if (suspects.size === 0) return
+    const inherited = [...suspects.values()]
     const timer = epoch.run(Durations.sleep(markLifetimeMillis), () => {
-      for (const suspect of suspects.values()) if (suspect.status === "inherited") this.clear(suspect)
+      for (const suspect of inherited) {
+        if (suspect.status === "inherited" || suspect.status === "new") this.clear(suspect)
+      }
     })
     epoch.onClose.add(() => {
       if (timer !== undefined) interrupt(timer)
@@ -59,6 +64,10 @@ export class Quarantine {
   /** Whether a message that has been waiting for `millis` may have been there when the last owner was lost. */
   isEarly({ inheritance, openedAt }: Epoch, millis = 0): boolean {
     return inheritance.isUnclean && this.env.tasks.now() - millis - openedAt < 4 * this.env.settings.lostAfter
+  }
+
+  hasSuspects(epoch: Epoch): boolean {
+    return this.suspects.get(epoch)!.size > 0
   }
 
   /** Returns the suspect of this name. It marks a new one if `isEarly`. Marks of many messages share a commit. */
@@ -83,14 +92,22 @@ export class Quarantine {
   }
 
   /** Says whether a message may begin. After `wait` it calls `proceed`, and the message asks again. */
-  admit(suspect: Suspect, proceed: () => void): "run" | "wait" | "quarantine" {
+  admit(
+    suspect: Suspect,
+    kind: keyof typeof maxLosses,
+    subject: string,
+    proceed: () => void
+  ): "run" | "wait" | "quarantine" {
     const { epoch, status } = suspect
     if (status === "admitted" || status === "cleared" || (status === "new" && suspect.ticket <= epoch.committed)) {
       return "run"
     }
     if (status === "new") epoch.step({ onCommitted: proceed })
-    else if (suspect.losses >= maxLosses) return "quarantine"
+    else if (suspect.losses >= maxLosses[kind]) return "quarantine"
     else {
+      const text = `${subject} was running when its host was lost, and now runs alone`
+      if (suspect.losses > 0) this.env.tasks.log(`${text}. It may end or block its process`)
+      else this.env.tasks.warn("suspect", `${text}, like the others of that moment`)
       suspect.status = "queued"
       this.queue.push([suspect, proceed])
       this.next()
@@ -130,10 +147,10 @@ export class Quarantine {
     this.mark(epoch, key, { losses: losses + 1, timeouts }, () => {
       if (suspect.status === "queued") {
         suspect.status = "admitted"
-        const millis = Math.min(maxAloneMillis, this.env.settings.lostAfter * 4 ** timeouts)
+        const millis = Math.min(maxAloneMillis, this.env.settings.lostAfter / 5 * 4 ** timeouts)
         alone.timer = epoch.run(Durations.sleep(millis), () => {
           if (this.alone !== alone || suspect.status !== "admitted") return
-          this.mark(epoch, key, { losses, timeouts: timeouts + 1 }, () => this.release(suspect))
+          this.mark(epoch, key, { losses: 0, timeouts: timeouts + 1 }, () => this.release(suspect))
         })
       }
       proceed()

@@ -15,6 +15,7 @@ import { type Quarantine, quarantined, type Suspect } from "../hosting/Quarantin
 import type { SpentKeys } from "../keys/SpentKeys.js"
 import * as records from "../rows/records.js"
 import { actorKey } from "../rows/rowKeys.js"
+import { Continuations } from "../runtime/Continuations.js"
 import type { Environment } from "../runtime/Environment.js"
 import { type Epoch, removal, type Row, type Send } from "../runtime/Epoch.js"
 import type { Runnable } from "../runtime/Scheduler.js"
@@ -50,6 +51,8 @@ interface End {
   readonly release?: () => void
 }
 
+const subjectOf = ({ row }: Job): string => `the job ${row.job.tag} of ${nameOf(row.type, row.id)}`
+
 const failuresKey = ({ key }: records.JobRow): string => `~failures/${key}`
 
 /** Returns the name of a job together with its actor, if it has one. */
@@ -65,9 +68,11 @@ export class Jobs implements Runnable {
   private readonly counts = new Map<string, number>()
   private readonly names = new Map<string, Job>()
   private readonly places: Places<Job>
+  private readonly continuations: Continuations
 
   constructor(private readonly env: Environment, private readonly services: Services) {
     this.places = new Places(env)
+    this.continuations = new Continuations(env, this.group)
   }
 
   countOf(actorKey: string): number {
@@ -185,7 +190,7 @@ export class Jobs implements Runnable {
   private offer(job: Job): void {
     if (job.status !== "waiting") return
     job.status = "queued"
-    job.suspect = this.services.quarantine.find(job.epoch, () => `job ${job.row.key}`, job.isEarly)
+
     this.places.offer(job)
     this.env.scheduler.add(this)
   }
@@ -196,6 +201,7 @@ export class Jobs implements Runnable {
 
   turn(): void {
     const job = this.places.take()
+    job.suspect = this.services.quarantine.find(job.epoch, () => `job ${job.row.key}`, job.isEarly)
     job.status = "waiting"
     const release = (): void => {
       job.epoch.onClose.delete(release)
@@ -206,7 +212,9 @@ export class Jobs implements Runnable {
     const begin = (): void => {
       const { epoch, suspect } = job
       if (job.status !== "waiting" || epoch.status !== "serving") return release()
-      const verdict = suspect === undefined ? "run" : this.services.quarantine.admit(suspect, begin)
+      const verdict = suspect === undefined
+        ? "run"
+        : this.services.quarantine.admit(suspect, "stored", subjectOf(job), begin)
       if (verdict === "wait") return void epoch.onClose.add(release)
       epoch.onClose.delete(release)
       if (verdict === "run") return this.start(job, release)
@@ -220,12 +228,12 @@ export class Jobs implements Runnable {
     const { epoch, options, row } = job
     const { tasks, ticker, waits } = this.env
     const origin = new Origin(epoch, job.actorKey, () => ({ name: row.key }))
-    const subject = () => `the job ${row.job.tag} of ${nameOf(row.type, row.id)}`
+    const subject = () => subjectOf(job)
     const wait = waits.begin("job", subject)
     const timeout = { millis: Duration.toMillis(options?.timeout ?? Infinity), option: "timeout", describe: subject }
     job.status = "running"
     ticker.rouse()
-    const handler = Effect.ensuring(attempt(job, origin), Effect.sync(() => waits.end(wait)))
+    const handler = Effect.ensuring(this.continuations.pace(attempt(job, origin)), Effect.sync(() => waits.end(wait)))
     const fiber = runWithin(epoch, handler, timeout, (exit) => {
       origin.isEnded = true
       waits.end(wait)

@@ -173,7 +173,7 @@ export class Keys {
           { table: "expiry", key: due, value: records.expiryRow.encode(name) }
         ]
       }
-      const second = Math.ceil(epoch.age / 1_000)
+      const second = Math.ceil((epoch.age + Math.max(0, (key.minLifetime ?? 0) - settings.keyLifetime)) / 1_000)
       const format = formatOf(outcome) === undefined ? type.format : undefined
       const row = {
         digest,

@@ -1,5 +1,5 @@
 /** The reminders of one partition. Each type has its own range of keys, so a backlog of one type delays no other. */
-import * as Effect from "effect/Effect"
+
 import * as Durations from "../../../time/Durations.js"
 import type { ReminderItem } from "../hosting/MailboxItem.js"
 import * as records from "../rows/records.js"
@@ -76,7 +76,7 @@ export class Reminders {
     if (time.isSettled && latestTime > time.now() + skewMillis) this.pullBackAfter("", ++this.pullBacks)
   }
 
-  private pullBackAfter(after: string, number: number): void {
+  private pullBackAfter(after: string, number: number, hadFailure = false): void {
     const { epoch } = this
     const { env: { reads, store, time }, partition } = epoch
     if (number !== this.pullBacks || !epoch.isOpen) return
@@ -84,16 +84,14 @@ export class Reminders {
       epoch,
       store.scan([{ table: "reminders", partition, after, before: undefined, limit: 256 }]),
       ([page]) => {
-        let [left, hasFailed] = [1, false]
+        let [left, hasFailed] = [1, hadFailure]
         const onEnd = (isDone: boolean): void => {
           hasFailed ||= !isDone
           if (--left > 0) return
-          if (hasFailed || page!.hasMore) {
-            const [pause, next] = hasFailed
-              ? [Durations.sleep(retryMillis), after]
-              : [Effect.yieldNow(), page!.rows.at(-1)![0]]
-            epoch.run(pause, () => this.pullBackAfter(next, number))
-          } else if (number === this.pullBacks) {
+          const last = page!.rows.at(-1)?.[0] ?? after
+          if (page!.hasMore) epoch.env.tasks.soon(() => this.pullBackAfter(last, number, hasFailed))
+          else if (hasFailed) epoch.run(Durations.sleep(retryMillis), () => this.pullBackAfter("", number))
+          else if (number === this.pullBacks) {
             epoch.latestTime = -Infinity
             epoch.storeClock(0)
           }

@@ -67,7 +67,7 @@ const actor = { type: Text, id: Text }
 const key = { text: Text, isDerived: Flag, layout: Text }
 
 /** A derived `text` is that of 0.3.0. `stable` replaces it where the text depends on the bytes of an earlier message. */
-const Key = Struct({ ...key, stable: optional(Text) })
+const Key = Struct({ ...key, stable: optional(Text), minLifetime: optional(Num) })
 export type Key = typeof Key.Type
 
 const Trace = Struct({ traceId: Text, spanId: Text })
@@ -94,7 +94,9 @@ export type BodyOf<Tag> = Extract<Body, { readonly _tag: Tag }>
 export const body: Layout<Body> = twoLayouts(
   Body,
   LaterBody,
-  (one) => one._tag === "Forget" || (one._tag === "Message" && one.key !== undefined && "stable" in one.key)
+  (one) =>
+    one._tag === "Forget" ||
+    (one._tag === "Message" && one.key !== undefined && hasAny("stable", "minLifetime")(one.key))
 )
 
 const refusals = ["Unreachable", "Overloaded", "OutboxFull", "Full", "TooLarge", "KeyReused", "Unsupported"] as const
@@ -199,7 +201,7 @@ const keyCodec: Codec.Codec<KeyRow> = {
     writer.raw(digest)
     if (format !== undefined) writer.raw(Buffer.from(format, "base64url"))
     if (second !== undefined) writer.varint(second)
-    writer.varint(outcome.length)
+
     writer.raw(outcome)
   },
   decode: (reader) => {
@@ -208,7 +210,7 @@ const keyCodec: Codec.Codec<KeyRow> = {
       digest: reader.raw(head & 63),
       format: head & 64 ? Buffer.from(reader.raw(9)).toString("base64url") : undefined,
       second: head & 128 ? reader.varint() : undefined,
-      outcome: reader.raw(reader.varint())
+      outcome: reader.raw(reader.remaining)
     }
   }
 }

@@ -47,6 +47,9 @@ export const reminderPrefix = (type: string): string => `~${part(type)}/`
 
 export const prefixOfReminder = (key: string): string => key.startsWith("~") ? key.slice(0, key.indexOf("/") + 1) : ""
 
+/** Returns the part of the key of a reminder that names one firing. It is the whole key of 0.3.0. */
+export const identityOfReminder = (key: string): string => key.slice(prefixOfReminder(key).length).split("=")[0]!
+
 export const timeOfReminder = (key: string): number => timeOf(key.slice(prefixOfReminder(key).length))
 
 /** Returns a short name of a text, with 78 bits of its SHA-256. */

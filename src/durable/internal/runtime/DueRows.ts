@@ -38,6 +38,8 @@ export class Cursor {
   added = Infinity
   /** The earliest time of the rows that must be tried again, and the monotonic time for that. */
   retry: { readonly time: number; readonly at: number } | undefined = undefined
+  /** Whether it has read all due rows since the last retry. Otherwise a retry would starve the later rows. */
+  isCaughtUp = false
   readonly unfinished = new Set<string>()
   /** Rows that have ended. A page that is being read may still have them. */
   readonly ended: Array<string> = []
@@ -62,7 +64,8 @@ export class Cursor {
   /** Applies what has happened since the last read. Returns the time until a row is due. */
   refresh(monotonic: number): number {
     for (const key of this.ended.splice(0)) this.unfinished.delete(key)
-    if (this.retry !== undefined && this.retry.at <= monotonic) {
+    if (this.retry !== undefined && this.retry.at <= monotonic && this.isCaughtUp) {
+      this.isCaughtUp = false
       this.added = Math.min(this.added, this.retry.time)
       this.retry = undefined
     }
@@ -168,6 +171,7 @@ export class DueRows {
       this.begin(cursor, row)
     }
     if (due.hasMore) return
+    cursor.isCaughtUp = true
     const first = next.rows[0]
     if (first !== undefined) cursor.due = timeline.timeOf(first[0])
     else if (!next.hasMore) cursor.due = Infinity

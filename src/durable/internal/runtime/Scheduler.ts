@@ -56,6 +56,10 @@ export class Scheduler {
   private readonly queued = new Set<Runnable>()
   private isScheduled = false
   private isPaused = false
+  private isStopped = false
+  private isInSlice = false
+  /** When the first fiber has continued outside of a slice, in this turn of the event loop. */
+  private busySince: number | undefined = undefined
 
   /** `afterSlice` can commit the steps of a slice without a further turn of the event loop. */
   constructor(private readonly tasks: Tasks, private readonly afterSlice: () => void) {}
@@ -73,6 +77,23 @@ export class Scheduler {
     this.schedule()
   }
 
+  /** Whether a fiber may continue outside of a slice. */
+  hasTime(): boolean {
+    if (this.isInSlice || this.isStopped) return true
+    const now = this.tasks.now()
+    if (this.busySince === undefined) {
+      this.busySince = now
+      this.tasks.soon(() => this.busySince = undefined)
+    }
+    return now - this.busySince < sliceMillis
+  }
+
+  /** Gives the last turns. Call it when all epochs have closed, so that only fibers are left. */
+  stop(): void {
+    this.isStopped = true
+    while (this.shares.length > 0) this.slice()
+  }
+
   setPaused(isPaused: boolean): void {
     this.isPaused = isPaused
     this.schedule()
@@ -82,7 +103,7 @@ export class Scheduler {
     if (this.isScheduled || this.isPaused || this.shares.length === 0) return
     this.isScheduled = true
     this.tasks.soon(() => {
-      if (!this.isPaused) this.slice()
+      if (!this.isPaused) detached(() => this.slice())
       this.isScheduled = false
       this.schedule()
       this.afterSlice()
@@ -91,12 +112,13 @@ export class Scheduler {
 
   private slice(): void {
     const { shares, tasks } = this
+    this.isInSlice = true
     for (let spent = 0, before = tasks.now(); spent < sliceMillis && shares.length > 0;) {
       const outer = nextOf(shares)
       const { members, name } = outer.member
       const inner = nextOf(members)
       const runnable = inner.member
-      if (runnable.isReady) tasks.guard(() => detached(() => runnable.turn()), runnable)
+      if (runnable.isReady) tasks.guard(() => runnable.turn(), runnable)
       const now = tasks.now()
       const millis = Math.max(now - before, minTurnMillis)
       before = now
@@ -110,5 +132,6 @@ export class Scheduler {
       shares.shift()
       this.groups.delete(name)
     }
+    this.isInSlice = false
   }
 }

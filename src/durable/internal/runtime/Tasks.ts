@@ -27,9 +27,8 @@ export class Tasks {
     return Clocks.timeOfDay(this.clock)
   }
 
-  /** Whether the time of day can change apart from the monotonic clock. */
-  get canJump(): boolean {
-    return Clocks.asTestClock(this.clock) === undefined
+  get isOnTestClock(): boolean {
+    return Clocks.asTestClock(this.clock) !== undefined
   }
 
   /** Starts a fiber. `onExit` may be called before this returns. It is not called after the node has stopped. */

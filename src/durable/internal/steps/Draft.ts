@@ -8,7 +8,7 @@ import type { Origin } from "../calls/Origin.js"
 import type { MailboxItem, ReminderItem } from "../hosting/MailboxItem.js"
 import { nextTime, scheduleOf, skewMillis } from "../reminders/schedules.js"
 import * as records from "../rows/records.js"
-import { eventKey, ordered, part, reminderPrefix, timeOfReminder } from "../rows/rowKeys.js"
+import { eventKey, identityOfReminder, ordered, part, reminderPrefix, timeOfReminder } from "../rows/rowKeys.js"
 import { assertListed } from "../runtime/Environment.js"
 import { type Epoch, removal, type Row, type Send } from "../runtime/Epoch.js"
 import { type ActorType, typeOf } from "../schemas/ActorType.js"
@@ -115,8 +115,10 @@ export class Draft {
     }
     const [ofRepeat, ofMessage] = suffixOf(row)
     if (earlier.endsWith(ofRepeat + ofMessage)) return
-    const isSame = earlier.includes(ofRepeat) || (!/^~|=/.test(earlier) && timeOfReminder(earlier) <= due)
-    const key = this.schedule(isSame ? timeOfReminder(earlier) : due, row)
+    const isSame = earlier.includes(ofRepeat) || (!earlier.startsWith("~") && timeOfReminder(earlier) <= due)
+    const key = isSame
+      ? this.schedule(timeOfReminder(earlier), row, identityOfReminder(earlier))
+      : this.schedule(due, row)
     if (isSame) (this.renewed ??= new Map()).set(earlier, { key, row })
   }
 
@@ -124,14 +126,15 @@ export class Draft {
     return this.row.reminders.find(([other]) => other === name)?.[1]
   }
 
-  private schedule(due: number, reminder: records.ReminderRow): string {
+  private schedule(due: number, reminder: records.ReminderRow, identity?: string): string {
     const { env: { time, unique }, isUpgraded } = this.subject.epoch
     const { name, repeat, type } = reminder
     this.cancel(name)
     if (this.row.reminders.length >= maxReminders) {
       throw new RangeError(`an actor has at most ${maxReminders} reminders`)
     }
-    const key = `${isUpgraded ? reminderPrefix(type) : ""}${ordered(due)}/${unique()}${suffixOf(reminder).join("")}`
+    const middle = identity ?? `${ordered(due)}/${unique()}`
+    const key = isUpgraded ? reminderPrefix(type) + middle + suffixOf(reminder).join("") : middle
     const row = isUpgraded && repeat !== undefined ? { ...reminder, scheduledAt: time.now() } : reminder
     this.rows.push({ table: "reminders", key, value: records.reminderRow.encode(row) })
     this.row = { ...this.row, reminders: [...this.row.reminders, [name, key]] }
@@ -153,13 +156,17 @@ export class Draft {
   }
 
   /** Removes a reminder that fires, or moves it to its next time. Only its first time continues a trace. */
-  fire({ isDue, key }: ReminderItem, row: records.ReminderRow): void {
+  fire({ isDue, key }: ReminderItem, row: records.ReminderRow, pauseMillis: number): void {
     const reminder = { ...row, trace: undefined }
     const { name, repeat } = reminder
     const now = this.subject.epoch.env.time.now()
     if (repeat === undefined) this.cancel(name)
     else {this.schedule(
-        nextTime(repeat, isDue && timeOfReminder(key) <= now + skewMillis ? timeOfReminder(key) : now, now),
+        nextTime(
+          repeat,
+          isDue && timeOfReminder(key) <= now + skewMillis ? timeOfReminder(key) : now,
+          now + pauseMillis
+        ),
         reminder
       )}
     if (!name.startsWith(purge) || (name === purge && this.row.state !== undefined)) return

@@ -85,16 +85,24 @@ export class Outbox {
   }
 
   /**
-   * Returns why there is no room for these charges. `relay` is the type of an actor that handles a send. Its step frees
+   * Returns why there is no room for these charges. `relay` describes a step that handles a send. It frees
    * that send, so it gets a larger share, and some room also while the node is beyond its limit.
    */
-  shortage(charges: () => ReadonlyArray<Charge>, relay?: string): string | undefined {
+  shortage(
+    charges: () => ReadonlyArray<Charge>,
+    relay?: { readonly type: string; readonly bytes: number }
+  ): string | undefined {
     const { settings: { maxOutboxBytes }, store } = this.env
     const free = maxOutboxBytes - this.bytes
     if (free > this.bytes) return undefined
     const limit = `${store.node} has room for ${maxOutboxBytes} bytes of unfinished sends and jobs (maxOutboxBytes)`
-    for (const account of new Set(charges().flatMap(({ accounts }) => accounts))) {
-      if (relay !== undefined && account === `T${part(relay)}`) continue
+    const all = charges()
+    const isShrinking = relay !== undefined &&
+      all.reduce((sum, { bytes }) => sum + bytes, 0) <= overheadBytes + relay.bytes
+    for (const account of new Set(all.flatMap(({ accounts }) => accounts))) {
+      if (relay !== undefined && (account === `T${part(relay.type)}` || (isShrinking && account.startsWith("f")))) {
+        continue
+      }
       let used = 0
       for (const sums of this.epochs.values()) used += sums.get(account) ?? 0
       const { describe, multiple } = kinds[account[0]!]!
@@ -105,7 +113,9 @@ export class Outbox {
         : Math.max(multiple * free, maxOutboxBytes / 8)
       if (used > 0 && used >= share) return `${describe(account.slice(1))} take ${used} bytes, and ${limit}`
     }
-    return free + (relay === undefined ? 0 : maxOutboxBytes) > 0 ? undefined : `${limit}, and ${this.largest()}`
+    return isShrinking || free + (relay === undefined ? 0 : maxOutboxBytes) > 0
+      ? undefined
+      : `${limit}, and ${this.largest()}`
   }
 
   private largest(): string {

@@ -15,7 +15,9 @@ import { deliveryOf, identityOf, isAsk, type MailboxItem, traceOf } from "../hos
 import type { Jobs } from "../jobs/Jobs.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
 import * as records from "../rows/records.js"
+import { Continuations } from "../runtime/Continuations.js"
 import { done, type Epoch, sizeOf } from "../runtime/Epoch.js"
+import { nameOf } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Code, Handlers } from "../types.js"
 import { detached, detachedEffect } from "./asyncContext.js"
@@ -59,9 +61,6 @@ const maxUnconfirmedBytes = 2 ** 20
 const succeeded: Result = { _tag: "Succeeded" }
 const crashed = (error: unknown): Result => ({ _tag: "Crashed", cause: Cause.die(error) })
 
-/** The types whose handlers have `self` and return Effects. A late callback of theirs can meet a step that waits. */
-const waitingTypes = new WeakSet<ActorType>()
-
 export class Steps implements Subject {
   readonly epoch: Epoch
   readonly type: ActorType
@@ -73,6 +72,7 @@ export class Steps implements Subject {
   draft: Draft | undefined = undefined
   renewed: Draft["renewed"] = undefined
   resources: Resources | undefined = undefined
+  private continuations: Continuations | undefined = undefined
   private rowBytes = 0
   private unconfirmedBytes = 0
   private state: unknown = undefined
@@ -122,9 +122,9 @@ export class Steps implements Subject {
   }
 
   /** Begins a draft. A reminder fires in it, and continues with the changes in `row`. */
-  private open(item: MailboxItem, row?: Partial<records.ReminderRow>): Draft {
+  private open(item: MailboxItem, row?: Partial<records.ReminderRow>, pauseMillis = 0): Draft {
     const draft = new Draft(this, item, this.row)
-    if (item._tag === "Reminder") draft.fire(item, { ...item.row, ...row })
+    if (item._tag === "Reminder") draft.fire(item, { ...item.row, ...row }, pauseMillis)
     return draft
   }
 
@@ -148,9 +148,9 @@ export class Steps implements Subject {
       const isRenewed = item._tag === "Reminder" && item.row.repeat !== undefined && this.isOld(item.message)
       const draft = this.open(item, isRenewed ? { message: type.write("message", message._tag, message) } : undefined)
       this.draft = draft
+      if (typeof code.handlers === "function") draft.owner = {}
       if (trace !== undefined) result = this.traced(draft, trace, message, handler)
-      else if (waitingTypes.has(type)) result = detached(() => handler(this.state, message), draft.owner = {})
-      else result = handler(this.state, message)
+      else result = detached(() => handler(this.state, message), draft.owner)
     } catch (error) {
       this.undo()
       return crashed(error)
@@ -171,16 +171,14 @@ export class Steps implements Subject {
   }
 
   private provide(draft: Draft, handler: Effect.Effect<unknown, unknown>): Effect.Effect<unknown, unknown> {
-    const { actor, code, epoch, key } = this
-    const scope = (this.resources ??= new Resources()).open()
+    const { actor, epoch, key } = this
+    const scope = (this.resources ??= new Resources(epoch.env.tasks, nameOf(this.type.name, this.id))).open()
     let identity: Identity | undefined
     const origin = draft.origin = new Origin(epoch, key, () => identity ??= identityOf(draft.item), { scope, actor })
-    if (typeof code.handlers === "function") {
-      waitingTypes.add(this.type)
-      draft.owner ??= {}
-    }
+
     const context = Context.add(Context.make(CurrentOrigin, origin), Scope.Scope, scope)
-    return Effect.provide(detachedEffect(origin.enter(handler), draft.owner), context)
+    this.continuations ??= new Continuations(epoch.env, this.type.name)
+    return this.continuations.pace(Effect.provide(detachedEffect(origin.enter(handler), draft.owner), context))
   }
 
   /** Ends the attempt whose handler has returned an Effect. */
@@ -188,7 +186,8 @@ export class Steps implements Subject {
     if (exit._tag === "Success") return this.finish(tag, exit.value)
     const { cause } = exit
     const { item, origin } = this.draft!
-    const failure = Cause.isDie(cause) || Cause.isInterrupted(cause) ? Option.none() : Cause.failureOption(cause)
+    // a concurrent operator adds the interruptions of its other fibers to a failure
+    const failure = Cause.isDie(cause) ? Option.none() : Cause.failureOption(cause)
     this.undo()
     if (Option.isNone(failure) || failure.value instanceof TimedOut) return { _tag: "Crashed", cause }
     let value: records.Value
@@ -311,7 +310,10 @@ export class Steps implements Subject {
       return added > capacity ? crashed(new RangeError(detail)) : { _tag: "OutboxFull", detail, isOwn: true }
     }
     const charges = () => [...sends.map(chargeOfSend), ...jobs.map(([, row]) => chargeOfJob(key, row))]
-    const detail = services.outbox.shortage(charges, item._tag === "Send" ? this.type.name : undefined)
+    const detail = services.outbox.shortage(
+      charges,
+      item._tag === "Send" ? { type: this.type.name, bytes: item.delivery.call.body.length } : undefined
+    )
     return detail === undefined ? undefined : { _tag: "OutboxFull", detail, isOwn: false }
   }
 
@@ -329,7 +331,7 @@ export class Steps implements Subject {
   }
 
   /** Makes a message a dead letter, in a step that leaves the state as it is. A repeated reminder has one, with a count. */
-  deadLetter(item: MailboxItem, text: string): Result {
+  deadLetter(item: MailboxItem, text: string, pauseMillis: number): Result {
     const { epoch, id, type } = this
     const { name, stable } = identityOf(item)
     const cause = text.slice(0, epoch.env.settings.maxStepBytes / 16)
@@ -344,7 +346,7 @@ export class Steps implements Subject {
     const isCounted = item._tag === "Reminder" && item.row.repeat !== undefined && epoch.isUpgraded
     const { count, key } = (isCounted ? item.row.failures : undefined) ?? { key: epoch.deadLetterKey(), count: 0 }
     const open = (): Draft => {
-      const draft = this.open(item, isCounted ? { failures: { key, count: count + 1 } } : undefined)
+      const draft = this.open(item, isCounted ? { failures: { key, count: count + 1 } } : undefined, pauseMillis)
       draft.isDeadLetter = true
       draft.rows.push(epoch.deadLetter(isCounted ? { ...row, count: count + 1 } : row, key))
       return draft

@@ -9,7 +9,7 @@ import * as Tracers from "../../../edition/Tracers.js"
 /** The context in which this module was loaded. It belongs to no request. */
 const root = new AsyncResource("synod")
 
-/** Its first use makes Node.js track all promises of the process, so only a step that needs it has an owner. */
+/** Its first use makes Node.js track all promises of the process, so only the steps of handlers with `self` have an owner. */
 const owners = new AsyncLocalStorage<object>()
 
 const create = (): AsyncResource => new AsyncResource("synod.step")

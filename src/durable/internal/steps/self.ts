@@ -28,7 +28,7 @@ export const selfOf = (steps: Subject & { readonly draft: Draft | undefined }): 
     remind: (name, when, message) => current().remind(name, when, message),
     cancel: (name) => current().cancel(`:${name}`),
     publish: (event) => current().publish(event),
-    run: (job, options) => current().run(job, options),
+    run: (job: Tagged, options?: { readonly name?: string | undefined }) => current().run(job, options),
     cancelJob: (name) => current().cancelJob(name),
     delete: () => current().delete()
   }
