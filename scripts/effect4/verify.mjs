@@ -64,7 +64,7 @@ const quick = {
   "client": "Arguments",
   "codec": "Combination Condensing FieldNames LongValues MergedMembers Unions",
   "durable-actors": "AutomaticKeys Budgets Causes Change Clocks Cron Cycles Damage Digest Fairness Isolation Jobs " +
-    "Overload Owners Quarantine Reminders Retries Shrinking Steps Subscribers Waits WrongClocks",
+    "Outages Overload Owners Quarantine Reminders Retries Shrinking Steps Subscribers Waits WrongClocks",
   "lab/testing": "ActorTest Globals Interruption NodeDefects NodeOptions Nodes Repetition",
   "node": "ProtocolNode SlowClose"
 }

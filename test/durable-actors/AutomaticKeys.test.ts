@@ -1,6 +1,8 @@
-import { Effect } from "effect"
-import { expect } from "vitest"
-import { call, message, notes, puppet, story, work } from "./stage.js"
+import { Effect, Schema } from "effect"
+import { Actor, DurableActor } from "synod"
+import { describe, expect } from "vitest"
+import { ask } from "./bank.js"
+import { call, message, notes, outcomeOf, post, puppet, story, work } from "./stage.js"
 
 const Bank = puppet("Bank", { slow: (_, text) => Effect.as(Effect.sleep(1_500), text) })
 const starts = { handler: (script) => script, job: (script) => `run ${script}` }
@@ -60,4 +62,39 @@ story("the automatic key of a step that has not ended stays", function*({ host }
   const a = yield* host("a", [Shop, Bank], { sessionLifetime: 10_000, lostAfter: 20_000 })
   yield* Effect.all([a.run(call(Shop, "x", "send")), Effect.sleep(150_000), a.stop, a.restart(), Effect.sleep(30_000)])
   expect(yield* a.run(Effect.all([notes(Shop, "y"), notes(Bank, "x")]))).toEqual([["paid"], ["paid"]])
+})
+
+describe("a call has its effect once", () => {
+  const deposit = Effect.orDie(call(Bank, "x", "note paid"))
+  /** Runs an effect, and then crashes this many times. */
+  const crashing = (times, effect) => () => Effect.tap(effect(), () => times-- > 0 ? Effect.die("later") : Effect.void)
+
+  story("if onWake makes it and is tried again", function*({ host }) {
+    const Shop = puppet("Shop", { wake: crashing(5, () => deposit) }, { onWake: () => message("wake") })
+    const a = yield* host("a", [Shop, Bank])
+    yield* Effect.zipRight(a.run(notes(Shop, "x")), Effect.sleep(8_000))
+    expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([["paid"], ["paid"]])
+  }, { crashes: true })
+
+  story("if an actor without a state passes it on, and gets another message the second time", function*({ host }) {
+    let runs = 0
+    const Relay = puppet("Relay", { pay: () => Effect.asVoid(deposit) })
+    const Shop = puppet("Shop", { pay: crashing(1, () => call(Relay, "x", `pay ${++runs}`)) })
+    const a = yield* host("a", [Shop, Relay, Bank])
+    yield* a.run(post(Shop, "x", "pay"))
+    expect([runs, yield* a.run(notes(Bank, "x"))]).toEqual([2, ["paid"]])
+  }, { crashes: true })
+
+  story("if its keyed message is repeated with a record in another order", function*({ host }) {
+    const tags = Schema.Record({ key: Schema.String, value: Schema.Int })
+    class Pay extends Actor.Request("Pay", { payload: { tags }, success: Schema.String }) {}
+    const pay = crashing(1, () => deposit)
+    const Relay = DurableActor.make("Relay", { messages: [Pay], state: Schema.Int, initial: () => 0 }).on({
+      Pay: (n) => Effect.map(pay(), (answer) => Actor.reply(answer, n + 1))
+    })
+    const a = yield* host("a", [Relay, Bank])
+    const repeat = (tags) => a.run(outcomeOf(ask(Relay, "x", new Pay({ tags }), { key: "k" })))
+    expect([yield* repeat({ a: 1, b: 2 }), yield* repeat({ b: 2, a: 1 })]).toEqual(["StepFailed", "paid"])
+    expect(yield* a.run(notes(Bank, "x"))).toEqual(["paid"])
+  }, { crashes: true })
 })

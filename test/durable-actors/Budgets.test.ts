@@ -31,6 +31,35 @@ describe("the outbox", () => {
     })
   }
 
+  story("keeps room beside a relay whose receiver hangs", function*({ host }) {
+    const Sink = puppet("Sink")
+    const Source = puppet("Source", {
+      loop: (self) => {
+        self.send(Sink, "hung", message(`hang ${"x".repeat(1_000)}`))
+        self.send(Source, self.id, message("loop"))
+      },
+      own: (self) => self.send(Source, "other", message("pass"))
+    })
+    const a = yield* host("a", [Source, Sink], { maxOutboxBytes: 50_000 })
+    yield* Effect.zipRight(a.run(call(Source, "relay", "loop")), Effect.sleep(2_000))
+    expect(yield* a.run(outcomeOf(call(Source, "good", "own")))).toBe("")
+  })
+
+  story("keeps room beside large results of jobs that their actor handles slowly", function*({ host }) {
+    let handled = 0
+    const Source = puppet("Source", {
+      flood: (self) => range(20).forEach(() => self.run(work("large"))),
+      large: () => "x".repeat(10_000),
+      note: (self) => Effect.map(Effect.sleep(500), () => (handled++, self.send(Source, "other", message("pass")))),
+      own: (self) => self.send(Source, "other", message("pass"))
+    })
+    const a = yield* host("a", [Source], { maxOutboxBytes: 100_000 })
+    yield* Effect.zipRight(a.run(call(Source, "greedy", "flood")), Effect.sleep(200))
+    expect(yield* a.run(outcomeOf(call(Source, "good", "own")))).toBe("")
+    yield* Effect.sleep(15_000)
+    expect(handled).toBe(20)
+  })
+
   story("refuses the sends to one type by name, and keeps room for other types", function*({ host }) {
     const Hung = puppet("Hung")
     const Source = puppet("Source", {

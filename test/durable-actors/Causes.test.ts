@@ -1,4 +1,4 @@
-import { Effect, Option } from "effect"
+import { Effect, Option, Schema } from "effect"
 import { DurableActor } from "synod"
 import { describe, expect } from "vitest"
 import { call, deadLetters, message, notes, post, puppet, request, story, work } from "./stage.js"
@@ -33,6 +33,13 @@ describe("the chain of causes", () => {
     expect(logged(/attempt 1 of the job/)).toEqual([cause])
   }, { crashes: true })
 
+  story("has the tag of an error without a message", function*({ host }) {
+    class Gateway extends Schema.TaggedError("Gateway")("Gateway", { status: Schema.Int }) {}
+    const Tagged = puppet("Tagged", { fail: () => Effect.fail(new Gateway({ status: 502 })) })
+    const { detail } = yield* Effect.flip((yield* host("a", [Tagged])).run(call(Tagged, "x", "fail")))
+    expect(detail).toMatch(/Gateway.*502/s)
+  })
+
   story("ends if it is a circle, and survives a long message", function*({ host }) {
     const { detail } = yield* Effect.flip((yield* host("a", [Shop])).run(call(Shop, "x", "circle")))
     expect(detail).toMatch(/x, caused by: root$/)
@@ -59,6 +66,15 @@ describe("execute", () => {
     expect(yield* a.run(execute(Shop, request("note yes")))).toBeUndefined()
     expect(yield* Effect.flip(a.run(execute(Shop, request("fail"))))).toBe("no")
   })
+
+  story("does not succeed with the key of a tell that has become a dead letter", function*({ host }) {
+    const Shop = puppet("Shop", { die: () => Effect.die("boom") })
+    const a = yield* host("a", [Shop])
+    yield* a.run(post(Shop, "x", "die", { key: "k" }))
+    expect(yield* Effect.flip(a.run(execute(Shop, message("die"), { key: "k" })))).toMatchObject({
+      reason: "KeyReused"
+    })
+  }, { crashes: true })
 })
 
 describe("a trace", () => {

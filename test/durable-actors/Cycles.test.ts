@@ -1,6 +1,6 @@
 import { Clock, Effect } from "effect"
 import { describe, expect } from "vitest"
-import { call, notes, outcomeOf, puppet, range, story, together, work } from "./stage.js"
+import { call, message, notes, outcomeOf, post, puppet, range, story, together, work } from "./stage.js"
 
 /** `pass a b` asks a, which asks b. The answer is that of the last actor, or the reason why it has none. */
 const relay = (wrap = (effect) => effect) => {
@@ -36,12 +36,12 @@ for (const hosts of ["a", "abc"]) {
       expect(yield* a.run(call(Relay, "1", "pass 2 3 4"))).toBe("end")
     })
 
-    for (const size of [2, 4]) {
+    for (const size of [2, 4, 40]) {
       story(`fails if ${size} actors close it at the same time`, function*({ host }) {
         const Relay = relay()
         const a = yield* begin(host, Relay)
         const calls = together(range(size), (n) => call(Relay, `${n}`, `pass ${(n + 1) % size}`))
-        const answers = yield* within(4_000, a.run(calls))
+        const answers = yield* within(1_000, a.run(calls))
         expect(answers).toContain("Deadlock")
         expect(answers.filter((answer) => answer !== "Deadlock" && answer !== "end")).toEqual([])
       }, { seeds: 3 })
@@ -52,6 +52,35 @@ for (const hosts of ["a", "abc"]) {
       const a = yield* begin(host, Relay)
       expect(yield* within(4_000, a.run(call(Relay, "1", "pass 2 3 1")))).toBe("Deadlock")
     })
+  })
+}
+
+story("a cycle through a call that waits behind a send fails at once", function*({ host }) {
+  const Relay = puppet("Relay", {
+    send: (self) => self.send(Relay, "y", message("ask x")),
+    ask: (_, id) => Effect.delay(outcomeOf(call(Relay, id, "note end")), 50)
+  })
+  const a = yield* host("a", [Relay])
+  yield* a.run(call(Relay, "x", "send"))
+  const answer = yield* within(1_000, a.run(call(Relay, "x", "ask y")))
+  expect([answer, ...yield* a.run(notes(Relay, "y"))]).toContain("Deadlock")
+})
+
+for (
+  const [name, peers] of Object.entries({ "its own actor": { x: "x" }, "one that calls back": { x: "y", y: "x" } })
+) {
+  story(`the call of a finalizer to ${name} does not wait for its deadline`, function*({ host }) {
+    const outcomes = []
+    const Relay = puppet("Relay", {
+      open: ({ id }) =>
+        Effect.addFinalizer(() =>
+          Effect.map(Effect.delay(outcomeOf(post(Relay, peers[id], "pass")), 200), (one) => outcomes.push(one))
+        )
+    })
+    const a = yield* host("a", [Relay], { sleepAfter: 1_000 })
+    yield* Effect.zipRight(a.run(together(Object.keys(peers), (id) => call(Relay, id, "open"))), Effect.sleep(2_500))
+    expect(outcomes).toHaveLength(Object.keys(peers).length)
+    expect(outcomes).toContain("Deadlock")
   })
 }
 

@@ -1,6 +1,19 @@
 import { Clock, Effect, Schedule } from "effect"
 import { describe, expect } from "vitest"
-import { call, deadLetters, mail, message, notes, outcomeOf, puppet, range, story, together, work } from "./stage.js"
+import {
+  call,
+  deadLetters,
+  mail,
+  message,
+  metric,
+  notes,
+  outcomeOf,
+  puppet,
+  range,
+  story,
+  together,
+  work
+} from "./stage.js"
 
 const shop = (scripts, options = {}) =>
   puppet("Shop", {
@@ -70,6 +83,42 @@ describe("a class of jobs", () => {
     expect((yield* keys("counters")).filter((key) => key.startsWith("~failures"))).toEqual([])
   })
 
+  story("whose Schedule throws logs that, and gives the job up", function*({ host, logged }) {
+    const Shop = shop(failing(), { retry: Schedule.tapInput(() => JSON.parse("{"))(Schedule.forever) })
+    const a = yield* host("a", [Shop])
+    yield* a.run(call(Shop, "x", "run fail"))
+    expect(yield* Effect.delay(a.run(deadLetters), 100)).toMatchObject([{ cause: "no luck" }])
+    expect(logged(/`retry` of Work has crashed/)).toHaveLength(1)
+  }, { crashes: true })
+
+  story("counts its failures and the jobs that it gives up", function*({ host }) {
+    const Shop = shop(failing(), { onGiveUp: () => message("pass") })
+    const a = yield* host("failing", [Shop], { maxJobAttempts: 3 })
+    const counts = Effect.forEach(["job_failures_total", "jobs_given_up_total"], (name) => metric("failing", name))
+    const [failures, givenUp] = yield* Effect.delay(a.run(counts), 1_000)
+    yield* a.run(call(Shop, "x", "run fail"))
+    expect(yield* Effect.delay(a.run(counts), 2_000)).toEqual([failures + 3, givenUp + 1])
+  })
+
+  story(
+    "gives the place of an attempt that ignores its timeout to the next, and names it",
+    function*({ host, logged }) {
+      const options = {
+        concurrency: 1,
+        timeout: 1_000,
+        retry: Schedule.recurs(0),
+        onGiveUp: () => message("note given up")
+      }
+      const Shop = shop({ stuck: () => Effect.uninterruptible(Effect.never) }, options)
+      const a = yield* host("a", [Shop], { warnAfter: 5_000 })
+      yield* a.run(Effect.all([call(Shop, "x", "run stuck"), call(Shop, "y", "run note done")]))
+      yield* Effect.sleep(10_000)
+      expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Shop, "y")]))).toEqual([["given up"], ["done"]])
+      expect(logged(/the job Work of Shop "x".*has not ended/)).not.toEqual([])
+      yield* Effect.timeout(a.stop, 10_000)
+    }
+  )
+
   story("whose onGiveUp throws becomes a dead letter", function*({ host }) {
     const Shop = shop(failing(), { onGiveUp: () => JSON.parse("{") })
     const a = yield* host("a", [Shop], { maxJobAttempts: 1 })
@@ -95,6 +144,15 @@ describe("the failures of a job count across owners", () => {
       expect(seconds).toHaveLength(6)
     })
   }
+})
+
+story("the next owner waits for the rest of a job's delay, and continues its Schedule", function*({ host }) {
+  const { fail, seconds } = failing()
+  const Shop = shop({ fail }, { retry: Schedule.intersect(Schedule.exponential(5_000), Schedule.recurs(2)) })
+  const a = yield* host("a", [Shop])
+  yield* a.run(call(Shop, "x", "run fail"))
+  yield* Effect.replicateEffect(Effect.zipRight(Effect.delay(a.stop, 2_200), a.restart()), 8)
+  expect(seconds).toEqual([0, 5, 15])
 })
 
 describe("a job with a name", () => {

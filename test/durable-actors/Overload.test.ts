@@ -67,3 +67,11 @@ story("an actor whose steps were slow serves short deadlines again when they are
   expect(yield* a.run(Effect.replicateEffect(quick, 10))).toEqual(Array(10).fill(""))
   expect(yield* a.run(together(range(20), () => quick))).toEqual(Array(20).fill(""))
 })
+
+story("an actor that has been idle after slow steps accepts a burst", function*({ host }) {
+  const Slow = slow()
+  const a = yield* host("a", [Slow])
+  yield* a.run(Effect.replicateEffect(call(Slow, "x", "take 10000"), 3))
+  const burst = together(range(50), () => outcomeOf(call(Slow, "x", "take 5")))
+  expect(yield* Effect.delay(a.run(burst), 2_000)).toEqual(Array(50).fill(""))
+})

@@ -37,6 +37,17 @@ describe("a repeated reminder that onWake sets", () => {
   })
 })
 
+story("a single reminder that onWake sets fires when it wakes its actor", function*({ host }) {
+  let fired = 0
+  const Shop = puppet("Shop", {
+    wake: (self) => self.remind("r", { after: 3_000 }, message("fire")),
+    fire: () => fired++
+  }, { onWake: () => message("wake") })
+  const a = yield* host("a", [Shop], { sleepAfter: 500 })
+  yield* Effect.zipRight(a.run(notes(Shop, "x")), Effect.sleep(4_000))
+  expect(fired).toBe(1)
+})
+
 story("a repeated reminder that fails has one dead letter, with a count and the latest cause", function*({ host }) {
   let runs = 0
   const Shop = puppet("Shop", {

@@ -1,7 +1,6 @@
 import { Effect } from "effect"
-import * as Metric from "effect/Metric"
 import { describe, expect } from "vitest"
-import { call, deadLetters, message, notes, post, puppet, story, work } from "./stage.js"
+import { call, deadLetters, message, metric, notes, post, puppet, story, work } from "./stage.js"
 
 describe("stepTimeout", () => {
   story("interrupts a handler, whose step then changes nothing, and the actor continues", function*({ host }) {
@@ -21,6 +20,27 @@ describe("stepTimeout", () => {
     expect(yield* Effect.delay(a.run(notes(Slow, "x")), 100)).toEqual([])
   })
 
+  story("ends a step that hangs in an acquire, and releases the resource if it still arrives", function*({ host }) {
+    let isReleased = false
+    const Slow = puppet("Slow", {
+      connect: () => Effect.acquireRelease(Effect.sleep(20_000), () => Effect.sync(() => isReleased = true))
+    }, { stepTimeout: 1_000 })
+    const a = yield* host("a", [Slow])
+    expect(yield* Effect.flip(a.run(call(Slow, "x", "connect")))).toMatchObject({ _tag: "StepFailed" })
+    expect(yield* a.run(call(Slow, "x", "note next"))).toBe("next")
+    yield* Effect.sleep(20_000)
+    expect(isReleased).toBe(true)
+  })
+
+  story("ends the wait for a finalizer of a failed step", function*({ host }) {
+    const Slow = puppet("Slow", {
+      fail: () => Effect.zipRight(Effect.addFinalizer(() => Effect.never), Effect.fail("no"))
+    }, { stepTimeout: 1_000 })
+    const a = yield* host("a", [Slow])
+    expect(yield* Effect.flip(a.run(call(Slow, "x", "fail")))).toBe("no")
+    expect(yield* a.run(call(Slow, "x", "note next"))).toBe("next")
+  })
+
   story("of a type replaces that of the layer", function*({ host }) {
     const Patient = puppet("Patient", { take: () => Effect.as(Effect.sleep(2_000), "done") }, { stepTimeout: 3_000 })
     const a = yield* host("a", [Patient], { stepTimeout: 1_000 })
@@ -37,14 +57,7 @@ describe("stepTimeout", () => {
   })
 })
 
-const gauge = (node, kind) =>
-  Effect.map(
-    Metric.snapshot,
-    (all) =>
-      all.find(({ metricKey: { name, tags } }) =>
-        name === `synod_durable_oldest_${kind}_seconds` && tags.some(({ value }) => value === node)
-      ).metricState.value
-  )
+const gauge = (node, kind) => metric(node, `oldest_${kind}_seconds`)
 
 const subjects = {
   step: "the step of Tell at Slow \"y\"",
@@ -64,7 +77,6 @@ for (const [kind, subject] of Object.entries(subjects)) {
       job: (self) => self.run(work("wait")),
       stop: () => Effect.addFinalizer(() => gate.await)
     })
-    // the metrics of all tests are in one registry
     const name = `long-${kind}`
     const node = yield* host(name, [Slow], { warnAfter: 5_000, sleepAfter: 100 })
     const ages = () =>

@@ -1,5 +1,6 @@
 /** Actors whose handlers are the scripts of a test, and hosts whose store, log and processor the test can watch. */
 import { Clock, Effect, Layer, Logger, Schema } from "effect"
+import * as Metric from "effect/Metric"
 import { Actor, ActorStore, DurableActor, DurableActors, Network, NodeId } from "synod"
 import { allRows } from "synod/durable/internal/runtime/Reads"
 import { makeMemory } from "synod/durable/internal/stores/memory"
@@ -63,6 +64,15 @@ export const together = (items, f) => Effect.forEach(items, f, { concurrency: "u
 /** Gives the answer of a call, or the reason for its failure. */
 export const outcomeOf = (effect) =>
   Effect.catchAll(effect, (error) => Effect.succeed(error.reason ?? error._tag ?? error))
+
+/** Reads a gauge or a counter. All tests share one registry, so the node needs a name of its own. */
+export const metric = (node, name) =>
+  Effect.map(Metric.snapshot, (all) => {
+    const { metricState } = all.find(({ metricKey }) =>
+      metricKey.name === `synod_durable_${name}` && metricKey.tags.some(({ value }) => value === node)
+    )
+    return metricState.value ?? metricState.count
+  })
 
 /** Adds the lines of the log to a list. */
 export const logInto = (lines) => Logger.add(Logger.make(({ message }) => void lines.push([message].flat().join(" "))))

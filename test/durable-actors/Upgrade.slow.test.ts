@@ -46,7 +46,7 @@ const programOf = ({ Actor, ActorStore, DurableActor, DurableActors }) => {
       return Actor.reply(sum + 1, sum + 1)
     },
     Add: (sum) => sum + 1,
-    Repeat: (sum) => (self.remind("repeated", { every: 5_000 }, new Add()), sum),
+    Repeat: (sum) => (self.remind("repeated", { every: 160_000 }, new Add()), sum),
     Balance: (sum) => Actor.reply(sum, sum)
   }), { Work: ({ to }) => Effect.delay(call("tell", to, new Add()), 700) })
   const on = (node, layer) => Layer.provideMerge(layer, ActorStore.layerRemote({ node, replicas: ["store"] }))
@@ -61,6 +61,8 @@ const programOf = ({ Actor, ActorStore, DurableActor, DurableActors }) => {
 }
 
 const [old, later] = [programOf(released.exports), programOf(present)]
+
+const callers = ["old-caller", "later-caller"]
 
 const begin = (options = {}, allowsDefect?) =>
   Effect.gen(function*() {
@@ -80,9 +82,21 @@ const begin = (options = {}, allowsDefect?) =>
       })
     const at = (name, action, ...args) =>
       Effect.suspend(() => nodes.get(name).node.run(nodes.get(name).program[action](...args)))
+    const isOpen = yield* Effect.makeLatch(true)
     return {
       at,
       deploy,
+      isOpen,
+      /** Lets time pass without payments. The callers pause, because their rounds would be most of the run. */
+      rest: (millis) => {
+        const each = (action) => Effect.forEach(callers, (name) => nodes.get(name).node[action])
+        return Effect.all([
+          isOpen.close,
+          Effect.delay(each("pause"), 5_000),
+          Effect.delay(each("resume"), millis),
+          isOpen.open
+        ])
+      },
       log,
       stop: (name) => nodes.get(name).node.stop,
       sum: (name) =>
@@ -96,18 +110,17 @@ const begin = (options = {}, allowsDefect?) =>
   })
 
 /** An old and a later caller make each payment, while the hosts change. Both get one answer, and the sum is exact. */
-const payThrough = ({ at, deploy, sum }, changes) =>
+const payThrough = ({ at, deploy, isOpen, sum }, changes) =>
   Effect.gen(function*() {
     yield* deploy("old-caller", old, { role: "caller" })
     yield* deploy("later-caller", later, { role: "caller" })
-    const callers = ["old-caller", "later-caller"]
     const answers = []
     const changing = yield* Effect.fork(Effect.forEach(changes, (change) => Effect.delay(change, 3_000)))
     for (let left = 10; left > 0; left -= changing.unsafePoll() === null ? 0 : 1) {
       const [first, second] = yield* together(callers, (name) => at(name, "pay", answers.length))
       expect(second).toBe(first)
       answers.push(first)
-      yield* Effect.sleep(300)
+      yield* Effect.zipRight(Effect.sleep(300), isOpen.await)
     }
     yield* Effect.zipRight(Fiber.join(changing), Effect.sleep(5_000))
     for (const name of callers) {
@@ -121,10 +134,12 @@ for (const end of ["stop", "kill"]) {
     `a cluster of 0.3.0 is upgraded with a ${end} of one host after the other, and each payment counts once`,
     { seeds: 1 },
     Effect.gen(function*() {
-      const cluster = yield* begin()
+      const cluster = yield* begin(end === "stop" ? { lostAfter: 10_000 } : {})
       for (const name of "abc") yield* cluster.deploy(name, old)
-      yield* payThrough(cluster, [..."abc"].map((name) => cluster.deploy(name, later, { end })))
-      expect(yield* cluster.keys("members")).toContain("#format")
+      const changes = [..."abc"].map((name) => cluster.deploy(name, later, { end }))
+      // the payments continue through the change of the format
+      yield* payThrough(cluster, [...changes, ...end === "stop" ? [cluster.rest(587_000), Effect.sleep(5_000)] : []])
+      expect((yield* cluster.keys("members")).includes("#format")).toBe(end === "stop")
       expect(yield* cluster.keys("dead_letters")).toEqual([])
     })
   )
@@ -144,19 +159,34 @@ for (const end of ["stop", "kill"]) {
 }
 
 it.sim(
+  "a cluster can go back in the first minutes after its last host was upgraded",
+  { seeds: 1 },
+  Effect.gen(function*() {
+    const cluster = yield* begin()
+    for (const name of "ab") yield* cluster.deploy(name, old)
+    yield* payThrough(
+      cluster,
+      [later, old].flatMap((program) => [..."ab"].map((name) => cluster.deploy(name, program)))
+    )
+  })
+)
+
+it.sim(
   "the keys and reminders of 0.3.0 work after the upgrade, and its keys expire",
   { seeds: 1 },
   Effect.gen(function*() {
-    const { at, deploy, keys, sum } = yield* begin({ keyLifetime: 30_000 })
+    const { at, deploy, keys, sum } = yield* begin({ keyLifetime: 700_000, lostAfter: 20_000 })
     yield* deploy("a", old)
-    const answers = yield* Effect.forEach(range(8), (n) => at("a", "pay", n, 10_000))
+    const answers = yield* Effect.forEach(range(8), (n) => at("a", "pay", n, 650_000))
     yield* Effect.zipRight(at("a", "repeat", "clock"), Effect.sleep(2_000))
     yield* deploy("a", later)
+    yield* Effect.sleep(620_000)
+    expect(yield* keys("members")).toContain("#format")
     expect(yield* sum("a")).toBe(24)
-    yield* Effect.sleep(20_000)
-    expect(yield* Effect.forEach(range(8), (n) => at("a", "pay", n, 10_000))).toEqual(answers)
+    yield* Effect.sleep(100_000)
+    expect(yield* Effect.forEach(range(8), (n) => at("a", "pay", n, 650_000))).toEqual(answers)
     expect([yield* sum("a"), yield* at("a", "balance", "clock")]).toEqual([32, 4])
-    yield* Effect.sleep(15_000)
+    yield* Effect.sleep(600_000)
     expect([yield* keys("keys"), yield* keys("expiry")]).toEqual([[], []])
     expect(yield* keys("reminders")).toHaveLength(1)
   })

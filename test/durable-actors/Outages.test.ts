@@ -1,0 +1,70 @@
+import { Effect, Fiber } from "effect"
+import { ActorStore } from "synod"
+import { expect } from "vitest"
+import { call, message, notes, outcomeOf, puppet, range, story, together } from "./stage.js"
+
+/** A story whose second argument can make the store fail. It counts the calls of `get`. */
+const withOutage = (name, body, options = {}) => {
+  const outage = {}
+  const failure = Effect.delay(Effect.fail(new ActorStore.ActorStoreError({ detail: "it is down" })), 5)
+  const guarded = (f) => (...args) => Effect.suspend(() => outage.isDown ? failure : f(...args))
+  const wrap = (store) => ({
+    ...store,
+    coordinate: guarded(store.coordinate),
+    commit: guarded(store.commit),
+    scan: guarded(store.scan),
+    get: (keys) => Effect.suspend(() => (outage.gets++, guarded(store.get)(keys)))
+  })
+  story(name, (stage) => body(stage, Object.assign(outage, { isDown: false, gets: 0 })), { wrap, ...options })
+}
+
+withOutage("a key does not age while the store is down", function*({ host }, outage) {
+  let runs = 0
+  const Shop = puppet("Shop", { pay: () => (outage.isDown = ++runs === 1, "paid") })
+  const a = yield* host("a", [Shop], { keyLifetime: 10_000, timeout: 1_000 })
+  const pay = a.run(outcomeOf(call(Shop, "x", "pay", { key: "k" })))
+  expect(yield* pay).toBe("Deadline")
+  yield* Effect.sleep(20_000)
+  outage.isDown = false
+  expect(yield* Effect.delay(pay, 2_000)).toBe("paid")
+  expect(yield* a.run(notes(Shop, "x"))).toEqual(["paid"])
+})
+
+for (const [kind, options] of Object.entries({ keys: (n) => ({ key: `${n}` }), actors: () => ({}) })) {
+  withOutage(`the reads of ${kind} do not pile up while the store is down`, function*({ host }, outage) {
+    const Shop = puppet("Shop")
+    const a = yield* host("a", [Shop], { timeout: 500 })
+    outage.isDown = true
+    yield* a.run(
+      together(range(50), (n) => Effect.delay(outcomeOf(call(Shop, `${n}`, "note late", options(n))), 20 * n))
+    )
+    yield* Effect.sleep(1_000)
+    outage.gets = 0
+    yield* Effect.sleep(1_000)
+    expect(outage.gets).toBeLessThanOrEqual(kind === "keys" ? 0 : 5)
+    outage.isDown = false
+    expect(yield* Effect.delay(a.run(notes(Shop, "0")), 1_000)).toEqual([])
+  })
+}
+
+withOutage("an actor does not run far ahead of its commits", function*({ host }, outage) {
+  let steps = 0
+  const Shop = puppet("Shop", {
+    flood: (self) => range(60).forEach(() => self.send(Shop, "large", message("grow"))),
+    grow: () => ++steps === 1 ? (outage.isDown = true, "x".repeat(200_000)) : "x"
+  })
+  const a = yield* host("a", [Shop])
+  yield* Effect.zipRight(a.run(call(Shop, "x", "flood")), Effect.sleep(1_000))
+  expect(steps).toBeLessThan(10)
+  outage.isDown = false
+  expect(yield* Effect.delay(a.run(notes(Shop, "large")), 2_000)).toHaveLength(60)
+})
+
+story("an orderly stop is no reason for a warning at the other nodes", function*({ caller, host, logged }) {
+  const Shop = puppet("Shop")
+  const [a, c] = [yield* host("a", [Shop]), yield* caller("c", [Shop])]
+  yield* Effect.zipRight(host("b", [Shop]), Effect.sleep(2_000))
+  const calls = yield* Effect.fork(c.run(together(range(100), (n) => Effect.delay(call(Shop, `${n}`, "pass"), 10 * n))))
+  yield* Effect.all([a.stop, Fiber.join(calls)])
+  expect(logged(/cannot be reached/)).toEqual([])
+})
