@@ -50,7 +50,7 @@ export interface ActorServices extends StepServices {
   readonly backlogged: Set<Activation>
 }
 
-/** A step that finds the outbox full waits this long for room, and then counts as a crash. That ends a deadlock. */
+/** A send becomes a dead letter if its actor has found its own outbox full for this long. That ends a deadlock. */
 const outboxPatienceMillis = 60_000
 const wakeRetryMillis = 5_000
 const markedAtOnce = 32
@@ -337,8 +337,9 @@ export class Activation implements Actor, Runnable {
     else if (item._tag === "Wake") {
       epoch.env.tasks.warn(`state ${type.name}`, this.problem = `onWake of ${this.name} cannot run: ${quarantined}`)
     } else if (item._tag === "Call") {
-      epoch.env.tasks.log(`${subject} is refused: ${quarantined}`)
-      this.decline(item, "Unsupported", `${subject} is refused: ${quarantined}`)
+      const detail = `${subject} is quarantined, because its host was lost while it ran alone. Do not repeat it`
+      epoch.env.tasks.log(detail)
+      this.decline(item, "Unsupported", detail)
     } else this.giveUp(item, quarantined)
     return false
   }
@@ -422,16 +423,18 @@ export class Activation implements Actor, Runnable {
     }
   }
 
+  /** The message waits with its sender or in the store, because those behind it may be the ones that make room. */
   private postpone(item: MailboxItem, { detail, isOwn }: Result & { readonly _tag: "OutboxFull" }): void {
-    const { epoch } = this
-    const now = epoch.env.tasks.now()
-    epoch.env.tasks.warn("outbox", `${item.message?.tag} for ${this.name} finds no room: ${detail}`)
-    // a reminder waits in the store, where it takes no memory
-    if (item._tag === "Call" || (item._tag === "Reminder" && !isOwn)) return this.decline(item, "OutboxFull", detail)
-    if (now - (item.blockedSince ??= now) >= outboxPatienceMillis) {
-      return this.crash(item, Cause.die(new RangeError(detail)))
+    const { epoch: { env: { tasks } }, steps } = this
+    tasks.warn(`outbox ${this.type.name}`, `${item.message?.tag} for ${this.name} finds no room: ${detail}`)
+    if (item._tag === "Wake") return this.giveUp(item, detail)
+    if (
+      item._tag !== "Send" || !isOwn || tasks.now() - (steps.outboxFullSince ??= tasks.now()) < outboxPatienceMillis
+    ) {
+      return this.decline(item, "OutboxFull", detail)
     }
-    this.waitFor(item, (resume) => epoch.run(Durations.sleep(100), resume), () => this.mailbox.retry(item))
+    steps.outboxFullSince = undefined
+    this.giveUp(item, detail)
   }
 
   /** An asker gets the crash as its answer. Any other message is tried again as the supervision says. */

@@ -11,8 +11,7 @@ import type { Suspect } from "./Quarantine.js"
 interface Attempts {
   crashes?: number
   restarts?: Restarts
-  /** Since when it waits for room in the outbox. */
-  blockedSince?: number
+
   /** Whether it may have been there when the last owner was lost, and has not been marked yet. */
   isEarly?: boolean
   suspect?: Suspect | undefined

@@ -18,7 +18,8 @@ const maxAloneMillis = 300_000
 /** After this time a mark is deleted if its message has not come. */
 const markLifetimeMillis = 600_000
 
-export const quarantined = "it is quarantined, because its host was lost again and again while it ran. " +
+export const quarantined =
+  `it is quarantined, because its host was lost ${maxLosses.stored} times while it ran alone. ` +
   "Its handler may end the process, or block it for longer than lostAfter"
 
 export interface Suspect {

@@ -62,8 +62,19 @@ export class Reminders {
         } catch (error) {
           return epoch.setAside("reminders", [key, value], error, () => onEnd(true))
         }
-        epoch.env.counters.reminders++
-        this.offer({ _tag: "Reminder", message: row.message, key, row, bytes: value.length, isDue: true, onEnd })
+        const { pulledFrom } = row
+        const now = epoch.env.time.now()
+        const isDue = pulledFrom === undefined || now + skewMillis < pulledFrom.scheduledAt || now >= pulledFrom.due
+        if (isDue) epoch.env.counters.reminders++
+        this.offer({
+          _tag: "Reminder",
+          message: isDue ? row.message : undefined,
+          key,
+          row,
+          bytes: value.length,
+          isDue,
+          onEnd
+        })
       }
     })
     this.cursors.set(prefix, cursor)

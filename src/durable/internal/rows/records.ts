@@ -155,6 +155,8 @@ const ReminderRow = Struct({
   trace: optional(Trace),
   /** The time of day at which a repeated reminder got its next time. */
   scheduledAt: optional(Num),
+  /** Its times before it was pulled back. They hold again if it was the earlier clock that was right. */
+  pulledFrom: optional(Struct({ due: Num, scheduledAt: Num })),
   /** The key of the one dead letter of a repeated reminder, and how often it has failed. */
   failures: optional(Struct({ key: Text, count: Num }))
 })

@@ -50,6 +50,10 @@ export class Capacity {
     return this.room < Infinity
   }
 
+  get isScarce(): boolean {
+    return this.isTight || this.fill >= 0.9
+  }
+
   /** Takes room for a step, or gives it back if `bytes` is negative. Returns false if there is not enough. */
   take(bytes: number): boolean {
     if (bytes > this.room) return false
@@ -80,11 +84,11 @@ export class Capacity {
     return this.refusedSends.size === 0 || (this.refusedSends.get(id()) ?? 0) <= this.room
   }
 
-  /** Asks the store for its size, if that may have changed. `commits` counts those of this node. */
+  /** Asks the store for its size, more often while this node writes. `commits` counts those of this node. */
   poll(commits: number): void {
     const { polled, store, tasks } = this
     const at = tasks.now()
-    if (this.isPolling || !(this.isTight || (commits !== polled.commits && at - polled.at >= pollMillis))) return
+    if (this.isPolling || !(this.isTight || at - polled.at >= (commits === polled.commits ? 6 : 1) * pollMillis)) return
     if (store.usage === undefined) return this.observe(undefined)
     this.isPolling = true
     this.polled = { at, commits }

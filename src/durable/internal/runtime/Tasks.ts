@@ -6,6 +6,7 @@ import * as Exit from "effect/Exit"
 import { type AnyFiber, fork, interruptAll, type References } from "../../../actor/internal/fiber.js"
 import * as Clocks from "../../../edition/Clocks.js"
 import * as Durations from "../../../time/Durations.js"
+import { textOf } from "../errors.js"
 
 /** A warning is repeated after this time at the earliest. */
 const quietMillis = 10_000
@@ -85,8 +86,9 @@ export class Tasks {
     this.run(Effect.logWarning(`durable actors: ${text}`, cause))
   }
 
-  /** Logs a failure of the user's code. A simulation learns of defects in this way, so none is left out. */
+  /** Logs a failure of the user's code. A simulation learns of defects in this way, so only repetitions are left out. */
   crashed(actor: string, text: string, cause: Cause.Cause<unknown>): void {
+    if (!this.isNews(`${actor} ${text} ${textOf(cause)}`)) return
     this.run(Effect.annotateLogs(Effect.logWarning(`durable actors: ${text}`, cause), { actor }))
   }
 

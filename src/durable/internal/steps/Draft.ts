@@ -157,18 +157,15 @@ export class Draft {
 
   /** Removes a reminder that fires, or moves it to its next time. Only its first time continues a trace. */
   fire({ isDue, key }: ReminderItem, row: records.ReminderRow, pauseMillis: number): void {
-    const reminder = { ...row, trace: undefined }
+    const reminder = { ...row, trace: undefined, pulledFrom: undefined }
     const { name, repeat } = reminder
     const now = this.subject.epoch.env.time.now()
+    const due = timeOfReminder(key)
+    const { scheduledAt = now, pulledFrom = { due, scheduledAt } } = row
     if (repeat === undefined) this.cancel(name)
-    else {this.schedule(
-        nextTime(
-          repeat,
-          isDue && timeOfReminder(key) <= now + skewMillis ? timeOfReminder(key) : now,
-          now + pauseMillis
-        ),
-        reminder
-      )}
+    else if (isDue) this.schedule(nextTime(repeat, due <= now + skewMillis ? due : now, now + pauseMillis), reminder)
+    else if (pulledFrom.scheduledAt <= now + skewMillis) this.schedule(pulledFrom.due, reminder)
+    else this.schedule(nextTime(repeat, now, now), { ...reminder, pulledFrom })
     if (!name.startsWith(purge) || (name === purge && this.row.state !== undefined)) return
     const last = name === purge ? this.row.lastEvent : Number(name.slice(purge.length + 1))
     this.purge(last)
@@ -224,10 +221,16 @@ export class Draft {
     const { capacity, time } = epoch.env
     for (const [key, row] of this.jobs) this.rows.push({ table: "jobs", key, value: records.jobRow.encode(row) })
     // a full store would refuse a deletion that adds the reminder and frees less
-    if (this.isDeleted && capacity.isTight) this.purge(this.row.lastEvent)
+    if (this.isDeleted && capacity.isScarce) this.purge(this.row.lastEvent)
     const name = `${purge}/${this.row.lastEvent}`
     if (this.isDeleted && this.row.firstEvent <= this.row.lastEvent && this.keyOf(name) === undefined) {
-      this.schedule(time.now() + purgeAfterMillis, { type: type.name, id, name, repeat: undefined, message: undefined })
+      this.schedule(time.now() + (capacity.isScarce ? 0 : purgeAfterMillis), {
+        type: type.name,
+        id,
+        name,
+        repeat: undefined,
+        message: undefined
+      })
     }
     if (state !== this.row.state) this.row = { ...this.row, state }
     if (this.row === this.before) return

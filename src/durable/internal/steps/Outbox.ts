@@ -95,7 +95,7 @@ export class Outbox {
     const { settings: { maxOutboxBytes }, store } = this.env
     const free = maxOutboxBytes - this.bytes
     if (free > this.bytes) return undefined
-    const limit = `${store.node} has room for ${maxOutboxBytes} bytes of unfinished sends and jobs (maxOutboxBytes)`
+    const limit = `${store.node} divides ${maxOutboxBytes} bytes among all unfinished sends and jobs (maxOutboxBytes)`
     const all = charges()
     const isShrinking = relay !== undefined &&
       all.reduce((sum, { bytes }) => sum + bytes, 0) <= overheadBytes + relay.bytes

@@ -58,6 +58,8 @@ export interface Running {
 /** Maximum size of the steps of one actor that are not durable yet. A partition may have 8 times as much. */
 const maxUnconfirmedBytes = 2 ** 20
 
+const stuckMillis = 5_000
+
 const succeeded: Result = { _tag: "Succeeded" }
 const crashed = (error: unknown): Result => ({ _tag: "Crashed", cause: Cause.die(error) })
 
@@ -72,6 +74,8 @@ export class Steps implements Subject {
   draft: Draft | undefined = undefined
   renewed: Draft["renewed"] = undefined
   resources: Resources | undefined = undefined
+  /** Since when sends to this actor have found its outbox full. */
+  outboxFullSince: number | undefined = undefined
   private continuations: Continuations | undefined = undefined
   private rowBytes = 0
   private unconfirmedBytes = 0
@@ -300,11 +304,16 @@ export class Steps implements Subject {
 
   private checkOutbox({ item, jobs, sends }: Draft): Result | undefined {
     const { epoch, key, services } = this
-    const { outboxCapacity } = epoch.env.settings
+    const { settings: { outboxCapacity }, tasks } = epoch.env
     const added = sends.length + jobs.length
     // the result of a job and a send to itself are in the outbox until their step ends
     const capacity = item._tag === "Call" ? outboxCapacity : 2 * outboxCapacity
-    if (added + (epoch.owned?.backlog.get(key) ?? 0) + services.jobs.countOf(key) > capacity) {
+    const isFull = added + (epoch.owned?.backlog.get(key) ?? 0) + services.jobs.countOf(key) > capacity
+    // actors in a cycle may wait for each other, and a step that passes one send on adds nothing in all
+    const isStuck = item._tag === "Send" && added === 1 &&
+      tasks.now() - (this.outboxFullSince ?? Infinity) >= stuckMillis
+    if (!isFull) this.outboxFullSince = undefined
+    else if (!isStuck) {
       const name = `${this.type.name} ${JSON.stringify(this.id)}`
       const detail = `${name} would have more than ${outboxCapacity} unfinished sends and jobs (outboxCapacity)`
       return added > capacity ? crashed(new RangeError(detail)) : { _tag: "OutboxFull", detail, isOwn: true }
