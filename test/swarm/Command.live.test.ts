@@ -19,3 +19,18 @@ describe("synod simulate system", { timeout: 60_000 * seeds }, () => {
     expect(status).toBe(0)
   })
 })
+
+describe("synod simulate durable", { timeout: 60_000 * seeds }, () => {
+  it("finds no violation, with the same runs on two threads", async () => {
+    const run = async (workers: number) => {
+      const words = ["simulate", "durable", "--seeds", `1..${seeds}`, "--workers", `${workers}`, "--json"]
+      const { status, stdout } = await synod(words, { timeout: 60_000 * seeds })
+      expect(status).toBe(0)
+      return JSON.parse(stdout)
+    }
+    const report = await run(1)
+    expect(report).toMatchObject({ protocol: "durable", seeds, failures: {}, violations: [] })
+    expect(report.rareEvents["a handler runs again"]).toBeGreaterThan(0)
+    expect((await run(2)).traceHash).toBe(report.traceHash)
+  })
+})

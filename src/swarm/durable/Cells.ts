@@ -40,7 +40,7 @@ export class Cells {
   /** The sentinels whose Scope is open. */
   private readonly awake = new Set<{ readonly process: Process; readonly id: string }>()
 
-  private readonly jobs: Jobs
+  readonly jobs: Jobs
 
   constructor(private readonly stage: Stage, private readonly parts: Parts) {
     this.jobs = new Jobs(stage, parts)
@@ -65,9 +65,11 @@ export class Cells {
   }
 
   private handlersOf(process: Process, type: Cell["type"], self: Own) {
-    const { parts: { script, types }, stage: { violation } } = this
+    const { parts: { script, types }, stage: { draws, setting, violation } } = this
     const cell = script.everyCell.find((one) => one.type === type && one.id === self.id)!
     let isReady = type === "Cell"
+    // without a second attempt, the other messages would come first
+    let stumbles = !isReady && setting.attempts > 1 && draws.chance(0.1)
     const begin = (state: State, operation: Operation, cause: number): Execution => {
       if (!isReady) violation("onWake comes first", describe(operation))
       if (operation.cell !== cell) violation("a message reaches its actor", `${self.id} has ${describe(operation)}`)
@@ -84,6 +86,10 @@ export class Cells {
       Read: (state: State) => Actor.reply(state.last, state),
       Pulse: (state: State) => ({ ...state, last: begin(state, script.plain(cell, "pulse"), 0).id }),
       Wake: (state: State) => {
+        if (stumbles) {
+          stumbles = false
+          return Effect.zipRight(this.hold(process, self.id), Effect.die(new Error("a planted crash")))
+        }
         isReady = true
         self.remind("pulse", this.whenOf(this.pulse, process), new Pulse())
         return Effect.as(this.hold(process, self.id), state)

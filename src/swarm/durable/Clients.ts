@@ -158,20 +158,28 @@ export class Clients {
       violation("innocent messages live", `${operation ? describe(operation) : letter.tag}: ${cause}`)
     }
     const removal = Effect.map(isDiscarded ? DurableActors.discard(key) : DurableActors.resend(key), (isRemoved) => {
-      if (isRemoved && removed.has(key)) violation("a dead letter is removed once", key)
+      // the dead letters of a repeated reminder share one key
+      if (isRemoved && removed.has(key) && operation?.way !== "repetition") {
+        violation("a dead letter is removed once", key)
+      }
       if (isRemoved) removed.add(key)
     })
     return together(Effect.replicate(Effect.ignore(removal), draws.between(1, 2)))
   }
 
   private isDeserved({ cause, message }: DurableActors.DeadLetter, operation: Operation | undefined): boolean {
-    const { parts: { history }, stage: { setting: { attempts, options: { maxJobAttempts = 20 } } } } = this
+    const {
+      parts: { history },
+      stage: { setting: { attempts, options: { maxJobAttempts = 20, stepTimeout = Infinity } } }
+    } = this
     if (/outboxCapacity|maxOutboxBytes/.test(cause)) return true
     if (operation === undefined) return false
-    // a handler that waits for other actors may be too slow, and a host may be lost three times while a message runs
+    // a handler that waits may be too slow, for other actors or in a pause, and a host may be lost three times while a message runs
     const runs = history.executionsOf(operation).length + (history.attempts.get(operation) ?? 0)
-    if (cause.includes("stepTimeout") && operation.actions.some(({ _tag }) => _tag === "Ask" || _tag === "Read")) {
-      return runs >= attempts
+    const waits = operation.waitMillis > 0 ||
+      operation.actions.some(({ _tag }) => ["Ask", "Read", "Stray"].includes(_tag))
+    if (cause.includes("stepTimeout") && waits) {
+      return runs >= attempts && this.stage.now() - history.executionsOf(operation)[0]!.startedAt >= stepTimeout
     }
     if (cause.includes("quarantined")) return runs >= 3
     if (message instanceof Job) {

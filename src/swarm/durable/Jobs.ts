@@ -13,18 +13,27 @@ export class Jobs {
   private readonly keys = new Map<string, string>()
   private readonly byKey = new Map<string, string>()
 
+  private readonly running = new Map<Process, { all: number; guarded: number }>()
+
   constructor(private readonly stage: Stage, private readonly parts: Parts) {}
+
+  /** A node at which a job runs. */
+  get busyNode(): string | undefined {
+    return [...this.running].find(([{ state }, { all }]) => state !== "ended" && all > 0)?.[0].name
+  }
 
   /** Returns the handlers for one process. */
   handlersOf(process: Process) {
     const { setting: { options: { maxRunningJobs = 64 } }, violation } = this.stage
     const running = { all: 0, guarded: 0 }
+    this.running.set(process, running)
+    const types = new Set(this.parts.script.cells.map(({ type }) => type)).size
     const handler = (job: Job | GuardedJob, { key }: JobContext) => {
       const add = (count: number) =>
         Effect.sync(() => {
           running.all += count
           if (job._tag === "GuardedJob") running.guarded += count
-          if (running.all > maxRunningJobs || running.guarded > 2 * guardedJobs.concurrency) {
+          if (running.all > maxRunningJobs || running.guarded > types * guardedJobs.concurrency) {
             violation("limits hold", `${process.name} runs ${running.all} jobs, ${running.guarded} of them guarded`)
           }
         })

@@ -5,7 +5,7 @@ import { together } from "../workloads/callers.js"
 import type { Parts } from "./Cells.js"
 import type { Clients } from "./Clients.js"
 import { describe, type Operation } from "./Script.js"
-import type { Stage } from "./Setting.js"
+import { day, type Stage } from "./Setting.js"
 
 const rounds = 9
 
@@ -35,21 +35,26 @@ export class Probes {
       if (now() - since > bound) return `${describe(operation)} has taken ${now() - since} ms`
       yield* Effect.sleep(bound)
       const late = script.operations.find((next) =>
-        next.parent === operation && history.executionsOf(next).length === 0
+        next.parent === operation && next.work?.millis !== day && history.executionsOf(next).length === 0
       )
       return late && `${describe(late)} has not begun ${bound} ms after its step`
     })
   }
 
+  /** Its reminder cancels a job that would not end. */
   private operationOf(round: number): Operation {
     const { script } = this.parts
     const [cell, other] = [script.bystanders[round % 3]!, script.bystanders[(round + 1) % 3]!]
     const operation = script.plain(cell, "call")
     const [result, reminded] = [script.plain(cell, "job", operation), script.plain(cell, "reminder", operation)]
     result.work = { isGuarded: false, millis: 0, failures: 0, ask: undefined }
+    const [name, endless] = [`endless ${round}`, script.plain(cell, "job", operation)]
+    endless.work = { ...result.work, millis: day }
+    reminded.actions = [{ _tag: "CancelJob", name }]
     operation.actions = [
       { _tag: "Send", next: script.plain(other, "send", operation) },
       { _tag: "Job", name: undefined, next: result },
+      { _tag: "Job", name, next: endless },
       { _tag: "Remind", name: `probe ${round}`, timing: { kind: "after", millis: 1 }, next: reminded }
     ]
     return operation

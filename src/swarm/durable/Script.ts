@@ -170,11 +170,15 @@ export class Script {
     }
     const period = isLong ? hour : tempo < 500 ? 1_000 : 5_000
     const timing = { kind, millis: kind === "cron" ? period : draws.size(tempo, 6 * tempo) }
-    return { _tag: "Remind", name, timing, next: this.plain(parent.cell, "repetition", parent) }
+    return { _tag: "Remind", name, timing, next: this.draw(parent.cell, "repetition", 0, parent) }
   }
 }
 
 export const isDeletion = ({ _tag }: Action): boolean => _tag === "Delete"
+
+/** Whether a job makes the call of this operation. Its automatic key then lasts for at least a day. */
+export const isAskOfJob = (operation: Operation): boolean =>
+  operation.parent?.actions.some((action) => action._tag === "Job" && action.next.work?.ask === operation) === true
 
 export const nameOf = ({ id, type }: Cell): string =>
   `${type} ${JSON.stringify(id.length > 20 ? `${id.length} letters` : id)}`

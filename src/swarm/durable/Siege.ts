@@ -19,6 +19,9 @@ const maxDeaths = 8
 /** The receipts that a lane keeps behind a send that waits. */
 export const maxReceipts = 32
 
+/** What a send counts at least towards `maxOutboxBytes`. */
+const sendBytes = 512
+
 type Plan = Pick<Spread, "deed" | "way"> & { readonly messages: number }
 
 const plans: Readonly<Record<Exclude<Abuse, "poison" | "overload" | "cycle of asks">, Plan>> = {
@@ -38,7 +41,12 @@ export class Siege {
   constructor(private readonly scene: Scene, private readonly rogues: Rogues) {}
 
   begin(abuse: Abuse): Effect.Effect<void> {
-    const { cluster, probes, stage: { setting: { options: { warnAfter } }, violation }, store } = this.scene
+    const {
+      cluster,
+      probes,
+      stage: { setting: { options: { maxOutboxBytes = Infinity, warnAfter } }, violation },
+      store
+    } = this.scene
     if (abuse === "poison") return this.poison
     return Effect.gen(this, function*() {
       const [before, warning] = [store.epochs.join(), cluster.expectWarning(Rogue.name)]
@@ -47,6 +55,9 @@ export class Siege {
       else if (abuse === "cycle of asks") yield* together([this.cycle, probing])
       else yield* Effect.zipRight(this.spread(plans[abuse]), probing)
       if (abuse === "stuck send") yield* this.overtake
+      if (abuse === "flood of sends" && this.accepted * sendBytes > maxOutboxBytes) {
+        violation("limits hold", `${this.accepted} sends wait in ${maxOutboxBytes} bytes`)
+      }
       if (store.epochs.join() !== before) violation("no host is expelled for its load", abuse)
       const waits = abuse === "stuck send" || abuse === "silent service"
       if (waits && warnAfter !== undefined && !warning.isLogged) violation("no wait is silent", abuse)

@@ -203,7 +203,7 @@ class Trial {
   private readonly settle = Effect.suspend(() => this.until((chains) => this.missing(chains)))
 
   private *missing(chains: Chains): Iterable<Finding> {
-    const { cells: { singletons }, parts: { script }, store } = this
+    const { cells: { jobs: { busyNode }, singletons }, parts: { script }, store } = this
     yield* chains.lost()
     yield* missingCalls(chains)
     yield* missingEffects(chains)
@@ -212,6 +212,7 @@ class Trial {
       const [key] = store.keysOf(table)
       if (key !== undefined) yield ["work ends", `${table} has the row ${key}`]
     }
+    if (busyNode !== undefined) yield ["work ends", `a job still runs at ${busyNode}`]
     if (script.cells.some(({ id }) => id === "singleton") && singletons.length !== 1) {
       yield ["a singleton runs once", `it is awake at [${singletons.join(", ")}]`]
     }
@@ -232,7 +233,9 @@ class Trial {
     return Effect.gen(this, function*() {
       if (stage.setting.isLong) {
         yield* this.subscribe
+        yield* Effect.sleep(minute)
         yield* this.settle
+        this.unsubscribe()
       }
       const [epochs, earlier] = [store.epochs.join(), new Set(store.keysOf("keys"))]
       for (const cell of script.cells) yield* stage.eventually("actors answer", cancel(cell))

@@ -3,7 +3,8 @@
  * one outcome within `keyLifetime`. No read is stale.
  */
 import { append, type Call, type Execution } from "../History.js"
-import { describe, isDeletion, nameOf, type Operation } from "../Script.js"
+import { describe, isAskOfJob, isDeletion, nameOf, type Operation } from "../Script.js"
+import { day } from "../Setting.js"
 import type { Chains, Finding } from "./Chains.js"
 
 export function* judgeCalls(chains: Chains, keyLifetime: number): Iterable<Finding> {
@@ -37,9 +38,10 @@ export function* missingCalls(chains: Chains): Iterable<Finding> {
 
 const idsOf = (executions: ReadonlyArray<Execution>): string => executions.map(({ id }) => id).join(", ")
 
-function* judgeKey(chains: Chains, key: string, calls: ReadonlyArray<Call>, lifetime: number): Iterable<Finding> {
+function* judgeKey(chains: Chains, key: string, calls: ReadonlyArray<Call>, keyLifetime: number): Iterable<Finding> {
   const operations = [...new Set(calls.map(({ operation }) => operation))]
   if (hasRepeatedAncestor(chains, operations[0]!)) return
+  const lifetime = Math.max(keyLifetime, isAskOfJob(operations[0]!) ? day : 0)
   // an automatic key keeps no call that has changed nothing
   const failures = calls.flatMap(({ answer, operation, outcome }) =>
     outcome === "failure" && operation.way !== "ask" && answer ? answer : []

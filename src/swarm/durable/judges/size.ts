@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import { DurableActors } from "../../../durable/DurableActors.js"
 import { ownedTables } from "../../../protocols/durable-actors/Rows.js"
-import { isDeletion } from "../Script.js"
+import { isAskOfJob, isDeletion } from "../Script.js"
 import type { Stage } from "../Setting.js"
 import type { SharedStore } from "../SharedStore.js"
 import type { Chains } from "./Chains.js"
@@ -27,7 +27,11 @@ export const excess = (
     const isGone = isPurged && chain.at(-1)?.operation.actions.some(isDeletion) === true
     return isGone ? 0 : Math.min(keptEvents, eventsOf(chains, cell).length)
   })
-  const keys = isLong || keyLifetime <= 60 * tempo ? 0 : lastingKeys(chains)
+  // an automatic key may stay as long as any other, if its caller has failed or its host was lost
+  const lasting = isLong
+    ? []
+    : chains.history.calls.filter(({ operation }) => keyLifetime > 60 * tempo || isAskOfJob(operation))
+  const keys = new Set(lasting.flatMap(({ key }) => key ?? [])).size
   const needed: Allowance = {
     actors: cells.filter(([cell, chain]) => chain.length > 0 || cell.type === "Sentinel").length + 4,
     counters: partitions * (2 * partitions + 4),
@@ -60,6 +64,3 @@ export const leftovers = (
     const isIdle = calls + jobs === 0 && sends <= stuck && awake <= mayBeAwake
     return isIdle ? undefined : `${awake} actors are awake, with ${calls} calls, ${sends} sends and ${jobs} jobs`
   })
-
-/** An automatic key may stay too, if its caller has failed or its host was lost. */
-const lastingKeys = ({ history }: Chains): number => new Set(history.calls.flatMap(({ key }) => key ?? [])).size
