@@ -16,6 +16,7 @@ const gauges = {
   job: gauge("oldest_job_seconds", "Age of the oldest attempt of a job, or of the longest wait for a place."),
   send: gauge("oldest_send_seconds", "Age of the oldest send that has not been handled."),
   stop: gauge("oldest_stop_seconds", "Age of the oldest stop of an actor whose finalizers have not ended."),
+  storeSilence: gauge("store_silence_seconds", "Time since the store has last answered a heartbeat."),
   storeFill: gauge("store_fill_ratio", "Size of the store divided by its maximum. 0 if it has none.")
 }
 

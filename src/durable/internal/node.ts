@@ -96,7 +96,8 @@ class Parts implements Node, Listener {
       job: waits.oldest("job"),
       send: waits.oldest("send"),
       stop: waits.oldest("stop"),
-      storeFill: capacity.fill
+      storeFill: capacity.fill,
+      storeSilence: driver.link.silence
     }
   }
 

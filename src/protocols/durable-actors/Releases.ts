@@ -31,7 +31,9 @@ export const repeat = <V>(state: State<V>, to: NodeId, { partition, session }: A
   const owned = isDurable(session) ? state.owned[sourceOf(session)] : undefined
   if (owned?.phase !== "active") return
   const sends = [...owned.inFlight?.steps ?? [], ...stepsOf(owned.queue)].flatMap((step) => step.sends)
-  const floor = laneOf(state, session, partition)?.floor ??
-    sends.find((send) => send.partition === partition)?.sequence ?? owned.next.get(String(partition)) ?? 1
+  const lane = laneOf(state, session, partition)
+  const floor = lane !== undefined && lane.calls.size > 0
+    ? lane.floor
+    : sends.find((send) => send.partition === partition)?.sequence ?? owned.next.get(String(partition)) ?? 1
   out.send(to, { _tag: "Release", partition, session, floor })
 }

@@ -31,6 +31,8 @@ interface Partition {
 
 /** The number of expired keys that a node deletes in a second. */
 const keysPerSecond = 100_000
+/** A mailbox up to this length is searched for late calls at each tick. */
+const shortMailbox = 256
 /** A singleton that cannot start tries again after this time. */
 const singletonRetryMillis = 5_000
 
@@ -244,6 +246,7 @@ export class Hosting implements ActorServices, Observer {
   /** Does what is due. Returns the time until something else is. */
   tick(): number {
     const now = this.env.tasks.now()
+    this.shed(shortMailbox)
     let isBusy = this.backlogged.size + this.polled.size > 0
     for (const partition of this.partitions.values()) {
       isBusy ||= partition.epoch.status === "draining"
@@ -260,13 +263,18 @@ export class Hosting implements ActorServices, Observer {
     return Math.min(isBusy ? 0 : due, this.putToSleep(), this.spentKeys.tick())
   }
 
+  private shed(maxLength: number): void {
+    const { tasks } = this.env
+    for (const actor of this.backlogged) {
+      if (actor.mailbox.calls === 0) this.backlogged.delete(actor)
+      else if (actor.mailbox.length <= maxLength) tasks.guard(() => actor.mailbox.shed(tasks.now()), actor)
+    }
+  }
+
   /** Does what is needed only at each heartbeat. */
   beat(): void {
     const { settings: { keyLifetime }, tasks } = this.env
-    for (const actor of this.backlogged) {
-      if (actor.mailbox.calls === 0) this.backlogged.delete(actor)
-      else tasks.guard(() => actor.mailbox.shed(tasks.now()), actor)
-    }
+    this.shed(Infinity)
     const isRetry = tasks.now() - this.retriedAt >= singletonRetryMillis
     if (isRetry) this.retriedAt = tasks.now()
     for (const { epoch, keys, singletons } of this.partitions.values()) {

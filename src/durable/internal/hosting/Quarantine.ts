@@ -13,9 +13,9 @@ import { type Epoch, removal } from "../runtime/Epoch.js"
 
 const prefix = "~suspect/"
 /** The losses after which a message is quarantined. A call is only refused, so one is enough. */
-const maxLosses = { stored: 3, call: 1 }
-const maxAloneMillis = 300_000
-/** After this time a mark is deleted if its message has not come. */
+const maxLosses = { stored: 3, job: 3, call: 1 }
+const maxAloneMillis = 60_000
+/** After this time a mark is deleted: its message has not come, or has run for long without harm. */
 const markLifetimeMillis = 600_000
 
 export const quarantined =
@@ -33,10 +33,20 @@ export interface Suspect {
   readonly ticket: number
 }
 
+type Queued = readonly [Suspect, proceed: () => void]
+
+interface Alone {
+  readonly suspect: Suspect
+  readonly isJob: boolean
+  timer?: AnyFiber | undefined
+  /** Ends its time alone, once it has begun. */
+  end?: ((outlasted: 0 | 1) => void) | undefined
+}
+
 export class Quarantine {
   private readonly suspects = new WeakMap<Epoch, Map<string, Suspect>>()
-  private readonly queue = new Ring<readonly [Suspect, proceed: () => void]>()
-  private alone: { readonly suspect: Suspect; timer?: AnyFiber | undefined } | undefined = undefined
+  private readonly queues = { steps: new Ring<Queued>(), jobs: new Ring<Queued>() }
+  private alone: Alone | undefined = undefined
 
   constructor(private readonly env: Environment) {}
 
@@ -53,7 +63,7 @@ export class Quarantine {
     const inherited = [...suspects.values()]
     const timer = epoch.run(Durations.sleep(markLifetimeMillis), () => {
       for (const suspect of inherited) {
-        if (suspect.status === "inherited" || suspect.status === "new") this.clear(suspect)
+        if (suspect.status !== "queued") this.clear(suspect)
       }
     })
     epoch.onClose.add(() => {
@@ -110,7 +120,7 @@ export class Quarantine {
       if (suspect.losses > 0) this.env.tasks.log(`${text}. It may end or block its process`)
       else this.env.tasks.warn("suspect", `${text}, like the others of that moment`)
       suspect.status = "queued"
-      this.queue.push([suspect, proceed])
+      this.queues[kind === "job" ? "jobs" : "steps"].push([suspect, proceed])
       this.next()
     }
     return "wait"
@@ -133,28 +143,36 @@ export class Quarantine {
     this.next()
   }
 
+  /** Actors wait for their messages, so those go first, and end the time of a job. */
   private next(): void {
-    while (this.alone === undefined && this.queue.length > 0) {
-      const [suspect, proceed] = this.queue.shift()!
-      if (suspect.epoch.status === "serving" && suspect.status === "queued") this.runAlone(suspect, proceed)
+    const { jobs, steps } = this.queues
+    if (this.alone?.isJob === true && steps.length > 0) this.alone.end?.(0)
+    while (this.alone === undefined && steps.length + jobs.length > 0) {
+      const isJob = steps.length === 0
+      const [suspect, proceed] = (isJob ? jobs : steps).shift()!
+      if (suspect.epoch.status === "serving" && suspect.status === "queued") this.runAlone(suspect, isJob, proceed)
       else if (suspect.epoch.isOpen) proceed()
     }
   }
 
   /** A message that outlasts its time lets the next one begin, and no longer counts a loss. It gets more time next. */
-  private runAlone(suspect: Suspect, proceed: () => void): void {
+  private runAlone(suspect: Suspect, isJob: boolean, proceed: () => void): void {
     const { epoch, key, losses, timeouts } = suspect
-    const alone: typeof this.alone = this.alone = { suspect }
+    const alone: Alone = this.alone = { suspect, isJob }
     this.mark(epoch, key, { losses: losses + 1, timeouts }, () => {
       if (suspect.status === "queued") {
         suspect.status = "admitted"
-        const millis = Math.min(maxAloneMillis, this.env.settings.lostAfter / 5 * 4 ** timeouts)
-        alone.timer = epoch.run(Durations.sleep(millis), () => {
+        alone.end = (outlasted) => {
+          alone.end = undefined
           if (this.alone !== alone || suspect.status !== "admitted") return
-          this.mark(epoch, key, { losses: 0, timeouts: timeouts + 1 }, () => this.release(suspect))
-        })
+          const counts = { losses: outlasted === 0 ? losses : 0, timeouts: timeouts + outlasted }
+          this.mark(epoch, key, counts, () => this.release(suspect))
+        }
+        const millis = Math.min(maxAloneMillis, this.env.settings.lostAfter / 10 * 4 ** timeouts)
+        alone.timer = epoch.run(Durations.sleep(millis), () => alone.end?.(1))
       }
       proceed()
+      this.next()
     })
   }
 

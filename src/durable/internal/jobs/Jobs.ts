@@ -22,7 +22,7 @@ import type { Runnable } from "../runtime/Scheduler.js"
 import { nameOf } from "../runtime/Waits.js"
 import { chargeOfJob, chargeOfResult, type Outbox } from "../steps/Outbox.js"
 import { runWithin } from "../steps/timeouts.js"
-import { attempt, type Attempted, lastMessage, nextDelay } from "./attempts.js"
+import { attempt, type Attempted, lastMessage, NeedsUpgrade, nextDelay } from "./attempts.js"
 import { classOf, type Placed, Places } from "./Places.js"
 
 export interface Job extends Attempted, Placed {
@@ -214,7 +214,7 @@ export class Jobs implements Runnable {
       if (job.status !== "waiting" || epoch.status !== "serving") return release()
       const verdict = suspect === undefined
         ? "run"
-        : this.services.quarantine.admit(suspect, "stored", subjectOf(job), begin)
+        : this.services.quarantine.admit(suspect, "job", subjectOf(job), begin)
       if (verdict === "wait") return void epoch.onClose.add(release)
       epoch.onClose.delete(release)
       if (verdict === "run") return this.start(job, release)
@@ -242,6 +242,12 @@ export class Jobs implements Runnable {
       job.status = "waiting"
       job.fiber = undefined
       if (exit._tag === "Success") return this.end(job, { sends: exit.value, origin, release })
+      const error = Cause.squash(exit.cause)
+      if (error instanceof NeedsUpgrade) {
+        tasks.warn(`job ${job.className}`, `${subject()} waits: ${error.message}`)
+        this.services.quarantine.clear(job.suspect)
+        return this.offerAfter(job, 5_000)
+      }
       if (Cause.isDie(exit.cause)) tasks.crashed(job.actorKey, `the job ${row.job.tag} has crashed`, exit.cause)
       const number = (job.failures?.count ?? 0) + 1
       tasks.warn(`job ${job.className}`, `attempt ${number} of ${subject()} has failed: ${textOf(exit.cause)}`)

@@ -1,5 +1,6 @@
 /** The user's side of a job: one attempt of its handler, the delay before the next, and its last message. */
 import * as Cause from "effect/Cause"
+import * as Data from "effect/Data"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
 import * as Schedule from "effect/Schedule"
@@ -9,6 +10,7 @@ import * as Clocks from "../../../edition/Clocks.js"
 import { tagOf } from "../../../edition/Schemas.js"
 
 import { CurrentOrigin, type Origin } from "../calls/Origin.js"
+import { textOf } from "../errors.js"
 import type * as records from "../rows/records.js"
 import { done, type Epoch, type Send, sizeOf } from "../runtime/Epoch.js"
 import type { ActorType } from "../schemas/ActorType.js"
@@ -25,11 +27,21 @@ export interface Attempted {
   schedule?: Schedule.ScheduleDriver<unknown, unknown>
 }
 
+/** This node lacks the type of a job, or a later release has stored it. That is no attempt. */
+export class NeedsUpgrade extends Data.TaggedError("NeedsUpgrade")<{ readonly message: string }> {}
+
 const read = ({ epoch: { env: { formats, types } }, row }: Attempted) =>
   Effect.gen(function*() {
-    const { code, type } = types.get(row.type) ?? (yield* Effect.fail(`this node has no actor ${row.type}`))
-    const job = type.read("message", row.job, yield* formats.fetch(type, row.job)) as Tagged // it is a message class
-    return { code, type, job }
+    const { code, type } = types.get(row.type) ??
+      (yield* new NeedsUpgrade({ message: `this node has no actor ${row.type}` }))
+    const format = yield* formats.fetch(type, row.job)
+    try {
+      return { code, type, job: type.read("message", row.job, format) as Tagged } // it is a message class
+    } catch (error) {
+      return yield* format?.isEarlier === false
+        ? Effect.fail(new NeedsUpgrade({ message: textOf(error) }))
+        : Effect.die(error)
+    }
   })
 
 const sendsOf = (

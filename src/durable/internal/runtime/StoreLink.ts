@@ -86,6 +86,11 @@ export class StoreLink {
       Math.min(tasks.now() - lastRound.at, store.isExclusive === true ? Infinity : settings.lostAfter)
   }
 
+  /** The seconds since the last round that the store has answered. */
+  get silence(): number {
+    return (this.env.tasks.now() - this.lastRound.at) / 1_000
+  }
+
   get canCommit(): boolean {
     return this.runningCommits < maxCommits
   }
