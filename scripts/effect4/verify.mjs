@@ -98,10 +98,11 @@ const swarm = async (seeds) => {
     import "./test/edition/effect/members.js"
     import { workloads } from "./src/swarm/parts.js"
     import { runRange } from "./src/swarm/run.js"
-    const outcomes = await runPromise(runRange({ from: 1, to: ${seeds} }, { workloads: workloads.filter(Boolean) }))
+    const run = (options) => runPromise(runRange({ from: 1, to: ${seeds} }, options))
+    const outcomes = [...await run({ workloads: workloads.filter(Boolean) }), ...await run({ profile: "durable" })]
     const failures = outcomes.filter(({ violations }) => violations.length > 0)
     for (const { seed, violations } of failures) console.log("seed", seed, violations[0])
-    process.exit(outcomes.length === ${seeds} && failures.length === 0 ? 0 : 1)`
+    process.exit(outcomes.length === ${2 * seeds} && failures.length === 0 ? 0 : 1)`
   const options = {
     bundle: true,
     platform: "node",
@@ -119,7 +120,7 @@ const swarm = async (seeds) => {
     ...options
   })
   await node([outfile], staged)
-  return `${seeds} seeds`
+  return `${seeds} seeds of each profile`
 }
 
 const once = (make) => {

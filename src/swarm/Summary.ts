@@ -41,7 +41,7 @@ export class Summary {
   private readonly rareEvents: Map<string, number>
 
   constructor(private readonly profile: ProfileName) {
-    this.rareEvents = new Map(profiles[profile].rareEvents.map((name) => [name, 0]))
+    this.rareEvents = new Map(profiles[profile].rareEvents().map((name) => [name, 0]))
   }
 
   /** Call it in the order of the seeds. */

@@ -55,8 +55,8 @@ export type ProfileName = "system" | "durable"
 
 /** What the seeds of a command draw from. */
 interface Profile {
-  /** The events that it counts. The report also lists those that never happened. */
-  readonly rareEvents: ReadonlyArray<string>
+  /** Returns the events that it counts. The report also lists those that never happened. */
+  readonly rareEvents: () => ReadonlyArray<string>
   readonly perform: (
     draws: Draws,
     observations: Observations,
@@ -66,7 +66,7 @@ interface Profile {
 
 export const profiles: Readonly<Record<ProfileName, Profile>> = {
   system: {
-    rareEvents: [
+    rareEvents: () => [
       ...ofOperator,
       ...ofWatchdog,
       ...[...Parts.foundations, ...Parts.workloads, ...Parts.groups].flatMap(({ rareEvents }) => rareEvents)

@@ -35,7 +35,7 @@ export const declare = ({ attempts, keptEvents, tempo }: Setting, onGiveUp: (ope
       GuardedJob: {
         concurrency: guardedJobs.concurrency,
         timeout: 2 * tempo,
-        retry: Schedule.addDelay(Schedule.recurs(guardedJobs.attempts - 1), () => tempo / 4),
+        retry: Schedule.fromDelays(tempo / 4, tempo / 2),
         onGiveUp: ({ cause, operation }: GuardedJob) => {
           onGiveUp(operation)
           return new Execute({ operation, cause })

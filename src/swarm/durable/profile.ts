@@ -38,7 +38,7 @@ import { rareEvents as ofStore, SharedStore } from "./SharedStore.js"
 import { maxReceipts, Siege } from "./Siege.js"
 
 export const durable = {
-  rareEvents: [...ofCalls, ...ofCells, ...ofClients, ...ofFaults, ...ofJobs, ...ofStore, "a job is given up"],
+  rareEvents: () => [...ofCalls, ...ofCells, ...ofClients, ...ofFaults, ...ofJobs, ...ofStore, "a job is given up"],
   perform: (draws: Draws, observations: Observations): Effect.Effect<void, never, Scope.Scope> =>
     Effect.gen(function*() {
       const setting = drawSetting(draws.fork("setting"), observations.allows)
