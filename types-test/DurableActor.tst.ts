@@ -86,3 +86,8 @@ test("self runs only the declared jobs, with or without a name", () => {
   expect(self.run).type.not.toBeCallableWith(new Hidden(), { name: "welcome" })
   expect(self.cancelJob).type.toBe<(name: string) => void>()
 })
+
+test("a job of a list can be run by forEach, as in 0.3.0", () => {
+  const self = {} as DurableActor.Self<Add, never, Mail>
+  expect([new Mail({ text: "" })].forEach).type.toBeCallableWith(self.run)
+})

@@ -1,4 +1,4 @@
-import { Effect, Schema } from "effect"
+import { Effect, Schedule, Schema } from "effect"
 import { Actor, DurableActor } from "synod"
 import { describe, expect } from "vitest"
 import { ask } from "./bank.js"
@@ -96,5 +96,24 @@ describe("a call has its effect once", () => {
     const repeat = (tags) => a.run(outcomeOf(ask(Relay, "x", new Pay({ tags }), { key: "k" })))
     expect([yield* repeat({ a: 1, b: 2 }), yield* repeat({ b: 2, a: 1 })]).toEqual(["StepFailed", "paid"])
     expect(yield* a.run(notes(Bank, "x"))).toEqual(["paid"])
+  }, { crashes: true })
+
+  story("if a reminder makes it, and onWake of the next owner gives that another message", function*({ host }) {
+    let [wakes, runs] = [0, 0]
+    const Shop = puppet("Shop", {
+      wake: (self) => self.remind("r", { every: 60_000, after: 500 }, message(`pay ${++wakes}`)),
+      pay: () => Effect.tap(deposit, () => ++runs === 1 ? Effect.never : Effect.void)
+    }, { onWake: () => message("wake") })
+    const a = yield* host("a", [Shop, Bank])
+    yield* Effect.all([a.run(notes(Shop, "x")), Effect.sleep(1_000), a.restart(), Effect.sleep(5_000)])
+    expect([runs, yield* a.run(notes(Bank, "x"))]).toEqual([2, ["paid"]])
+  })
+
+  story("if a job makes it, whose attempts outlast keyLifetime", function*({ host }) {
+    const jobOptions = { Work: { retry: Schedule.spaced(5_000) } }
+    const Shop = puppet("Shop", { run, pay: crashing(3, () => deposit) }, { jobOptions })
+    const a = yield* host("a", [Shop, Bank], { keyLifetime: 2_000 })
+    yield* Effect.zipRight(a.run(call(Shop, "x", "run pay")), Effect.sleep(16_000))
+    expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Bank, "x")]))).toEqual([["paid"], ["paid"]])
   }, { crashes: true })
 })

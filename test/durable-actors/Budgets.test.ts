@@ -60,6 +60,18 @@ describe("the outbox", () => {
     expect(handled).toBe(20)
   })
 
+  story("admits a step that frees more than it sends, also beyond the limit", function*({ host }) {
+    let handled = 0
+    const Source = puppet("Source", {
+      flood: (self) => range(12).forEach(() => self.send(Source, "x", message(`relay ${"x".repeat(20_000)}`))),
+      relay: (self) => (handled++, self.send(Source, "other", message("note relayed")))
+    })
+    const a = yield* host("a", [Source], { maxOutboxBytes: 50_000 })
+    yield* a.run(call(Source, "x", "flood"))
+    expect(yield* Effect.delay(a.run(notes(Source, "other")), 2_000)).toHaveLength(12)
+    expect(handled).toBe(12)
+  })
+
   story("refuses the sends to one type by name, and keeps room for other types", function*({ host }) {
     const Hung = puppet("Hung")
     const Source = puppet("Source", {
@@ -137,4 +149,37 @@ story("a backlog of reminders keeps to the rate, and does not delay another type
   expect(fired.Many + fired.Few).toBeLessThanOrEqual(220)
   yield* Effect.sleep(6_000)
   expect(fired).toEqual({ Many: 640, Few: 16 })
+})
+
+story("reminders that are declined again and again do not starve the later ones", function*({ host }) {
+  let [isBroken, hasFired] = [false, false]
+  const Shop = puppet("Shop", {
+    plan: (self) => range(100).forEach((n) => self.remind(`${n}`, { after: 2_000 }, message("pass"))),
+    later: (self) => self.remind("r", { after: 3_000 }, message("fire")),
+    fire: () => hasFired = true,
+    wake: () => {}
+  }, { onWake: () => isBroken && !hasFired ? JSON.parse("{") : message("wake"), singletons: ["good"] })
+  const a = yield* host("a", [Shop], { maxRemindersPerSecond: 10, sleepAfter: 100 })
+  yield* a.run(Effect.all([call(Shop, "bad", "plan"), call(Shop, "good", "later")]))
+  isBroken = true
+  yield* Effect.sleep(25_000)
+  expect(hasFired).toBe(true)
+}, { partitions: 1 })
+
+story("a reminder that finds no room in the outbox does not block the calls of its actor", function*({ host }) {
+  const Shop = puppet("Shop", {
+    plan: (self) => self.remind("r", { every: 100 }, message("run")),
+    run: (self) => self.run(work("hang")),
+    cancel: (self) => (self.cancel("r"), "cancelled")
+  })
+  const a = yield* host("a", [Shop], { outboxCapacity: 3 })
+  yield* a.run(call(Shop, "x", "plan"))
+  expect(yield* Effect.delay(a.run(call(Shop, "x", "cancel", { timeout: 1_000 })), 3_000)).toBe("cancelled")
+})
+
+story("an actor that doubles its messages to itself still answers calls", function*({ host }) {
+  const Shop = puppet("Shop", { double: (self) => range(2).forEach(() => self.send(Shop, "x", message("double"))) })
+  const a = yield* host("a", [Shop], { outboxCapacity: 5 })
+  yield* a.run(call(Shop, "x", "double"))
+  expect(yield* Effect.delay(a.run(call(Shop, "x", "note served", { timeout: 1_000 })), 3_000)).toBe("served")
 })

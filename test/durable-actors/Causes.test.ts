@@ -1,5 +1,6 @@
+import { it } from "@effect/vitest"
 import { Effect, Option, Schema } from "effect"
-import { DurableActor } from "synod"
+import { Actor, ActorRef, ActorSystem, DurableActor } from "synod"
 import { describe, expect } from "vitest"
 import { call, deadLetters, message, notes, post, puppet, request, story, work } from "./stage.js"
 
@@ -45,6 +46,22 @@ describe("the chain of causes", () => {
     expect(detail).toMatch(/x, caused by: root$/)
   }, { crashes: true })
 })
+
+story("a declared failure inside a concurrent operator is no crash", function*({ host }) {
+  const both = Effect.all([Effect.delay(Effect.fail("no"), 1), Effect.never], { concurrency: 2 })
+  const Shop = puppet("Shop", { both: () => both })
+  expect(yield* Effect.flip((yield* host("a", [Shop])).run(call(Shop, "x", "both")))).toBe("no")
+})
+
+it.scoped("a declared failure inside a concurrent operator is no crash of an ordinary actor", () =>
+  Effect.gen(function*() {
+    class Both extends Actor.Request("Both", { success: Schema.Void, failure: Schema.String }) {}
+    const both = Effect.all([Effect.never, Effect.zipRight(Effect.yieldNow(), Effect.fail("no"))], { concurrency: 2 })
+    const ref = yield* ActorSystem.spawn(
+      Actor.make("shop", { messages: [Both], initial: () => 0 }).on({ Both: () => both })
+    )
+    expect(yield* Effect.flip(ActorRef.ask(ref, new Both()))).toBe("no")
+  }).pipe(Effect.provide(ActorSystem.layerLocal())))
 
 describe("execute", () => {
   const execute = (type, what, options?) =>

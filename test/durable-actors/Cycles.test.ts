@@ -87,11 +87,13 @@ for (
 describe("there is no cycle", () => {
   story("if many actors wait for one slow actor", function*({ host }) {
     const Relay = puppet("Relay", {
-      slow: () => Effect.as(Effect.delay(outcomeOf(call(Relay, "last", "pass")), 2_000), "end"),
+      slow: () => Effect.zipLeft(outcomeOf(call(Relay, "last", "note end")), Effect.sleep(2_000)),
       ask: () => outcomeOf(call(Relay, "hub", "slow"))
     })
     const a = yield* host("a", [Relay])
-    expect(yield* a.run(together(range(4), (n) => call(Relay, `${n}`, "ask")))).toEqual(Array(4).fill("end"))
+    expect(yield* a.run(together(range(4), (n) => Effect.delay(call(Relay, `${n}`, "ask"), 100 * n)))).toEqual(
+      Array(4).fill("end")
+    )
   })
 
   const backgrounds = {
@@ -115,6 +117,16 @@ describe("there is no cycle", () => {
       })
     }
   }
+
+  story("through a call that its step has given up", function*({ caller, host }) {
+    const Relay = puppet("Relay", {
+      impatient: () => Effect.all([outcomeOf(Effect.timeout(call(Relay, "y", "pass"), 100)), Effect.sleep(4_000)]),
+      back: () => Effect.delay(outcomeOf(call(Relay, "x", "note end")), 1_000)
+    })
+    const [a, b] = [yield* host("a", [Relay]), yield* caller("b", [Relay])]
+    yield* Effect.fork(Effect.delay(a.run(call(Relay, "x", "impatient")), 50))
+    expect(yield* b.run(call(Relay, "y", "back"))).toBe("end")
+  })
 
   story("if a job asks its actor", function*({ host }) {
     const Relay = puppet("Relay", {

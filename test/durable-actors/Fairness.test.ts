@@ -1,7 +1,7 @@
 import { Effect, Fiber } from "effect"
 import { Scheduler } from "synod/durable/internal/runtime/Scheduler"
 import { describe, expect, it } from "vitest"
-import { call, puppet, range, story } from "./stage.js"
+import { call, puppet, range, story, together, work } from "./stage.js"
 
 describe("the scheduler", () => {
   /** Runs actors that are always ready for 2 seconds. Each is a type and the cost of a turn. */
@@ -79,3 +79,25 @@ story("a handler that blocks its process is named in the log", function*({ compu
   yield* (yield* host("a", [Slow])).run(call(Slow, "x", "compute"))
   expect(logged(/the step of Ask at Slow "x" has blocked its process for 1\.2 s/)).toHaveLength(1)
 })
+
+for (const place of ["handlers", "jobs"]) {
+  story(`${place} that continue together after a wait leave the event loop to others`, function*({ compute, host }) {
+    const gate = yield* Effect.makeLatch()
+    let [steps, turn, longest] = [0, 0, 0]
+    const Shop = puppet("Shop", {
+      handlers: () =>
+        Effect.map(gate.await, () => {
+          compute(5)
+          steps++
+          longest = Math.max(longest, ++turn)
+          setImmediate(() => turn = 0)
+        }),
+      jobs: (self) => self.run(work("handlers"))
+    })
+    const a = yield* host("a", [Shop])
+    yield* Effect.fork(a.run(together(range(40), (n) => call(Shop, `${n}`, place))))
+    yield* Effect.all([Effect.sleep(100), gate.open, Effect.sleep(100)])
+    expect(steps).toBe(40)
+    expect(longest).toBeLessThan(8)
+  })
+}

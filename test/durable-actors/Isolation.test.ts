@@ -3,7 +3,7 @@ import { Effect, Fiber } from "effect"
 import { AsyncLocalStorage } from "node:async_hooks"
 import { describe, expect } from "vitest"
 import { alone } from "./bank.js"
-import { call, outcomeOf, puppet, story, work } from "./stage.js"
+import { call, outcomeOf, puppet, range, story, together, work } from "./stage.js"
 
 // The simulator calls timers and promises in its own context, so these tests need the real event loop. They wait for no time.
 describe("while a step waits, self refuses", () => {
@@ -45,6 +45,21 @@ describe("while a step waits, self refuses", () => {
       })
     }
   }
+
+  it.live("a promise that the very first handler has begun before it returned its Effect", () => {
+    const [released, used] = [deferred(), deferred()]
+    const Shop = puppet("Shop", {
+      first: (self) => {
+        released.promise.then(() => `event ${self.publish("late")}`).catch(({ message }) => message).then(used.resolve)
+        return Effect.fail("no")
+      },
+      second: () => Effect.promise(() => (released.resolve(), used.promise))
+    })
+    return Effect.gen(function*() {
+      yield* outcomeOf(call(Shop, "x", "first"))
+      expect(yield* call(Shop, "x", "second")).toMatch(/outside of a step/)
+    }).pipe(Effect.provide(alone([Shop])))
+  })
 })
 
 it.live("no handler and no job sees the AsyncLocalStorage of a request", () =>
@@ -95,6 +110,20 @@ describe("the resources of an actor", () => {
     expect(events.splice(0).join()).toBe("open open,open fail,close fail,open die,close die,open stall,close stall")
     yield* Effect.sleep(6_000)
     expect(events).toEqual(["close open"])
+  }, { crashes: true })
+
+  story("are logged if a thousand steps keep some", function*({ host, logged }) {
+    const Shop = puppet("Shop", { open: () => Effect.addFinalizer(() => Effect.void) })
+    const a = yield* host("a", [Shop])
+    yield* a.run(together(range(1_030), () => call(Shop, "x", "open")))
+    expect(logged(/Shop "x" keeps the resources of \d+ steps.*Effect.scoped/)).toHaveLength(1)
+  })
+
+  story("are logged with its name if a finalizer crashes", function*({ host, logged }) {
+    const Shop = begin([], Effect.die("boom"))
+    const a = yield* host("a", [Shop], { sleepAfter: 100 })
+    yield* Effect.zipRight(a.run(call(Shop, "x", "open")), Effect.sleep(1_000))
+    expect(logged(/a finalizer of Shop "x" has crashed/)).toHaveLength(1)
   }, { crashes: true })
 
   story("have closed before it wakes again", function*({ host }) {

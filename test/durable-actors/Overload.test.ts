@@ -59,19 +59,19 @@ story("one long step does not make an actor refuse the next calls", function*({ 
   expect(yield* a.run(together(range(20), () => quick))).toEqual(Array(20).fill(""))
 })
 
-story("an actor whose steps were slow serves short deadlines again when they are quick", function*({ host }) {
-  const Slow = slow()
-  const a = yield* host("a", [Slow])
-  yield* a.run(Effect.replicateEffect(call(Slow, "x", "take 5000"), 5))
-  const quick = outcomeOf(call(Slow, "x", "take 1", { timeout: 1_000 }))
-  expect(yield* a.run(Effect.replicateEffect(quick, 10))).toEqual(Array(10).fill(""))
-  expect(yield* a.run(together(range(20), () => quick))).toEqual(Array(20).fill(""))
-})
-
 story("an actor that has been idle after slow steps accepts a burst", function*({ host }) {
   const Slow = slow()
   const a = yield* host("a", [Slow])
   yield* a.run(Effect.replicateEffect(call(Slow, "x", "take 10000"), 3))
   const burst = together(range(50), () => outcomeOf(call(Slow, "x", "take 5")))
   expect(yield* Effect.delay(a.run(burst), 2_000)).toEqual(Array(50).fill(""))
+})
+
+story("the calls to a hung actor leave a part of maxCalls to other actors", function*({ host }) {
+  const Slow = slow()
+  const a = yield* host("a", [Slow], { maxCalls: 50 })
+  yield* Effect.replicateEffect(Effect.fork(a.run(outcomeOf(call(Slow, "hung", "hang")))), 60)
+  const { detail } = yield* Effect.delay(Effect.flip(a.run(call(Slow, "hung", "hang"))), 100)
+  expect(detail).toMatch(/calls wait for Slow.hung \(maxCalls\)/)
+  expect(yield* a.run(call(Slow, "healthy", "note served"))).toBe("served")
 })

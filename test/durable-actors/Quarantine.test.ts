@@ -3,23 +3,25 @@ import { describe, expect } from "vitest"
 import { call, deadLetters, message, notes, outcomeOf, puppet, range, story, together, work } from "./stage.js"
 
 /** A host that is started again whenever the script `poison` has ended its process. */
-const begin = function*({ host, keys }) {
+const begin = function*({ host, keys }, options = {}) {
   const deaths = yield* Queue.unbounded()
   const counts = { deaths: 0 }
   const Shop = puppet("Shop", {
     poison: () => Effect.zipRight(Queue.offer(deaths, counts.deaths++), Effect.never),
     slow: (_, text) => Effect.as(Effect.sleep(300), text),
+    long: (_, text) => Effect.as(Effect.sleep(2_000), text),
+    repeat: (self, words) => self.remind("r", { every: 2_000 }, message(words)),
     send: (self, words) => self.send(Shop, `${self.id} 2`, message(words)),
     reminder: (self, words) => self.remind("r", { after: 100 }, message(words)),
     job: (self, words) => self.run(work(words))
   })
-  const a = yield* host("a", [Shop], { lostAfter: 1_000 })
+  const a = yield* host("a", [Shop], { lostAfter: 1_000, ...options })
   yield* Effect.fork(Effect.forever(Effect.zipRight(Queue.take(deaths), a.restart())))
   const marks = Effect.map(keys("counters"), (all) => all.filter((key) => key.startsWith("~suspect/")))
   return { a, counts, marks, Shop }
 }
 
-const quarantined = expect.stringMatching(/quarantined, because its host was lost 3 times/)
+const quarantined = expect.stringMatching(/quarantined, because its host was lost/)
 const targetOf = (kind, id) => kind === "send" ? `${id} 2` : id
 
 for (const kind of ["send", "reminder", "job"]) {
@@ -51,7 +53,40 @@ story("an onWake that ends its process no longer runs, and other actors serve", 
   expect(count).toBe(5)
 })
 
+story("a repeated reminder that ends its process does so only at its first time", function*(stage) {
+  const { Shop, a, counts } = yield* begin(stage)
+  yield* Effect.zipRight(a.run(call(Shop, "bad", "repeat poison")), Effect.sleep(30_000))
+  expect(counts.deaths).toBe(5)
+  expect(yield* a.run(deadLetters)).toMatchObject([{ count: 1, cause: quarantined }])
+})
+
+story("a call that ends its host is refused after the third, and a job beside it passes", function*(stage) {
+  const { Shop, a, counts } = yield* begin(stage)
+  const b = yield* stage.caller("b", [Shop])
+  yield* b.run(call(Shop, "good", "job long done"))
+  const refusal = { reason: "Unsupported", detail: expect.stringMatching(/Ask for Shop "bad" is quarantined/) }
+  expect(yield* Effect.flip(b.run(call(Shop, "bad", "poison")))).toMatchObject(refusal)
+  expect(counts.deaths).toBe(3)
+  expect(yield* Effect.delay(a.run(notes(Shop, "good")), 5_000)).toEqual(["done"])
+})
+
+story("the log names a suspect before it is quarantined", function*(stage) {
+  const { Shop, a } = yield* begin(stage)
+  yield* Effect.zipRight(outcomeOf(a.run(call(Shop, "bad", "job poison"))), Effect.sleep(10_000))
+  const [first] = stage.logged(/Shop "bad"/)
+  expect(first).toMatch(/the job Work of Shop "bad" was running when its host was lost, and now runs alone/)
+})
+
 describe("an innocent message", () => {
+  story("does not run alone after one loss and a handover", function*(stage) {
+    const { Shop, a } = yield* begin(stage, { handoverTimeout: 1 })
+    const ids = range(10).map(String)
+    yield* a.run(together(ids, (id) => call(Shop, id, "job long done")))
+    yield* Effect.all([a.restart(), Effect.sleep(1_800), a.stop, a.restart(), Effect.sleep(2_500)])
+    expect(yield* a.run(together(ids, (id) => notes(Shop, id)))).toEqual(ids.map(() => ["done"]))
+    expect(stage.logged(/runs alone/)).toEqual([])
+  })
+
   story("gets no mark after a handover", function*(stage) {
     const { Shop, a, marks } = yield* begin(stage)
     yield* a.run(together(["send", "reminder", "job"], (kind) => call(Shop, kind, `${kind} hang`)))

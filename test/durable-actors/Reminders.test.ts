@@ -48,6 +48,14 @@ story("a single reminder that onWake sets fires when it wakes its actor", functi
   expect(fired).toBe(1)
 })
 
+story("a singleton that cannot start tries again by itself", function*({ host }) {
+  let [attempts, wakes] = [0, 0]
+  const onWake = () => ++attempts < 3 ? JSON.parse("{") : message("wake")
+  yield* host("a", [puppet("Shop", { wake: () => wakes++ }, { singletons: ["x"], onWake })])
+  yield* Effect.sleep(20_000)
+  expect([attempts, wakes]).toEqual([3, 1])
+}, { crashes: true })
+
 story("a repeated reminder that fails has one dead letter, with a count and the latest cause", function*({ host }) {
   let runs = 0
   const Shop = puppet("Shop", {
@@ -78,6 +86,26 @@ describe("the events of a deleted actor", () => {
     expect(yield* keys("reminders")).toEqual([])
   })
 
+  story("go without a run of onWake, which would bring the actor back", function*({ host, keys }) {
+    const Waking = puppet("Waking", {
+      wake: (self) => self.remind("r", { every: 20_000 }, message("note tick")),
+      end: (self) => (self.publish("last"), self.delete())
+    }, { onWake: () => message("wake") })
+    const a = yield* host("a", [Waking], { lostAfter: 10_000, sleepAfter: 5_000 })
+    yield* Effect.zipRight(a.run(call(Waking, "x", "end")), Effect.sleep(70_000))
+    expect([yield* keys("events"), yield* keys("reminders")]).toEqual([[], []])
+  })
+
+  story("go at once if the store is nearly full", function*({ host, keys }) {
+    const Large = puppet("Large", {
+      publish: (self) => self.publish("x".repeat(93_000)),
+      delete: (self) => self.delete()
+    })
+    const a = yield* host("a", [Large])
+    yield* a.run(Effect.all([call(Large, "x", "publish"), Effect.sleep(11_000), call(Large, "x", "delete")]))
+    expect(yield* keys("events")).toEqual([])
+  }, { maxBytes: 100_000 })
+
   story("go also if its id is used and deleted again and again", function*({ host, keys }) {
     const a = yield* host("a", [Shop], { lostAfter: 10_000 })
     const round = Effect.all([call(Shop, "x", "publish 1"), call(Shop, "x", "delete"), Effect.sleep(20_000)])
@@ -87,17 +115,17 @@ describe("the events of a deleted actor", () => {
   })
 })
 
-it.effect("an idle node rests, so a distant reminder fires with one adjustment of a TestClock", () =>
+it.effect("an idle node rests, so a reminder of seven days fires with one adjustment of a TestClock", () =>
   Effect.gen(function*() {
     let sleeps = 0
     const clock = yield* Effect.clock
     const { sleep } = clock
     Object.assign(clock, { sleep: (duration) => (sleeps++, sleep.call(clock, duration)) })
-    const Shop = puppet("Shop", { plan: (self) => self.remind("r", { after: "10 minutes" }, message("note fired")) })
+    const Shop = puppet("Shop", { plan: (self) => self.remind("r", { after: "7 days" }, message("note fired")) })
     yield* Effect.provide(
       Effect.gen(function*() {
         yield* Effect.zipRight(DurableActors.ready, call(Shop, "x", "plan"))
-        yield* TestClock.adjust("10 minutes")
+        yield* TestClock.adjust("7 days")
         yield* TestClock.adjust("1 second")
         expect(yield* notes(Shop, "x")).toEqual(["fired"])
         expect(sleeps).toBeLessThan(40)

@@ -102,3 +102,13 @@ story(
     yield* expectNotes(right, ["wrong", "right"])
   }
 )
+
+story("a repeated reminder that a late clock has pulled back returns to its time", function*({ host }) {
+  const a = yield* host("a", [Shop], { lostAfter: 10_000 })
+  const times = Effect.map(a.run(all(DurableActors.reminders)), (found) => found.map(({ due }) => due.getTime()).sort())
+  const before = yield* Effect.zipRight(forAll(a, (id) => call(Shop, id, `every ${day / 2}`)), times)
+  yield* Effect.all([a.stop, a.skew({ offsetMillis: -day }), a.restart(), Effect.sleep(10_000)])
+  yield* Effect.all([a.stop, a.skew({}), a.restart(), Effect.sleep(10_000)])
+  expect(yield* times).toEqual(before)
+  yield* expectNotes(a, [])
+})
