@@ -183,3 +183,24 @@ story("an actor that doubles its messages to itself still answers calls", functi
   yield* a.run(call(Shop, "x", "double"))
   expect(yield* Effect.delay(a.run(call(Shop, "x", "note served", { timeout: 1_000 })), 3_000)).toBe("served")
 })
+
+describe("a burst of sends beyond outboxCapacity is handled completely", () => {
+  const replies = {
+    "a job with a result": (self) => self.run(work("note done")),
+    "a send to the same actor": (self, Shop) => self.send(Shop, self.id, message("note done")),
+    "a send that another actor returns": (self, Shop) => self.send(Shop, "peer", message("return"))
+  }
+  for (const [name, reply] of Object.entries(replies)) {
+    story(`if each causes ${name}`, function*({ host, keys }) {
+      const Shop = puppet("Shop", {
+        burst: (self) => range(5).forEach(() => self.send(Shop, "x", message("order"))),
+        order: (self) => reply(self, Shop),
+        return: (self) => self.send(Shop, "x", message("note done"))
+      })
+      const a = yield* host("a", [Shop], { outboxCapacity: 5 })
+      yield* a.run(together(range(8), (n) => call(Shop, `${n}`, "burst")))
+      expect(yield* Effect.delay(a.run(notes(Shop, "x")), 20_000)).toHaveLength(40)
+      expect(yield* keys("dead_letters")).toEqual([])
+    })
+  }
+})

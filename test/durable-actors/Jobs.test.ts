@@ -155,6 +155,29 @@ story("the next owner waits for the rest of a job's delay, and continues its Sch
   expect(seconds).toEqual([0, 5, 15])
 })
 
+describe("a job spends no attempt", () => {
+  const jobOptions = { Work: { retry: Schedule.recurs(2) } }
+  const scripts = { run: (self) => self.run(work("take")), take: () => Effect.as(Effect.sleep(1_000), "done") }
+  const First = puppet("Shop", scripts, { jobOptions })
+  const Second = puppet("Shop", scripts, {
+    jobOptions,
+    version: 2,
+    migration: { from: First, state: (notes) => notes, message: (one) => one }
+  })
+  for (const [name, Other] of Object.entries({ "of an earlier version": First, "without its type": puppet("Other") })) {
+    story(`at a host ${name}`, function*({ host, keys }) {
+      yield* (yield* host("first", [First])).stop
+      const a = yield* host("a", [Second], { handoverTimeout: 1 })
+      yield* Effect.zipRight(a.run(call(Second, "x", "run")), a.stop)
+      const b = yield* host("b", [Other], { maxJobAttempts: 2 })
+      yield* Effect.delay(b.stop, 6_000)
+      expect(yield* keys("dead_letters")).toEqual([])
+      yield* a.restart()
+      expect(yield* Effect.delay(a.run(notes(Second, "x")), 2_000)).toEqual(["done"])
+    })
+  }
+})
+
 describe("a job with a name", () => {
   const begin = function*(host, options?) {
     const events = []

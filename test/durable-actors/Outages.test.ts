@@ -1,7 +1,7 @@
 import { Effect, Fiber } from "effect"
 import { ActorStore } from "synod"
 import { expect } from "vitest"
-import { call, message, notes, outcomeOf, puppet, range, story, together } from "./stage.js"
+import { call, message, metric, notes, outcomeOf, puppet, range, story, together } from "./stage.js"
 
 /** A story whose second argument can make the store fail. It counts the calls of `get`. */
 const withOutage = (name, body, options = {}) => {
@@ -67,4 +67,16 @@ story("an orderly stop is no reason for a warning at the other nodes", function*
   const calls = yield* Effect.fork(c.run(together(range(100), (n) => Effect.delay(call(Shop, `${n}`, "pass"), 10 * n))))
   yield* Effect.all([a.stop, Fiber.join(calls)])
   expect(logged(/cannot be reached/)).toEqual([])
+})
+
+withOutage("a gauge shows for how long the store has been silent", function*({ host }, outage) {
+  const a = yield* host("silent", [puppet("Shop")])
+  const silence = Effect.delay(
+    Effect.map(a.run(metric("silent", "store_silence_seconds")), (seconds) => Math.round(seconds / 5)),
+    10_000
+  )
+  outage.isDown = true
+  expect(yield* silence).toBe(2)
+  outage.isDown = false
+  expect(yield* silence).toBe(0)
 })

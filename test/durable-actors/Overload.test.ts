@@ -75,3 +75,11 @@ story("the calls to a hung actor leave a part of maxCalls to other actors", func
   expect(detail).toMatch(/calls wait for Slow.hung \(maxCalls\)/)
   expect(yield* a.run(call(Slow, "healthy", "note served"))).toBe("served")
 })
+
+story("a call that has never begun is refused before its deadline", function*({ host }) {
+  const Slow = slow()
+  const a = yield* host("a", [Slow])
+  yield* Effect.fork(a.run(call(Slow, "x", "hang")))
+  const late = (n) => Effect.delay(outcomeOf(call(Slow, "x", "pass", { timeout: 2_000 })), 100 + 70 * n)
+  expect(yield* a.run(together(range(10), late))).toEqual(Array(10).fill("Overloaded"))
+})

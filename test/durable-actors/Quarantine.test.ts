@@ -87,6 +87,15 @@ describe("an innocent message", () => {
     expect(stage.logged(/runs alone/)).toEqual([])
   })
 
+  story("does not wait for the long jobs that are suspects like it", function*(stage) {
+    const { Shop, a } = yield* begin(stage)
+    yield* a.run(together(range(30), (n) => call(Shop, `${n}`, "job hang")))
+    yield* a.run(call(Shop, "x", "send long done"))
+    yield* Effect.all([a.restart(), Effect.sleep(1_800), a.restart(), Effect.sleep(1_500)])
+    expect(stage.logged(/runs alone/)).not.toEqual([])
+    expect(yield* a.run(call(Shop, "x 2", "note served", { timeout: 3_000 }))).toBe("served")
+  })
+
   story("gets no mark after a handover", function*(stage) {
     const { Shop, a, marks } = yield* begin(stage)
     yield* a.run(together(["send", "reminder", "job"], (kind) => call(Shop, kind, `${kind} hang`)))

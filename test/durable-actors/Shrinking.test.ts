@@ -19,6 +19,18 @@ describe("one call that waits does not keep the receipts", () => {
     expect(yield* a.run(notes(Shop, "good"))).toHaveLength(200)
   }, { partitions: 1 })
 
+  story("of later sends for good, if it ends at the next owner", function*({ host, keys }) {
+    const gate = yield* Effect.makeLatch()
+    const Gated = puppet("Gated", {
+      send: (self, script) => self.send(Gated, script, message(script)),
+      wait: () => gate.await
+    })
+    const a = yield* host("a", [Gated], { sessionLifetime: 2_000 })
+    yield* a.run(Effect.forEach(["wait", "pass", "pass"], (script) => call(Gated, "x", `send ${script}`)))
+    yield* Effect.all([Effect.sleep(1_000), a.restart(), Effect.sleep(4_000), gate.open, Effect.sleep(10_000)])
+    expect(yield* keys("answers")).toEqual([])
+  }, { partitions: 1 })
+
   story("of later asks", function*({ host, keys }) {
     const a = yield* host("a", [Shop])
     yield* Effect.fork(a.run(call(Shop, "hung", "hang", { timeout: 60_000 })))

@@ -112,3 +112,10 @@ story("a repeated reminder that a late clock has pulled back returns to its time
   expect(yield* times).toEqual(before)
   yield* expectNotes(a, [])
 })
+
+story("a host that starts a day late and is corrected fires no repeated reminder early", function*({ host }) {
+  const a = yield* host("a", [Shop], { lostAfter: 10_000 })
+  yield* forAll(a, (id) => call(Shop, id, `every ${day / 2}`))
+  yield* Effect.all([a.stop, a.skew({ offsetMillis: -day }), a.restart(), Effect.sleep(10_000), a.skew({})])
+  yield* Effect.delay(expectNotes(a, []), 80_000)
+})
