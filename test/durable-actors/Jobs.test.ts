@@ -101,7 +101,7 @@ describe("a class of jobs", () => {
   })
 
   story(
-    "gives the place of an attempt that ignores its timeout to the next, and names it",
+    "gives up an attempt that ignores its timeout, names it, and keeps its place until it ends",
     function*({ host, logged }) {
       const options = {
         concurrency: 1,
@@ -109,12 +109,14 @@ describe("a class of jobs", () => {
         retry: Schedule.recurs(0),
         onGiveUp: () => message("note given up")
       }
-      const Shop = shop({ stuck: () => Effect.uninterruptible(Effect.never) }, options)
+      const Shop = shop({ stuck: () => Effect.uninterruptible(Effect.sleep(20_000)) }, options)
       const a = yield* host("a", [Shop], { warnAfter: 5_000 })
       yield* a.run(Effect.all([call(Shop, "x", "run stuck"), call(Shop, "y", "run note done")]))
       yield* Effect.sleep(10_000)
-      expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Shop, "y")]))).toEqual([["given up"], ["done"]])
+      expect(yield* a.run(Effect.all([notes(Shop, "x"), notes(Shop, "y")]))).toEqual([["given up"], []])
       expect(logged(/the job Work of Shop "x".*has not ended/)).not.toEqual([])
+      expect(yield* Effect.delay(a.run(notes(Shop, "y")), 11_000)).toEqual(["done"])
+      yield* Effect.zipRight(a.run(call(Shop, "x", "run stuck")), Effect.sleep(3_000))
       yield* Effect.timeout(a.stop, 10_000)
     }
   )

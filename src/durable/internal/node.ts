@@ -191,6 +191,10 @@ class Parts implements Node, Listener {
       driver.fire("sweep")
     }
     time.decide()
+    // other hosts have probably taken over, and run the same jobs and singletons
+    if (!this.env.membership.isAlone && 1_000 * driver.link.silence > 4 * settings.lostAfter) {
+      for (const { epoch } of hosting.partitions.values()) epoch.abort()
+    }
     hosting.beat()
     driver.fire("beat")
     capacity.poll(driver.link.commits)

@@ -34,6 +34,7 @@ interface Waiting {
   /** The last attempt of a call for which steps wait, and those steps. */
   last?: { readonly call: Call<Uint8Array>; readonly blocked: string }
   probe?: () => void
+  isAbandoned?: boolean
 }
 
 export class Caller {
@@ -103,7 +104,12 @@ export class Caller {
   }
 
   private abandon(waiting: Waiting): void {
-    const { partition, sequence } = waiting
+    const { last, partition, sequence } = waiting
+    if (last !== undefined) {
+      // no step waits for it any longer
+      waiting.isAbandoned = true
+      this.env.driver.repeat(last.call)
+    }
     if (this.remove(waiting)) this.env.driver.request({ _tag: "Abandon", partition, sequence })
   }
 
@@ -113,7 +119,7 @@ export class Caller {
     const timeout = (waiting?.deadline ?? -Infinity) - this.env.tasks.now()
     if (waiting === undefined || timeout <= 0) return undefined
     waiting.isSent = true
-    const blocked = waiting.blocked?.list()
+    const blocked = waiting.isAbandoned === true ? [] : waiting.blocked?.list()
     if (blocked !== undefined) waiting.last = { call, blocked: String(blocked) }
     return { timeout, blocked }
   }

@@ -60,6 +60,8 @@ export interface Blocked {
 export interface RunningStep {
   readonly scope: Scope.CloseableScope
   readonly actor: Blocker
+  /** That of the key of its own message. */
+  readonly minKeyLifetime: number | undefined
 }
 
 /** The name of a step or a stop begins with that of its actor. */
@@ -92,6 +94,8 @@ const confirmedAt = new WeakMap<Epoch, number>()
 
 export class Origin {
   isEnded = false
+  /** Whether its attempt was given up while its handler ran. The next attempt makes its calls, so it must make no more. */
+  isCutOff = false
   /** The name of this run of the step, once it has made a call. */
   runId: string | undefined = undefined
   /** The automatic keys so far, and the longest timeout of their calls. */
@@ -111,7 +115,11 @@ export class Origin {
 
   /** The attempts of a job may outlast `keyLifetime`. */
   get minKeyLifetime(): number | undefined {
-    return this.step === undefined && this.epoch.isUpgraded ? jobKeyLifetimeMillis : undefined
+    return !this.epoch.isUpgraded
+      ? undefined
+      : this.step === undefined
+      ? jobKeyLifetimeMillis
+      : this.step.minKeyLifetime
   }
 
   /** Notes the fiber of the handler itself. */

@@ -107,6 +107,9 @@ export const call = (
     }
     const timeout = options?.timeout === undefined ? settings.timeout : Duration.toMillis(options.timeout)
     const current = Option.getOrUndefined(Context.getOption(Fibers.contextOf(fiber), CurrentOrigin))
+    if (current?.isCutOff === true) {
+      return Effect.fail(new Refused({ reason: "Unreachable", detail: "the calling step or job has been interrupted" }))
+    }
     const origin = current?.isEnded === false ? current : undefined
     // a forked fiber may call its own actor, and is then served after the step
     const isOwn = origin?.isOwnActor(target) === true

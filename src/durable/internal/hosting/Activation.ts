@@ -10,7 +10,7 @@
  */
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
-import { type AnyFiber, ended, interrupt } from "../../../actor/internal/fiber.js"
+import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
 import { Restarts } from "../../../actor/internal/Restarts.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import * as Durations from "../../../time/Durations.js"
@@ -26,7 +26,7 @@ import { nameOf, secondsOf, type Wait } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Subject } from "../steps/Draft.js"
 import { type Actor, type Result, Steps, type StepServices } from "../steps/Steps.js"
-import { hasTimedOut, runWithin } from "../steps/timeouts.js"
+import { isAbandoned, runWithin } from "../steps/timeouts.js"
 import type { Code } from "../types.js"
 import { Mailbox } from "./Mailbox.js"
 import { callIdOf, deliveryOf, identityOf, isAsk, type MailboxItem, type ReminderItem } from "./MailboxItem.js"
@@ -76,6 +76,8 @@ export class Activation implements Actor, Runnable {
   private ownProbes: Set<() => void> | undefined = undefined
   private isProbeDue = false
   private isCalled = false
+  /** Ends the wait of a stop for a handler. */
+  private onLeftBehind: (() => void) | undefined = undefined
   private status: Status = "Loading"
   private readonly steps: Steps
   /** The stored row while the status is `Loaded`, and the polls that have come before it. */
@@ -335,9 +337,13 @@ export class Activation implements Actor, Runnable {
     if (verdict === "run") return true
     if (verdict === "wait") this.waitFor(item, (resume) => void (proceed = resume), () => this.mailbox.retry(item))
     else if (item._tag === "Wake") {
-      epoch.env.tasks.warn(`state ${type.name}`, this.problem = `onWake of ${this.name} cannot run: ${quarantined}`)
+      epoch.env.tasks.warn(
+        `state ${type.name}`,
+        this.problem = `onWake of ${this.name} cannot run: ${quarantined}. It is tried again within ten minutes`
+      )
     } else if (item._tag === "Call") {
-      const detail = `${subject} is quarantined, because its host was lost while it ran alone. Do not repeat it`
+      const detail =
+        `${subject} is quarantined, because its host was lost again while it ran. Its handler may end or block the process`
       epoch.env.tasks.log(detail)
       this.decline(item, "Unsupported", detail)
     } else this.giveUp(item, quarantined)
@@ -368,11 +374,11 @@ export class Activation implements Actor, Runnable {
       this.become("Running", describe)
       const timeout = { millis: type.stepTimeout ?? settings.stepTimeout, option: "stepTimeout", describe }
       const fiber = runWithin(epoch, begun.effect, timeout, (exit) => {
-        if (this.status === "Stopped") return
+        if (this.status === "Stopped") return this.onLeftBehind?.()
         this.become("Idle")
         this.mailbox.record(item, tasks.now() - beganAt)
         const result = steps.end(tag, exit)
-        const cleanUp = result._tag === "Succeeded" ? undefined : steps.resources!.discard(hasTimedOut(exit))
+        const cleanUp = result._tag === "Succeeded" ? undefined : steps.resources!.discard(isAbandoned(exit))
         if (result._tag === "Succeeded" && item._tag === "Wake") steps.resources!.keepForWake()
         if (cleanUp === undefined) this.settle(item, result)
         else this.waitFor(item, (resume) => runWithin(epoch, cleanUp, timeout, resume), () => this.settle(item, result))
@@ -498,6 +504,10 @@ export class Activation implements Actor, Runnable {
     if (wakeTimer !== undefined) interrupt(wakeTimer)
     if (fiber === undefined) return steps.resources?.close()
     interrupt(fiber)
-    return Effect.uninterruptible(Effect.flatMap(ended(fiber), () => steps.resources?.close() ?? Effect.void))
+    const end = Effect.async<void>((resume) => {
+      this.onLeftBehind = () => resume(Effect.void)
+      fiber.addObserver(this.onLeftBehind)
+    })
+    return Effect.uninterruptible(Effect.flatMap(end, () => steps.resources?.close() ?? Effect.void))
   }
 }

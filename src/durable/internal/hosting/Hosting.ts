@@ -31,6 +31,7 @@ interface Partition {
 
 /** The number of expired keys that a node deletes in a second. */
 const keysPerSecond = 100_000
+const maxAgeLagMillis = 60_000
 /** A mailbox up to this length is searched for late calls at each tick. */
 const shortMailbox = 256
 /** A singleton that cannot start tries again after this time. */
@@ -186,7 +187,7 @@ export class Hosting implements ActorServices, Observer {
     if (partition === undefined) return
     partition.epoch.status = "draining"
     partition.deadline = this.env.tasks.now() + this.env.settings.handoverTimeout
-    partition.keys.storeAge(0)
+    this.storeAge(partition, 0)
     this.quarantine.drain(partition.epoch)
     this.handOver(partition)
   }
@@ -277,10 +278,18 @@ export class Hosting implements ActorServices, Observer {
     this.shed(Infinity)
     const isRetry = tasks.now() - this.retriedAt >= singletonRetryMillis
     if (isRetry) this.retriedAt = tasks.now()
-    for (const { epoch, keys, singletons } of this.partitions.values()) {
-      if (epoch.status === "serving") keys.storeAge(Math.max(1_000, keyLifetime / 16))
+    for (const partition of this.partitions.values()) {
+      const { epoch, singletons } = partition
+      if (epoch.status === "serving") {
+        this.storeAge(partition, Math.min(Math.max(1_000, keyLifetime / 16), maxAgeLagMillis))
+      }
       for (const [type, id] of isRetry ? singletons : []) this.wake(epoch.partition, type, id)?.call()
     }
+  }
+
+  /** Stores the age of a partition while keys or jobs wait for it. A crash then puts them off by `maxLag` at most. */
+  private storeAge({ epoch, keys }: Partition, maxLag: number): void {
+    if (epoch.isUpgraded && (keys.hasAny || this.jobs.hasDelays(epoch))) epoch.storeClock(maxLag)
   }
 
   pullBackReminders(): void {

@@ -31,6 +31,8 @@ export interface Suspect {
   readonly timeouts: number
   /** The ticket of the first mark. */
   readonly ticket: number
+  /** Interrupts a job, which then asks again. */
+  preempt?: () => void
 }
 
 type Queued = readonly [Suspect, proceed: () => void]
@@ -143,7 +145,7 @@ export class Quarantine {
     this.next()
   }
 
-  /** Actors wait for their messages, so those go first, and end the time of a job. */
+  /** Actors wait for their messages, so those go first, and interrupt a job. */
   private next(): void {
     const { jobs, steps } = this.queues
     if (this.alone?.isJob === true && steps.length > 0) this.alone.end?.(0)
@@ -166,6 +168,10 @@ export class Quarantine {
           alone.end = undefined
           if (this.alone !== alone || suspect.status !== "admitted") return
           const counts = { losses: outlasted === 0 ? losses : 0, timeouts: timeouts + outlasted }
+          if (outlasted === 0) {
+            suspect.status = "inherited"
+            suspect.preempt?.()
+          }
           this.mark(epoch, key, counts, () => this.release(suspect))
         }
         const millis = Math.min(maxAloneMillis, this.env.settings.lostAfter / 10 * 4 ** timeouts)

@@ -51,7 +51,7 @@ export const removeDeadLetter = (
     const sends = send === undefined ? [] : [send]
     const charges = job === undefined ? sends.map(chargeOfSend) : [chargeOfJob(actorKey(job.type, job.id), job)]
     const shortage = charges.length > 0 ? services.outbox.shortage(() => charges) : undefined
-    if (shortage !== undefined) return decline("OutboxFull", shortage)
+    if (shortage !== undefined) return decline("OutboxFull", shortage.detail)
     const writes: Array<Row> = [removal("dead_letters", key), ...row === undefined ? [] : [row]]
     let start: (() => void) | undefined
     if (job !== undefined) {

@@ -21,7 +21,7 @@ import { type Epoch, removal, type Row, type Send } from "../runtime/Epoch.js"
 import type { Runnable } from "../runtime/Scheduler.js"
 import { nameOf } from "../runtime/Waits.js"
 import { chargeOfJob, chargeOfResult, type Outbox } from "../steps/Outbox.js"
-import { runWithin } from "../steps/timeouts.js"
+import { isAbandoned, runWithin } from "../steps/timeouts.js"
 import { attempt, type Attempted, lastMessage, NeedsUpgrade, nextDelay } from "./attempts.js"
 import { classOf, type Placed, Places } from "./Places.js"
 
@@ -65,6 +65,7 @@ export class Jobs implements Runnable {
   readonly group = ""
   size = 0
   private readonly epochs = new Map<Epoch, Set<Job>>()
+  private readonly delayed = new WeakSet<Epoch>()
   private readonly counts = new Map<string, number>()
   private readonly names = new Map<string, Job>()
   private readonly places: Places<Job>
@@ -82,6 +83,11 @@ export class Jobs implements Runnable {
   /** `name` is escaped. */
   named(actorKey: string, name: string): Job | undefined {
     return this.names.get(`${actorKey}/${name}`)
+  }
+
+  /** Whether a delay of a job depends on the age of this epoch's partition. */
+  hasDelays(epoch: Epoch): boolean {
+    return this.delayed.has(epoch) && this.epochs.get(epoch)!.size > 0
   }
 
   /** Whether the first attempt of a job runs in this epoch. */
@@ -139,7 +145,7 @@ export class Jobs implements Runnable {
     this.count(job, 1)
     if (job.failures === undefined) return () => this.offer(job)
     const { delay, lastAt } = job.failures
-    return () => this.offerAfter(job, Math.min(delay, lastAt + delay - this.env.time.now()))
+    return () => this.offerAfter(job, Math.min(delay, lastAt + delay - epoch.age))
   }
 
   private count({ actorKey, epoch, row }: Job, change: 1 | -1): void {
@@ -176,7 +182,11 @@ export class Jobs implements Runnable {
     const wasQueued = job.status === "queued"
     const stop = this.remove(job)
     if (wasQueued) this.dequeue(job)
-    return stop
+    job.epoch.onClose.add(stop)
+    return () => {
+      job.epoch.onClose.delete(stop)
+      stop()
+    }
   }
 
   private dequeue(job: Job): void {
@@ -184,6 +194,7 @@ export class Jobs implements Runnable {
   }
 
   private offerAfter(job: Job, millis: number): void {
+    this.delayed.add(job.epoch)
     this.after(job, Durations.sleep(Math.max(0, millis)), () => this.offer(job))
   }
 
@@ -234,14 +245,25 @@ export class Jobs implements Runnable {
     job.status = "running"
     ticker.rouse()
     const handler = Effect.ensuring(this.continuations.pace(attempt(job, origin)), Effect.sync(() => waits.end(wait)))
+    let isPreempted = false
+    if (job.suspect !== undefined) {
+      job.suspect.preempt = () => {
+        isPreempted = job.status === "running"
+        if (isPreempted && job.fiber !== undefined) interrupt(job.fiber)
+      }
+    }
     const fiber = runWithin(epoch, handler, timeout, (exit) => {
       origin.isEnded = true
+      origin.isCutOff = isAbandoned(exit)
       waits.end(wait)
-      if (job.status !== "running" || exit._tag === "Failure") release()
+      // an attempt that was left behind still uses the other system, so it keeps its place
+      if (origin.isCutOff) fiber!.addObserver(release)
+      else if (job.status !== "running" || exit._tag === "Failure") release()
       if (job.status !== "running") return
       job.status = "waiting"
       job.fiber = undefined
       if (exit._tag === "Success") return this.end(job, { sends: exit.value, origin, release })
+      if (isPreempted) return this.offer(job)
       const error = Cause.squash(exit.cause)
       if (error instanceof NeedsUpgrade) {
         tasks.warn(`job ${job.className}`, `${subject()} waits: ${error.message}`)
@@ -258,14 +280,17 @@ export class Jobs implements Runnable {
 
   private retry(job: Job, count: number, cause: Cause.Cause<unknown>): void {
     const { epoch, row } = job
-    const lastAt = this.env.time.now()
-    const failures = { count, firstAt: job.failures?.firstAt ?? lastAt, lastAt }
+    const lastAt = epoch.isUpgraded ? epoch.age : this.env.tasks.now()
+    const failures = { count, firstAt: Math.min(job.failures?.firstAt ?? lastAt, lastAt), lastAt }
     this.env.counters.jobFailures++
     this.services.quarantine.clear(job.suspect)
     this.after(job, nextDelay(job, failures, cause), (exit) => {
       if (exit._tag === "Failure" || exit.value === undefined) return this.giveUp(job, textOf(cause))
       const value = records.failuresRow.encode(job.failures = { ...failures, delay: exit.value })
-      if (epoch.isUpgraded) epoch.step({ writes: [{ table: "counters", key: failuresKey(row), value }] })
+      if (epoch.isUpgraded) {
+        epoch.storeClock(1_000)
+        epoch.step({ writes: [{ table: "counters", key: failuresKey(row), value }] })
+      }
       this.offerAfter(job, exit.value)
     })
   }

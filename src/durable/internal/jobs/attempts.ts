@@ -24,6 +24,8 @@ export interface Attempted {
   readonly options: JobOptions<Tagged, Tagged> | undefined
   /** The failed attempts, at all owners. */
   failures: records.Failures | undefined
+  /** The time of day of its Schedule, minus the age of the partition. */
+  offset?: number
   schedule?: Schedule.ScheduleDriver<unknown, unknown>
 }
 
@@ -85,14 +87,15 @@ export const nextDelay = (
   cause: Cause.Cause<unknown>
 ): Effect.Effect<number | undefined> =>
   Effect.gen(function*() {
-    const { epoch: { env: { settings, tasks } }, options, row } = attempted
+    const { epoch: { env: { settings, tasks, time } }, options, row } = attempted
     if (options?.retry === undefined) {
       return count < settings.maxJobAttempts
         ? Math.min(60_000, 100 * 2 ** count)
         : undefined
     }
     // the Schedule runs on a clock of its own, so it can repeat the steps of earlier owners without waiting
-    let now = firstAt
+    const offset = attempted.offset ??= time.now() - lastAt
+    let now = offset + firstAt
     const sleep = (duration: Duration.Duration) => Effect.sync(() => void (now += Duration.toMillis(duration)))
     const clock = Clocks.make(() => now, () => BigInt(Math.round(now)) * 1_000_000n, sleep)
     const missed = attempted.schedule === undefined ? Math.min(count - 1, 10_000) : 0
@@ -100,10 +103,10 @@ export const nextDelay = (
     const next = Effect.withClock(Effect.suspend(() => schedule.next(Cause.squash(cause))), clock)
     const exit = yield* Effect.exit(Effect.gen(function*() {
       for (let i = 0; i < missed; i++) yield* next
-      now = lastAt
+      now = offset + lastAt
       yield* next
     }))
-    if (exit._tag === "Success") return Math.max(1, now - lastAt)
+    if (exit._tag === "Success") return Math.max(1, now - offset - lastAt)
     if (Cause.isDie(exit.cause)) {
       tasks.crashed(attempted.actorKey, `\`retry\` of ${row.job.tag} has crashed`, exit.cause)
     }

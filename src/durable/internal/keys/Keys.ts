@@ -104,10 +104,8 @@ export class Keys {
     ;(key > endOfTimes ? this.byAge : this.byTime).add(key)
   }
 
-  /** Stores the age of the partition while keys wait for it. A crash then prolongs their lifetime by `maxLag` at most. */
-  storeAge(maxLag: number): void {
-    const hasKeys = [this.byAge, this.byTime].some(({ due }) => Number.isFinite(due))
-    if (hasKeys && this.epoch.isUpgraded) this.epoch.storeClock(maxLag)
+  get hasAny(): boolean {
+    return Number.isFinite(this.byAge.due) || Number.isFinite(this.byTime.due)
   }
 
   /** Answers a message whose key is known, and otherwise passes it on. */

@@ -84,7 +84,9 @@ export class Reminders {
   /** If the time has moved back, it gives a new time to each repeated reminder that got one in the false future. */
   pullBack(): void {
     const { env: { time }, latestTime } = this.epoch
-    if (time.isSettled && latestTime > time.now() + skewMillis) this.pullBackAfter("", ++this.pullBacks)
+    if (!time.isSettled || latestTime <= time.now() + skewMillis) return
+    const number = ++this.pullBacks
+    this.epoch.step({ onCommitted: () => this.pullBackAfter("", number) })
   }
 
   private pullBackAfter(after: string, number: number, hadFailure = false): void {

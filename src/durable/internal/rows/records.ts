@@ -231,7 +231,7 @@ export const clockRow = layoutOf(Struct({ age: Num, time: Num }), 2)
  */
 export const suspectRow = layoutOf(Struct({ losses: Num, timeouts: Num }), 2)
 
-/** A row `~failures/key` of `counters`: the failed attempts of a job, the times of the first and the last, and its delay. */
+/** A row `~failures/key` of `counters`: the failed attempts of a job, the ages of the partition at the first and the last, and its delay. */
 const Failures = Struct({ count: Num, firstAt: Num, lastAt: Num, delay: Num })
 export type Failures = typeof Failures.Type
 export const failuresRow = layoutOf(Failures, 2)

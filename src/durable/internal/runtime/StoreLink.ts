@@ -79,7 +79,7 @@ export class StoreLink {
     this.maxCommitBytes = env.store.maxCommitBytes
   }
 
-  /** A clock that runs like the monotonic one, and stands still while the store has been silent for `lostAfter`. */
+  /** A clock that runs like the monotonic one, and stands still while the store has been silent for `lostAfter`, or fails commits. */
   get served(): number {
     const { env: { settings, store, tasks }, lastRound } = this
     return lastRound.served +
@@ -132,7 +132,12 @@ export class StoreLink {
     tasks.run(store.coordinate([...all.values()], claims), (exit) => {
       const { round: latest, routes } = client.state()
       this.runningRounds--
-      if (exit._tag === "Success") this.lastRound = { served: this.served, at: tasks.now() }
+      const isStuck = client.state().owned.some((one) =>
+        one?.inFlight !== undefined && this.failures.has(one.inFlight.batch)
+      )
+      if (exit._tag === "Success") {
+        this.lastRound = { served: isStuck ? this.lastRound.served : this.served, at: tasks.now() }
+      }
       if (exit._tag === "Failure") {
         this.roundBeganAt = -Infinity
         reads.report(exit.cause)

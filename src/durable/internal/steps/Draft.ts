@@ -58,6 +58,8 @@ export class Draft {
   renewed: Map<string, Pick<ReminderItem, "key" | "row">> | undefined = undefined
   isDeleted = false
   isDeadLetter = false
+  /** The latest time of day at which it has scheduled a repeated reminder. */
+  scheduledAt = -Infinity
   /** Set when the handler has returned an Effect. */
   origin: Origin | undefined = undefined
   /** Stands for this step in promises and timers. */
@@ -106,20 +108,18 @@ export class Draft {
       message: this.messageOf(type, message),
       ...this.storedTrace
     }
-    const earlier = this.item._tag === "Wake" ? this.keyOf(row.name) : undefined
+    const earlier = this.item._tag === "Wake"
+      ? this.before.reminders.find(([other]) => other === row.name)?.[1]
+      : undefined
     if (earlier === undefined) return void this.schedule(due, row)
     // an actor that its reminder wakes would put that reminder off forever
-    if (repeat === undefined) {
-      if (timeOfReminder(earlier) > epoch.env.time.now() || earlier.includes("=")) this.schedule(due, row)
-      return
-    }
     const [ofRepeat, ofMessage] = suffixOf(row)
-    if (earlier.endsWith(ofRepeat + ofMessage)) return
-    const isSame = earlier.includes(ofRepeat) || (!earlier.startsWith("~") && timeOfReminder(earlier) <= due)
-    const key = isSame
-      ? this.schedule(timeOfReminder(earlier), row, identityOfReminder(earlier))
-      : this.schedule(due, row)
-    if (isSame) (this.renewed ??= new Map()).set(earlier, { key, row })
+    const time = timeOfReminder(earlier)
+    if (repeat !== undefined && earlier.endsWith(ofRepeat + ofMessage) && this.keyOf(row.name) === earlier) return
+    const isSame = repeat !== undefined && (earlier.startsWith("~") ? earlier.includes(ofRepeat) : time <= due)
+    if (!isSame && time > epoch.env.time.now()) return void this.schedule(due, row)
+    const key = this.schedule(time, row, identityOfReminder(earlier))
+    if (key !== earlier) (this.renewed ??= new Map()).set(earlier, { key, row })
   }
 
   private keyOf(name: string): string | undefined {
@@ -136,6 +136,7 @@ export class Draft {
     const middle = identity ?? `${ordered(due)}/${unique()}`
     const key = isUpgraded ? reminderPrefix(type) + middle + suffixOf(reminder).join("") : middle
     const row = isUpgraded && repeat !== undefined ? { ...reminder, scheduledAt: time.now() } : reminder
+    this.scheduledAt = Math.max(this.scheduledAt, row.scheduledAt ?? -Infinity)
     this.rows.push({ table: "reminders", key, value: records.reminderRow.encode(row) })
     this.row = { ...this.row, reminders: [...this.row.reminders, [name, key]] }
     return key

@@ -91,7 +91,7 @@ export class Outbox {
   shortage(
     charges: () => ReadonlyArray<Charge>,
     relay?: { readonly type: string; readonly bytes: number }
-  ): string | undefined {
+  ): { readonly detail: string; readonly receiver?: string | undefined } | undefined {
     const { settings: { maxOutboxBytes }, store } = this.env
     const free = maxOutboxBytes - this.bytes
     if (free > this.bytes) return undefined
@@ -111,11 +111,16 @@ export class Outbox {
         : multiple === 1
         ? 3 * Math.max(free, maxOutboxBytes / 8)
         : Math.max(multiple * free, maxOutboxBytes / 8)
-      if (used > 0 && used >= share) return `${describe(account.slice(1))} take ${used} bytes, and ${limit}`
+      if (used === 0 || used < share) continue
+      const name = account.slice(1)
+      return {
+        detail: `${describe(name)} take ${used} bytes, and ${limit}`,
+        receiver: account.startsWith("t") ? name : undefined
+      }
     }
     return isShrinking || free + (relay === undefined ? 0 : maxOutboxBytes) > 0
       ? undefined
-      : `${limit}, and ${this.largest()}`
+      : { detail: `${limit}, and ${this.largest()}` }
   }
 
   private largest(): string {

@@ -14,6 +14,7 @@ import { invariant, textOf } from "../errors.js"
 import { deliveryOf, identityOf, isAsk, type MailboxItem, traceOf } from "../hosting/MailboxItem.js"
 import type { Jobs } from "../jobs/Jobs.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
+import { skewMillis } from "../reminders/schedules.js"
 import * as records from "../rows/records.js"
 import { Continuations } from "../runtime/Continuations.js"
 import { done, type Epoch, sizeOf } from "../runtime/Epoch.js"
@@ -25,7 +26,7 @@ import { Draft, type Subject } from "./Draft.js"
 import { chargeOfJob, chargeOfSend, type Outbox } from "./Outbox.js"
 import { Resources } from "./Resources.js"
 import { selfOf } from "./self.js"
-import { TimedOut } from "./timeouts.js"
+import { isAbandoned, TimedOut } from "./timeouts.js"
 
 /** What the steps of a node share. */
 export interface StepServices {
@@ -33,6 +34,7 @@ export interface StepServices {
   readonly outbox: Outbox
   readonly spentKeys: SpentKeys
   readonly onResize: (bytes: number) => void
+  pullBackReminders(): void
 }
 
 export interface Actor extends Subject, Blocker {
@@ -46,7 +48,7 @@ export type Result =
   | { readonly _tag: "Crashed"; readonly cause: Cause.Cause<unknown> }
   /** A declared failure that nobody receives. */
   | { readonly _tag: "Unheard"; readonly detail: string }
-  /** `isOwn` says that the actor has reached its own limit, and not its share of that of the node. */
+  /** `isOwn` says that the actor has reached its own limit, or that its own messages are in the way. */
   | { readonly _tag: "OutboxFull"; readonly detail: string; readonly isOwn: boolean }
 
 /** A handler that has returned an Effect. Pass its exit to `end`. */
@@ -154,6 +156,7 @@ export class Steps implements Subject {
       this.draft = draft
       if (typeof code.handlers === "function") draft.owner = {}
       if (trace !== undefined) result = this.traced(draft, trace, message, handler)
+      else if (draft.owner === undefined) result = handler(this.state, message)
       else result = detached(() => handler(this.state, message), draft.owner)
     } catch (error) {
       this.undo()
@@ -178,7 +181,12 @@ export class Steps implements Subject {
     const { actor, epoch, key } = this
     const scope = (this.resources ??= new Resources(epoch.env.tasks, nameOf(this.type.name, this.id))).open()
     let identity: Identity | undefined
-    const origin = draft.origin = new Origin(epoch, key, () => identity ??= identityOf(draft.item), { scope, actor })
+    const minKeyLifetime = draft.item._tag === "Call" ? draft.item.body.key?.minLifetime : undefined
+    const origin = draft.origin = new Origin(epoch, key, () => identity ??= identityOf(draft.item), {
+      scope,
+      actor,
+      minKeyLifetime
+    })
 
     const context = Context.add(Context.make(CurrentOrigin, origin), Scope.Scope, scope)
     this.continuations ??= new Continuations(epoch.env, this.type.name)
@@ -190,6 +198,7 @@ export class Steps implements Subject {
     if (exit._tag === "Success") return this.finish(tag, exit.value)
     const { cause } = exit
     const { item, origin } = this.draft!
+    origin!.isCutOff = isAbandoned(exit)
     // a concurrent operator adds the interruptions of its other fibers to a failure
     const failure = Cause.isDie(cause) ? Option.none() : Cause.failureOption(cause)
     this.undo()
@@ -251,7 +260,7 @@ export class Steps implements Subject {
   /** Submits a step, unless it exceeds a limit. */
   private submit(open: () => Draft, state: records.Value | undefined, outcome: Uint8Array): Result {
     const { epoch, key, services: { jobs, spentKeys } } = this
-    const { capacity, counters, settings: { maxStepBytes }, tasks } = epoch.env
+    const { capacity, counters, settings: { maxStepBytes }, tasks, time } = epoch.env
     let draft: Draft
     try {
       draft = open()
@@ -298,6 +307,8 @@ export class Steps implements Subject {
     const onCommitted = after.length === 0 ? undefined : () => after.forEach((f) => f())
     const mayGrow = growth.bytes > 0
     this.ticket = epoch.step({ writes: rows, sends, delivery: deliveryOf(item), outcome, mayGrow, onCommitted })
+    if (draft.scheduledAt > epoch.latestTime + skewMillis) epoch.latestTime = draft.scheduledAt
+    if (draft.scheduledAt > -Infinity && draft.scheduledAt > time.now() + skewMillis) this.services.pullBackReminders()
     if (events.length > 0) this.actor.onEvents(events)
     return succeeded
   }
@@ -312,18 +323,19 @@ export class Steps implements Subject {
     // actors in a cycle may wait for each other, and a step that passes one send on adds nothing in all
     const isStuck = item._tag === "Send" && added === 1 &&
       tasks.now() - (this.outboxFullSince ?? Infinity) >= stuckMillis
-    if (!isFull) this.outboxFullSince = undefined
-    else if (!isStuck) {
+    if (isFull && !isStuck) {
       const name = `${this.type.name} ${JSON.stringify(this.id)}`
       const detail = `${name} would have more than ${outboxCapacity} unfinished sends and jobs (outboxCapacity)`
       return added > capacity ? crashed(new RangeError(detail)) : { _tag: "OutboxFull", detail, isOwn: true }
     }
     const charges = () => [...sends.map(chargeOfSend), ...jobs.map(([, row]) => chargeOfJob(key, row))]
-    const detail = services.outbox.shortage(
+    const shortage = services.outbox.shortage(
       charges,
       item._tag === "Send" ? { type: this.type.name, bytes: item.delivery.call.body.length } : undefined
     )
-    return detail === undefined ? undefined : { _tag: "OutboxFull", detail, isOwn: false }
+    if (shortage !== undefined) return { _tag: "OutboxFull", detail: shortage.detail, isOwn: shortage.receiver === key }
+    if (!isFull) this.outboxFullSince = undefined
+    return undefined
   }
 
   /** Ends the attempt. Its fibers and promises can no longer use `self`, and their calls are those of outsiders. */
@@ -364,6 +376,7 @@ export class Steps implements Subject {
   }
 
   stop(): void {
+    if (this.draft?.origin !== undefined) this.draft.origin.isCutOff = true
     this.close()
     this.services.onResize(-(this.bytes?.length ?? 0))
   }

@@ -7,10 +7,15 @@ import { type AnyFiber, interrupt } from "../../../actor/internal/fiber.js"
 import * as Durations from "../../../time/Durations.js"
 import type { Epoch } from "../runtime/Epoch.js"
 
-export class TimedOut extends Data.TaggedError("TimedOut")<{ readonly message: string }> {}
+export class TimedOut
+  extends Data.TaggedError("TimedOut")<{ readonly message: string; readonly isAbandoned: boolean }>
+{}
 
-export const hasTimedOut = (exit: Exit.Exit<unknown, unknown>): boolean =>
-  exit._tag === "Failure" && Cause.squash(exit.cause) instanceof TimedOut
+/** Whether the handler with this result still runs. */
+export const isAbandoned = (exit: Exit.Exit<unknown, unknown>): boolean => {
+  const error = exit._tag === "Failure" ? Cause.squash(exit.cause) : undefined
+  return error instanceof TimedOut && error.isAbandoned
+}
 
 export interface Timeout {
   readonly millis: number
@@ -35,7 +40,8 @@ export const runWithin = <A>(
   onExit: (exit: Exit.Exit<A, unknown>) => void
 ): AnyFiber | undefined => {
   const { tasks, waits } = epoch.env
-  const timedOut = () => Exit.fail(new TimedOut({ message: `it has taken more than ${millis} ms (${option})` }))
+  const timedOut = (isAbandoned: boolean) =>
+    Exit.fail(new TimedOut({ message: `it has taken more than ${millis} ms (${option})`, isAbandoned }))
   let status: "running" | "late" | "ended" = "running"
   let timer: AnyFiber | undefined
   const fiber = epoch.run(handler, (exit) => {
@@ -43,7 +49,7 @@ export const runWithin = <A>(
     const isLate = status === "late" && exit._tag === "Failure"
     status = "ended"
     if (timer !== undefined) interrupt(timer)
-    onExit(isLate ? timedOut() : exit)
+    onExit(isLate ? timedOut(false) : exit)
   })
   if (status !== "running" || fiber === undefined) return undefined
   const abandon = (): void => {
@@ -53,7 +59,7 @@ export const runWithin = <A>(
     fiber.addObserver(() => waits.end(wait))
     tasks.abandon(fiber)
     tasks.warn(`abandoned ${option}`, `${describe()} ignores its interruption (${option}), and is left behind`)
-    onExit(timedOut())
+    onExit(timedOut(true))
   }
   const expire = (): void => {
     if (status !== "running") return
