@@ -114,7 +114,7 @@ const drawOptions = (draws: Draws, tempo: number, abuse: Abuse | Incident | unde
     timeout: tempo * draws.size(abuse === undefined ? 3 : 14, 40),
     keyLifetime: small("short keys", 4 * tempo, 60 * tempo) ?? day,
     lostAfter: 4 * tempo,
-    sessionLifetime: small("short sessions", tempo, 6 * tempo) ?? 12 * tempo,
+    sessionLifetime: small("short sessions", tempo / 2, 4 * tempo) ?? 12 * tempo,
     stepTimeout: small("step timeout", 3 * tempo, 12 * tempo),
     warnAfter: small("early warnings", tempo, 3 * tempo),
     handoverTimeout: draws.size(1, 3 * tempo),

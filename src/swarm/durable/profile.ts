@@ -152,6 +152,7 @@ class Trial {
     faults.heal()
     tell("the faults have ended")
     Fibers.interrupt(tidying)
+    yield* Effect.sleep(faults.lateMillis)
     yield* eventually("calls end", Effect.as(Fibers.exitOf(load), undefined))
   })
 
