@@ -12,7 +12,7 @@ import { Execute, Job } from "./messages.js"
 import { type Cell, describe, isDeletion, nameOf, type Operation } from "./Script.js"
 import type { Stage } from "./Setting.js"
 
-export const rareEvents = ["burst", "shared key", "repeated key", "EventsLost", "dead letter", "discarded letter"]
+export const rareEvents = ["burst", "shared key", "repeated key", "EventsLost", "dead letter", "discarded message"]
 
 export class Clients {
   /** The dead letters that a call has removed. */
@@ -148,7 +148,7 @@ export class Clients {
     const id: unknown = message && Reflect.get(message, "operation")
     const operation = typeof id === "number" ? script.operations[id] : undefined
     const isDiscarded = operation?.way === "send" && draws.chance(0.15)
-    count(isDiscarded ? "discarded letter" : "dead letter")
+    count(isDiscarded ? "discarded message" : "dead letter")
     tell(`the dead letter ${key} of ${operation ? describe(operation) : letter.tag} is removed: ${cause}`)
     if (operation !== undefined) {
       history.dead.add(operation)

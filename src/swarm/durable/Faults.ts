@@ -1,5 +1,5 @@
 /**
- * The faults of machines, clocks and the store. Beside those of the nemesis, which come at random times, an ambush
+ * The faults of machines, clocks and the store. Besides those of the nemesis, which come at random times, an ambush
  * strikes between a step and its commit.
  */
 import * as Effect from "effect/Effect"

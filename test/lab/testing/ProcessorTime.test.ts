@@ -4,13 +4,13 @@ import { expect, it } from "vitest"
 import { machineOf } from "../../../src/lab/testing/internal/nodes/cluster.js"
 import { simulate } from "./nodesSupport.js"
 
-/** Spends 100 ms in a callback at 10 ms. Returns what happens then, with the time of day that each event sees. */
+/** Spends 100 ms in a callback at 10 ms. Returns what happens then, with the time that each event sees. */
 const eventsOf = (killAfter?: number) =>
   simulate(Effect.gen(function*() {
     const node = yield* Effect.flatMap(Nodes.make(), (cluster) => cluster.start("a", Layer.empty))
     const process = machineOf(node).process!
     const events: Array<string> = []
-    const note = (name: string) => () => void events.push(`${name} at ${Date.now()}`)
+    const note = (name: string) => () => void events.push(`${name} at ${performance.now()}`)
     process.after(10, () => {
       process.spend(40)
       note("half")()

@@ -10,13 +10,13 @@ export class Chains {
   private readonly ids = new Set<number>()
   private readonly byOperation = new Map<Operation, Array<Execution>>()
 
-  /** The chain of the archive names the last execution of each life that a deletion has ended. */
+  /** The chain of the archive names the last execution of each incarnation that a deletion has ended. */
   constructor(readonly history: History, states: ReadonlyMap<Cell, number>, archive: Cell) {
-    const deletions = this.lifeOf(states.get(archive) ?? 0).map(({ cause }) => cause)
+    const deletions = this.incarnationOf(states.get(archive) ?? 0).map(({ cause }) => cause)
     for (const [cell, state] of states) {
       const ends = deletions.filter((id) => history.execution(id)?.operation.cell === cell)
       // an actor may have been deleted since its state was read
-      const chain = [...new Set([...ends, state].flatMap((id) => this.lifeOf(id)))]
+      const chain = [...new Set([...ends, state].flatMap((id) => this.incarnationOf(id)))]
       this.byCell.set(cell, chain)
       for (const execution of chain) {
         this.ids.add(execution.id)
@@ -25,12 +25,12 @@ export class Chains {
     }
   }
 
-  private lifeOf(last: number): ReadonlyArray<Execution> {
-    const life: Array<Execution> = []
+  private incarnationOf(last: number): ReadonlyArray<Execution> {
+    const executions: Array<Execution> = []
     for (let one = this.history.execution(last); one !== undefined; one = this.history.execution(one.previous)) {
-      life.push(one)
+      executions.push(one)
     }
-    return life.toReversed()
+    return executions.toReversed()
   }
 
   has(id: number): boolean {
