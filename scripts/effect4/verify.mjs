@@ -63,7 +63,8 @@ const quick = {
     "Supported Timers Placements.live",
   "client": "Arguments",
   "codec": "Combination Condensing FieldNames LongValues MergedMembers Unions",
-  "durable-actors": "AutomaticKeys Budgets Causes Change Clocks Cron Cycles Damage Digest Fairness Isolation Jobs " +
+  "durable-actors":
+    "Interruptions AutomaticKeys Budgets Causes Change Clocks Cron Cycles Damage Digest Fairness Isolation Jobs " +
     "Outages Overload Owners Quarantine Reminders Retries Shrinking Steps Subscribers Waits WrongClocks",
   "lab/testing": "ActorTest Globals Interruption NodeDefects NodeOptions Nodes Repetition",
   "node": "ProtocolNode SlowClose"
