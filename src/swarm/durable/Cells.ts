@@ -6,33 +6,16 @@ import * as Actor from "../../actor/Actor.js"
 import type { Self, When } from "../../durable/DurableActor.js"
 import type { DurableActors } from "../../durable/DurableActors.js"
 import type { Process } from "../../lab/testing/internal/Process.js"
-import type { Calls } from "./Calls.js"
-import type { Execution, History } from "./History.js"
+import type { Execution } from "./History.js"
 import { Jobs } from "./Jobs.js"
-import { Execute, GuardedJob, Job, Pulse, type State, type Types } from "./messages.js"
-import {
-  type Action,
-  type Cell,
-  describe,
-  isDeletion,
-  type Mishap,
-  type Operation,
-  type Script,
-  type Timing
-} from "./Script.js"
+import { Execute, GuardedJob, Job, Pulse, type State } from "./messages.js"
+import type { Parts } from "./Parts.js"
+import { type Action, type Cell, describe, isDeletion, type Mishap, type Operation, type Timing } from "./Script.js"
 import { day, hour, type Stage, timeAt } from "./Setting.js"
 
 export const rareEvents = ["a handler runs again"]
 
 type Own = Self<Execute | Pulse, number, Job | GuardedJob>
-
-export interface Parts {
-  readonly script: Script
-  readonly history: History
-  readonly types: Types
-  readonly calls: Calls
-  readonly onStep: (node: string) => void
-}
 
 export class Cells {
   /** The reminder that `onWake` sets. */

@@ -2,8 +2,8 @@
 import * as Effect from "effect/Effect"
 import type { JobContext } from "../../durable/DurableActor.js"
 import type { Process } from "../../lab/testing/internal/Process.js"
-import type { Parts } from "./Cells.js"
 import { Execute, type GuardedJob, guardedJobs, type Job } from "./messages.js"
+import type { Parts } from "./Parts.js"
 import { describe } from "./Script.js"
 import { type Stage, timeAt } from "./Setting.js"
 

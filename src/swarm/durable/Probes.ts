@@ -2,8 +2,8 @@
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import { together } from "../workloads/callers.js"
-import type { Parts } from "./Cells.js"
 import type { Clients } from "./Clients.js"
+import type { Parts } from "./Parts.js"
 import { describe, type Operation } from "./Script.js"
 import { day, type Stage } from "./Setting.js"
 

@@ -1,0 +1,13 @@
+/** What the handlers, the jobs and the clients of the well-behaved actors share. */
+import type { Calls } from "./Calls.js"
+import type { History } from "./History.js"
+import type { Types } from "./messages.js"
+import type { Script } from "./Script.js"
+
+export interface Parts {
+  readonly script: Script
+  readonly history: History
+  readonly types: Types
+  readonly calls: Calls
+  readonly onStep: (node: string) => void
+}
