@@ -132,7 +132,7 @@ const answeredOf = <V>({ calls, next }: Lane<V>): ReadonlyArray<Range> => {
 /** Maximum number of ranges in one message. */
 const maxRanges = 256
 
-/** A long lane waits one tick for this many calls before it repeats them, so a stuck receiver causes little traffic. */
+/** A long lane waits one tick for this many calls before it repeats them, up to three times the usual wait. */
 const callsPerTick = 200
 
 export const tick = <V>(config: Config<V>, state: State<V>, out: Out<V>): State<V> => {
@@ -152,7 +152,7 @@ export const tick = <V>(config: Config<V>, state: State<V>, out: Out<V>): State<
       out.send(nodeOf(owner), { _tag: "Release", partition, session, floor, answered: answeredOf(lane) })
     }
     const longest = config.maxResendTicks *
-      Math.min(10, Math.ceil(lane.calls.size / callsPerTick / config.maxResendTicks))
+      Math.min(3, Math.ceil(lane.calls.size / callsPerTick / config.maxResendTicks))
     const delay = floor < overdue ? Math.min(2 * lane.delay, longest) : config.minResendTicks
     next = withLane(next, { ...lane, told: floor, overdue: lane.next, wait: delay, delay })
   }
