@@ -65,7 +65,12 @@ export class Quarantine {
     const inherited = [...suspects.values()]
     const timer = epoch.run(Durations.sleep(markLifetimeMillis), () => {
       for (const suspect of inherited) {
-        if (suspect.status !== "queued") this.clear(suspect)
+        const { key, losses, status, timeouts } = suspect
+        if (status === "inherited" && losses >= maxLosses.stored) {
+          // a quarantined `onWake` gets one more attempt
+          suspects.set(key, { ...suspect, losses: losses - 1 })
+          this.mark(epoch, key, { losses: losses - 1, timeouts })
+        } else if (status !== "queued") this.clear(suspect)
       }
     })
     epoch.onClose.add(() => {
