@@ -31,7 +31,7 @@ export class Calls {
 
   /** Returns the error, or `undefined` after an answer. */
   ask(operation: Operation, key?: string): Effect.Effect<string | undefined, never, DurableActors> {
-    return this.await(operation, key, (ref, message) => DurableActor.ask(ref, message, { key }))
+    return this.await(operation, key, (ref, message, timeout) => DurableActor.ask(ref, message, { key, timeout }))
   }
 
   /** Like `ask`, but a success does not name its execution. */
@@ -39,14 +39,18 @@ export class Calls {
     return this.await(
       operation,
       key,
-      (ref, message) => Effect.as(DurableActor.execute(ref, message, { key }), undefined)
+      (ref, message, timeout) => Effect.as(DurableActor.execute(ref, message, { key, timeout }), undefined)
     )
   }
 
   private await(
     operation: Operation,
     key: string | undefined,
-    send: (ref: DurableActor.Ref<Execute>, message: Execute) => Effect.Effect<number | undefined, number | Failure>
+    send: (
+      ref: DurableActor.Ref<Execute>,
+      message: Execute,
+      timeout: number
+    ) => Effect.Effect<number | undefined, number | Failure>
   ): Effect.Effect<string | undefined, never, DurableActors> {
     const { history, stage: { violation } } = this
     return Effect.flatMap(this.types.refTo(operation.cell), (ref) => {
@@ -60,7 +64,7 @@ export class Calls {
         else if (outcome === "taken") history.expose(id, "its caller")
         else history.readings.push({ cell: operation.cell, floor, state: execution.previous })
       }
-      return Effect.match(send(ref, new Execute({ operation: operation.id, cause: 0 })), {
+      return Effect.match(send(ref, new Execute({ operation: operation.id, cause: 0 }), call.timeout), {
         onSuccess: (id) => answer(id, "taken"),
         onFailure: (error) => typeof error === "number" ? answer(error, "failure") : this.fail(call, error)
       })
@@ -73,7 +77,7 @@ export class Calls {
       const call = this.begin(operation, key)
       const fields = { operation: operation.id }
       const message = via === undefined ? new Execute({ ...fields, cause: 0 }) : new Forward(fields)
-      return Effect.match(DurableActor.tell(ref, message, { key }), {
+      return Effect.match(DurableActor.tell(ref, message, { key, timeout: call.timeout }), {
         onSuccess: () => void this.end(call, "taken", "told"),
         onFailure: (error) => this.fail(call, error)
       })
@@ -101,13 +105,15 @@ export class Calls {
   }
 
   private begin(operation: Operation, key: string | undefined): Call {
-    const { isHealed, now } = this.stage
+    const { draws, isHealed, now, setting: { options: { timeout }, tempo } } = this.stage
+    const isHasty = operation.way === "call" && !isHealed() && draws.chance(0.25)
     // each actor has its own keys
     const call: Call = {
       operation,
       key: key && `${key} at ${nameOf(operation.cell)}`,
       startedAt: now(),
       isAfterFaults: isHealed(),
+      timeout: isHasty ? draws.size(tempo, 4 * tempo) : timeout,
       outcome: "unknown"
     }
     this.history.calls.push(call)
@@ -136,8 +142,8 @@ export class Calls {
     return error.message
   }
 
-  private isExplained({ key, operation, startedAt }: Call, reason: string, message: string): boolean {
-    const { history, stage: { now, setting: { options: { stepTimeout = Infinity, timeout } } } } = this
+  private isExplained({ key, operation, startedAt, timeout }: Call, reason: string, message: string): boolean {
+    const { history, stage: { now, setting: { options: { stepTimeout = Infinity } } } } = this
     const failed = history.executionsOf(operation).filter(({ hasFailed }) => hasFailed)
     switch (reason) {
       case "StepFailed":

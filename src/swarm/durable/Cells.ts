@@ -64,6 +64,7 @@ export class Cells {
       Forward: (state: State, { operation }: { readonly operation: number }) => {
         const to = script.operations[operation]!.cell
         self.send(types[to.type], to.id, new Execute({ operation, cause: 0 }))
+        this.parts.onStep(process.name)
         return state
       },
       Read: (state: State) => Actor.reply(state.last, state),
@@ -143,7 +144,9 @@ export class Cells {
   private conclude(state: State, execution: Execution, mishap: Mishap | undefined) {
     const { maxCommitBytes, options: { maxStepBytes = maxCommitBytes } } = this.stage.setting
     const { id } = execution
-    const padding = "-".repeat(mishap === "oversize" ? maxStepBytes : id % 5 === 0 ? id % 400 : 0)
+    // two large states exceed a small commit
+    const large = maxStepBytes === maxCommitBytes && maxCommitBytes < 100_000 ? maxCommitBytes - 10_000 : 0
+    const padding = "-".repeat(mishap === "oversize" ? maxStepBytes : id % 5 === 0 ? id % 400 : large)
     const next = Object.assign(mishap !== undefined || id % 3 === 0 ? state : {}, { last: id, padding })
     execution.hasEnded = mishap !== "hang"
     execution.hasFailed = mishap !== undefined

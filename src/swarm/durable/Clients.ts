@@ -42,9 +42,10 @@ export class Clients {
     const kind = draws.between(0, 99)
     if (kind < 15) return this.anywhere(calls.read(cell))
     if (kind < 19 && allows("bursts")) return this.burst(cell)
+    if (kind < 22) return this.convoy(cell)
     const operation = script.draw(cell, "call", 2)
-    if (kind < 25) return this.anywhere(calls.tell(operation, undefined, draws.pick(script.cells)))
-    if (kind < 55 && allows("keys")) return this.keyed(operation)
+    if (kind < 36) return this.anywhere(calls.tell(operation, undefined, draws.pick(script.cells)))
+    if (kind < 62 && allows("keys")) return this.keyed(operation)
     return this.anywhere(Effect.zipRight(this.call(operation), kind % 4 === 0 ? calls.read(cell) : Effect.void))
   }
 
@@ -63,12 +64,29 @@ export class Clients {
     count("burst")
     used("bursts")
     const operations = Array.from({ length: draws.size(3, 16) }, () => {
-      if (!hasSends) return script.draw(cell, "call", draws.between(0, 1))
+      if (!hasSends) return script.draw(draws.pick([cell, cell, sender]), "call", draws.between(0, 1))
       const operation = script.plain(sender, "call")
       operation.actions = [0, 1].map(() => ({ _tag: "Send", next: script.draw(cell, "send", 0, operation) }))
       return operation
     })
     return this.anywhere(together(operations.map((operation) => calls.ask(operation))))
+  }
+
+  /** One actor sends to a slow one in several steps, so some sends are answered while later ones are made. */
+  private convoy(cell: Cell): Effect.Effect<unknown> {
+    const { parts: { calls, script }, stage: { draws, setting: { tempo } } } = this
+    const sender = draws.pick(script.cells)
+    const pause = draws.size(tempo / 20, tempo / 2)
+    const asks = Array.from({ length: draws.between(3, 6) }, (_, i) => {
+      const operation = script.plain(sender, "call")
+      operation.actions = [0, 1].map(() => {
+        const next = script.plain(cell, "send", operation)
+        next.waitMillis = draws.between(0, pause)
+        return { _tag: "Send", next }
+      })
+      return Effect.delay(calls.ask(operation), i * pause)
+    })
+    return this.anywhere(together(asks))
   }
 
   /** Calls with one key: at the same moment, later, and with another message. */

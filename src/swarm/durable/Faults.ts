@@ -26,7 +26,7 @@ export class Faults {
   private readonly isolated = new Set<string>()
 
   constructor(private readonly stage: Stage, private readonly cluster: Cluster, private readonly store: SharedStore) {
-    this.ambushesLeft = stage.allows("ambushes") ? stage.draws.between(1, 6) : 0
+    this.ambushesLeft = stage.allows("ambushes") ? stage.draws.between(2, 8) : 0
   }
 
   /** Injects faults for this time. */
@@ -113,7 +113,7 @@ export class Faults {
   /** Called by each step, with its host. */
   onStep(node: string): void {
     const { after, draws, isHealed } = this.stage
-    if (this.ambushesLeft === 0 || isHealed() || !draws.chance(0.02)) return
+    if (this.ambushesLeft === 0 || isHealed() || !draws.chance(0.03)) return
     this.ambushesLeft--
     after(draws.pick([0, draws.size(1, 30)]), () => isHealed() || this.ambush(node))
   }

@@ -29,6 +29,7 @@ export interface Call {
   readonly key: string | undefined
   readonly startedAt: number
   readonly isAfterFaults: boolean
+  readonly timeout: number
   /** `taken` is an answer, or the end of a `tell`. `declined` is a refusal or a crash. */
   outcome: "unknown" | "taken" | "failure" | "declined"
   /** The execution that has given the answer or the failure. */

@@ -95,7 +95,7 @@ export const drawSetting = (draws: Draws, allows: Run["allows"]): Setting => {
     incident,
     keptEvents: allows("few kept events") ? draws.size(1, 20) : 1_000,
     attempts: draws.pick([1, 5]),
-    maxCommitBytes: allows("small commits") ? draws.size(12_000, 40_000) : 1_000_000,
+    maxCommitBytes: allows("small commits") ? draws.size(16_000, 24_000) : 1_000_000,
     options: drawOptions(
       draws,
       tempo,

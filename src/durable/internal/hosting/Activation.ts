@@ -256,6 +256,7 @@ export class Activation implements Actor, Runnable {
     const { epoch, mailbox, services: { backlogged, quarantine } } = this
     if (item.message !== undefined) this.call()
     if (!mailbox.offer(item)) return
+    if (quarantine.hasSuspects(epoch)) this.screen(item)
     if (
       epoch.inheritance.isUnclean && item.message !== undefined && (item._tag !== "Call" || item.delivery.call.isRetry)
     ) {

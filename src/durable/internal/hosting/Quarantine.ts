@@ -15,7 +15,7 @@ const prefix = "~suspect/"
 /** The losses after which a message is quarantined. A call is only refused, so one is enough. */
 const maxLosses = { stored: 3, job: 3, call: 1 }
 const maxAloneMillis = 60_000
-/** After this time a mark is deleted: its message has not come, or has run for long without harm. */
+/** After this time a mark is deleted: its message has run for long without harm. */
 const markLifetimeMillis = 600_000
 
 export const quarantined =
@@ -31,6 +31,8 @@ export interface Suspect {
   readonly timeouts: number
   /** The ticket of the first mark. */
   readonly ticket: number
+  /** Whether its message has come in this epoch. Otherwise it has probably ended, and its mark goes soon. */
+  hasCome?: boolean
   /** Interrupts a job, which then asks again. */
   preempt?: () => void
 }
@@ -73,7 +75,13 @@ export class Quarantine {
         } else if (status !== "queued") this.clear(suspect)
       }
     })
+    const early = epoch.run(Durations.sleep(8 * this.env.settings.lostAfter), () => {
+      for (const suspect of inherited) {
+        if (suspect.hasCome !== true && suspect.losses < maxLosses.stored) this.clear(suspect)
+      }
+    })
     epoch.onClose.add(() => {
+      if (early !== undefined) interrupt(early)
       if (timer !== undefined) interrupt(timer)
       if (this.alone?.suspect.epoch === epoch) this.release(this.alone.suspect)
     })
@@ -97,7 +105,9 @@ export class Quarantine {
       const counts = { losses: 0, timeouts: 0 }
       suspects.set(key, { epoch, key, status: "new", ...counts, ticket: this.mark(epoch, key, counts) })
     }
-    return suspects.get(key)
+    const suspect = suspects.get(key)
+    if (suspect !== undefined) suspect.hasCome = true
+    return suspect
   }
 
   private mark(

@@ -139,6 +139,7 @@ export class Jobs implements Runnable {
       isEarly,
       suspect: undefined
     }
+    job.suspect = this.services.quarantine.find(epoch, () => `job ${row.key}`, false)
     const name = fullNameOf(job)
     if (name !== undefined) this.names.set(name, job)
     this.epochs.get(epoch)!.add(job)
