@@ -12,6 +12,8 @@ const gauges = {
   calls: gauge("calls", "Calls of the node that wait for their answers."),
   sends: gauge("sends", "Sends of the node's actors that have not been handled."),
   jobs: gauge("jobs", "Jobs that have not ended."),
+  outboxBytes: gauge("outbox_bytes", "What the unfinished sends and jobs count for maxOutboxBytes."),
+  keysInUse: gauge("keys_in_use", "Keys whose first message has not been committed."),
   step: gauge("oldest_step_seconds", "Age of the oldest step that has not ended."),
   job: gauge("oldest_job_seconds", "Age of the oldest attempt of a job, or of the longest wait for a place."),
   send: gauge("oldest_send_seconds", "Age of the oldest send that has not been handled."),

@@ -92,6 +92,8 @@ class Parts implements Node, Listener {
       calls: caller.size,
       sends: hosting.outbox.watch(),
       jobs: hosting.jobs.size,
+      outboxBytes: hosting.outbox.bytes,
+      keysInUse: [...hosting.partitions.values()].reduce((sum, { locks }) => sum + locks.size, 0),
       step: waits.oldest("step"),
       job: waits.oldest("job"),
       send: waits.oldest("send"),

@@ -114,8 +114,8 @@ export class Clients {
   /** Follows the events of some actors, and moves to another node when its own ends. */
   readonly subscribe: Effect.Effect<void, never, Scope.Scope> = Effect.gen(this, function*() {
     const { parts: { history, script }, stage: { draws, setting: { tempo } } } = this
-    for (let left = draws.between(1, 4); left > 0; left--) {
-      const subscriber: Subscriber = { cell: draws.pick(script.cells.slice(0, 3)), last: 0, events: [] }
+    for (let left = draws.between(2, 5); left > 0; left--) {
+      const subscriber: Subscriber = { cell: draws.pick(script.cells.slice(0, 2)), last: 0, events: [] }
       const visit = Effect.suspend(() =>
         Effect.delay(this.anywhere(this.follow(subscriber)), draws.size(1, Math.min(4 * tempo, 5_000)))
       )
@@ -125,8 +125,10 @@ export class Clients {
   })
 
   private follow(subscriber: Subscriber) {
-    const { parts: { history, types }, stage: { violation } } = this
+    const { parts: { history, types }, stage: { draws, isHealed, setting: { tempo }, violation } } = this
     const { cell } = subscriber
+    // slow subscribers fall behind by different amounts
+    const pause = draws.pick([0, tempo / 2, 2 * tempo])
     const onEvent = ({ event, number }: DurableActor.Numbered<number>): void => {
       if (number !== ++subscriber.last) violation("events have no gap", `${nameOf(cell)} continues with ${number}`)
       subscriber.events.push([number, event])
@@ -136,7 +138,7 @@ export class Clients {
       Effect.flatMap((ref) =>
         Stream.runForEach(
           DurableActor.events(ref, { after: subscriber.last }),
-          (one) => Effect.sync(() => onEvent(one))
+          (one) => Effect.suspend(() => (onEvent(one), pause === 0 || isHealed() ? Effect.void : Effect.sleep(pause)))
         )
       ),
       Effect.catchAll((error) => Effect.sync(() => error._tag === "EventsLost" && this.skip(subscriber, error)))

@@ -19,6 +19,10 @@ export class RowLocks {
 
   constructor(private readonly epoch: Epoch) {}
 
+  get size(): number {
+    return this.held.size
+  }
+
   hold(request: Request, use: Use): void {
     const waiting = this.held.get(lockOf(request))
     if (waiting === undefined) {

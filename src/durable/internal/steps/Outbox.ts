@@ -53,7 +53,7 @@ export const chargeOfJob = (actorKey: string, { id, job, type }: records.JobRow)
 const total = ""
 
 export class Outbox {
-  private bytes = 0
+  bytes = 0
   private readonly epochs = new Map<Epoch, Map<string, number>>()
   private readonly oldest = new Map<string, { readonly floor: number; readonly wait: Wait }>()
 

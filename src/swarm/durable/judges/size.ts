@@ -11,7 +11,7 @@ import { eventsOf } from "./effects.js"
 /** The rows that an abuse may keep while it lasts. */
 export type Allowance = Readonly<Partial<Record<string, number>>>
 
-/** Returns the first table that has more rows than the actors need. */
+/** Returns the first table that has more rows than the actors need, or says that events are missing. */
 export const excess = (
   stage: Stage,
   store: SharedStore,
@@ -44,6 +44,12 @@ export const excess = (
       return sum + (cell.type === "Sentinel" ? 1 : wasDeleted && !isPurged ? 2 : 0)
     }, 0)
   }
+  const kept = cells.reduce((sum, [, chain]) => {
+    const since = chain.slice(1 + chain.findLastIndex(({ operation }) => operation.actions.some(isDeletion)))
+    return sum + Math.min(keptEvents, since.flatMap((execution) => execution.events).length)
+  }, 0)
+  const stored = store.keysOf("events").length
+  if (stored < kept) return `events has ${stored} rows, and must keep ${kept}`
   for (const table of [...ownedTables, "members"] as const) {
     const [rows, most] = [store.keysOf(table), (needed[table] ?? 0) + (abuse[table] ?? 0)]
     if (rows.length > most) return `${table} has ${rows.length} rows, and needs ${most}: ${rows.slice(0, 5).join(", ")}`
@@ -57,10 +63,13 @@ export const leftovers = (
   abuse: Allowance
 ): Effect.Effect<string | undefined, never, DurableActors> =>
   Effect.map(DurableActors, (node) => {
-    const { awake, calls, jobs, sends } = node.figures()
+    const { awake, calls, jobs, keysInUse, outboxBytes, sends } = node.figures()
     const stuck = abuse["outbox"] ?? 0
     // the two sentinels may be awake for their reminders
     const mayBeAwake = 2 + stuck + (sleepAfter === undefined ? maxAwakeActors : 0)
-    const isIdle = calls + jobs === 0 && sends <= stuck && awake <= mayBeAwake
-    return isIdle ? undefined : `${awake} actors are awake, with ${calls} calls, ${sends} sends and ${jobs} jobs`
+    const isIdle = calls + jobs + keysInUse === 0 && (sends > 0 || outboxBytes === 0) && sends <= stuck &&
+      awake <= mayBeAwake
+    return isIdle
+      ? undefined
+      : `${awake} actors are awake, with ${calls} calls, ${keysInUse} keys, ${sends} sends, ${jobs} jobs and ${outboxBytes} bytes of them`
   })
