@@ -24,7 +24,9 @@ export const writeDeclarations = async (home, modules, rewrite = (text) => text)
     for (const [, path] of code.matchAll(relativeImports)) names.add(posix.join(posix.dirname(name), path))
     const file = join(home, "dist", `${name}.d.ts`)
     mkdirSync(dirname(file), { recursive: true })
-    writeFileSync(file, text)
+    // no name of such a module is public, so nobody reads its comments
+    const isHidden = /^(durable\/internal|protocols\/durable-actors)\//.test(name) && !text.includes("@since")
+    writeFileSync(file, isHidden ? text.replaceAll(/^ *\/\*\*[^]*?\*\/\n/gm, "") : text)
   }
   rmSync(all, { recursive: true })
 }
