@@ -19,14 +19,12 @@
 import * as Data from "effect/Data"
 import * as Either from "effect/Either"
 import type * as Schema from "effect/Schema"
-import { bytesOf } from "../codec/bytes.js"
 import * as composition from "../codec/description/composition.js"
 import * as description from "../codec/description/description.js"
-import { withoutFilters } from "../codec/description/detail.js"
 import { type Difference, differenceOf, isUnsafe, refusalOf } from "../codec/translation/differences.js"
-import { type Finding, findingsOf, has, pathOf, Refusal, type Relation, some } from "../codec/translation/relation.js"
-import { relate } from "../codec/translation/translation.js"
-import { CodecError, Reader, Writer } from "./Bytes.js"
+import { type Finding, findingsOf, has, pathOf, Refusal, some } from "../codec/translation/relation.js"
+import { codecErrorOf, isSameSide, relateSides, runOf, translatedBy } from "../codec/translation/sides.js"
+import { type Reader, Writer } from "./Bytes.js"
 import type { Codec } from "./Codec.js"
 import { fromSchema } from "./Codec.js"
 
@@ -147,7 +145,7 @@ export const check = <A, I, B, J>(
   before: Shape<A, I> | Description | string,
   after: Shape<B, J> | Description | string
 ): Verdict => {
-  const relation = relationOf(sideOf(before), sideOf(after), {}, true)
+  const relation = relateSides(sideOf(before), sideOf(after), { isDry: true })
   const found = findingsOf(relation)
   const unsafe = found.filter(isUnsafe).map(differenceOf)
   if (unsafe.length > 0) {
@@ -271,8 +269,8 @@ export const loss = <A, I, B, J>(
   theirs: Shape<B, J> | Description | string
 ): ((input: Reader) => Difference | undefined) | undefined => {
   const [from, to] = [sideOf(own), sideOf(theirs)]
-  if (isSame(from, to)) return undefined
-  const relation = relationOf(from, to, { lossless: true })
+  if (isSameSide(from, to)) return undefined
+  const relation = relateSides(from, to, { lossless: true })
   if (!has(relation, ["skipped", "narrowed", "removed", "refused"])) return undefined
   const output = new Writer()
   return (input) => {
@@ -294,55 +292,11 @@ const resolve = (
   reader: composition.Side,
   options: ReadOptions = {}
 ): Either.Either<Translate | undefined, IncompatibleSchema> => {
-  if (isSame(written, reader)) return Either.right(undefined)
-  const relation = relationOf(written, reader, options)
-  if (!findingsOf(relation).some(isUnsafe) && !some(relation, ({ isDirect }) => !isDirect)) {
-    return Either.right(undefined)
-  }
+  if (isSameSide(written, reader)) return Either.right(undefined)
+  const relation = relateSides(written, reader, { lossless: options.lossless })
   const refused = findingsOf(relation, true).filter(({ change }) => change === "refused")
   if (refused.length > 0) return Either.left(new IncompatibleSchema({ differences: refused.map(differenceOf) }))
-  return Either.right((input, output) => {
-    try {
-      relation.run(input, output)
-    } catch (error) {
-      throw codecErrorOf(error, input)
-    }
-  })
-}
-
-/** The translation checks the filters that have changed. The others are as strict as they are for `input`. */
-const translatedBy = <A>(translate: Translate, codec: Codec<A>, input: Reader): A => {
-  const reader = new Reader(bytesOf((writer) => translate(input, writer)))
-  reader.breaches = input.breaches
-  const value = codec.decode(reader)
-  input.breaches = reader.breaches
-  return reader.remaining === 0 ? value : reader.fail(`${reader.remaining} bytes too many`)
-}
-
-/** Turns any error into a `CodecError`, also one that a default throws, or a stack overflow by endless nesting. */
-const codecErrorOf = (error: unknown, { offset }: Reader): CodecError =>
-  error instanceof CodecError
-    ? error
-    : new CodecError({ reason: error instanceof Refusal ? refusalOf(error) : String(error), offset })
-
-const isSame = (a: composition.Side, b: composition.Side): boolean =>
-  description.isSame(description.describeSide(a), description.describeSide(b))
-
-const relationOf = (
-  written: composition.Side,
-  reader: composition.Side,
-  { lossless = false }: ReadOptions = {},
-  isDry = false
-): Relation => {
-  // what a description without details does not say is not a change
-  const isPlain = [written, reader].some((side) => description.describeSide(side).detail === undefined)
-  const nodeOf = ({ node, plain }: composition.Side) =>
-    !isPlain ? node : isSame(written, reader) ? plain : withoutFilters(node)
-  return relate(nodeOf(written), nodeOf(reader), {
-    isDry,
-    defaults: reader.defaults,
-    lossless: lossless ? written.defaults : undefined
-  })
+  return Either.right(runOf(relation))
 }
 
 const derive = <A, I>(shape: Shape<A, I>): composition.Side => {

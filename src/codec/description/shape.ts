@@ -137,6 +137,10 @@ export interface Struct<N> {
   }
   /** The property signatures of the struct's origin, which identify its defaults. Never stored. */
   readonly source?: object
+  /** The fields that its release has removed, and the present names of those that it has renamed. Never stored. */
+  readonly edits?: { readonly removed: ReadonlySet<string>; readonly renamed: ReadonlyMap<string, string> }
+  /** The number of its last fields that belong to other releases: see `carrying.ts`. Never stored. */
+  readonly carried?: number
 }
 
 export interface Constant {

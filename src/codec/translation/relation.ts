@@ -3,7 +3,7 @@
  * differences that were found.
  */
 import type { Reader, Writer } from "../bytes.js"
-import type { Described } from "../description/shape.js"
+import type { Described, Field, Struct } from "../description/shape.js"
 import type { Defaults } from "../schema/defaults.js"
 
 /** Converts bytes of the written layout into bytes of the reader's layout. */
@@ -21,6 +21,12 @@ export interface Finding {
   readonly path: string
   readonly before: string
   readonly after: string
+  /** The names of the fields in the path. */
+  readonly fields?: ReadonlyArray<string>
+  /** Whether the reader has declared that it has removed this field. */
+  readonly isDeclared?: boolean
+  /** A field that is skipped, and the struct of the reader that lacks it. */
+  readonly skipped?: { readonly field: Field<Described>; readonly reader: Struct<Described> }
 }
 
 export class Relation {
@@ -31,6 +37,8 @@ export class Relation {
   readonly uses: Array<readonly [at: string, relation: Relation, isInEach: boolean]> = []
   /** Whether the bytes stay the same, apart from those of the parts. If so, the reader's codec alone is sufficient. */
   isDirect = true
+  /** The names in the reader of the fields of a struct, by their written names. */
+  names: ReadonlyMap<string, string> | undefined = undefined
   private own = false
   private through: Relation | undefined
 
@@ -95,17 +103,18 @@ export const findingsOf = (root: Relation, onlyInEach = false): ReadonlyArray<Fi
   const open = new Set<Relation>()
   const recursive = new Set<Relation>()
   const quiet = new Set<Relation>()
-  const visit = (relation: Relation, path: string): void => {
+  const visit = (relation: Relation, path: string, fields: ReadonlyArray<string>): void => {
     if (open.has(relation)) recursive.add(relation)
     if (recursive.has(relation) || quiet.has(relation) || found.length >= mostFindings) return
     const before = found.length
     open.add(relation)
-    for (const finding of relation.findings) found.push({ ...finding, path: join(path, finding.path) })
-    for (const [at, used, isInEach] of relation.uses) if (isInEach || !onlyInEach) visit(used, join(path, at))
+    const into = (at: string) => relation.names?.has(at) === true ? [...fields, relation.names.get(at)!] : fields
+    for (const one of relation.findings) found.push({ ...one, path: join(path, one.path), fields: into(one.path) })
+    for (const [at, used, isInEach] of relation.uses) if (isInEach || !onlyInEach) visit(used, join(path, at), into(at))
     open.delete(relation)
     if (found.length === before) quiet.add(relation)
   }
-  visit(root, "")
+  visit(root, "", [])
   return found
 }
 
@@ -143,4 +152,6 @@ export interface Terms {
   readonly lossless?: Defaults | undefined
   /** Whether only the findings are needed, and no value will be read. */
   readonly isDry?: boolean | undefined
+  /** Gets each field whose value is skipped, unless the reader has declared its removal. */
+  readonly onLoss?: ((field: Field<Described>) => void) | undefined
 }

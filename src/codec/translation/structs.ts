@@ -42,6 +42,10 @@ export const relateStruct = (
   }
   const positions = placesOf(from, to)
   if (typeof positions === "string") return out.refuse("one field", "matched by the names of two", positions)
+  out.names = new Map([
+    ...to.fields.map(({ name }) => [name, name] as const),
+    ...from.fields.map(({ name }, i) => [name, to.fields[positions[i]!]?.name ?? name] as const)
+  ])
   const moves = from.fields.map((field, i) => moveOf(out, field, positions[i]!, from, to, go, terms))
   const fillings = to.fields.map((field, i) =>
     fillingOf(out, field, from.fields[positions.indexOf(i)], from, to, terms)
@@ -114,10 +118,33 @@ const placesOf = (from: Struct<Described>, to: Struct<Described>): ReadonlyArray
     const byAlias = to.fields.findIndex((other) => (other.alias ?? other.name) === alias)
     const at = Math.max(byName, byAlias)
     if (at >= 0 && (positions.includes(at) || (byName !== byAlias && Math.min(byName, byAlias) >= 0))) return name
-    positions.push(at)
+    positions.push(isCarried(to, at) && isRemoved(from, to, name) ? skipped : at)
   }
+  from.fields.forEach(({ name }, i) => {
+    if (positions[i]! >= 0 && !isCarried(to, positions[i]!)) return
+    const at = to.fields.findIndex((other, j) => !positions.includes(j) && isRenamed(from, to, name, other.name))
+    if (at >= 0) positions[i] = at
+  })
   return positions
 }
+
+const isCarried = ({ carried = 0, fields }: Struct<Described>, at: number): boolean => at >= fields.length - carried
+
+/** Returns the names that a field has had, by what either release declares. */
+const namesOf = (from: Struct<Described>, to: Struct<Described>, name: string): ReadonlySet<string> => {
+  const pairs = [...from.edits?.renamed ?? [], ...to.edits?.renamed ?? []]
+  const names = new Set([name])
+  for (const known of names) for (const pair of pairs) if (pair.includes(known)) pair.forEach((one) => names.add(one))
+  return names
+}
+
+const isRenamed = (from: Struct<Described>, to: Struct<Described>, written: string, read: string): boolean =>
+  written !== read && namesOf(from, to, written).has(read)
+
+/** A removal names a field under the reader's name for it. */
+const isRemoved = (from: Struct<Described>, { edits }: Struct<Described>, name: string): boolean =>
+  edits !== undefined && (edits.removed.has(name) || edits.removed.has(edits.renamed.get(name) ?? name) ||
+    [...from.edits?.renamed ?? []].some(([former, present]) => present === name && edits.removed.has(former)))
 
 const fieldOf = (struct: Struct<Described>, name: string): Field<Described> =>
   struct.fields.find((field) => field.name === name)!
@@ -138,13 +165,22 @@ const moveOf = (
   const { name, of, optional } = field
   if (at < 0) {
     if (to.entries !== undefined) return { run: toEntry(out, field, to.entries, go), to: entry, blank: -1 }
-    out.note("skipped", say(of), "nothing", name)
+    const isDeclared = isRemoved(from, to, name)
+    const finding = { change: "skipped", before: say(of), after: "nothing", path: name, isDeclared } as const
+    out.findings.push({ ...finding, skipped: { field, reader: to } })
     const skip = out.use(name, go(of, of), !optional)
-    return {
-      run: terms.lossless === undefined ? skip : skipNothing(field, from, skip, terms.lossless),
-      to: skipped,
-      blank: -1
+    const { lossless, onLoss } = terms
+    const refuse = (): never => {
+      throw new Refusal(say(of), "nothing", name)
     }
+    const run = isDeclared
+      ? skip
+      : lossless !== undefined
+      ? skipNothing(field, fillOf(from, field, lossless), skip, refuse)
+      : onLoss === undefined
+      ? skip
+      : skipNothing(field, undefined, skip, () => onLoss(field))
+    return { run, to: skipped, blank: -1 }
   }
   const type = follow(of)
   const target = to.fields[at]!
@@ -171,20 +207,23 @@ const defaultTest = (field: Field<Described>, struct: Struct<Described>, go: Rel
   return (reader: Reader): boolean => areSame(bytesOf((writer) => copy.run(reader, writer)), fill())
 }
 
-/** Skips only values without information: the default, `undefined`, or the only possible value. */
-const skipNothing = (field: Field<Described>, struct: Struct<Described>, skip: Run, defaults: Defaults): Run => {
-  const { name, of } = field
+/** Skips only values without information: the default, `undefined`, or the only possible value. It reports others. */
+const skipNothing = (
+  { of }: Field<Described>,
+  fill: (() => Uint8Array) | undefined,
+  skip: Run,
+  onValue: () => void
+): Run => {
   if (bare(of).base.shape.kind === "constant") return skip
   const type = follow(of).shape
   const blank = type.kind === "union" ? type.members.findIndex(isUndefined) : -1
-  const fill = fillOf(struct, field, defaults)
   return (reader, writer) => {
     const start = reader.offset
     if (blank >= 0 && reader.varint() === blank) return
     reader.offset = start
     const bytes = bytesOf((scratch) => skip(reader, scratch))
     if (fill && areSame(bytes, fill())) return writer.raw(bytes)
-    throw new Refusal(say(of), "nothing", name)
+    onValue()
   }
 }
 

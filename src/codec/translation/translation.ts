@@ -299,8 +299,10 @@ const isMerged = (member: Described, r: Described, { members, tags }: Choices): 
   })
 }
 
-const isIn = ({ fields }: Struct<Described>) => ({ name, alias = name }: Field<Described>): boolean =>
-  fields.some((field) => field.name === name || (field.alias ?? field.name) === alias)
+const isIn = ({ edits, fields }: Struct<Described>) => ({ name, alias = name }: Field<Described>): boolean =>
+  fields.some((field) =>
+    field.name === (edits?.renamed.get(name) ?? name) || field.name === name || (field.alias ?? field.name) === alias
+  )
 
 const unknownMember: Run = (reader) => reader.fail("an unknown member of a union")
 

@@ -1,0 +1,159 @@
+/**
+ * The fields that a release says it has removed or renamed. A path has the names of fields, with dots between them. Lists,
+ * records, options and unions add nothing to it. All names but the last are those that the fields have now.
+ */
+import { type Described, type Shape, type Struct, withParts } from "../description/shape.js"
+import { bare } from "../description/typeNames.js"
+import { differenceOf } from "./differences.js"
+import type { Finding } from "./relation.js"
+
+export interface Edits {
+  readonly removed?: ReadonlyArray<string> | undefined
+  /** The present name of each field, by its former path. */
+  readonly renamed?: Readonly<Record<string, string>> | undefined
+}
+
+/** Returns the names of the fields in a path. It also accepts the path of a finding, such as `lines[](Gift).note`. */
+export const namesIn = (path: string): ReadonlyArray<string> =>
+  path.replaceAll(/\[[^\]]*\]|\([^)]*\)/g, "").split(".").filter((name) => name !== "")
+
+/** The edits of one struct, and those of the structs in its fields. */
+class Level {
+  readonly removed = new Set<string>()
+  readonly renamed = new Map<string, string>()
+  readonly below = new Map<string, Level>()
+
+  /** Returns the level of a path's struct, and its last name. */
+  at(path: string): readonly [Level, string] {
+    const names = namesIn(path)
+    const descend = (level: Level, name: string) =>
+      level.below.get(name) ?? level.below.set(name, new Level()).get(name)!
+    return [names.slice(0, -1).reduce(descend, this), names.at(-1) ?? ""]
+  }
+
+  /** Follows a field that was renamed several times. */
+  presentName(former: string): string {
+    let name = former
+    for (let left = this.renamed.size; left > 0 && this.renamed.has(name); left--) name = this.renamed.get(name)!
+    return name
+  }
+}
+
+const levelsOf = ({ removed = [], renamed = {} }: Edits): Level => {
+  const root = new Level()
+  for (const [level, name] of removed.map((path) => root.at(path))) level.removed.add(name)
+  for (const [path, present] of Object.entries(renamed)) {
+    const [level, name] = root.at(path)
+    level.renamed.set(name, namesIn(present).at(-1) ?? "")
+  }
+  return root
+}
+
+const isEmpty = ({ removed = [], renamed = {} }: Edits): boolean => removed.length + Object.keys(renamed).length === 0
+
+const signatureOf = ({ fields }: Struct<Described>): string => fields.map(({ name }) => name).join()
+
+/** Returns the same graph, whose structs have their `edits`. A struct that contains itself has them at each depth. */
+export const withEdits = (root: Described, edits: Edits = {}): Described => {
+  const none = new Level()
+  const known = new Map<Level, Map<Described, Described>>()
+  const go = (node: Described, given: Level, above: ReadonlyMap<string, Level>): Described => {
+    const { shape } = node
+    const level = given === none && shape.kind === "struct" ? above.get(signatureOf(shape)) ?? none : given
+    if (level === none && above.size === 0) return node
+    const copies = known.get(level) ?? known.set(level, new Map()).get(level)!
+    if (copies.has(node)) return copies.get(node)!
+    const copy = { ...node }
+    copies.set(node, copy)
+    const next = shape.kind === "struct"
+      ? structOf(shape, level, above)
+      : withParts(shape, (part) => go(part, level, above))
+    return Object.assign(copy, { shape: next })
+  }
+  const structOf = (shape: Struct<Described>, level: Level, above: ReadonlyMap<string, Level>): Shape<Described> => {
+    const { entries, fields } = shape
+    const { below, removed } = level
+    const renamed = new Map(Array.from(level.renamed.keys(), (name) => [name, level.presentName(name)]))
+    const inner = level === none || fields.length === 0 ? above : new Map([...above, [signatureOf(shape), level]])
+    return {
+      ...shape,
+      fields: fields.map((field) => ({ ...field, of: go(field.of, below.get(field.name) ?? none, inner) })),
+      ...(entries && { entries: { ...entries, value: go(entries.value, level, above) } }),
+      edits: { removed, renamed }
+    }
+  }
+  return isEmpty(edits) ? root : go(root, levelsOf(edits), new Map())
+}
+
+/** Returns the structs that a node has without passing a field. */
+const structsIn = (nodes: ReadonlyArray<Described>): ReadonlyArray<Struct<Described>> => {
+  const found = new Set(nodes.map((node) => bare(node).base))
+  for (const { shape } of found) {
+    if (shape.kind !== "struct") withParts(shape, (part) => (found.add(bare(part).base), part))
+    else if (shape.entries !== undefined) found.add(bare(shape.entries.value).base)
+  }
+  return [...found].flatMap(({ shape }) => shape.kind === "struct" && shape.fields.length > 0 ? [shape] : [])
+}
+
+/** Returns why a Schema cannot have these edits, or undefined. */
+export const checkEdits = (root: Described, edits: Edits): string | undefined => {
+  const { removed = [], renamed = {} } = edits
+  const isPath = (path: unknown) => typeof path === "string" && namesIn(path).length > 0
+  if (!Array.isArray(removed) || !removed.every(isPath)) return "`removed` must be an array of the names of fields"
+  if (typeof renamed !== "object" || Array.isArray(renamed) || !Object.entries(renamed ?? [0]).flat().every(isPath)) {
+    return "`renamed` must give the present name for each former one, as in { credit: \"balance\" }"
+  }
+  const check = (nodes: ReadonlyArray<Described>, level: Level, at: string): string | undefined => {
+    const structs = structsIn(nodes)
+    const fieldsOf = (name: string) => structs.flatMap(({ fields }) => fields.filter((field) => field.name === name))
+    for (const former of level.renamed.keys()) {
+      const present = level.presentName(former)
+      if (fieldsOf(present).length === 0 && !level.removed.has(present)) {
+        return `\`renamed\` says that ${at}${former} is now ${present}, and the Schema has no such field`
+      }
+    }
+    for (const name of [...level.removed, ...level.renamed.keys()]) {
+      if (structs.length > 0 && fieldsOf(name).length === structs.length) {
+        return `${at}${name} is declared as ${level.removed.has(name) ? "removed" : "renamed"}, and the Schema has it`
+      }
+    }
+    for (const [name, inner] of level.below) {
+      const parts = fieldsOf(name).map(({ of }) => of)
+      const problem = parts.length === 0
+        ? `a path in \`removed\` or \`renamed\` begins with ${at}${name}, and the Schema has no such field`
+        : check(parts, inner, `${at}${name}.`)
+      if (problem !== undefined) return problem
+    }
+    return undefined
+  }
+  return check([root], levelsOf(edits), "")
+}
+
+/** Whether a field has vanished, and the reader has not said why. */
+export const isUndeclared = ({ change, isDeclared }: Finding): boolean => change === "skipped" && isDeclared !== true
+
+/**
+ * Describes a finding, and says what to write. No advice destroys a value: a new field beside a vanished one may be its
+ * new name. `prefix` precedes the paths in a declaration.
+ */
+export const adviceOn = (finding: Finding, all: ReadonlyArray<Finding>, prefix = ""): string => {
+  const isNew = ({ before }: Finding) => before === "nothing"
+  const namesOf = ({ fields }: Finding) => fields ?? []
+  const isSibling = (other: Finding) => namesOf(other).slice(0, -1).join() === namesOf(finding).slice(0, -1).join()
+  const pathOf = (one: Finding) => JSON.stringify(prefix + namesOf(one).join("."))
+  const renaming = (former: Finding, present: Finding) =>
+    `\`renamed: { ${pathOf(former)}: ${JSON.stringify(namesOf(present).at(-1))} }\``
+  const likest = (others: ReadonlyArray<Finding>) =>
+    others.find(({ after, before }) => after === finding.before || before === finding.after) ?? others[0]
+  if (isUndeclared(finding)) {
+    const present = likest(all.filter((other) => isNew(other) && isSibling(other)))
+    const rename = present === undefined ? "" : `If it is now ${present.path}, write ${renaming(finding, present)}. `
+    return `${finding.path} is not in the Schema, and is not declared as removed or renamed. ${rename}` +
+      `To delete its values for good, write \`removed: [${pathOf(finding)}]\`.`
+  }
+  const former = likest(all.filter((other) => isUndeclared(other) && isSibling(other)))
+  return finding.change === "refused" && isNew(finding) && former !== undefined
+    ? `${finding.path} is new and required, and ${former.path} has vanished. If that is its former name, write ` +
+      `${renaming(former, finding)}. Otherwise make it optional, or give it a default.`
+    : differenceOf(finding).message
+}
