@@ -103,6 +103,18 @@ story(
   }
 )
 
+story("nor those that follow while further sessions are forgotten", function*({ caller, cluster, host }) {
+  const a = yield* host("a", [Shop], { sessionLifetime: 2_000 })
+  const [wrong, right] = yield* Effect.forEach(["wrong", "right"], (name) => caller(name, [Shop]))
+  yield* Effect.all([wrong.skew({ offsetMillis: day }), wrong.restart()])
+  yield* Effect.all([forAll(wrong, (id) => call(Shop, id, "pass")), wrong.stop])
+  for (const pause of [3_000, 8_000, 3_500, 4_000]) {
+    yield* Effect.all([Effect.sleep(pause), cluster.cut(right, a), Effect.fork(Effect.delay(cluster.heal, 900))])
+    yield* forAll(right, (id) => call(Shop, id, "note right"))
+  }
+  yield* expectNotes(right, ["right", "right", "right", "right"])
+})
+
 story("a repeated reminder that a late clock has pulled back returns to its time", function*({ host }) {
   const a = yield* host("a", [Shop], { lostAfter: 10_000 })
   const times = Effect.map(a.run(all(DurableActors.reminders)), (found) => found.map(({ due }) => due.getTime()).sort())

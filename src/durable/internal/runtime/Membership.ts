@@ -7,7 +7,7 @@
  * Safety does not depend on this row: each partition has its own mark, which such a host cannot load.
  */
 import type { View, Write } from "../../../protocols/durable-actors/Rows.js"
-import { nodeOf, type State, type Stored } from "../../../protocols/durable-actors/Types.js"
+import { nodeOf, type Owned, type State, type Stored } from "../../../protocols/durable-actors/Types.js"
 import { stored } from "../rows/records.js"
 import type { Tasks } from "./Tasks.js"
 import type { Heartbeat, TimeOfDay } from "./TimeOfDay.js"
@@ -28,6 +28,13 @@ const counter = (key: string, value: number): Write<V> => ({
   value: stored.encode({ _tag: "Counter", value })
 })
 
+/** Returns the last stamp that an owner refuses, or may refuse after its next sweep. Callers must know it before that. */
+const soonForgotten = ({ forgotten, sessions }: Owned<V>): number => {
+  let latest = forgotten
+  for (const [, { isIdle, latestSentAt }] of sessions) if (isIdle) latest = Math.max(latest, latestSentAt)
+  return latest
+}
+
 export class Membership {
   /** Whether the store has the row `#format`, or a partition with the mark. */
   isUpgraded = false
@@ -38,15 +45,19 @@ export class Membership {
   private upgradeAt = Infinity
   /** The rows of the hosts of 0.3.0 in an upgraded store. */
   private outdated: ReadonlyArray<string> = []
-  /** Owners refuse retries that were sent up to this time, which a clock that was ahead has put into the future. */
-  private forgotten = 0
+  /** The time of day at which it catches up with the stamps of calls. */
+  private caughtUpAt = 0
   private lastBeat = 0
 
   constructor(private readonly tasks: Tasks, private readonly time: TimeOfDay, private readonly node: string) {}
 
-  /** Returns the `sentAt` of a new call. */
+  /**
+   * Returns the `sentAt` of a new call. An owner refuses retries up to the last stamp of a session that it has forgotten,
+   * which a wrong clock may have put into the future. All nodes then continue from there at half the speed of time.
+   */
   stamp(): number {
-    return Math.max(this.time.now(), this.forgotten + 1)
+    const now = this.time.now()
+    return Math.max(1, now, Math.floor((now + this.caughtUpAt) / 2))
   }
 
   readonly encode = (value: Stored<V>): V => {
@@ -62,8 +73,8 @@ export class Membership {
     if (!this.hasFormatRow && (this.isUpgraded || this.tasks.now() >= this.upgradeAt)) {
       writes.push(counter("#format", 2))
     }
-    const forgotten = owned.reduce((most, one) => Math.max(most, one?.forgotten ?? 0), 0)
-    if (forgotten > this.stamp()) writes.push(counter("#forgotten", forgotten))
+    const latest = owned.reduce((most, one) => Math.max(most, one === undefined ? 0 : soonForgotten(one)), 0)
+    if (latest > this.stamp()) writes.push(counter("#caughtUp", 2 * (latest + 1) - this.time.now()))
     return writes
   }
 
@@ -75,7 +86,7 @@ export class Membership {
     for (const [key, value] of view.members) {
       const row = stored.decode(value)
       if (row._tag === "Counter" && key === "#format") this.isUpgraded = this.hasFormatRow = true
-      else if (row._tag === "Counter" && key === "#forgotten") this.forgotten = row.value
+      else if (row._tag === "Counter" && key === "#caughtUp") this.caughtUpAt = row.value
       else if (row._tag !== "Member" || nodeOf(row.id) === this.node) continue
       else if (isLater(row.id)) heartbeats.push({ node: nodeOf(row.id), time: row.beat })
       else earlier.set(key, nodeOf(row.id))
