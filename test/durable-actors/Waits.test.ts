@@ -97,3 +97,14 @@ story("a job that finds no place is logged", function*({ host, logged }) {
   yield* Effect.zipRight(a.run(Effect.replicateEffect(call(Slow, "x", "run"), 2)), Effect.sleep(7_000))
   expect(logged(/the wait of the jobs Work of Slow for a place/)).toHaveLength(1)
 })
+
+story("a call behind a slow send does not keep a slow node busy", function*({ host }) {
+  const Shop = puppet("Shop", {
+    slow: () => Effect.as(Effect.sleep("1 hour"), "slow"),
+    send: (self) => self.send(Shop, "y", message("slow")),
+    ask: () => Effect.orDie(call(Shop, "y", "note asked"))
+  })
+  const a = yield* host("a", [Shop], { lostAfter: "1 hour", timeout: "2 hours" })
+  yield* a.run(call(Shop, "x", "send"))
+  expect(yield* a.run(call(Shop, "x", "ask"))).toBe("asked")
+}, { maxTurns: 20_000 })

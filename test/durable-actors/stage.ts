@@ -117,5 +117,5 @@ export const keysOf = (store, table) =>
   )
 
 /** Runs a generator with a stage. `crashes` allows handlers to die, and further options are those of the store. */
-export const story = (name, body, { seeds = 1, ...options } = {}) =>
-  it.sim(name, { seeds }, Effect.flatMap(stage(options), (given) => Effect.gen(() => body(given))))
+export const story = (name, body, { maxTurns, seeds = 1, ...options } = {}) =>
+  it.sim(name, { seeds, maxTurns }, Effect.flatMap(stage(options), (given) => Effect.gen(() => body(given))))

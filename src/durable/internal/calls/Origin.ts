@@ -214,11 +214,11 @@ export class Origin {
     })
   }
 
-  /** Waits until a committed send has been handled. It looks at growing intervals. */
+  /** Waits until a committed send has been handled. It looks at growing intervals, up to twice in a tick of the node. */
   private delivery(behind: Behind, millis: number): Effect.Effect<void, Refused> {
     const { blocked, callee, deadline, sequence } = behind
     const { epoch } = this
-    const { driver, tasks } = epoch.env
+    const { driver, tasks, ticker } = epoch.env
     if (epoch.owned === undefined) return Effect.fail(hasMoved())
     if (laneOf(driver.state, sessionOf(epoch.partition), callee.partition)?.calls.has(String(sequence)) !== true) {
       return Effect.void
@@ -230,7 +230,8 @@ export class Origin {
       return Effect.fail(new Refused({ reason: "Deadlock", detail }))
     }
     if (tasks.now() < deadline) {
-      return Effect.flatMap(Durations.sleep(millis), () => this.delivery(behind, Math.min(2 * millis, 50)))
+      const next = Math.min(2 * millis, Math.max(50, ticker.interval / 2))
+      return Effect.flatMap(Durations.sleep(millis), () => this.delivery(behind, next))
     }
     const detail = "an earlier send of the calling actor to this one has not been handled before the deadline"
     return Effect.fail(new Refused({ reason: "Unreachable", detail }))
