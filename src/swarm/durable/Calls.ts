@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as DurableActor from "../../durable/DurableActor.js"
 import type { DurableActors } from "../../durable/DurableActors.js"
-import type { Call, History } from "./History.js"
+import type { Call, Execution, History } from "./History.js"
 import { Execute, Forward, Read, type Types } from "./messages.js"
 import { type Cell, describe, nameOf, type Operation } from "./Script.js"
 import type { Stage } from "./Setting.js"
@@ -144,7 +144,9 @@ export class Calls {
 
   private isExplained({ key, operation, startedAt, timeout }: Call, reason: string, message: string): boolean {
     const { history, stage: { now, setting: { options: { stepTimeout = Infinity } } } } = this
-    const failed = history.executionsOf(operation).filter(({ hasFailed }) => hasFailed)
+    const executions = history.executionsOf(operation)
+    const failed = executions.filter(({ hasFailed }) => hasFailed)
+    const hasTimedOut = (one: Execution) => !one.hasEnded && now() - one.startedAt >= stepTimeout - clockLead
     switch (reason) {
       case "StepFailed":
         return failed.some((execution) => execution.startedAt >= startedAt) ||
@@ -152,7 +154,8 @@ export class Calls {
       case "Deadline":
         return now() - startedAt >= timeout - clockLead
       case "KeyReused":
-        return failed.length > 0 || history.calls.some((other) => other.key === key && other.operation !== operation)
+        return failed.length > 0 || (message.includes("dead letter") && executions.some(hasTimedOut)) ||
+          history.calls.some((other) => other.key === key && other.operation !== operation)
       default:
         return reason !== "TooLarge" && reason !== "Unsupported" && reason !== "Deadlock"
     }
