@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import { DurableActors } from "../../../durable/DurableActors.js"
 import { ownedTables } from "../../../protocols/durable-actors/Rows.js"
-import { isAskOfJob, isDeletion } from "../Script.js"
+import { isAskOfJob, isDeletion, type Operation } from "../Script.js"
 import type { Stage } from "../Setting.js"
 import type { SharedStore } from "../SharedStore.js"
 import type { Chains } from "./Chains.js"
@@ -31,7 +31,11 @@ export const excess = (
   const lasting = isLong
     ? []
     : chains.history.calls.filter(({ operation }) => keyLifetime > 60 * tempo || isAskOfJob(operation))
-  const keys = new Set(lasting.flatMap(({ key }) => key ?? [])).size
+  // a call whose key has expired may run again, and then starts another job, whose call has another key
+  const copiesOf = (operation: Operation) =>
+    isAskOfJob(operation) ? Math.max(1, chains.of(operation.parent!).length) : 1 // it has a parent
+  const copies = new Map(lasting.flatMap(({ key, operation }) => key === undefined ? [] : [[key, copiesOf(operation)]]))
+  const keys = [...copies.values()].reduce((sum, count) => sum + count, 0)
   const needed: Allowance = {
     actors: cells.filter(([cell, chain]) => chain.length > 0 || cell.type === "Sentinel").length + 4,
     counters: partitions * (2 * partitions + 4),
