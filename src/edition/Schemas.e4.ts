@@ -40,3 +40,5 @@ export const fromText = <A, R>(
   }))
 
 export const hasInvalidDates: boolean = false
+
+export const edition: 3 | 4 = 4

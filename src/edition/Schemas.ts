@@ -44,3 +44,6 @@ export const fromText = <A, R>(
 
 /** Whether a Schema of dates can accept `Invalid Date`. */
 export const hasInvalidDates: boolean = true
+
+/** The major version of Effect. */
+export const edition: 3 | 4 = 3

@@ -27,7 +27,7 @@ export const relateRefined = (out: Relation, w: Described, r: Described, go: Rel
 }
 
 /** The filters that refuse only `Invalid Date`. */
-const validDate: ReadonlyArray<Rule> = ["Date", "ValidDateFromSelf", "validDate"].map((name) => ({ name }))
+export const validDate: ReadonlyArray<Rule> = ["Date", "ValidDateFromSelf", "validDate"].map((name) => ({ name }))
 
 /** Where no Schema has invalid dates, a stored one is an exception, which the codec reports when it reads it. */
 const isAssumed = (rule: Rule, { shape }: Described): boolean =>
