@@ -20,7 +20,8 @@ import * as Data from "effect/Data"
 import * as Either from "effect/Either"
 import type * as Schema from "effect/Schema"
 import * as composition from "../codec/description/composition.js"
-import * as description from "../codec/description/description.js"
+import type * as description from "../codec/description/description.js"
+import { describeEdited, editedSideOf, readEdited } from "../codec/translation/declared.js"
 import { type Difference, differenceOf, isUnsafe, refusalOf } from "../codec/translation/differences.js"
 import { type Finding, findingsOf, has, pathOf, Refusal, some } from "../codec/translation/relation.js"
 import { codecErrorOf, isSameSide, relateSides, runOf, translatedBy } from "../codec/translation/sides.js"
@@ -115,7 +116,7 @@ export class InvalidDescription extends Data.TaggedError("InvalidDescription")<{
  * @since 0.2.0
  * @category constructors
  */
-export const describe = <A, I>(shape: Shape<A, I>): Description => description.describeSide(derive(shape))
+export const describe = <A, I>(shape: Shape<A, I>): Description => describeEdited(derive(shape))
 
 /**
  * Whether a codec has a description: it or one of its parts was derived from a Schema, or has a `format`.
@@ -304,11 +305,11 @@ const derive = <A, I>(shape: Shape<A, I>): composition.Side => {
     throw new InvalidDescription({ reason: "expected a Schema or a codec; the class of a message has its `schema`" })
   }
   const codec: Codec<A> = "ast" in shape ? fromSchema(shape) : shape
-  if (isDescribed(codec)) return composition.sideOf(codec)
+  if (isDescribed(codec)) return editedSideOf(codec)
   throw new InvalidDescription({ reason: "a codec written by hand needs a format, which names its layout and version" })
 }
 
 const sideOf = <A, I>(side: Shape<A, I> | Description | string): composition.Side =>
   typeof side !== "string" && ("ast" in side || "encode" in side)
     ? derive(side)
-    : Either.getOrThrowWith(description.readSide(side), (reason) => new InvalidDescription({ reason }))
+    : Either.getOrThrowWith(readEdited(side), (reason) => new InvalidDescription({ reason }))

@@ -164,7 +164,8 @@ const mayHave = (narrow: Described, own: Described, siblings: ReadonlyArray<Desc
   const hasTags = (member: Described) =>
     [...tagsOf(narrow)].every(([name, tag]) => (tagsOf(member).get(name) ?? tag) === tag)
   const hasFields = ({ shape }: Described) =>
-    shape.kind === "struct" && from.fields.every((field) => field.optional || counterpartOf(field, shape) !== undefined)
+    shape.kind === "struct" &&
+    from.fields.every((field) => field.optional || counterpartOf(field, from, shape) !== undefined)
   // a missing field was removed, unless another member continues the narrow one
   return hasTags(own) &&
     (hasFields(own) || to.entries !== undefined || !siblings.some((other) => hasTags(other) && hasFields(other)))
@@ -260,14 +261,19 @@ const ofTuples = (narrow: Tuple<Described>, own: Tuple<Described>, go: Go): Body
 
 type Field = Struct<Described>["fields"][number]
 
-const counterpartOf = ({ name, alias = name }: Field, { fields }: Struct<Described>): Field | undefined =>
-  fields.find((field) => field.name === name) ?? fields.find((field) => (field.alias ?? field.name) === alias)
+const counterpartOf = (
+  { name, alias = name }: Field,
+  narrow: Struct<Described>,
+  { edits, fields }: Struct<Described>
+): Field | undefined =>
+  fields.find((field) => field.name === name) ?? fields.find((field) => (field.alias ?? field.name) === alias) ??
+    fields.find((field) => edits?.renamed.get(name) === field.name || narrow.edits?.renamed.get(field.name) === name)
 
 const absent: Described = { shape: constantOf(undefined) }
 
 const ofStructs = (narrow: Struct<Described>, own: Struct<Described>, go: Go): Body => {
   const fields = narrow.fields.flatMap((field) => {
-    const other = counterpartOf(field, own) ??
+    const other = counterpartOf(field, narrow, own) ??
       (own.entries && { name: field.name, optional: true, of: own.entries.value })
     if (other === undefined) return []
     const isNeeded = other.optional === true && field.optional !== true &&
@@ -301,7 +307,7 @@ const ofStructs = (narrow: Struct<Described>, own: Struct<Described>, go: Go): B
 }
 
 /** The test of a filter, as far as its description gives it. That of a pattern lacks its flags. */
-const keyTestOf = (rule: Rule): ((key: string) => boolean) | undefined => {
+export const keyTestOf = (rule: Rule): ((key: string) => boolean) | undefined => {
   if ("limits" in rule) {
     const { maxLength = Infinity, minLength = 0 } = rule.limits
     return ({ length }) => minLength <= length && length <= maxLength
