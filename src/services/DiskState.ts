@@ -43,7 +43,13 @@ import type * as Scope from "effect/Scope"
 import type { Definition } from "./internal/replica/disk/engine.js"
 import type { Held } from "./internal/replica/disk/host.js"
 import { diskMachine } from "./internal/replica/disk/machine.js"
-import { Consensus, type ConsensusService, type Replica, type StartError } from "./ReplicatedStateMachine.js"
+import {
+  Consensus,
+  type ConsensusService,
+  type Machine,
+  type Replica,
+  type StartError
+} from "./ReplicatedStateMachine.js"
 
 export type { Definition, Engine, OpenState } from "./internal/replica/disk/engine.js"
 
@@ -54,6 +60,12 @@ export type { Definition, Engine, OpenState } from "./internal/replica/disk/engi
  * @category models
  */
 export interface TagClass<Self, Name extends string, T, C, R> extends Context.TagClass<Self, Name, Replica<T, C, R>> {
+  /**
+   * The machine, for `MachineChange`. Only `layer` and `replicate` start it.
+   *
+   * @since 0.4.0
+   */
+  readonly machine: Machine<unknown, C, R>
   /** Starts the replica of this node, on Raft or Multi-Paxos. */
   readonly layer: Layer.Layer<Self, StartError, Consensus>
 }
@@ -91,7 +103,9 @@ export const Tag =
   ): TagClass<Self, Name, T, C, R> => {
     const tag = Context.Tag(name)<Self, Replica<T, C, R>>()
     const layer = Layer.scoped(tag, Effect.flatMap(Consensus, (consensus) => replicate(consensus, name, definition)))
-    return Object.assign(tag, { layer })
+    // a definition that is refused fails its layer, and not the import of its module
+    const machine = { get: () => diskMachine(name, definition) }
+    return Object.defineProperty(Object.assign(tag, { layer }), "machine", machine) as TagClass<Self, Name, T, C, R>
   }
 
 /**

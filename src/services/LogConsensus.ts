@@ -41,6 +41,7 @@ import { replicate } from "./internal/replica/replica.js"
 import { SchemaReader } from "./internal/replica/upgrade/schemaReader.js"
 import { Entries } from "./internal/shared-log/entries.js"
 import { importInto } from "./internal/shared-log/import.js"
+import { logShelf, savingAfter } from "./internal/shared-log/keptStates.js"
 import { keepCampaigning } from "./internal/shared-log/leadership.js"
 import type { Contact } from "./internal/shared-log/link.js"
 import { logNetwork } from "./internal/shared-log/network.js"
@@ -165,7 +166,13 @@ const start = <S, C, R>(
   Effect.gen(function*() {
     const written = new SchemaReader(machine)
     const contact: Contact = { problem: undefined, members: () => [settings.node] }
-    const { entries, logs } = yield* open(yield* SharedLog, settings, machine, written)
+    const service = yield* SharedLog
+    const { entries, logs } = yield* open(service, settings, machine, written)
+    const shelf = logShelf(
+      service.engine,
+      Effect.suspend(() => service.open(nameOf(settings.cluster, machine.name, "kept")))
+    )
+    const commands = savingAfter(logs.commands, written.kept.save(shelf))
     const appendBytes = logs.commands.limits.appendBytes - entryOverhead
     const sizes = {
       snapshotEvery: settings.snapshotEvery,
@@ -176,9 +183,9 @@ const start = <S, C, R>(
     return yield* replicate(
       { ...settings, largestEntry: { bytes: appendBytes, option: "the largest append of the shared log" } },
       machine,
-      (capacity) => sharedLog(sizes, written, contact, capacity)
+      (capacity) => ({ ...sharedLog(sizes, written, contact, capacity), shelf })
     ).pipe(
-      Effect.provideService(Network, logNetwork(logs, entries, contact)),
+      Effect.provideService(Network, logNetwork({ ...logs, commands }, entries, contact)),
       Effect.provideService(Storage, Context.get(storage, Storage))
     )
   })
@@ -214,11 +221,18 @@ const logsOf = <S, C, R>(
             ? new LogRefused({ engine: service.engine, ...refusal })
             : Effect.void
       )
+    const warnOfReplay = (warning: string | undefined) =>
+      warning === undefined ? Effect.void : Effect.map(
+        Effect.zip(logs.commands.head, logs.commands.snapshot.load),
+        ([head, snapshot]) => {
+          if (head > (Option.getOrUndefined(snapshot)?.position ?? 0)) written.kept.warn(warning)
+        }
+      )
     const admit = {
       schemas: (texts: ReadonlyArray<string>) =>
         written.isForeignTo(texts)
           ? refuse(ofOthers(cluster, machine.name), (head, covered = 0) => head > covered)
-          : Effect.void,
+          : warnOfReplay(written.replayWarning(texts.at(-1))),
       initial: (detail: string) =>
         refuse({ reason: "Configuration", detail }, (head, covered) => head > 0 && covered === undefined)
     }

@@ -30,11 +30,24 @@
  *
  * @since 0.2.0
  */
+import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Predicate from "effect/Predicate"
+import { isSame } from "../codec/description/description.js"
+import { editionDifferences } from "../codec/description/editions.js"
+import { differenceOf } from "../codec/translation/differences.js"
+import { edition } from "../edition/Schemas.js"
 import type { Codec } from "../network/Codec.js"
 import * as SchemaChange from "../network/SchemaChange.js"
+import type { OpenError } from "../storage/StorageError.js"
+import { findingsBetween, refusalsIn, uncoveredEdits, undeclaredIn } from "./internal/replica/upgrade/edits.js"
+import { keptByReplica, type KeptState } from "./internal/replica/upgrade/KeptStates.js"
+import type { Replica } from "./ReplicatedStateMachine.js"
+import type { LogError } from "./SharedLogError.js"
 import type { Machine } from "./StateMachine.js"
+
+/** @since 0.4.0 */
+export type { KeptState } from "./internal/replica/upgrade/KeptStates.js"
 
 /**
  * Describes the values that a release of a machine reads and writes. It is plain JSON: store it with `JSON.stringify`.
@@ -50,6 +63,24 @@ export interface Description extends Readonly<Record<Part, SchemaChange.Descript
   readonly minVersion?: number
   /** The machine from which it migrates. */
   readonly from?: Description
+  /**
+   * The major version of Effect. A description without it counts as one of Effect 3.
+   *
+   * @since 0.4.0
+   */
+  readonly effect?: 3 | 4
+  /**
+   * Set for a state on disk.
+   *
+   * @since 0.4.0
+   */
+  readonly isOnDisk?: true
+  /**
+   * The states of the releases before this one, in the order of their first use.
+   *
+   * @since 0.4.0
+   */
+  readonly earlier?: ReadonlyArray<SchemaChange.Description>
 }
 
 /**
@@ -86,17 +117,25 @@ export interface Difference extends SchemaChange.Difference {
  *   started once with the old release.
  * - `Unsafe`: do not deploy. Data may exist that the new release cannot read. Declare a `migration` for them.
  *
+ * `warnings` is present if the release loses values, or if its replicas may differ depending on what `apply` does: a
+ * field has vanished without a declaration, an edit needs a new `version`, or the edition of Effect changes.
+ *
  * @since 0.2.0
  * @category models
  */
 export type Verdict =
-  | { readonly _tag: "Rolling"; readonly later: ReadonlyArray<Difference> }
-  | { readonly _tag: "Stop"; readonly differences: ReadonlyArray<Difference> }
-  | { readonly _tag: "Unsafe"; readonly differences: ReadonlyArray<Difference> }
+  | { readonly _tag: "Rolling"; readonly later: Differences; readonly warnings?: Differences }
+  | { readonly _tag: "Stop"; readonly differences: Differences; readonly warnings?: Differences }
+  | { readonly _tag: "Unsafe"; readonly differences: Differences; readonly warnings?: Differences }
+
+type Differences = ReadonlyArray<Difference>
 
 /**
  * Describes a machine. Throws `SchemaChange.InvalidDescription` if one of its codecs was written by hand and has no
  * `format`.
+ *
+ * `after` is the description of the release before this one. The result then has the states of all earlier releases, and
+ * `check` sees an edit that a node would take for going back.
  *
  * @example
  * ```ts
@@ -117,8 +156,29 @@ export type Verdict =
  * @since 0.2.0
  * @category constructors
  */
-export const describe = <S, C, R>(definition: Definition<S, C, R>): Description => {
-  const { command, migration, minVersion = 1, name, result, state, version = 1 } = "machine" in definition
+export const describe: {
+  <S, C, R>(
+    definition: Definition<S, C, R>,
+    options: { readonly after?: Description | string | undefined }
+  ): Description
+  <S, C, R>(definition: Definition<S, C, R>): Description
+} = <S, C, R>(definition: Definition<S, C, R>, options?: { readonly after?: Description | string | undefined }) => {
+  const own = { ...describeStage(definition), effect: edition }
+  if (options?.after === undefined) return own
+  const chain = chainOf(descriptionOf(options.after))
+  const earlier = isSame(chain.at(-1)!, own.state) ? chain.slice(0, -1) : chain
+  return earlier.length === 0 ? own : { ...own, earlier: earlier.slice(1 - maxStates) }
+}
+
+/** The number of Schemas that a node remembers. */
+const maxStates = 64
+
+/** The states that the data of a release have had. */
+const chainOf = ({ earlier = [], state }: Description): ReadonlyArray<SchemaChange.Description> =>
+  earlier.some((one) => isSame(one, state)) ? earlier : [...earlier, state]
+
+const describeStage = <S, C, R>(definition: Definition<S, C, R>): Description => {
+  const { command, disk, migration, minVersion = 1, name, result, state, version = 1 } = "machine" in definition
     ? definition.machine
     : definition
   return {
@@ -129,7 +189,8 @@ export const describe = <S, C, R>(definition: Definition<S, C, R>): Description 
     command: describePart(name, "command", command),
     result: describePart(name, "result", result),
     state: describePart(name, "state", state),
-    ...(migration && { from: describe(migration.from) })
+    ...(disk && { isOnDisk: true }),
+    ...(migration && { from: describeStage(migration.from) })
   }
 }
 
@@ -143,7 +204,8 @@ const describePart = <A>(name: string, part: Part, codec: Codec<A>): SchemaChang
 
 /**
  * Returns how a cluster that runs `before` can be upgraded to `after`. Each is a machine, or its description as JSON
- * text or as the parsed value. Throws `SchemaChange.InvalidDescription` for an invalid description.
+ * text or as the parsed value. Throws `SchemaChange.InvalidDescription` for an invalid description. Give it
+ * `{ algorithm: "Pbft" }` for a cluster over `Pbft`, which allows fewer edits.
  *
  * @example
  * ```ts
@@ -167,27 +229,121 @@ const describePart = <A>(name: string, part: Part, codec: Codec<A>): SchemaChang
  */
 export const check = <S, C, R, S2, C2, R2>(
   before: Definition<S, C, R> | Description | string,
-  after: Definition<S2, C2, R2> | Description | string
+  after: Definition<S2, C2, R2> | Description | string,
+  options?: { readonly algorithm?: "Pbft" | undefined }
 ): Verdict => {
   const [old, next] = [descriptionOf(before), descriptionOf(after)]
   const changes = changesOf(old, next)
-  const unsafe = [...aboutMachine(old, next), ...changes.flatMap((change) => change.unsafe)]
-  if (unsafe.length > 0) return { _tag: "Unsafe", differences: unsafe.map(withWayOut) }
+  const isSigned = options?.algorithm === "Pbft"
+  const found = warningsOf(old, next, isSigned)
+  const warned = found.length === 0 ? {} : { warnings: found }
+  const unsafe = [
+    ...aboutMachine(old, next),
+    ...isSigned
+      ? otherLayouts(old, next)
+      : [...changes.flatMap((change) => change.unsafe), ...goingBack(old, next)].map(withWayOut)
+  ]
+  if (unsafe.length > 0) return { _tag: "Unsafe", differences: unsafe, ...warned }
   const mixed = changes.flatMap((change) => change.mixed)
-  if (mixed.length > 0) return { _tag: "Stop", differences: mixed }
-  return { _tag: "Rolling", later: changes.flatMap((change) => change.later) }
+  if (mixed.length > 0) return { _tag: "Stop", differences: mixed, ...warned }
+  return { _tag: "Rolling", later: changes.flatMap((change) => change.later), ...warned }
 }
 
-const withWayOut = (one: Difference): Difference =>
-  one.part === undefined ? one : { ...one, message: `${one.message} A \`migration\` can convert it.` }
+/**
+ * Returns the states that a node has kept aside, the oldest first. A node keeps its state before it drops the values of a
+ * field that its release lacks and does not declare as `removed`. Over a shared log, all nodes have the same ones.
+ *
+ * @example
+ * ```ts
+ * import { Effect, Either, Schema } from "effect"
+ * import { Codec, MachineChange, ReplicatedStateMachine, SchemaChange } from "synod"
+ *
+ * export const lostCredits = <S, C, R>(replica: ReplicatedStateMachine.Replica<S, C, R>) =>
+ *   Effect.map(MachineChange.keptStates(replica), (all) =>
+ *     all.filter(({ fields }) => fields.includes("credit")).map(({ bytes, description }) => {
+ *       const decode = Either.getOrThrow(SchemaChange.decoder(description, Schema.Struct({ credit: Schema.Int })))
+ *       return decode(new Codec.Reader(bytes)).credit
+ *     }))
+ * ```
+ *
+ * @since 0.4.0
+ * @category effects
+ */
+export const keptStates = <S, C, R>(
+  replica: Replica<S, C, R>
+): Effect.Effect<ReadonlyArray<KeptState>, OpenError | LogError> =>
+  keptByReplica.get(replica.status) ?? Effect.die(new TypeError("expected a replica that Synod has started"))
+
+const withWayOut = (one: Difference): Difference => ({
+  ...one,
+  message: `${one.message} A \`migration\` can convert it.`
+})
+
+const inPart = (part: Part, list: ReadonlyArray<SchemaChange.Difference>): Differences =>
+  list.map((one) => ({ ...one, part, message: `${part}: ${one.message}` }))
+
+const warningsOf = (old: Description, next: Description, isSigned: boolean): Differences => {
+  const setting = { isSigned, isOnDisk: next.isOnDisk === true }
+  const unversioned = next.version > old.version ? [] : [
+    ...inPart("command", newDefaults(old, next)),
+    ...(["result", "state"] as const).flatMap((part) =>
+      inPart(part, uncoveredEdits(part, old[part], next[part], setting))
+    )
+  ]
+  const inEdition = (one: Description, part: Part) => ({ description: one[part], effect: one.effect })
+  return [
+    ...inPart("state", undeclaredIn(findingsBetween(old.state, stageFor(old, next).state))),
+    ...unversioned,
+    ...parts.flatMap((part) => inPart(part, editionDifferences(inEdition(old, part), inEdition(next, part))))
+  ]
+}
+
+const newDefaults = (old: Description, next: Description): ReadonlyArray<SchemaChange.Difference> =>
+  findingsBetween(old.command, next.command)
+    .filter(({ change, fields }) => change === "filled" && fields?.at(-1) !== "_tag")
+    .map((one) => ({
+      ...differenceOf(one),
+      message:
+        `${one.path} has a new default, which a replica of the earlier release does not see. If it changes what ` +
+        "a command does, raise `version`, and let `apply` ignore the field in the lower version."
+    }))
+
+/** A node takes a state that its data have had before the present one for going back, and then changes no field. */
+const goingBack = (old: Description, next: Description): Differences => {
+  const { state } = stageFor(old, next)
+  const [from, to] = [old.state, state].map((one) => chainOf(old).findIndex((other) => isSame(one, other)))
+  if (to! < 0 || to! >= from!) return []
+  const found = findingsBetween(old.state, state)
+  const returned = found.filter(({ change }) => change === "filled" || change === "absent")
+    .map((one) => ({ ...differenceOf(one), message: `${one.path} was removed, and its values are gone.` }))
+  return inPart(
+    "state",
+    [...undeclaredIn(found), ...returned].map((one) => ({
+      ...one,
+      message:
+        `An earlier release had this Schema, so a node takes it for going back, and refuses to start. ${one.message}`
+    }))
+  )
+}
+
+/** Signatures cover the bytes, so each part must keep its layout. */
+const otherLayouts = (old: Description, next: Description): Differences =>
+  parts.flatMap((part) => {
+    const change = SchemaChange.check(old[part], next[part])
+    if (change._tag === "Unsafe") return inPart(part, change.differences)
+    const message = "The bytes have another layout, and replicas over Pbft have signed them. Begin a new cluster."
+    return change.isSameLayout ? [] : inPart(part, [{ path: "", before: "one layout", after: "another", message }])
+  })
 
 /** The differences that matter for written data, while nodes of both releases run, and after the upgrade. */
 interface Change extends Readonly<Record<"unsafe" | "mixed" | "later", ReadonlyArray<Difference>>> {}
 
 /** With a migration, the data of `old` meet the machine that has its version. */
+const stageFor = (old: Description, next: Description): Description =>
+  next.from !== undefined && next.from.version >= old.version ? stageFor(old, next.from) : next
+
 const changesOf = (old: Description, next: Description): ReadonlyArray<Change> => {
-  let stage = next
-  while (stage.from !== undefined && stage.from.version >= old.version) stage = stage.from
+  const stage = stageFor(old, next)
   if (stage === next) return parts.map((part) => changeOf(part, old[part], next[part]))
   // calls keep the types of their own release, and none waits for its result after a stop
   const calls = (["command", "result"] as const).map((part): Change => {
@@ -204,7 +360,7 @@ const changeOf = (part: Part, old: SchemaChange.Description, next: SchemaChange.
     messageOf = (one: SchemaChange.Difference) => one.message
   ) => list.map((one): Difference => ({ ...one, part, message: `${part}: ${messageOf(one)}` }))
   if (change._tag === "Unsafe") {
-    const differences = of(change.differences)
+    const differences = of(part === "state" ? refusalsIn(findingsBetween(old, next)) : change.differences)
     // after a clean stop no command is read again
     return part === "command"
       ? { unsafe: [], mixed: differences, later: [] }
@@ -293,4 +449,6 @@ const isDescription = (json: unknown): json is Description =>
   Predicate.hasProperty(json, "name") && typeof json.name === "string" &&
   Predicate.hasProperty(json, "version") && typeof json.version === "number" &&
   parts.every((part) => Predicate.hasProperty(json, part) && Predicate.isRecord(json[part])) &&
+  (!Predicate.hasProperty(json, "earlier") ||
+    (Array.isArray(json.earlier) && json.earlier.every(Predicate.isRecord))) &&
   (!Predicate.hasProperty(json, "from") || isDescription(json.from))

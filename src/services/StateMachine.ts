@@ -6,6 +6,7 @@
 import { type Codec, fromSchema } from "../network/Codec.js"
 import type { Later, Machine, Step, Untyped } from "./internal/replica/machine.js"
 import type { Shape } from "./internal/replica/shape.js"
+import { withDeclared } from "./internal/replica/upgrade/edits.js"
 import { assertSound } from "./internal/replica/upgrade/stages.js"
 
 export type { Later, Machine } from "./internal/replica/machine.js"
@@ -85,6 +86,20 @@ export interface Definition<S, C, R, SI, CI, RI, S0 = never, C0 = never, R0 = ne
   readonly command: Shape<C, CI>
   readonly result: Shape<R, RI>
   readonly state: Shape<S, SI>
+  /**
+   * The fields that the state no longer has, such as `["credit", "lines.note"]`. Their values are deleted. A node that
+   * drops the values of any other field first keeps the earlier state aside: see `MachineChange.keptStates`.
+   *
+   * @since 0.4.0
+   */
+  readonly removed?: ReadonlyArray<string> | undefined
+  /**
+   * The present names of fields of the state, by their former paths: `{ credit: "balance", "lines.qty": "quantity" }`.
+   * They keep their values, also when a node goes back to the earlier release.
+   *
+   * @since 0.4.0
+   */
+  readonly renamed?: Readonly<Record<string, string>> | undefined
   /** The state of a new cluster. Data keep the state with which they began, so an edit does not affect them. */
   readonly initial: NoInfer<S>
   /**
@@ -142,7 +157,7 @@ export interface Definition<S, C, R, SI, CI, RI, S0 = never, C0 = never, R0 = ne
 
 /**
  * Creates a machine from its name and definition, and derives its codecs. Throws a `RangeError` if the version is not a
- * positive integer, or if a migration lacks something that it needs.
+ * positive integer, if a migration lacks something that it needs, or if `removed` or `renamed` contradicts the state.
  *
  * @example
  * ```ts
@@ -193,7 +208,7 @@ export const machine = <const S, C, const R, SI, CI, RI, S0 = never, C0 = never,
     later: migration === undefined ? later : undefined, // Synod 0.1.0 knows no versions
     command: codecOf(command),
     result: codecOf(result),
-    state: codecOf(state)
+    state: withDeclared(name, codecOf(state), definition)
   }
   assertSound(made as Untyped)
   return made

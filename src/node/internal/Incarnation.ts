@@ -113,6 +113,7 @@ export const open = <P extends Vocabulary>(
     const durable = yield* recover(options, journal.recovered)
     const refusal = options.inspect?.(durable)
     if (refusal !== undefined) return yield* refusal
+    if (options.beforeStart !== undefined) yield* options.beforeStart
     const prng = Prng.make(seed, `${options.node}/${journal.recovered.incarnation}`)
     const now = yield* Durations.makeStopwatch
     const incarnation = new Incarnation<P>(

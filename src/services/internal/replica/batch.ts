@@ -100,8 +100,19 @@ export const commandsOf = <C>(command: Pick<Codec<C>, "decode">): Decode<C> => (
   return commands
 }
 
-/** The other way forward after a refusal that concerns Schemas. */
-export const orMigration = "or declare a `migration` from the machine that has them, with a higher `version`"
+const orMigration = "or declare a `migration` from the machine that has them, with a higher `version`"
+
+/** A refusal that a declaration would end. The advice follows the ways forward that lose nothing. */
+export class Advised extends CodecError {
+  constructor({ offset, reason }: CodecError, readonly advice: string) {
+    super({ reason, offset })
+  }
+}
+
+/** The ways forward after a refusal that concerns Schemas. */
+export const waysForward = (error: CodecError): string =>
+  `start this node with the Schemas that wrote it, ${orMigration}` +
+  (error instanceof Advised && error.advice !== "" ? `. ${error.advice.replace(/\.$/, "")}` : "")
 
 /**
  * Reads something that a replica has to execute. If that fails, the replica stops permanently, because its state would
@@ -114,7 +125,7 @@ export const executable = <A>(machine: string, what: string, read: () => A): A =
     if (!(error instanceof CodecError)) throw error
     throw new NodeHalted({
       detail: `machine ${machine}: ${what} cannot be read under the Schemas of this node: ${error.reason}; ` +
-        `start this node with the Schemas that wrote it, ${orMigration}`
+        waysForward(error)
     })
   }
 }

@@ -94,6 +94,7 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
         machine.disk?.open(journal, settings.node) ?? Effect.void,
         repair?.opened() ?? Effect.void
       ], { discard: true }),
+    beforeStart: keeper.keeping.save,
     node: settings.node,
     nodes: settings.nodes,
     cluster: clusterOf(settings, machine),

@@ -6,7 +6,7 @@
  */
 import type { Log } from "../../../core/Log.js"
 import { CodecError } from "../../../network/Codec.js"
-import { type Batch, orMigration } from "./batch.js"
+import { type Batch, waysForward } from "./batch.js"
 
 type Entry = { readonly _tag: string; readonly term: number; readonly command?: Batch<unknown> }
 
@@ -22,10 +22,7 @@ export const advising = <A>(read: () => A): A => {
     return read()
   } catch (error) {
     if (!(error instanceof CodecError)) throw error
-    throw new CodecError({
-      reason: `${error.reason}; start this node with the Schemas that wrote it, ${orMigration}`,
-      offset: -1
-    })
+    throw new CodecError({ reason: `${error.reason}; ${waysForward(error)}`, offset: -1 })
   }
 }
 

@@ -54,6 +54,8 @@ import { Readiness } from "./status/Readiness.js"
 import { RemovalNotice } from "./status/removalNotice.js"
 import { StatusSource } from "./status/status.js"
 import { guarded } from "./upgrade/callGate.js"
+import { keptByReplica } from "./upgrade/KeptStates.js"
+import { keepingOf, unversionedEdits } from "./upgrade/start.js"
 import { rollbackObstacles } from "./upgrade/status.js"
 import { declaredOnly } from "./upgrade/undeclaredMembers.js"
 
@@ -110,7 +112,8 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       alarm: (text) => statusLog.alarm(text),
       now
     })
-    const keeper: SnapshotKeeper = yield* makeKeeper(machine, algorithm, capacity, host, { ...port, status, client })
+    const keeping = yield* keepingOf(algorithm, journalOf(settings, machine))
+    const keeper = yield* makeKeeper(machine, algorithm, capacity, host, { ...port, status, client, keeping })
     const liveMajority = liveMajorityOf(algorithm, host, status, now)
     const listeners = { divergence, feed, keeper, liveMajority, readiness, repair, separation, skip }
     const node = yield* Effect.provideService(
@@ -140,7 +143,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     host.runs(node, now())
     yield* repair?.started ?? machine.disk?.check(node.unsafeState()?.machine.state) ?? Effect.void
     feed.begin(node.unsafeState()?.machine.revision ?? 0)
-    yield* warnOfUnknown(settings, status().members.map((member) => member.node))
+    yield* warnOfStart(settings, machine, algorithm, status(), statusLog)
     const stop = Effect.sync(() => {
       statusSource.isStopped = true
       client.stop()
@@ -154,6 +157,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const tail = tailReader(machine, algorithm, host.state)
     const parts = { changes, client, feed, liveMajority, node, separation, status, tail }
     const replica = replicaOf(settings, algorithm, parts)
+    keptByReplica.set(replica.status, keeping.all)
     return yield* guarded(replica, machine, settings, { isSaving: keeper.isSaving, host, skip, status, now })
   })
 
@@ -196,6 +200,24 @@ const assertProvable = <S, C, R>(
   return new RecoveryFailed({ node, detail, isHalted: true })
 }
 
+const warnOfStart = <S, C, R, P extends Replicating<S, C, R>>(
+  settings: Settings,
+  machine: Machine<S, C, R>,
+  { isSelfChecking, layout }: Algorithm<P>,
+  { members, version }: Status,
+  statusLog: StatusLog
+): Effect.Effect<void> =>
+  Effect.suspend(() => {
+    for (const text of unversionedEdits(machine, layout, version, isSelfChecking === true)) statusLog.warn(text)
+    return warnOfUnknown(settings, members.map((member) => member.node))
+  })
+
+const journalOf = (settings: Settings, machine: { readonly name: string }) => ({
+  node: settings.node,
+  cluster: clusterOf(settings, machine),
+  journal: machine.name
+})
+
 /** The list of a restart may have nodes that the data do not know. */
 const warnOfUnknown = (
   { node, nodes }: Pick<Settings, "node" | "nodes">,
@@ -234,7 +256,7 @@ const condemned = (
   if (divergence?.verdict === undefined) return Effect.void
   const { node } = settings
   return Effect.catchAll(
-    condemn({ node, cluster: clusterOf(settings, machine), journal: machine.name }, divergence.verdict),
+    condemn(journalOf(settings, machine), divergence.verdict),
     (error) =>
       Effect.logError(`${node}: could not mark its data as unusable, so it may start from them again: ${error.message}`)
   )

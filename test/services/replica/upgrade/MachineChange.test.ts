@@ -3,6 +3,8 @@ import * as Schema from "effect/Schema"
 import * as Choice from "../../../../src/core/Choice.js"
 import * as Codec from "../../../../src/network/Codec.js"
 import * as SchemaChange from "../../../../src/network/SchemaChange.js"
+import * as DiskMap from "../../../../src/services/DiskMap.js"
+import * as DiskState from "../../../../src/services/DiskState.js"
 import * as MachineChange from "../../../../src/services/MachineChange.js"
 import * as ReplicatedStateMachine from "../../../../src/services/ReplicatedStateMachine.js"
 import { struct } from "../../../codec/schemaEdits.js"
@@ -15,12 +17,23 @@ const state = Struct({ total: Int })
 
 const shape = ({ ast }: Any) => Schema.make<unknown, unknown>(ast)
 
-const machine = (parts: { command?: Any; result?: Any; state?: Any; version?: number } = {}, name = "account") =>
+interface Parts {
+  readonly command?: Any
+  readonly result?: Any
+  readonly state?: Any
+  readonly version?: number
+  readonly removed?: ReadonlyArray<string>
+  readonly renamed?: Record<string, string>
+}
+
+const machine = (parts: Parts = {}, name = "account") =>
   ReplicatedStateMachine.machine(name, {
     command: shape(parts.command ?? command),
     result: shape(parts.result ?? Int),
     state: shape(parts.state ?? state),
     version: parts.version,
+    removed: parts.removed,
+    renamed: parts.renamed,
     initial: undefined,
     apply: (before) => [before, undefined]
   })
@@ -129,6 +142,112 @@ describe("MachineChange: a release", () => {
     assert.strictEqual(MachineChange.check(stored(by("image/1")), by("image/1"))._tag, "Rolling")
     assert.strictEqual(MachineChange.check(stored(by("image/1")), by("image/2"))._tag, "Unsafe")
     assert.throws(() => MachineChange.describe(by()), "the codec of the state of machine account was written by hand")
+  })
+})
+
+describe("MachineChange: a verdict", () => {
+  const { Literal } = Schema
+  const warned = (
+    ...given: Parameters<typeof MachineChange.check<unknown, unknown, unknown, unknown, unknown, unknown>>
+  ) => (MachineChange.check(...given).warnings ?? []).map(({ message }) => message).join("\n")
+  const withCredit = machine({ state: Struct({ total: Int, credit: Int }) })
+  const zero = optionalWith(Int, { default: () => 0 })
+
+  it("has no warnings if there is nothing to say", () => {
+    assert.deepStrictEqual(MachineChange.check(stored(machine()), machine()), { _tag: "Rolling", later: [] })
+  })
+
+  it("names a field that has vanished, unless it is declared", () => {
+    assert.match(warned(withCredit, machine()), /^state: credit is not in the Schema.*removed: \["credit"]/)
+    const removed = MachineChange.check(withCredit, stored(machine({ removed: ["credit"] })))
+    assert.deepStrictEqual([removed._tag, removed.warnings], ["Stop", undefined])
+  })
+
+  it("offers `renamed` for a vanished field beside a new one, and accepts it in both directions", () => {
+    const state = Struct({ total: Int, balance: Int })
+    assert.match(messages(MachineChange.check(withCredit, machine({ state })))[0]!, /"credit": "balance".*default/)
+    const renamed = stored(machine({ state, renamed: { credit: "balance" } }))
+    assert.deepStrictEqual(MachineChange.check(withCredit, renamed), { _tag: "Rolling", later: [] })
+    assert.deepStrictEqual(MachineChange.check(renamed, withCredit), { _tag: "Rolling", later: [] })
+  })
+
+  it("names a new default of a command, unless the version is new", () => {
+    const command = TaggedStruct("Deposit", { amount: Int, fee: zero })
+    assert.match(warned(machine(), machine({ command })), /^command: fee has a new default.*raise `version`/)
+    assert.strictEqual(MachineChange.check(machine(), machine({ command }))._tag, "Rolling")
+    assert.strictEqual(warned(machine(), machine({ command, version: 2 })), "")
+  })
+
+  it("over Pbft names a wider type, and refuses another layout", () => {
+    const [before, state] = [machine({ state: Literal("a", "b") }), Literal("a", "b", "c")]
+    assert.strictEqual(warned(before, machine({ state })), "")
+    assert.match(warned(before, machine({ state }), { algorithm: "Pbft" }), /^state: .*Over Pbft.*raise `version`/)
+    assert.strictEqual(warned(before, machine({ state, version: 2 }), { algorithm: "Pbft" }), "")
+    const moved = machine({ state: Literal("c", "a", "b") })
+    assert.strictEqual(MachineChange.check(before, moved, { algorithm: "Pbft" })._tag, "Unsafe")
+  })
+
+  it("names a wider result of a state on disk", () => {
+    const onDisk = (result: Any) =>
+      DiskState.Tag<never>()("account", {
+        engine: DiskMap.engine,
+        command: shape(command),
+        result: shape(result),
+        apply: () => 0
+      })
+    assert.match(warned(onDisk(Int), onDisk(Schema.NullOr(Int))), /^result: .*state on disk.*raise `version`/)
+    assert.strictEqual(warned(machine(), machine({ result: Schema.NullOr(Int) })), "")
+  })
+
+  it("names the removal of a filter from the keys of a record, unless replicas can test it", () => {
+    const by = (key: Schema.Schema<string>) => machine({ state: Schema.Record({ key, value: Int }) })
+    const own = String.pipe(Schema.filter((key) => key !== "root", { identifier: "NotRoot" }))
+    assert.match(warned(by(own), by(String)), /^state: \[key] was .*NotRoot.*raise `version`/)
+    assert.strictEqual(warned(by(String.pipe(Schema.pattern(/^a/))), by(String)), "")
+  })
+
+  it("sees an edit that a node takes for going back, in a chain of descriptions", () => {
+    const chain = (...releases: ReadonlyArray<ReturnType<typeof machine>>) =>
+      releases.reduce<string | undefined>(
+        (after, one) => JSON.stringify(MachineChange.describe(one, { after })),
+        undefined
+      )!
+    const added = machine({ state: Struct({ total: Int, credit: zero }) })
+    const removed = machine({ removed: ["credit"] })
+    for (const [file, next] of [[chain(machine(), added, added), machine()], [chain(added, removed), added]] as const) {
+      const verdict = MachineChange.check(file, next)
+      assert.strictEqual(verdict._tag, "Unsafe")
+      assert.match(messages(verdict).join(), /going back.*credit/)
+    }
+    assert.strictEqual(MachineChange.check(chain(machine(), added), removed)._tag, "Stop")
+    assert.strictEqual(MachineChange.check(chain(machine(), added), added)._tag, "Rolling")
+    assert.strictEqual(chain(machine(), added, added), chain(machine(), added))
+  })
+
+  it("names the types that differ between the editions of Effect, if the edition changes", () => {
+    const fields = {
+      byId: Schema.HashMap({ key: String, value: Int }),
+      points: Schema.HashSet(Struct({ x: Int })),
+      at: Schema.DateFromSelf,
+      valid: Schema.ValidDateFromSelf,
+      ids: Schema.Array(Schema.UUID)
+    }
+    const on = (effect: 3 | 4, owner: Any) => ({
+      ...MachineChange.describe(machine({ state: Struct({ ...fields, owner }) })),
+      effect
+    })
+    const before = on(3, String.pipe(Schema.brand("Owner")))
+    const found = MachineChange.check(before, on(4, String)).warnings!
+    assert.sameMembers(found.map(({ message }) => message.split(" ").slice(1, 5).join(" ")), [
+      "byId iterates in another",
+      "points iterates in another",
+      "points has objects as",
+      "at may hold an",
+      "ids[] may hold a",
+      "owner has the brand"
+    ])
+    assert.strictEqual(warned(before, before), "")
+    assert.strictEqual(warned(on(4, String), on(4, String)), "")
   })
 })
 

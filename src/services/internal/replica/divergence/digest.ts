@@ -16,6 +16,7 @@ import { combinations, compositions, derivations, originalOf } from "../../../..
 import type { Described, Struct } from "../../../../codec/description/shape.js"
 import { OmittingWriter } from "../../../../codec/OmittingWriter.js"
 import { fieldIn, hasField } from "../../../../codec/schema/fields.js"
+import { undeclaring } from "../../../../codec/translation/declared.js"
 import { Digest } from "../../../../core/Canonical.js"
 import type { PersistentMap } from "../../../../core/PersistentMap.js"
 import type { Codec } from "../../../../network/Codec.js"
@@ -27,7 +28,7 @@ const partBytes = 16_384
 /** Pauses so often that no step takes long. */
 export function* digestOf<A>(codec: Codec<A>, value: A): Generator<void, Digest> {
   const digest = new Digest()
-  const node = derivations.get(codec)?.node
+  const node = derivations.get(undeclaring(codec))?.node
   if (codec.digest !== undefined) yield* codec.digest(value, digest)
   else if (node === undefined) yield* encoded(codec, value, digest)
   else {

@@ -17,6 +17,7 @@ import * as Effect from "effect/Effect"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import { hasOverlap } from "../../../../codec/description/composition.js"
+import { undeclaring } from "../../../../codec/translation/declared.js"
 import { fingerprint } from "../../../../core/Canonical.js"
 import type { NodeId } from "../../../../core/NodeId.js"
 import type { Endpoint } from "../../../../network/Network.js"
@@ -213,7 +214,9 @@ export class DivergenceCheck<S, C, R> {
     const { state } = stage?.machine ?? this.machine
     const byHand = `by hand, version ${stage?.step.from.version ?? this.version}`
     const isExact = !this.hasDiffered || !this.allowsLeniency(at.version)
-    const layout = fingerprint(`${format} ${describe(state) ?? byHand}${hasOverlap(state) ? " overlap" : ""}`)
+    const layout = fingerprint(
+      `${format} ${describe(undeclaring(state)) ?? byHand}${hasOverlap(state) ? " overlap" : ""}`
+    )
     const ofState = isExact ? layout : lenient + layout
     const steps = (isExact ? digestOf : lenientDigestOf)(state, at.state)
     let millis = 0

@@ -70,6 +70,8 @@ export interface Host {
   readonly isAwaited: () => boolean
   /** Whether every member supports snapshots in pages. */
   readonly mayPage: () => boolean
+  /** Makes the kept states durable. */
+  readonly save: Effect.Effect<void, unknown>
   readonly now: () => number
 }
 
@@ -84,7 +86,7 @@ export const make = <S, C, R>(
   layout: Layout,
   images: PagedImages,
   size: StateSize,
-  { answered, crash, isAwaited, mayPage, now, request, stalled }: Host,
+  { answered, crash, isAwaited, mayPage, now, request, save, stalled }: Host,
   digests?: CheckpointDigests<Versioned<S>, Results<R>>
 ): Effect.Effect<ImageWriter.ImageWriter<Versioned<S>, Results<R>, Digested>, never, Scope.Scope> =>
   Effect.gen(function*() {
@@ -121,6 +123,7 @@ export const make = <S, C, R>(
       measured = size.due("Snapshot")
       dueAt = now()
       bytesAtDue = size.appliedBytes
+      if (!layout.kept.isSaved) yield save // the image replaces what they came from
       if (disk !== undefined) yield disk.flush // the image refers to the state
       const made = yield* encoded(image)
       if (digests === undefined) return made

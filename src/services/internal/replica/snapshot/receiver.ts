@@ -84,6 +84,8 @@ export interface Host<S, R> {
   readonly limits: Pick<Limits, "pagesBytes" | "resultBytes" | "snapshotBytes">
   readonly tell: (text: string) => void
   readonly warn: (text: string) => void
+  /** Makes the kept states durable. */
+  readonly save: Effect.Effect<void, unknown>
   readonly now: () => number
 }
 
@@ -106,7 +108,7 @@ export const make = <S, C, R>(
   layout: Layout,
   images: PagedImages,
   size: StateSize,
-  { crash, limits, links, members, now, request, tell, warn }: Host<S, R>,
+  { crash, limits, links, members, now, request, save, tell, warn }: Host<S, R>,
   digests?: CheckpointDigests<Versioned<S>, Results<R>>
 ): Effect.Effect<Receiver, never, Scope.Scope> =>
   Effect.gen(function*() {
@@ -127,7 +129,7 @@ export const make = <S, C, R>(
     disk?.connect(links, limits.resultBytes)
     const failure = new TransferFailure(warn, now)
     const restorer = yield* Restorer.make<Versioned<S>, Results<R>>({
-      restore: restorerOf(machine, layout, images, exchange, digests, warn),
+      restore: restorerOf(machine, layout, images, exchange, digests, { save, warn }),
       // Without a reply the node has crashed, and its journal may name the state. So the state is not released.
       ask: (answer, onReply) => request(answer, (reply) => reply && onReply(reply._tag === "SnapshotKept")),
       kept: (restored) => {
@@ -177,7 +179,7 @@ const restorerOf = <S, C, R>(
   images: PagedImages,
   exchange: Exchange.PageExchange,
   digests: CheckpointDigests<Versioned<S>, Results<R>> | undefined,
-  warn: (text: string) => void
+  { save, warn }: Pick<Host<S, R>, "save" | "warn">
 ) => {
   const codec = imageCodec(machine, digests === undefined ? layout : undefined)
   const pagedImageOf = (reference: Reference): Image<Versioned<S>, Results<R>> =>
@@ -197,7 +199,7 @@ const restorerOf = <S, C, R>(
     const reference = readReference(data)
     if (reference === undefined) {
       const own = renewed(layout, data, text, index)
-      yield
+      yield layout.kept.isSaved ? undefined : save
       const image = yield* codec.decodeSteps(new Reader(own))
       if (disk === undefined) return { data: own, image, size: own.length, release: () => {} }
       const { release, state } = yield* disk.receive(image.state.state, from, index)
@@ -216,6 +218,7 @@ const restorerOf = <S, C, R>(
       // equal pages are sent once, and may still make a state that no memory can hold
       if (digests !== undefined && pages.sizeOf(root) > digests.maxImageBytes) throw new PageLost(root, "too large")
       const image = pagedImageOf(reference)
+      if (!layout.kept.isSaved) yield save
       isRestored = true
       return { data, image, size, release }
     } finally {

@@ -29,6 +29,7 @@ import type { Machine } from "../machine.js"
 import type { StatusLog } from "../status/logMessages.js"
 import { PromptSnapshot } from "../upgrade/PromptSnapshot.js"
 import { stageAt } from "../upgrade/stages.js"
+import type { Keeping } from "../upgrade/start.js"
 import * as Snapshots from "./imageRequests.js"
 import { PagedImages } from "./pagedImages.js"
 import * as Arriving from "./receiver.js"
@@ -92,13 +93,14 @@ export interface Port {
   readonly status: () => Status
   readonly client: Pick<Client<unknown, unknown, unknown>, "order">
   readonly statusLog: Pick<StatusLog, "tell" | "warn">
+  readonly keeping: Keeping
   readonly now: () => number
 }
 
 const decidedIn = ({ commitIndex, leader }: Status): number | undefined =>
   leader === undefined ? undefined : commitIndex
 
-export interface SnapshotKeeper extends Pick<Receiver, "progress" | "received"> {
+export interface SnapshotKeeper extends Pick<Receiver, "progress" | "received">, Pick<Port, "keeping"> {
   /** Called for each event of the protocol that is not the execution of a command. */
   readonly heard: (event: { readonly _tag: string }) => void
   /** Called for each batch of commands that was executed. */
@@ -125,10 +127,11 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
   >,
   { limits, size }: Capacity,
   host: Host<P>,
-  { client, statusLog, node, now, status }: Port
+  { client, keeping, statusLog, node, now, status }: Port
 ): Effect.Effect<SnapshotKeeper, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { crash, links, request } = host
+    const { save } = keeping
     const members = () => status().members
     const prompt = new PromptSnapshot({
       request,
@@ -142,6 +145,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
     }
     let stage: { readonly until: number } | undefined
     const answered = (index: number, isKept: boolean) => isKept ? prompt.kept(index) : prompt.abandoned()
+    const stalled = () => prompt.failed()
     const mayPage = () => readPages(members(), node, links())
     const mayUseTree = (kind: Kind) =>
       images.threshold < Infinity &&
@@ -154,24 +158,16 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       layout,
       images,
       size,
-      { request, crash, answered, stalled: () => prompt.failed(), isAwaited: () => prompt.isSaving, mayPage, now },
+      { request, crash, answered, stalled, isAwaited: () => prompt.isSaving, mayPage, now, save },
       digests
     )
+    const warn = (text: string) => statusLog.warn(text)
     const receiver = yield* Arriving.make(
       machine,
       layout,
       images,
       size,
-      {
-        request,
-        crash,
-        links,
-        members,
-        limits,
-        tell: (text) => statusLog.tell(text),
-        warn: (text) => statusLog.warn(text),
-        now
-      },
+      { request, crash, links, members, limits, tell: (text) => statusLog.tell(text), warn, now, save },
       digests
     )
     const measure = yield* makeMeasure(machine, size, () => {
@@ -197,6 +193,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
         receiver.see(arrived?.snapshot.index, applied)
         noteUnsaved()
         prompt.see(applied)
+        layout.kept.drain(warn)
         tidy()
       },
       isSaving: () => {
@@ -212,6 +209,7 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       received: receiver.received,
       progress: receiver.progress,
       measure,
+      keeping,
       last: imageWriter
     }
   })

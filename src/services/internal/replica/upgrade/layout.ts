@@ -3,6 +3,7 @@ import { Reader } from "../../../../network/Codec.js"
 import type { Foreign, Versioned } from "../batch.js"
 import type { PagedImages, Reference } from "../snapshot/pagedImages.js"
 import { InitialState } from "./InitialState.js"
+import type { KeptStates } from "./KeptStates.js"
 import type { Unsaved } from "./PromptSnapshot.js"
 import type { SchemaHistory } from "./schemaHistory.js"
 
@@ -40,6 +41,8 @@ export interface Layout extends SchemaHistory {
   readonly isFirst: boolean
   /** The record of the initial state, which is stored with a text. */
   readonly initial: Pick<InitialState<unknown>, "isMissing" | "note" | "problem" | "reset" | "stored">
+  /** The states from which this node has dropped values. */
+  readonly kept: KeptStates
   /** Returns why the state needs a snapshot, once for each time that it was read. */
   readonly takeUnsaved: () => Unsaved | undefined
   /** Requests a snapshot if this node fills or removes parts of the commands that were written under a text. */

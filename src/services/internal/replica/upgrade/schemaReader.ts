@@ -3,38 +3,48 @@
  * Schemas (`../origin.ts`), in the messages of other nodes, which declare their Schemas when they connect, and in batches
  * that contain their own Schemas.
  *
- * A state loses the parts that a later Schema has removed. `BatchReader` reads the commands.
+ * A state loses the parts that a later Schema has removed. Unless the release declares that, the earlier state is kept
+ * aside (`KeptStates`). `BatchReader` reads the commands.
  *
  * @internal
  */
 import * as Either from "effect/Either"
+import { isUndeclared } from "../../../../codec/translation/edits.js"
 import * as Sides from "../../../../edition/Sides.js"
 import { type Codec, CodecError, Reader } from "../../../../network/Codec.js"
+import { isDescribed } from "../../../../network/SchemaChange.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import type { Image, StateMachine } from "../../../../protocols/replication/Types.js"
 import type { Machine } from "../../../ReplicatedStateMachine.js"
-import { type Batch, executable, type Foreign, type Results, resultsCodec, type Versioned } from "../batch.js"
+import { Advised, type Batch, executable, type Foreign, type Results, resultsCodec, type Versioned } from "../batch.js"
 import { batched, headCodec, imageCodec } from "../batchMachine.js"
 import { schemasIn } from "../divergence/messages.js"
-import { advising, lastForeign, type Logged, withReadableLog } from "../recovery.js"
+import { advising, isBehind, lastForeign, type Logged, withReadableLog } from "../recovery.js"
 import { type Decode, isReference, type PagedImages, type ReadUnder, type Reference } from "../snapshot/pagedImages.js"
 import type { StateSize } from "../snapshot/StateSize.js"
 import { BatchReader } from "./BatchReader.js"
-import { type Name, parse } from "./descriptions.js"
+import { type Name, parse, partOf } from "./descriptions.js"
+import { findingsBetween, isRenaming, refusalsIn, undeclaredIn } from "./edits.js"
 import { beginning } from "./firstVersion.js"
 import { InitialState } from "./InitialState.js"
+import { KeptStates } from "./KeptStates.js"
 import { KnownSchemas } from "./KnownSchemas.js"
 import type { Layout, Loss } from "./layout.js"
-import { isConverted, isForeign, isSameDescription, isSameLayout, lacking, readerOf, unsafety } from "./otherSchema.js"
+import { bytesUnder } from "./otherLayout.js"
+import { isConverted, isForeign, isSameDescription, isSameLayout, lacking, readerOf } from "./otherSchema.js"
 import type { Unsaved } from "./PromptSnapshot.js"
 import { applyOfStages, versionCodec } from "./stagedCodecs.js"
 import { machineAt } from "./stages.js"
 
 type ImageOf<S, R> = Image<Versioned<S>, Results<R>>
 
+/** Reads an image with this codec for its state. */
+type ReadState<R> = <A>(state: Codec<A>) => ImageOf<A, R>
+
 export class SchemaReader<S, C, R> implements Layout {
   readonly text: string
   readonly initial: InitialState<Versioned<S>>
+  readonly kept = new KeptStates()
   private readonly known: KnownSchemas<S, C, R>
   private readonly reader: BatchReader<S, C, R>
   private unsaved: Unsaved | undefined
@@ -64,7 +74,7 @@ export class SchemaReader<S, C, R> implements Layout {
 
   private recordedInitial(data: Uint8Array, text: string): Versioned<S> {
     try {
-      return this.readUnder(text, (codec) => codec.decode(new Reader(data))).state
+      return this.readUnder(text, (codec) => codec.decode(new Reader(data)), true).state
     } catch (error) {
       throw error instanceof NodeHalted ? new CodecError({ reason: error.detail, offset: -1 }) : error // a later version
     }
@@ -78,6 +88,21 @@ export class SchemaReader<S, C, R> implements Layout {
 
   noteConversion(text: string): void {
     if (isConverted(parse(text).command, this.machine.command)) this.converted(0)
+  }
+
+  /** The warning for a node that applies commands again whose release, of this text, had more fields in its state. */
+  replayWarning(text: string | undefined): string | undefined {
+    const { state, version = 1 } = this.machine
+    const { migrations } = this.known.own
+    const theirs = text === undefined ? undefined : parse(text)
+    // a migration converts the state of the machine that had these fields
+    if (theirs === undefined || (migrations.at(-1)?.[0] ?? 0) > (theirs.migrations.at(-1)?.[0] ?? theirs.minVersion)) {
+      return undefined
+    }
+    const written = partOf(theirs, version)
+    const lost = written === null || !isDescribed(state) ? [] : undeclaredIn(findingsBetween(written, state))
+    return lost.length === 0 ? undefined : `state: ${lost.map(({ message }) => message).join(" ")} This release ` +
+      "applies the commands after the last snapshot again, so what they stored in such a field is not kept aside"
   }
 
   private converted(index: number): void {
@@ -202,6 +227,9 @@ export class SchemaReader<S, C, R> implements Layout {
     if (log.last === 0 || snapshot !== undefined) initial.reset()
     if (snapshot === undefined && !initial.isFixed) this.unsaved = { reason: "Entries", index: 1 }
     const foreign = lastForeign(durable)
+    if (isBehind({ applied: Math.max(log.floor, snapshot?.index ?? 0), durable })) {
+      this.kept.warn(this.replayWarning(this.previous))
+    }
     if (foreign !== undefined) this.converted(foreign)
     if (snapshot === undefined) return withReadableLog(durable)
     const text = this.images.get(snapshot.data)
@@ -222,52 +250,75 @@ export class SchemaReader<S, C, R> implements Layout {
   /**
    * Reads an image under the Schemas that wrote it. Returns `undefined` if the codec of this node reads it as it is.
    */
-  private read(text: string, decode: Decode<ImageOf<S, R>>): ImageOf<S, R> | undefined {
+  private read(text: string, decode: Decode<ImageOf<S, R>>, isInitial = false): ImageOf<S, R> | undefined {
     const version = versionIn(decode, this.machine)
     this.known.assertMigrations(version, [...this.known.history, parse(text)])
     const machine = machineAt(this.machine, version)
     const written = this.known.completed(text, version)
     const { result } = this.reader.reading(text)
     const whole = readerOf("state", written, machine.state, false)
+    // also if the bytes stay the same, because the next release may lack the declaration
+    if (written !== null && isRenaming(written, machine.state)) this.converted(0)
     if (result === this.machine.result && whole === machine.state) return undefined
     if (isConverted(written, machine.state)) this.converted(0)
-    const read = (state: Codec<S>) => {
-      const image = decode(imageCodec({ ...machine, migration: undefined, result, state }, this))
+    const read: ReadState<R> = <A>(state: Codec<A>) => {
+      const reading = { ...machine, migration: undefined, result, state } as unknown as Machine<A, C, R> // only its codecs are used
+      const image = (decode as unknown as Decode<ImageOf<A, R>>)(imageCodec(reading, this))
       // this node is new, and the other one has had no other Schemas, so they are the earlier ones
       if (this.known.history.length === 0) this.learn([text])
       return image
     }
-    return written === null ? read(whole) : this.state(read, whole, written, version)
+    return written === null ? read(whole) : this.state(read, whole, written, version, isInitial)
   }
 
   readonly imageOf = (images: PagedImages, reference: Reference): ImageOf<S, R> =>
     images.imageOf(reference, this.readUnder).image
 
   /** Reads an image that is in pages. */
-  readonly readUnder: ReadUnder<ImageOf<S, R>> = (text, decode) =>
-    advising(() => this.read(text, decode)) ?? decode(imageCodec(this.machine, this))
+  readonly readUnder = (text: string, decode: Decode<ImageOf<S, R>>, isInitial = false): ImageOf<S, R> =>
+    advising(() => this.read(text, decode, isInitial)) ?? decode(imageCodec(this.machine, this))
 
   /**
    * Reads a state whole, or without the parts that the Schema of this node has removed. The image itself may show which
    * Schema is later, so it is read first.
    */
-  private state<A>(read: (state: Codec<S>) => A, whole: Codec<S>, written: string, version: number): A {
+  private state(
+    read: ReadState<R>,
+    whole: Codec<S>,
+    written: string,
+    version: number,
+    isInitial: boolean
+  ): ImageOf<S, R> {
     const { state } = machineAt(this.machine, version)
     const found = Either.try(() => read(whole))
-    const unsafe = unsafety(written, state)
+    const findings = isDescribed(state) ? findingsBetween(written, state) : []
+    const [refusals, lost] = [refusalsIn(findings), undeclaredIn(findings)]
+    const unsafe = refusals.length === 0 ? undefined : refusals.map(({ message }) => message).join("\n")
     // a node that goes back reads every state that its earlier Schema accepts
-    if (unsafe !== undefined && Either.isRight(found) && this.known.isOlder(version, written)) {
+    // if a field has vanished, the refusal of a single value would advise a default where a new name is meant
+    if (unsafe !== undefined && (Either.isRight(found) ? this.known.isOlder(version, written) : lost.length > 0)) {
       throw new CodecError({ reason: `state: ${unsafe.replace(/\.$/, "")}`, offset: -1 })
     }
+    const keepAside = () => {
+      if (isInitial) return // no command has stored its values
+      const { revision, state: bytes } = read(bytesUnder(written, state)).state
+      this.kept.add({ revision, description: written, bytes }, lost)
+    }
     if (Either.isRight(found)) {
+      // a command may have stored the value that is the default
+      const hadDefault = findings.some((one) => isUndeclared(one) && one.skipped?.field.default !== undefined)
+      if (hadDefault && this.known.isOlder(version, written)) keepAside()
       const removed = this.known.isLater(version, written) ? lacking(written, state) : undefined
       if (removed === undefined) return Sides.right(found)
       throw new CodecError({ reason: `state: ${removed}`, offset: -1 })
     }
     if (unsafe !== undefined) throw Sides.left(found)
     const rest = Either.try(() => read(readerOf("state", written, state, true)))
-    if (Either.isRight(rest) && this.known.isOlder(version, written)) return Sides.right(rest)
-    throw Sides.left(found)
+    const error = Sides.left(found)
+    if (Either.isLeft(rest) || !(error instanceof CodecError)) throw error
+    if (!this.known.isOlder(version, written)) throw new Advised(error, lost.map(({ message }) => message).join(" "))
+    keepAside()
+    return Sides.right(rest)
   }
 
   /** The image of another node, which declared this text, in the layout of this node. */

@@ -14,8 +14,8 @@
  */
 import * as Either from "effect/Either"
 import { narrowing } from "../../../../codec/conformance/narrowing.js"
-import { sideOf } from "../../../../codec/description/composition.js"
-import { readSide } from "../../../../codec/description/description.js"
+import { editedSideOf, readEdited } from "../../../../codec/translation/declared.js"
+import { withEdits } from "../../../../codec/translation/edits.js"
 import type { Codec } from "../../../../network/Codec.js"
 import * as SchemaChange from "../../../../network/SchemaChange.js"
 import type { OtherState } from "../batch.js"
@@ -31,8 +31,11 @@ export interface StateTypes {
 /** Compares a description with a codec or another description. `undefined` unless one of them is narrower. */
 export const compareStates = <S>(theirs: string | null, own: Codec<S> | string | null): OtherState | undefined => {
   if (theirs === null || own === null || (typeof own !== "string" && !SchemaChange.isDescribed(own))) return undefined
-  const nodeOf = (side: Codec<S> | string) =>
-    (typeof side === "string" ? Either.getOrThrow(readSide(side)) : sideOf(side)).node // `check` has read it
+  const nodeOf = (side: Codec<S> | string) => {
+    // `check` has read it
+    const { edits, node } = typeof side === "string" ? Either.getOrThrow(readEdited(side)) : editedSideOf(side)
+    return withEdits(node, edits)
+  }
   const checkOf = (narrow: Codec<S> | string, wide: Codec<S> | string) =>
     SchemaChange.check(narrow, wide)._tag === "Safe" ? narrowing(nodeOf(narrow), nodeOf(wide)) : undefined
   const check = checkOf(theirs, own)

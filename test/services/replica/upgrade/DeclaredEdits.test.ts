@@ -1,0 +1,291 @@
+/** A release deletes the values of a field only if it says so. Otherwise it keeps the earlier state aside, or refuses. */
+import { assert, describe, it } from "@effect/vitest"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
+import * as Layer from "effect/Layer"
+import * as Logger from "effect/Logger"
+import * as Schema from "effect/Schema"
+import { PersistentMap } from "synod/core/PersistentMap"
+import * as Codec from "synod/network/Codec"
+import * as Network from "synod/network/Network"
+import * as SchemaChange from "synod/network/SchemaChange"
+import { digestOf } from "synod/services/internal/replica/divergence/digest"
+import * as MachineChange from "synod/services/MachineChange"
+import * as Raft from "synod/services/Raft"
+import * as ReplicatedStateMachine from "synod/services/ReplicatedStateMachine"
+import * as MemoryDisk from "synod/storage/MemoryDisk"
+import * as Storage from "synod/storage/Storage"
+import { StorageFailed } from "synod/storage/StorageError"
+import { foundation } from "../../foundations.js"
+import { going } from "../../support.js"
+
+const { Array: List, Int, Literal, String, Struct, optional, optionalWith } = Schema
+
+type Edits = Pick<ReplicatedStateMachine.Definition<never, never, never, never, never, never>, "removed" | "renamed">
+
+/** A command is merged into the state. */
+const cart = (fields: Schema.Struct.Fields, initial: object = {}, edits: Edits = {}) =>
+  ReplicatedStateMachine.machine<object, string, void, unknown, string, void>("cart", {
+    command: String,
+    result: Schema.Void,
+    state: Schema.make(Struct({ items: Int, ...fields }).ast),
+    initial: { items: 0, ...initial },
+    ...edits,
+    apply: (state, json) => [{ ...state, ...JSON.parse(json) }, undefined]
+  })
+
+const [plain, withCredit, hotfix] = [cart({}), cart({ credit: optional(Int) }), cart({ note: optional(String) })]
+const balance = { balance: optionalWith(Int, { default: () => 0 }) }
+
+type Replica = ReplicatedStateMachine.Replica<object, string, void>
+const set = (replica: Replica, change: object) => replica.propose(JSON.stringify(change))
+const stateOf = (replica: Replica) => replica.read((state) => state)
+
+const keptAs = <S, C, R, A, I>(replica: ReplicatedStateMachine.Replica<S, C, R>, shape: SchemaChange.Shape<A, I>) =>
+  Effect.map(
+    MachineChange.keptStates(replica),
+    (all) =>
+      all.map(({ bytes, description }) =>
+        Either.getOrThrow(SchemaChange.decoder(description, shape))(new Codec.Reader(bytes))
+      )
+  )
+const credits = (replica: Replica) => keptAs(replica, Struct({ credit: optional(Int) }))
+
+/** Runs a test with the warnings of its nodes. */
+const logging = <A, E, R>(test: (warnings: Array<string>) => Effect.Effect<A, E, R>) => {
+  const warnings: Array<string> = []
+  const logger = Logger.make(({ logLevel, message }) => {
+    if (logLevel.label === "WARN" && /state: |result: /.test(`${message}`)) warnings.push(`${message}`)
+  })
+  return going(Effect.provide(test(warnings), Logger.replace(Logger.defaultLogger, logger)))
+}
+
+describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("over %s", (kind) => {
+  const stored = Effect.tap(foundation(kind, ["a"]), ({ start }) =>
+    Effect.gen(function*() {
+      yield* set(yield* start("a", plain), { items: 1 })
+      yield* set(yield* start("a", withCredit), { credit: 500 })
+    }))
+
+  it.scoped("a hotfix keeps the state aside once, names the field, and serves", () =>
+    logging((warnings) =>
+      Effect.gen(function*() {
+        const { crash, start } = yield* stored
+        yield* start("a", hotfix)
+        yield* crash("a")
+        const replica = yield* start("a", hotfix)
+        yield* set(replica, { items: 2 })
+        assert.deepStrictEqual(yield* stateOf(replica), { items: 2 })
+        assert.match(
+          warnings.join(),
+          /credit is not in the Schema.*renamed: \{ "credit": "note" \}.*removed: \["credit"]/
+        )
+        const later = yield* start("a", hotfix)
+        assert.deepStrictEqual(yield* credits(later), [{ credit: 500 }])
+        assert.deepInclude((yield* MachineChange.keptStates(later))[0], { revision: 2, fields: ["credit"] })
+      })
+    ))
+
+  it.scoped("a hotfix also keeps a value that equals the default of its field", () =>
+    logging(() =>
+      Effect.gen(function*() {
+        const { start } = yield* stored
+        yield* set(yield* start("a", cart({ credit: optionalWith(Int, { default: () => 5 }) }, { credit: 5 })), {
+          credit: 5
+        })
+        const replica = yield* start("a", hotfix)
+        yield* stateOf(replica)
+        assert.deepStrictEqual(yield* credits(replica), [{ credit: 5 }])
+      })
+    ))
+
+  it.scoped("a declared removal keeps nothing, also if an earlier release had the same Schema", () =>
+    logging((warnings) =>
+      Effect.gen(function*() {
+        const replica = yield* (yield* stored).start("a", cart({}, {}, { removed: ["credit"] }))
+        assert.deepStrictEqual(yield* stateOf(replica), { items: 1 })
+        assert.deepStrictEqual([yield* credits(replica), warnings], [[], []])
+      })
+    ))
+
+  it.scoped("a renamed field keeps its value, and its declaration can be removed after one start", () =>
+    logging((warnings) =>
+      Effect.gen(function*() {
+        const { start } = yield* stored
+        const field = { balance: optional(Int) }
+        yield* stateOf(yield* start("a", cart(field, {}, { renamed: { credit: "balance" } })))
+        assert.deepStrictEqual(yield* stateOf(yield* start("a", cart(field))), { items: 1, balance: 500 })
+        assert.deepStrictEqual(warnings, [])
+      })
+    ))
+
+  it.scoped("a node that was killed says that commands after its snapshot may have stored the field", () =>
+    logging((warnings) =>
+      Effect.gen(function*() {
+        const { crash, start } = yield* stored
+        yield* crash("a")
+        yield* stateOf(yield* start("a", hotfix))
+        assert.match(warnings.join(), /credit is not in the Schema.*commands after the last snapshot/)
+      })
+    ))
+})
+
+describe("in a cluster", () => {
+  const nodes = ["a", "b", "c"]
+
+  it.scoped("nodes rename a field one by one and go back, also one that needs a snapshot", () =>
+    logging((warnings) =>
+      Effect.gen(function*() {
+        const release = (name: string, edits?: Edits) =>
+          ReplicatedStateMachine.machine<Record<string, number>, number, number, unknown, number, number>("cart", {
+            command: Int,
+            result: Int,
+            state: Schema.make(Struct({ [name]: Int }).ast),
+            initial: { [name]: 0 },
+            ...edits,
+            apply: (state, by) => [{ [name]: state[name]! + by }, state[name]! + by]
+          })
+        const [before, after] = [release("credit"), release("balance", { renamed: { credit: "balance" } })]
+        const { start, stop } = yield* foundation("Raft", nodes, { snapshotEvery: 2 })
+        const replicas = yield* Effect.forEach(nodes, (node) => start(node, before))
+        const machines = nodes.map(() => before)
+        let total = 0
+        for (const machine of [after, before]) {
+          for (const [at, node] of nodes.entries()) {
+            yield* stop(node)
+            for (let i = 0; i < 12; i++) assert.strictEqual(yield* replicas[(at + 1) % 3]!.propose(1), ++total)
+            machines[at] = machine
+            // a stop takes a snapshot, and the node that was away starts last
+            for (const i of [1, 2, 0].map((step) => (at + step) % 3)) {
+              replicas[i] = yield* start(nodes[i]!, machines[i]!)
+            }
+            for (const one of replicas) assert.deepStrictEqual(yield* one.read(Object.values), [total])
+          }
+        }
+        assert.deepStrictEqual(warnings, [])
+      })
+    ))
+
+  it.scoped("a member keeps the state that it receives with a field that it lacks", () =>
+    logging(() =>
+      Effect.gen(function*() {
+        const { start, stop } = yield* foundation("Raft", nodes, { snapshotEvery: 2 })
+        const [a] = yield* Effect.forEach(nodes, (node) => start(node, withCredit))
+        yield* stateOf(a!)
+        yield* stop("c")
+        for (let items = 0; items < 40; items++) yield* set(a!, { credit: 500, items })
+        for (const node of ["a", "b"]) yield* start(node, withCredit) // a stop takes a snapshot
+        const c = yield* start("c", hotfix)
+        assert.deepStrictEqual(yield* stateOf(c), { items: 39 })
+        assert.deepStrictEqual(yield* credits(c), [{ credit: 500 }])
+      })
+    ))
+})
+
+describe.each([["whole", Infinity], ["in pages", 256]])("a map that is stored %s", (_, pagedImageBytes) => {
+  const codecOf = (fields: Schema.Struct.Fields) =>
+    Codec.combine<readonly [number, PersistentMap<object>], readonly [number, PersistentMap<object>]>(
+      [
+        Codec.fromSchema(Int),
+        Codec.persistentMap(Codec.fromSchema(Schema.make<object>(Struct({ lines: List(Struct(fields)) }).ast)))
+      ],
+      (state) => state,
+      (...state) => state
+    )
+  const orders = (fields: Schema.Struct.Fields, edits?: Edits) =>
+    ReplicatedStateMachine.machine("orders", {
+      command: Int,
+      result: Schema.Void,
+      state: codecOf(fields),
+      initial: [0, PersistentMap.empty()],
+      ...edits,
+      apply: (_, length) => [
+        [
+          length,
+          PersistentMap.from(Array.from({ length }, (_, i) => [`${i}`, { lines: [{ qty: i, note: "x".repeat(600) }] }]))
+        ],
+        undefined
+      ]
+    })
+  const first = { qty: Int, note: String }
+  const filled = Effect.tap(
+    foundation("Raft", ["a"], { pagedImageBytes }),
+    ({ start }) => Effect.flatMap(start("a", orders(first)), (replica) => replica.propose(2_000))
+  )
+
+  it.scoped("follows the declarations for its values", () =>
+    logging((warnings) =>
+      Effect.gen(function*() {
+        const edited = orders({ quantity: Int }, { removed: ["lines.note"], renamed: { "lines.qty": "quantity" } })
+        const replica = yield* (yield* filled).start("a", edited)
+        assert.deepStrictEqual(yield* replica.read(([, map]) => map.get("7")), { lines: [{ quantity: 7 }] })
+        assert.deepStrictEqual(warnings, [])
+      })
+    ))
+
+  it.scoped("is kept aside whole", () =>
+    logging((warnings) =>
+      Effect.gen(function*() {
+        const { start } = yield* filled
+        yield* (yield* start("a", orders({ qty: Int }))).read(() => {})
+        const [kept, ...others] = yield* keptAs(yield* start("a", orders({ qty: Int })), codecOf(first))
+        assert.deepStrictEqual([kept![0], kept![1].size, others], [2_000, 2_000, []])
+        assert.deepStrictEqual(kept![1].get("7"), { lines: [{ qty: 7, note: "x".repeat(600) }] })
+        assert.include(warnings.join(), `removed: ["lines.note"]`)
+      })
+    ))
+})
+
+it.scoped("a node that cannot keep its state aside does not start, and keeps its data", () =>
+  logging(() =>
+    Effect.gen(function*() {
+      const { storage } = MemoryDisk.make()
+      const full = new StorageFailed({ operation: "open", file: "cart.kept", code: "ENOSPC", cause: undefined })
+      const failing: Storage.StorageService = {
+        open: (options) => options.journal === "cart.kept" ? Effect.fail(full) : storage.open(options)
+      }
+      const run = <A, E>(machine: typeof plain, act: (replica: Replica) => Effect.Effect<A, E>) =>
+        Layer.build(Layer.provide(Raft.layer({ node: "a", nodes: ["a"] }), [
+          Network.layerMemory(),
+          Layer.succeed(Storage.Storage, failing)
+        ])).pipe(
+          Effect.flatMap((built) => Context.get(built, ReplicatedStateMachine.Consensus).replicate(machine)),
+          Effect.flatMap(act),
+          Effect.scoped
+        )
+      yield* run(withCredit, (replica) => set(replica, { credit: 500 }))
+      assert.include((yield* Effect.flip(run(hotfix, stateOf))).message, "the disk is full")
+      assert.deepStrictEqual(yield* run(withCredit, stateOf), { items: 0, credit: 500 })
+    })
+  ))
+
+it.scoped("a wider type over PBFT is named in a warning at the start", () =>
+  logging((warnings) =>
+    Effect.gen(function*() {
+      const { start } = yield* foundation("PBFT", ["a"])
+      yield* set(yield* start("a", cart({ is: Literal("open", "paid") }, { is: "open" })), { is: "paid" })
+      const replica = yield* start("a", cart({ is: Literal("open", "paid", "gift") }, { is: "open" }))
+      assert.deepStrictEqual(yield* stateOf(replica), { items: 0, is: "paid" })
+      assert.match(warnings.join(), /state: is was .*"gift".* Over Pbft.*raise `version`/)
+    })
+  ))
+
+it("a declaration does not change the digest of a state", () => {
+  const [one, other] = [undefined, ["credit"]].map((removed) => {
+    const steps = digestOf(cart({ tags: List(String) }, {}, { removed }).state, {
+      items: 1,
+      tags: ["x".repeat(20_000)]
+    })
+    for (;;) {
+      const { done, value } = steps.next()
+      if (done) return value.lanes()
+    }
+  })
+  assert.deepStrictEqual(one, other)
+})
+
+it("a declaration that contradicts the state is refused", () => {
+  assert.throws(() => cart({}, {}, { removed: ["items"] }), RangeError, "items is declared as removed")
+  assert.throws(() => cart(balance, {}, { renamed: { credit: "balanse" } }), RangeError, "has no such field")
+})
