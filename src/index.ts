@@ -125,6 +125,8 @@ export * as TerminationProtocol from "./protocols/termination/index.js"
 export * as TwoPhaseCommitProtocol from "./protocols/two-phase-commit/index.js"
 /** @since 0.3.0 */
 export * as ActorArchive from "./durable/ActorArchive.js"
+/** @since 0.4.0 */
+export * as ActorChange from "./durable/ActorChange.js"
 /** @since 0.3.0 */
 export * as ActorStore from "./durable/ActorStore.js"
 /** @since 0.1.0 */

@@ -136,6 +136,13 @@ export const make = <
    * and with the `backoff`. Otherwise it becomes a dead letter. Defaults to 4 more attempts within 750 ms.
    */
   readonly supervision?: Supervision
+  /**
+   * The fields whose stored values may be deleted, such as `"credit"` or `"lines.note"`, and the tags of the messages and jobs
+   * that are gone. The path of a field of a message begins with its tag. Steps keep any other field that they do not know.
+   */
+  readonly removed?: ReadonlyArray<string>
+  /** The present name of each field that had another, by its former path: `{ "lines.qty": "quantity" }`. */
+  readonly renamed?: Readonly<Record<string, string>>
   /** Raise it with each migration. Defaults to 1. */
   readonly version?: number
   /** Converts the values of an earlier declaration, when an actor reads them. */
@@ -291,14 +298,17 @@ export const execute: {
  * Returns the events of an actor with a number above `after`, or by default those that it publishes from now on. The
  * stream has no gap, and waits through failovers and outages. It fails with `EventsLost` if it is behind `keptEvents`.
  *
+ * Another release may publish a member of the union of events that this one lacks. The stream logs and skips such an event,
+ * whose number is then missing. With `skipUnknown: false` it fails with `Refused` instead.
+ *
  * @since 0.3.0
  * @category calls
  */
 export const events = <Event>(
   ref: Ref<never, Event>,
-  options: { readonly after?: number | undefined } = {}
+  options: { readonly after?: number | undefined; readonly skipUnknown?: boolean | undefined } = {}
 ): Stream.Stream<calls.Numbered<Event>, EventsLost | Refused> =>
-  calls.events(RefImpl.targetOf(ref), options.after) as Stream.Stream<never> // they were decoded with their Schema
+  calls.events(RefImpl.targetOf(ref), options.after, options.skipUnknown ?? true) as Stream.Stream<never> // they were decoded with their Schema
 
 /**
  * Reads the stored state of an actor as JSON text, in the encoded form of its Schema. It does not wake the actor.

@@ -9,10 +9,11 @@ import * as Stream from "effect/Stream"
 import type { NetworkJoinError } from "../network/NetworkError.js"
 import type { OutcomeUnknown } from "../services/ReplicatedStateMachine.js"
 import * as inspection from "./internal/calls/inspection.js"
+import * as deploys from "./internal/deploys/operations.js"
 import type { IncompatibleActor, Refused } from "./internal/errors.js"
-import { DurableActors, make } from "./internal/node.js"
-import type { Environment } from "./internal/runtime/Environment.js"
-import { typeOf } from "./internal/schemas/ActorType.js"
+import { DurableActors, make, type Node } from "./internal/node.js"
+import { assertListed, type Environment } from "./internal/runtime/Environment.js"
+import { type ActorType, typeOf } from "./internal/schemas/ActorType.js"
 import { type Options, settingsOf } from "./internal/settings.js"
 import type { ActorStore, ActorStoreError } from "./internal/stores/types.js"
 import type { Behavior, Type } from "./internal/types.js"
@@ -21,6 +22,8 @@ import type { Behavior, Type } from "./internal/types.js"
 export { IncompatibleActor } from "./internal/errors.js"
 /** @since 0.3.0 */
 export type { DeadLetter, Reminder } from "./internal/calls/inspection.js"
+/** @since 0.4.0 */
+export type { KeptState, MigrationStatus, WaitingMessage } from "./internal/deploys/operations.js"
 /** @since 0.3.0 */
 export { DurableActors, type Node } from "./internal/node.js"
 /** @since 0.3.0 */
@@ -133,10 +136,85 @@ export const resend = (key: string): Effect.Effect<boolean, Refused | OutcomeUnk
   Effect.flatMap(DurableActors, (node) => inspection.removeDeadLetter(node, key, true))
 
 /**
- * Removes the dead letter with this `key`. Returns false for an unknown key.
+ * Deletes the dead letter, the waiting message or the kept state with this `key`. Returns false for an unknown key. A send
+ * leaves the store when the earlier sends of its sender to that actor have.
  *
  * @since 0.3.0
  * @category inspection
  */
 export const discard = (key: string): Effect.Effect<boolean, Refused | OutcomeUnknown, DurableActors> =>
-  Effect.flatMap(DurableActors, (node) => inspection.removeDeadLetter(node, key, false))
+  Effect.flatMap(
+    DurableActors,
+    (node) => deploys.isKeyOfDeploy(key) ? deploys.discard(node, key) : inspection.removeDeadLetter(node, key, false)
+  )
+
+const listed = ({ env }: Node, { declared }: Type<never>): ActorType => {
+  const type = typeOf(declared)
+  assertListed(env, type)
+  return type
+}
+
+/**
+ * Lists the sends, jobs and reminders that no running host can read, as after a rollback. Each waits for a release that
+ * knows it, until it is discarded or `deadLetterUnknownAfter` has passed.
+ *
+ * @since 0.4.0
+ * @category deploys
+ */
+export const waitingMessages: Stream.Stream<deploys.WaitingMessage, ActorStoreError, DurableActors> = Stream.flatMap(
+  DurableActors,
+  deploys.waitingMessages
+)
+
+/**
+ * Lists the states that were kept because a step could not carry all fields of another release. One stays until it is
+ * discarded, or its actor is deleted.
+ *
+ * @since 0.4.0
+ * @category deploys
+ */
+export const keptStates = <S>(
+  type: Type<never, S>
+): Stream.Stream<deploys.KeptState<S>, ActorStoreError, DurableActors> =>
+  // they were decoded with the Schema of this type
+  Stream.flatMap(DurableActors, (node) =>
+    deploys.keptStates(node, listed(node, type)) as Stream.Stream<never, ActorStoreError>)
+
+/**
+ * Rewrites all states and stored messages of a type with its present Schemas. The stream reports the progress, and ends when
+ * `migration` and `renamed` can be removed. It first waits until all hosts have these Schemas. The hosts then do the work in
+ * the background, also after a restart or an interruption of the stream. You cannot go back to an earlier version afterwards.
+ *
+ * @example
+ * ```ts
+ * import { Console, Schema, Stream } from "effect"
+ * import { DurableActor, DurableActors } from "synod"
+ *
+ * const Before = DurableActor.make("Account", { messages: [], state: Schema.Int, initial: () => 0 })
+ * const Account = DurableActor.make("Account", {
+ *   messages: [],
+ *   state: Schema.Struct({ cents: Schema.Int }),
+ *   initial: () => ({ cents: 0 }),
+ *   version: 2,
+ *   migration: { from: Before, state: (euros) => ({ cents: euros * 100 }) }
+ * })
+ *
+ * export const finish = Stream.runForEach(DurableActors.migrate(Account), Console.log)
+ * ```
+ *
+ * @since 0.4.0
+ * @category deploys
+ */
+export const migrate = (type: Type<never>): Stream.Stream<deploys.MigrationStatus, never, DurableActors> =>
+  Stream.flatMap(DurableActors, (node) => deploys.migrate(node, listed(node, type)))
+
+/**
+ * Reads the progress of `migrate` from the store. It starts nothing.
+ *
+ * @since 0.4.0
+ * @category deploys
+ */
+export const migrationStatus = (
+  type: Type<never>
+): Effect.Effect<deploys.MigrationStatus, ActorStoreError, DurableActors> =>
+  Effect.flatMap(DurableActors, (node) => deploys.migrationStatus(node, listed(node, type), false))

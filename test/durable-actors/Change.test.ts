@@ -91,21 +91,6 @@ it.sim(
   })
 )
 
-it.sim(
-  "earlier code never drops a field that later code has stored",
-  { seeds: 1 },
-  Effect.gen(function*() {
-    const [plain, noted] = [inCents({}, {}), inCents({ note: Schema.optional(Schema.String) }, {})]
-    const [a] = yield* begin([plain])
-    yield* a.run(Effect.forEach(["x", "y"], (id) => tell(plain, id, new Cents({ cents: 1 }))))
-    const later = yield* upgrade(a, noted)
-    yield* later.run(tell(noted, "x", new Cents({ cents: 1 })))
-    const back = yield* upgrade(later, plain)
-    expect((yield* Effect.flip(back.run(tell(plain, "x", new Cents({ cents: 1 }))))).message).toMatch(/note/)
-    expect(yield* back.run(ask(plain, "y", new Balance()))).toBe(1)
-  })
-)
-
 class Fill extends Actor.Message("Fill", { bytes: Schema.Int }) {}
 const Box = DurableActor.make("Box", { messages: [Fill], state: Schema.String, initial: () => "" }).on((self) => ({
   Fill: (_, { bytes }) => (bytes === 0 && self.delete(), "x".repeat(bytes))

@@ -31,6 +31,8 @@ export class Walk {
   depth = 0
   /** An object whose excess fields are expected, because other codecs write them. */
   shared: unknown = nothing
+  /** Receives only the fields that the Schema lacks. Unlike a listener for all warnings, it lets no filter run. */
+  onExcess: Warn | undefined = undefined
   private readonly keys: Array<unknown> = []
 
   constructor(
@@ -76,6 +78,12 @@ export class Walk {
 
   warn(reason: string): void {
     this.onWarning?.(reason, () => this.path())
+  }
+
+  /** Reports a field that is dropped. */
+  excess(key: string): void {
+    const reason = `the Schema has no field ${JSON.stringify(key)}, so it is dropped`
+    ;(this.onExcess ?? this.onWarning)?.(reason, () => this.path())
   }
 
   private path(): string {

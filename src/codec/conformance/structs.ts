@@ -54,9 +54,7 @@ export const struct = (fields: ReadonlyArray<Field>, entries: Entries | undefine
     for (const key of keys) {
       if (names.has(key)) continue
       if (entries !== undefined) take(key)
-      else if (!isClass && value !== walk.shared) {
-        walk.warn(`the Schema has no field ${JSON.stringify(key)}, so it is dropped`)
-      }
+      else if (!isClass && value !== walk.shared) walk.excess(key)
     }
     return copy
   }

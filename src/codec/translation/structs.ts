@@ -121,7 +121,7 @@ const placesOf = (from: Struct<Described>, to: Struct<Described>): ReadonlyArray
     positions.push(isCarried(to, at) && isRemoved(from, to, name) ? skipped : at)
   }
   from.fields.forEach(({ name }, i) => {
-    if (positions[i]! >= 0 && !isCarried(to, positions[i]!)) return
+    if ((positions[i]! >= 0 && !isCarried(to, positions[i]!)) || to.edits?.removed.has(name) === true) return
     const at = to.fields.findIndex((other, j) => !positions.includes(j) && isRenamed(from, to, name, other.name))
     if (at >= 0) positions[i] = at
   })

@@ -22,7 +22,7 @@ export const refusals = [
  * - `Full`: the store has reached its maximum size.
  * - `TooLarge`: the message, the id or the key is too large.
  * - `KeyReused`: the key belongs to another message, or to an earlier `tell` that has become a dead letter.
- * - `Unsupported`: the code at the owner cannot read the message or the state.
+ * - `Unsupported`: the owner cannot read the state, or no owner could read the message before the deadline.
  * - `Deadlock`: the actor waits, directly or through others, for the step that has made this call.
  *
  * @since 0.3.0
@@ -68,7 +68,7 @@ export class EventsLost extends Data.TaggedError("EventsLost")<{
 }
 
 /**
- * The Schemas of an actor cannot read what an earlier release has stored. The node hosts and calls no actors.
+ * The Schemas of an actor cannot read what another release has stored. The node hosts and calls no actors.
  *
  * @since 0.3.0
  * @category errors
@@ -78,8 +78,8 @@ export class IncompatibleActor extends Data.TaggedError("IncompatibleActor")<{
   readonly differences: ReadonlyArray<string>
 }> {
   override get message(): string {
-    return `the state of ${JSON.stringify(this.type)} has changed in a way that needs a migration and a higher ` +
-      `version: ${this.differences.join(" ")}`
+    return `this release cannot serve the stored data of ${JSON.stringify(this.type)}, and has changed none. ` +
+      this.differences.join(" ")
   }
 }
 

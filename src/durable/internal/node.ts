@@ -12,6 +12,11 @@ import { isImporter } from "../../protocols/durable-actors/Imports.js"
 import type { Event } from "../../protocols/durable-actors/Types.js"
 import * as Durations from "../../time/Durations.js"
 import { Caller } from "./calls/Caller.js"
+import { register } from "./deploys/admission.js"
+import { Carriers } from "./deploys/Carriers.js"
+import { isForeignRequest } from "./deploys/Conversions.js"
+import { Releases } from "./deploys/Releases.js"
+import { UnknownMessages } from "./deploys/UnknownMessages.js"
 import { type IncompatibleActor, Refused, unfinishedImport } from "./errors.js"
 import { Hosting } from "./hosting/Hosting.js"
 import { type Figures, reporter } from "./metrics.js"
@@ -205,11 +210,9 @@ class Parts implements Node, Listener {
 
   /** Records the Schemas, and then begins the rounds. */
   start(isHost: boolean): void {
-    const { driver, formats, reads, tasks, types } = this.env
-    const register = Effect.forEach([...types.values()], ({ type }) => formats.register(type, isHost), {
-      discard: true
-    })
-    reads.insist({ isOpen: true }, Effect.catchTag(register, "IncompatibleActor", Effect.succeed), (problem) => {
+    const { driver, reads, tasks } = this.env
+    const admitted = Effect.catchTag(register(this.env, isHost), "IncompatibleActor", Effect.succeed)
+    reads.insist({ isOpen: true }, admitted, (problem) => {
       if (problem === undefined) {
         this.isStarted = true
         return driver.start()
@@ -276,11 +279,20 @@ export const make = (
     const incarnation = ((yield* Random.nextIntBetween(0, 2 ** 30)) * 2 ** 22 + Math.floor(tasks.wallClock())) % 2 ** 52
     const settings = limitedBy(options, store)
     const reads = new Reads(store, tasks)
+    const formats = new Formats(store)
+    const releases = new Releases({ formats, reads, tasks, types })
     const time = new TimeOfDay(tasks, store.node, settings.lostAfter)
-    const membership = new Membership(tasks, time, store.node)
+    const membership = new Membership(tasks, time, store.node, {
+      onHosts: (hosts) => isHost && releases.observe(hosts),
+      isStale: (key) => isForeignRequest(types, key)
+    })
     const capacity = new Capacity(store, tasks, settings.lostAfter)
     const shared = { settings, store, tasks, reads, membership, capacity }
-    const driver: Driver = new Driver(shared, () => parts, { isHost, incarnation: Math.abs(incarnation) })
+    const driver: Driver = new Driver(shared, () => parts, {
+      isHost,
+      incarnation: Math.abs(incarnation),
+      release: releases.name
+    })
     let serial = 0
     const env: Environment = {
       ...shared,
@@ -290,7 +302,10 @@ export const make = (
       scheduler: new Scheduler(tasks, () => driver.flush()),
       ticker: new Ticker(tasks, settings.lostAfter / lostAfterRounds / ticksPerBeat, () => parts.tick()),
       waits: new Waits(tasks, settings.warnAfter),
-      formats: new Formats(store),
+      formats,
+      releases,
+      carriers: new Carriers({ formats, store, tasks }),
+      unknown: new UnknownMessages({ formats, releases, settings, tasks, types }),
       counters: {
         steps: 0,
         crashes: 0,

@@ -24,6 +24,8 @@ export interface Options {
   readonly stepTimeout?: Duration.DurationInput | undefined
   /** A step, a job, a send or a stop that takes longer is logged. Defaults to 30 seconds. */
   readonly warnAfter?: Duration.DurationInput | undefined
+  /** A stored message becomes a dead letter when no host has known it for this time. By default it waits. */
+  readonly deadLetterUnknownAfter?: Duration.DurationInput | undefined
   /** Maximum number of idle actors that stay awake at this node. Defaults to 50,000. */
   readonly maxAwakeActors?: number | undefined
   /** Maximum size of their encoded states together. Defaults to 32 MiB. */
@@ -62,6 +64,7 @@ const durations = {
   handoverTimeout: 2_000,
   stepTimeout: Infinity,
   warnAfter: 30_000,
+  deadLetterUnknownAfter: Infinity,
   sessionLifetime: 300_000
 }
 

@@ -122,6 +122,8 @@ export interface Declared {
   readonly singletons?: ReadonlyArray<string> | undefined
   readonly onWake?: (() => Tagged) | undefined
   readonly supervision?: Supervision | undefined
+  readonly removed?: ReadonlyArray<string> | undefined
+  readonly renamed?: Readonly<Record<string, string>> | undefined
   readonly version?: number | undefined
   readonly migration?: {
     readonly from: Type<never>

@@ -26,15 +26,24 @@ interface Waiting {
   readonly callee: string | undefined
   readonly blocked: OutgoingCall["blocked"]
   readonly partition: number
-  readonly sequence: number
+  readonly body: Uint8Array
+  sequence: number
   readonly deadline: number
   readonly resume: (result: Result) => void
   /** Whether it has left, so that it may have been executed. */
   isSent: boolean
   /** The last attempt of a call for which steps wait, and those steps. */
-  last?: { readonly call: Call<Uint8Array>; readonly blocked: string }
+  last?: { readonly call: Call<Uint8Array>; readonly blocked: string } | undefined
+  /** Set while it waits for an owner that knows its message: the epoch whose owner does not, and why. */
+  unknown?: { readonly epoch: number; readonly detail: string } | undefined
   probe?: () => void
   isAbandoned?: boolean
+}
+
+/** Returns the detail of an outcome that tells its caller to wait. Only such refusals have layout 2. */
+const unknownIn = (bytes: Uint8Array): string | undefined => {
+  const outcome = bytes[0] === 2 ? records.outcome.decode(bytes) : undefined
+  return outcome?._tag === "Refused" && outcome.reason === "Unknown" ? outcome.detail : undefined
 }
 
 export class Caller {
@@ -72,6 +81,7 @@ export class Caller {
       const waiting: Waiting = {
         partition,
         callee,
+        body,
         sequence,
         blocked,
         deadline: tasks.now() + timeout,
@@ -127,6 +137,13 @@ export class Caller {
   onAnswer(answer: Answer<Uint8Array>): void {
     const waiting = this.waiting.get(this.keyOf(answer))
     if (waiting === undefined) return
+    const refusal = answer.status === "Done" ? unknownIn(answer.outcome!) : undefined
+    if (refusal !== undefined) {
+      waiting.last = undefined
+      waiting.isSent = false
+      waiting.unknown = { epoch: answer.epoch, detail: refusal }
+      return
+    }
     this.remove(waiting)
     if (answer.status === "Forgotten") {
       return waiting.resume(Effect.fail(new OutcomeUnknown({ reason: "SessionExpired" })))
@@ -137,20 +154,40 @@ export class Caller {
     waiting.resume(Effect.suspend(() => {
       const outcome = records.outcome.decode(answer.outcome!)
       return outcome._tag === "Refused"
-        ? Effect.fail(new Refused({ reason: outcome.reason, detail: outcome.detail }))
+        ? Effect.fail(
+          new Refused({ reason: outcome.reason === "Unknown" ? "Unsupported" : outcome.reason, detail: outcome.detail })
+        )
         : Effect.succeed(outcome)
     }))
   }
 
-  /** Ends the calls whose deadline has passed. With a `problem` it ends all. */
+  /** Makes a call again. Its earlier attempt was refused, and has ended. */
+  private renew(waiting: Waiting): void {
+    const { driver, membership } = this.env
+    const { body, partition } = waiting
+    this.waiting.delete(this.keyOf(waiting))
+    waiting.unknown = undefined
+    waiting.sequence = nextSequence(driver.state, partition)
+    this.waiting.set(this.keyOf(waiting), waiting)
+    driver.request({ _tag: "Ask", partition, sentAt: membership.stamp(), body })
+  }
+
+  /** Ends the calls whose deadline has passed, and takes waiting ones to new owners. With a `problem` it ends all. */
   expire(): void {
     const { driver, tasks } = this.env
     const { problem } = this
     const now = problem === undefined ? tasks.now() : Infinity
     for (const waiting of this.waiting.values()) {
-      if (waiting.deadline > now) continue
+      const { deadline, unknown } = waiting
+      const { epoch, owner } = driver.state.routes[waiting.partition]!
+      if (unknown !== undefined && deadline > now && epoch > unknown.epoch) this.renew(waiting)
+      if (deadline > now) continue
       this.abandon(waiting)
-      const { owner } = driver.state.routes[waiting.partition]!
+      if (unknown !== undefined) {
+        const detail = `${unknown.detail}. No host that can read it has taken over in time`
+        waiting.resume(Effect.fail(new Refused({ reason: "Unsupported", detail })))
+        continue
+      }
       const detail = owner === ""
         ? "no owner of the actor is known. Does a host run, and can this node reach the store?"
         : isImporter(owner)

@@ -7,6 +7,7 @@ import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import { withFiber } from "../../../actor/internal/fiber.js"
 import type { Tagged } from "../../../actor/internal/types.js"
+import { bare } from "../../../codec/description/typeNames.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import { type OutcomeUnknown, ResultUnreadable } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
@@ -15,7 +16,9 @@ import { pollMillis } from "../events/Subscribers.js"
 import { deadLetterOf } from "../keys/Keys.js"
 import type { Node } from "../node.js"
 import * as records from "../rows/records.js"
-import type { ActorType, Kind } from "../schemas/ActorType.js"
+import { nameOf } from "../runtime/Waits.js"
+import type { ActorType } from "../schemas/ActorType.js"
+import { type Kind, refusedPath, sideOf } from "../schemas/manifests.js"
 import { maxNameLength } from "../settings.js"
 import { CurrentOrigin } from "./Origin.js"
 
@@ -174,9 +177,40 @@ const poll = (target: Target, after: number | undefined): Effect.Effect<records.
   ) // no other error has this reason
 }
 
+const skipped = Symbol("skipped")
+
+/** Whether another release has published a member of its union that this one does not have. */
+const isUnknownEvent = ({ node: { env: { formats } }, type }: Target, value: records.Value): boolean => {
+  const written = formats.of(type, value)?.manifest
+  return written !== undefined && bare(sideOf(written, "event")!.node).base.shape.kind === "union" &&
+    refusedPath(written, type.manifest, "event", value) === ""
+}
+
+const eventOf = (
+  target: Target,
+  value: records.Value,
+  number: number,
+  skipsUnknown: boolean
+): Effect.Effect<unknown, Refused> =>
+  Effect.catchAllDefect(Effect.suspend(() => answerOf(target, "event", value)), (error) => {
+    const { id, node: { env: { tasks } }, type: { name } } = target
+    const cause = error instanceof ResultUnreadable ? error.detail : textOf(error)
+    if (!skipsUnknown || !isUnknownEvent(target, value)) {
+      return Effect.fail(
+        new Refused({ reason: "Unsupported", detail: `this node cannot read an event of ${name}: ${cause}` })
+      )
+    }
+    tasks.warn(
+      `event ${name}`,
+      `a subscriber skips the event ${number} of ${nameOf(name, id)}, which it does not know: ${cause}`
+    )
+    return Effect.succeed(skipped)
+  })
+
 export const events = (
   target: Target,
-  start: number | undefined
+  start: number | undefined,
+  skipsUnknown: boolean
 ): Stream.Stream<Numbered<unknown>, EventsLost | Refused> =>
   Stream.unfoldChunkEffect(start, (after) =>
     Effect.gen(function*() {
@@ -188,16 +222,11 @@ export const events = (
         const { first, last } = outcome as records.Outcome & { _tag: "Lost" } // a poll has these two outcomes
         return yield* new EventsLost({ after: after ?? 0, first, last })
       }
-      const values = yield* Effect.catchAllDefect(
-        Effect.forEach(outcome.values, (value) => Effect.suspend(() => answerOf(target, "event", value))),
-        (error) => {
-          const cause = error instanceof ResultUnreadable ? error.detail : textOf(error)
-          return new Refused({
-            reason: "Unsupported",
-            detail: `this node cannot read an event of ${target.type.name}: ${cause}`
-          })
-        }
+      const numberOf = (i: number) => outcome.after + i + 1
+      const values = yield* Effect.forEach(outcome.values, (value, i) =>
+        eventOf(target, value, numberOf(i), skipsUnknown))
+      const numbered = values.flatMap((event, i) =>
+        event === skipped ? [] : [{ number: numberOf(i), event }]
       )
-      const numbered = values.map((event, i) => ({ number: outcome.after + i + 1, event }))
       return Option.some([Chunk.unsafeFromArray(numbered), outcome.after + values.length] as const)
     }))

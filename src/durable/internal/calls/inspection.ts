@@ -1,17 +1,16 @@
 /** Reads of the store for operators. They wake no actor, and see each step that was answered before they began. */
-import * as Chunk from "effect/Chunk"
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { Tagged } from "../../../actor/internal/types.js"
 import { encodedBy } from "../../../edition/Schemas.js"
-import type { Table } from "../../../protocols/durable-actors/Rows.js"
 import type { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import { type Refused, textOf } from "../errors.js"
 import type { Node } from "../node.js"
+import { rowsOf } from "../rows/listings.js"
 import * as records from "../rows/records.js"
-import { endOf, part, timeOf, timeOfReminder } from "../rows/rowKeys.js"
-import { ActorStoreError, type ActorStoreService, type Range } from "../stores/types.js"
+import { part, timeOf, timeOfReminder } from "../rows/rowKeys.js"
+import { ActorStoreError } from "../stores/types.js"
 import { readValue, type Target } from "./calls.js"
 
 /**
@@ -53,40 +52,6 @@ export interface DeadLetter {
   readonly message: Tagged | undefined
 }
 
-type Row = readonly [partition: number, key: string, value: Uint8Array]
-
-/** Returns the least key above all rows that a range has now. */
-const boundOf = (store: ActorStoreService, range: Range): Effect.Effect<string, ActorStoreError> =>
-  Effect.flatMap(store.scan([range]), ([page]) => {
-    const after = page!.rows.at(-1)?.[0] ?? range.after
-    return page!.hasMore ? boundOf(store, { ...range, after }) : Effect.succeed(`${after} `)
-  })
-
-const rowsOf = ({ env: { store } }: Node, table: Table, prefix?: string): Stream.Stream<Row, ActorStoreError> => {
-  const [start, end] = prefix === undefined ? ["", undefined] : [`${prefix}/`, endOf(prefix)]
-  const from = (partition: number, after: string, before = end) => ({ partition, after, before })
-  const pages = Stream.paginateChunkEffect(from(0, start), ({ after, before, partition }) =>
-    Effect.gen(function*() {
-      const range = { table, partition, after, before, limit: 256 }
-      const [page] = yield* store.scan([range])
-      // the actor with the empty id has the key at which the range begins
-      const [first] = prefix !== undefined && after === start
-        ? yield* store.get([{ table, partition, key: start }])
-        : []
-      const rows = page!.rows.map(([key, value]): Row => [partition, key, value])
-      // reminders and dead letters return under later keys, which a listing without a bound would follow forever
-      const next = page!.hasMore
-        ? from(partition, rows.at(-1)![1], before ?? (yield* boundOf(store, range)))
-        : from(partition + 1, start)
-      const all = first === undefined ? rows : [[partition, start, first] as const, ...rows]
-      return [
-        Chunk.unsafeFromArray(all),
-        next.partition < store.partitions ? Option.some(next) : Option.none()
-      ] as const
-    }))
-  return Stream.unwrap(Effect.as(store.coordinate([], []), pages))
-}
-
 const messageOf = (
   node: Node,
   name: string,
@@ -117,7 +82,7 @@ const noMessage: records.Value = { format: "", tag: "", bytes: new Uint8Array() 
 export const ids = (node: Node, type: string): Stream.Stream<string, ActorStoreError> =>
   Stream.suspend(() => {
     let detail: string | undefined
-    const readable = Stream.mapConcat(rowsOf(node, "actors", part(type)), ([, key, value]) => {
+    const readable = Stream.mapConcat(rowsOf(node.env.store, "actors", part(type)), ([, key, value]) => {
       try {
         const { id, reminders, state } = records.actorRow.decode(value)
         return state !== undefined || reminders.some(([name]) => name.startsWith(":")) ? [id] : []
@@ -135,7 +100,7 @@ export const ids = (node: Node, type: string): Stream.Stream<string, ActorStoreE
 const unreadableReminder = () => ({ type: "", id: "", name: "", repeat: undefined, message: noMessage })
 
 export const reminders = (node: Node): Stream.Stream<Reminder, ActorStoreError> =>
-  rowsOf(node, "reminders").pipe(
+  rowsOf(node.env.store, "reminders").pipe(
     Stream.map(([, key, value]) => [key, decodeOr(records.reminderRow, value, unreadableReminder)] as const),
     Stream.filter(([, { message }]) => message !== undefined),
     Stream.mapEffect(([key, { id, message, name, repeat, type }]) =>
@@ -160,7 +125,7 @@ const unreadableDeadLetter = (cause: string): records.DeadLetterRow => ({
 })
 
 export const deadLetters = (node: Node): Stream.Stream<DeadLetter, ActorStoreError> =>
-  Stream.mapEffect(rowsOf(node, "dead_letters"), ([partition, key, value]) => {
+  Stream.mapEffect(rowsOf(node.env.store, "dead_letters"), ([partition, key, value]) => {
     const { cause, count = 1, id, message: stored, type } = decodeOr(records.deadLetterRow, value, unreadableDeadLetter)
     const fields = { key: `${partition}/${key}`, type, id, time: new Date(timeOf(key)), cause, count, tag: stored.tag }
     return Effect.map(messageOf(node, type, stored), (content) => ({ ...fields, ...content }))

@@ -24,12 +24,21 @@ import { type Delivery, type Epoch, removal } from "../runtime/Epoch.js"
 import type { Runnable } from "../runtime/Scheduler.js"
 import { nameOf, secondsOf, type Wait } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
+import { hasRemoved } from "../schemas/manifests.js"
 import type { Subject } from "../steps/Draft.js"
 import { type Actor, type Result, Steps, type StepServices } from "../steps/Steps.js"
 import { isAbandoned, runWithin } from "../steps/timeouts.js"
 import type { Code } from "../types.js"
 import { Mailbox } from "./Mailbox.js"
-import { callIdOf, deliveryOf, identityOf, isAsk, type MailboxItem, type ReminderItem } from "./MailboxItem.js"
+import {
+  callIdOf,
+  deliveryOf,
+  identityOf,
+  isAsk,
+  type MailboxItem,
+  type ReminderItem,
+  type TaskItem
+} from "./MailboxItem.js"
 import { type Quarantine, quarantined } from "./Quarantine.js"
 
 type Status = "Loading" | "Loaded" | "Idle" | "Running" | "Waiting" | "Stopped"
@@ -69,6 +78,8 @@ export class Activation implements Actor, Runnable {
   subscribers: Subscribers | undefined = undefined
   /** Why this node cannot run the actor. */
   problem: string | undefined = undefined
+  /** Whether its row has been decoded. Steps without a handler need no more. */
+  private hasRow = false
   stopId: string | undefined = undefined
   /** The activations of this actor before and after this one, while the earlier one stops. */
   predecessor: Activation | undefined = undefined
@@ -204,18 +215,25 @@ export class Activation implements Actor, Runnable {
 
   private start(): void {
     const { epoch, stored, type } = this
-    const { formats, reads } = epoch.env
+    const { carriers, reads, types } = epoch.env
     try {
       const row = stored === undefined ? this.steps.row : records.actorRow.decode(stored)
       const { state } = row
-      if (state !== undefined && !formats.has(type, state)) {
+      if (state !== undefined && types.has(type.name) && !carriers.has(type, state)) {
         this.become("Loading", () => `the wake of ${this.name}`)
-        return reads.insist(epoch, formats.fetch(type, state), () => this.status === "Loading" && this.become("Loaded"))
+        return reads.insist(
+          epoch,
+          carriers.prepare(type, state),
+          () => this.status === "Loading" && this.become("Loaded")
+        )
       }
-      this.steps.start(row, stored?.length ?? 0)
+      this.steps.setRow(row, stored?.length ?? 0)
+      this.hasRow = true
+      if (!types.has(type.name)) throw new TypeError("its type is not in DurableActors.layer")
+      this.steps.start()
       if (this.isCalled) this.offerWake()
     } catch (error) {
-      this.fail(error, stored === undefined ? Cause.die(error) : Cause.empty)
+      this.fail(error, stored === undefined && types.has(type.name) ? Cause.die(error) : Cause.empty)
     }
     this.stored = undefined
     this.become("Idle")
@@ -273,8 +291,16 @@ export class Activation implements Actor, Runnable {
   poll(delivery: Delivery, after: number | undefined): void {
     this.call()
     if (this.status === "Loading" || this.status === "Loaded") (this.earlyPolls ??= []).push([delivery, after])
-    else if (this.problem !== undefined) this.epoch.decline(delivery, "Unsupported", this.problem)
+    else if (this.problem !== undefined) this.epoch.decline(delivery, this.refusal, this.problem)
     else (this.subscribers ??= new Subscribers(this, () => this.steps.row)).poll(delivery, after)
+  }
+
+  /** The callers of an actor that has a problem wait if another release can read its state. */
+  private get refusal(): records.Refusal {
+    const { epoch: { env: { formats, releases } }, steps: { row: { state } }, type } = this
+    return state !== undefined && formats.has(type, state) && releases.canRead(type, "state", state)
+      ? "Unknown"
+      : "Unsupported"
   }
 
   /** Looks whether a message may have ended the last owner. The marks of the next messages share the commit of its mark. */
@@ -304,27 +330,40 @@ export class Activation implements Actor, Runnable {
     this.finish(item)
     if (item._tag === "Call") item.reservation?.release()
     if (item._tag === "Reminder") item.onEnd(false)
+    if (item._tag === "Task") item.onEnd?.(detail)
     if (delivery !== undefined) this.epoch.decline(delivery, reason, detail)
   }
 
   /** Returns whether the handler of an item may begin now. Otherwise it has taken care of the item. */
   private isAdmitted(item: MailboxItem): boolean {
     const { epoch, mailbox, problem, type } = this
-    const { capacity, formats, reads } = epoch.env
+    const { capacity, formats, reads, types } = epoch.env
     const { message } = item
     const delivery = deliveryOf(item)
     const again = () => mailbox.retry(item)
-    if (problem !== undefined) this.decline(item, "Unsupported", problem)
+    // the stored messages of a type that this node lacks are unknown ones
+    const needsState = item._tag === "Task"
+      ? item.convertsState === true
+      : message !== undefined && types.has(type.name)
+    if (problem !== undefined && (needsState || !this.hasRow)) this.decline(item, this.refusal, problem)
     else if (delivery !== undefined && !epoch.isNext(delivery)) this.decline(item, "Overloaded", "it came too early")
     else if (item._tag === "Send" && !capacity.hasRoomForSend(() => callIdOf(item.delivery.call))) {
       this.decline(item, "Full", fullDetail)
     } else if (item._tag === "Reminder" && !this.hasReminder(item.key)) this.dropReminder(item)
     else if (this.steps.isAhead) this.waitFor(item, (resume) => void epoch.step({ onCommitted: resume }), again)
+    else if (item._tag === "Task" && item.load !== undefined) this.loadFor(item, item.load)
     else if (message === undefined) this.settle(item, this.steps.pass(item))
     else if (!formats.has(type, message)) {
       this.waitFor(item, (resume) => reads.insist(epoch, formats.fetch(type, message), resume), again)
     } else return this.isCleared(item)
     return false
+  }
+
+  private loadFor(item: TaskItem, load: NonNullable<TaskItem["load"]>): void {
+    const { epoch, mailbox, steps } = this
+    const begin = (resume: () => void) =>
+      void epoch.step({ onCommitted: () => epoch.env.reads.insist(this, load(steps.row), resume) })
+    this.waitFor(item, begin, () => mailbox.retry({ ...item, load: undefined }))
   }
 
   /** Like `isAdmitted`, for the quarantine. */
@@ -399,16 +438,19 @@ export class Activation implements Actor, Runnable {
 
   /** Returns undefined for a message that this node cannot read. */
   private decode(item: MailboxItem, message: records.Value): Tagged | undefined {
-    const { epoch: { env: { formats, store, tasks } }, type } = this
+    const { epoch: { env: { formats, store, tasks, unknown } }, type } = this
     const format = formats.of(type, message)
     try {
       return type.read("message", message, format) as Tagged // it is a message class
     } catch (error) {
       const detail = `${message.tag} for ${type.name} cannot be read at ${store.node}: ${textOf(error)}`
       tasks.warn(`message ${type.name} ${message.tag}`, detail)
-      // what a later release has stored waits for the upgrade of this node
-      if (item._tag !== "Call" && format?.isEarlier !== false) this.giveUp(item, detail)
-      else this.decline(item, "Unsupported", detail)
+      if (item._tag !== "Call" && unknown.isLost(type, message)) this.giveUp(item, detail)
+      else {this.decline(
+          item,
+          format === undefined || hasRemoved(type.manifest, message.tag) ? "Unsupported" : "Unknown",
+          detail
+        )}
       return undefined
     }
   }

@@ -1,6 +1,7 @@
 /** The actors of the partitions that a node owns. It wakes them for calls and reminders, and lets them sleep. */
 import { isDurable, type Pending } from "../../../protocols/durable-actors/Types.js"
 import type { Caller } from "../calls/Caller.js"
+import { Conversions } from "../deploys/Conversions.js"
 import { invariant, textOf } from "../errors.js"
 import { Jobs } from "../jobs/Jobs.js"
 import { Keys, type Reservation } from "../keys/Keys.js"
@@ -15,6 +16,7 @@ import { type Delivery, Epoch, type Observer, type Row, type Send } from "../run
 import { chargeOfSend, Outbox } from "../steps/Outbox.js"
 import { Activation, type ActorServices } from "./Activation.js"
 import { removeDeadLetter } from "./deadLetters.js"
+import type { TaskItem } from "./MailboxItem.js"
 import { Quarantine } from "./Quarantine.js"
 import { Stops } from "./Stops.js"
 
@@ -50,6 +52,7 @@ export class Hosting implements ActorServices, Observer {
   private retriedAt = 0
   private readonly polled = new Set<Activation>()
   private readonly stops: Stops
+  private readonly conversions: Conversions
   private readonly reminders: DueRows
   private readonly expiry: DueRows
 
@@ -58,6 +61,7 @@ export class Hosting implements ActorServices, Observer {
     this.quarantine = new Quarantine(env)
     this.spentKeys = new SpentKeys(env, caller)
     this.jobs = new Jobs(env, this)
+    this.conversions = new Conversions(env)
     this.stops = new Stops(env, ({ partition }) => this.handOver(this.partitions.get(partition)))
     this.reminders = new DueRows(env, env.settings.maxRemindersPerSecond)
     this.expiry = new DueRows(env, keysPerSecond)
@@ -102,9 +106,9 @@ export class Hosting implements ActorServices, Observer {
     for (const [type, id] of singletons) this.wake(number, type, id)?.call()
   }
 
-  /** Returns undefined if this node has no such type, or hands the partition over. */
+  /** Returns undefined if this node hands the partition over. An actor of a type that it lacks only ends stored messages. */
   private wake(number: number, name: string, id: string): Activation | undefined {
-    const { counters, settings, tasks, types } = this.env
+    const { counters, settings, tasks, types, unknown } = this.env
     const { actors, epoch } = this.partitions.get(number)!
     if (epoch.status !== "serving") return undefined
     const key = actorKey(name, id)
@@ -115,8 +119,7 @@ export class Hosting implements ActorServices, Observer {
       actor = undefined
     }
     if (actor === undefined) {
-      const { code, type } = types.get(name) ?? {}
-      if (type === undefined || code === undefined) return void this.warnOfType(name)
+      const [type, code] = [unknown.typeOf(name), types.get(name)?.code ?? { handlers: {}, jobs: {} }]
       if (this.awake.size >= settings.maxAwakeActors * 1.1) this.putToSleep()
       counters.wakes++
       actors.set(key, actor = new Activation({ epoch, type, id, key }, code, this))
@@ -128,11 +131,25 @@ export class Hosting implements ActorServices, Observer {
     return actor
   }
 
-  private warnOfType(name: string): void {
-    this.env.tasks.warn(
-      `type ${name}`,
-      `messages wait for ${JSON.stringify(name)}, which is not in DurableActors.layer`
-    )
+  private offerTask(number: number, type: string, id: string, item: TaskItem): void {
+    const actor = this.wake(number, type, id)
+    if (actor === undefined) item.onEnd?.("its partition moves")
+    else actor.offer(item)
+  }
+
+  /** Deletes a waiting message or a kept state. */
+  private discard(epoch: Epoch, delivery: Delivery, { id, key, kind, type }: records.BodyOf<"Discard">): void {
+    if (kind === "send") {
+      const [session, sequence] = key.split("/")
+      return this.env.unknown.discardSend(epoch, delivery, session!, Number(sequence))
+    }
+    if (kind !== "job") {
+      const edit: TaskItem["edit"] = (draft) => kind === "state" ? draft.discardKept(key) : draft.discardReminder(key)
+      return this.offerTask(epoch.partition, type, id, { _tag: "Task", message: undefined, delivery, edit })
+    }
+    const job = this.jobs.all(epoch).find((one) => one.key === key)
+    if (job === undefined) epoch.answer(delivery, { _tag: "Absent" })
+    else epoch.step({ delivery, writes: this.jobs.removalOf(job), onCommitted: this.jobs.cancel(job) })
   }
 
   deliver(delivery: Delivery): void {
@@ -148,11 +165,16 @@ export class Hosting implements ActorServices, Observer {
     }
     if (body._tag === "Remove") return removeDeadLetter({ epoch, locks, services: this }, delivery, body)
     if (body._tag === "Forget") return keys.forget(body.rows, delivery)
-    const { code, type } = this.env.types.get(body.type) ?? {}
-    if (type === undefined || code === undefined) {
-      this.warnOfType(body.type)
-      return epoch.decline(delivery, "Unsupported", `${this.env.store.node} has no actor ${JSON.stringify(body.type)}`)
+    if (body._tag === "Discard") return this.discard(epoch, delivery, body)
+    const { store, tasks, types, unknown } = this.env
+    const isSend = isDurable(delivery.call.session)
+    if (isSend && unknown.skipSend(epoch, delivery)) return
+    if (!isSend && !types.has(body.type)) {
+      const detail = `${store.node} has no actor ${JSON.stringify(body.type)} in DurableActors.layer`
+      tasks.warn(`type ${body.type}`, `calls wait for another host, because ${detail}`)
+      return epoch.decline(delivery, "Unknown", detail)
     }
+    const type = unknown.typeOf(body.type)
     // during a handover there is no actor, and the sender turns to the next owner
     const wake = (id: string) => this.wake(epoch.partition, type.name, id)
     if (body._tag === "Poll") {
@@ -161,9 +183,9 @@ export class Hosting implements ActorServices, Observer {
       return actor?.poll(delivery, body.after)
     }
     const { id, key, message } = body
-    const { blocked, session, timeout = Infinity } = delivery.call
-    if (isDurable(session)) return wake(id)?.offer({ _tag: "Send", message, delivery, body })
-    const arrivedAt = this.env.tasks.now()
+    const { blocked, timeout = Infinity } = delivery.call
+    if (isSend) return wake(id)?.offer({ _tag: "Send", message, delivery, body })
+    const arrivedAt = tasks.now()
     const deadline = arrivedAt + timeout
     const offer = (reservation?: Reservation): void =>
       wake(id)?.offer({ _tag: "Call", message, delivery, body, reservation, arrivedAt, deadline, blocked })
@@ -279,7 +301,11 @@ export class Hosting implements ActorServices, Observer {
     const isRetry = tasks.now() - this.retriedAt >= singletonRetryMillis
     if (isRetry) this.retriedAt = tasks.now()
     for (const partition of this.partitions.values()) {
-      const { epoch, singletons } = partition
+      const { epoch, locks, singletons } = partition
+      this.conversions.follow(
+        { epoch, locks, jobs: this.jobs },
+        ({ name }) => (id, item) => this.offerTask(epoch.partition, name, id, item)
+      )
       if (epoch.status === "serving") {
         this.storeAge(partition, Math.min(Math.max(1_000, keyLifetime / 16), maxAgeLagMillis))
       }

@@ -1,10 +1,12 @@
 /** The entries of a mailbox. */
+import type * as Effect from "effect/Effect"
 import type { Restarts } from "../../../actor/internal/Restarts.js"
 import type { Identity } from "../calls/Origin.js"
 import type { Reservation } from "../keys/Keys.js"
 import type * as records from "../rows/records.js"
 import { identityOfReminder } from "../rows/rowKeys.js"
 import type { Delivery } from "../runtime/Epoch.js"
+import type { Draft } from "../steps/Draft.js"
 import type { Suspect } from "./Quarantine.js"
 
 /** What has happened to the earlier attempts of an item at this activation. */
@@ -59,12 +61,26 @@ export interface WakeItem extends Attempts {
   readonly message: records.Value
 }
 
-export type MailboxItem = CallItem | SendItem | ReminderItem | WakeItem
+/** A step of the runtime, for an operator. It also runs at an actor whose state cannot be read. */
+export interface TaskItem extends Attempts {
+  readonly _tag: "Task"
+  readonly message: undefined
+  readonly delivery?: Delivery
+  /** Runs when all earlier steps are durable. The mailbox waits for it. */
+  load?: ((row: records.ActorRow) => Effect.Effect<void, unknown>) | undefined
+  /** Whether the step stores the state in the format of this release. */
+  readonly convertsState?: boolean
+  readonly edit: (draft: Draft) => void
+  /** Called when its step is durable, or with the reason for which it has none. */
+  readonly onEnd?: (problem?: string) => void
+}
+
+export type MailboxItem = CallItem | SendItem | ReminderItem | WakeItem | TaskItem
 
 export const isAsk = (item: MailboxItem): item is CallItem => item._tag === "Call" && item.body.isAsk
 
 export const deliveryOf = (item: MailboxItem): Delivery | undefined =>
-  item._tag === "Call" || item._tag === "Send" ? item.delivery : undefined
+  item._tag === "Reminder" || item._tag === "Wake" ? undefined : item.delivery
 
 export const callIdOf = ({ partition, sequence, session }: Delivery["call"]): string =>
   `${session}/${partition}/${sequence}`
@@ -80,8 +96,10 @@ export const identityOf = (item: MailboxItem): Identity => {
       return { name: identityOfReminder(item.key) }
     case "Wake":
       return { name: item.name }
+    case "Task":
+      return { name: "" }
   }
 }
 
 export const traceOf = (item: MailboxItem): records.Trace | undefined =>
-  item._tag === "Wake" ? undefined : item._tag === "Reminder" ? item.row.trace : item.body.trace
+  item._tag === "Wake" || item._tag === "Task" ? undefined : item._tag === "Reminder" ? item.row.trace : item.body.trace

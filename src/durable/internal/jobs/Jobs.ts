@@ -22,7 +22,7 @@ import type { Runnable } from "../runtime/Scheduler.js"
 import { nameOf } from "../runtime/Waits.js"
 import { chargeOfJob, chargeOfResult, type Outbox } from "../steps/Outbox.js"
 import { isAbandoned, runWithin } from "../steps/timeouts.js"
-import { attempt, type Attempted, lastMessage, NeedsUpgrade, nextDelay } from "./attempts.js"
+import { attempt, type Attempted, lastMessage, nextDelay, Unreadable } from "./attempts.js"
 import { classOf, type Placed, Places } from "./Places.js"
 
 export interface Job extends Attempted, Placed {
@@ -83,6 +83,20 @@ export class Jobs implements Runnable {
   /** `name` is escaped. */
   named(actorKey: string, name: string): Job | undefined {
     return this.names.get(`${actorKey}/${name}`)
+  }
+
+  all(epoch: Epoch): ReadonlyArray<Job> {
+    return [...this.epochs.get(epoch) ?? []]
+  }
+
+  /** Stores a job in another format. An attempt that runs continues. */
+  replace(job: Job, message: records.Value): void {
+    if (job.status === "removed") return
+    const { epoch, key } = job
+    this.count(job, -1)
+    job.row = { ...job.row, job: message }
+    this.count(job, 1)
+    epoch.step({ writes: [{ table: "jobs", key, value: records.jobRow.encode(job.row) }], mayGrow: true })
   }
 
   /** Whether a delay of a job depends on the age of this epoch's partition. */
@@ -266,7 +280,8 @@ export class Jobs implements Runnable {
       if (exit._tag === "Success") return this.end(job, { sends: exit.value, origin, release })
       if (isPreempted) return this.offer(job)
       const error = Cause.squash(exit.cause)
-      if (error instanceof NeedsUpgrade) {
+      if (error instanceof Unreadable) {
+        if (error.isLost) return this.giveUp(job, error.message)
         tasks.warn(`job ${job.className}`, `${subject()} waits: ${error.message}`)
         this.services.quarantine.clear(job.suspect)
         return this.offerAfter(job, 5_000)

@@ -20,7 +20,7 @@ import type { JobOptions } from "../types.js"
 export interface Attempted {
   readonly epoch: Epoch
   readonly actorKey: string
-  readonly row: records.JobRow
+  row: records.JobRow
   readonly options: JobOptions<Tagged, Tagged> | undefined
   /** The failed attempts, at all owners. */
   failures: records.Failures | undefined
@@ -29,20 +29,21 @@ export interface Attempted {
   schedule?: Schedule.ScheduleDriver<unknown, unknown>
 }
 
-/** This node lacks the type of a job, or a later release has stored it. That is no attempt. */
-export class NeedsUpgrade extends Data.TaggedError("NeedsUpgrade")<{ readonly message: string }> {}
+/** This node cannot read a job. That is no attempt. Unless it `isLost`, it waits for another release. */
+export class Unreadable
+  extends Data.TaggedError("Unreadable")<{ readonly message: string; readonly isLost: boolean }>
+{}
 
-const read = ({ epoch: { env: { formats, types } }, row }: Attempted) =>
+const read = ({ epoch: { env: { formats, store, types, unknown } }, row }: Attempted) =>
   Effect.gen(function*() {
-    const { code, type } = types.get(row.type) ??
-      (yield* new NeedsUpgrade({ message: `this node has no actor ${row.type}` }))
+    const type = unknown.typeOf(row.type)
     const format = yield* formats.fetch(type, row.job)
     try {
-      return { code, type, job: type.read("message", row.job, format) as Tagged } // it is a message class
+      const job = type.read("message", row.job, format) as Tagged // it is a message class
+      return { code: types.get(row.type)?.code, type, job }
     } catch (error) {
-      return yield* format?.isEarlier === false
-        ? Effect.fail(new NeedsUpgrade({ message: textOf(error) }))
-        : Effect.die(error)
+      const message = `it cannot be read at ${store.node}: ${textOf(error)}`
+      return yield* new Unreadable({ message, isLost: unknown.isLost(type, row.job) })
     }
   })
 

@@ -11,6 +11,7 @@ import { createHash } from "node:crypto"
 import type { Tagged } from "../../../actor/internal/types.js"
 import type { Identity } from "../calls/Origin.js"
 import { textOf } from "../errors.js"
+import { readable } from "../rows/listings.js"
 import * as records from "../rows/records.js"
 import { endOfTimes, hashed, ordered, part, timeOf } from "../rows/rowKeys.js"
 import type { Cursor, DueRows, Timeline } from "../runtime/DueRows.js"
@@ -130,7 +131,7 @@ export class Keys {
             if (typeof result === "string") {
               epoch.decline(
                 call.delivery,
-                "Unsupported",
+                isUnknown(epoch, call) ? "Unknown" : "Unsupported",
                 `the message or the answer of this key cannot be read: ${result}`
               )
             } else if (!result.isSame) epoch.decline(call.delivery, "KeyReused", reuseOf(call))
@@ -210,6 +211,10 @@ export class Keys {
     epoch.step({ delivery })
   }
 }
+
+/** Whether the message itself is what this node cannot read. */
+const isUnknown = ({ env: { formats } }: Epoch, { message, type }: KeyedCall): boolean =>
+  formats.has(type, message) && readable(() => type.read("message", message, formats.of(type, message))).length === 0
 
 const formatOf = (bytes: Uint8Array): string | undefined => {
   const outcome = records.outcome.decode(bytes)

@@ -87,7 +87,9 @@ const Body = Union(
 const LaterBody = Union(
   TaggedStruct("Message", { ...message, key: UndefinedOr(Key), trace: UndefinedOr(Trace) }),
   /** Deletes these rows of `keys`, which belong to the calls of steps that cannot run again. */
-  TaggedStruct("Forget", { rows: List(Text) })
+  TaggedStruct("Forget", { rows: List(Text) }),
+  /** Deletes a waiting message or a kept state. The `key` of a send is its session and its number. */
+  TaggedStruct("Discard", { ...actor, kind: Schema.Literal("send", "job", "reminder", "state"), key: Text })
 )
 export type Body = Exclude<typeof Body.Type, { readonly _tag: "Message" }> | typeof LaterBody.Type
 export type BodyOf<Tag> = Extract<Body, { readonly _tag: Tag }>
@@ -95,7 +97,7 @@ export const body: Layout<Body> = twoLayouts(
   Body,
   LaterBody,
   (one) =>
-    one._tag === "Forget" ||
+    one._tag === "Forget" || one._tag === "Discard" ||
     (one._tag === "Message" && one.key !== undefined && hasAny("stable", "minLifetime")(one.key))
 )
 
@@ -111,24 +113,44 @@ const Outcome = Union(
   TaggedStruct("Lost", { first: Num, last: Num }),
   TaggedStruct("Absent", {})
 )
-const Deadlock = TaggedStruct("Refused", { reason: Schema.Literal("Deadlock"), detail: Text })
-export type Outcome = typeof Outcome.Type | typeof Deadlock.Type
+/** After `Unknown` the caller waits for the next owner, which may run another release. */
+const LaterRefusal = TaggedStruct("Refused", { reason: Schema.Literal("Deadlock", "Unknown"), detail: Text })
+export type Outcome = typeof Outcome.Type | typeof LaterRefusal.Type
 export type Refusal = Extract<Outcome, { readonly _tag: "Refused" }>["reason"]
-export const outcome = twoLayouts(Outcome, Deadlock, (one) => one._tag === "Refused" && one.reason === "Deadlock")
+export const outcome = twoLayouts(
+  Outcome,
+  LaterRefusal,
+  (one) => one._tag === "Refused" && (one.reason === "Deadlock" || one.reason === "Unknown")
+)
+
+const actorFields = {
+  id: Text,
+  state: UndefinedOr(Value),
+  reminders: List(Schema.Tuple(Text, Text)),
+  firstEvent: Num,
+  lastEvent: Num
+}
 
 /**
  * A row of `actors`. `reminders` has the key of the row of each. A deleted actor that has published events keeps a row
  * without a state, so that their numbers never repeat.
  */
 const ActorRow = Struct({
-  id: Text,
-  state: UndefinedOr(Value),
-  reminders: List(Schema.Tuple(Text, Text)),
-  firstEvent: Num,
-  lastEvent: Num
+  ...actorFields,
+  /** The names of its kept states. */
+  kept: optional(List(Text)),
+  /** The format that has kept the last one, while no other has written since. That state has all that the row carries. */
+  keptBy: optional(Text)
 })
 export type ActorRow = typeof ActorRow.Type
-export const actorRow = layoutOf(ActorRow)
+export const actorRow: Layout<ActorRow> = twoLayouts(
+  Struct(actorFields),
+  ActorRow,
+  (row: ActorRow) => row.kept !== undefined
+)
+
+/** A row of `actors`, under `%kept/type/id/name`: a state whose successor has lost values of these `fields`. */
+export const keptRow = layoutOf(Struct({ ...actor, state: Value, fields: List(Text), time: Num }), 2)
 
 const numbers = List(Num)
 const Repeat = Union(
@@ -277,7 +299,7 @@ export const peerMessage: Layout<PeerMessage<Uint8Array>> = twoLayouts(
 )
 
 /**
- * A row of `schemas`, under `format/name`: the descriptions of the Schemas of a type, by the name of each part.
+ * A row of `schemas`, under `format/name`: the descriptions of the Schemas of a type, by the name of each part, and its `edits`.
  * `messageVersion` is the earliest version whose messages are known to have the same meaning. Two releases of one
  * version may differ in it, so compare it only with a `version`.
  */
@@ -287,3 +309,24 @@ export const manifest = layoutOf(Manifest)
 
 /** A row of `schemas`, under `rank/type/format`: the order in which hosts have first run the formats of a type. */
 export const rank = layoutOf(Num)
+
+/** A row of `schemas`, under `release/name`: for each type its format, and then those from which it migrates. */
+export const releaseRow = layoutOf(List(Schema.Tuple(Text, List(Text))), 2)
+
+/** A row of `schemas`, under `served/type/name`: such formats that a host has run. The last to start has the highest number. */
+export const servedRow = layoutOf(Struct({ number: Num, formats: List(Text) }), 2)
+
+/** A row `~discard/session/number` of `counters`. */
+export const markRow = layoutOf(Struct({}), 2)
+
+/** A row `~migration/type` of `counters`: the conversion for a `request` continues in a `table`, `after` a key. */
+const Progress = Struct({
+  request: Num,
+  table: Num,
+  after: Text,
+  converted: Num,
+  obstacle: UndefinedOr(Text),
+  isFinished: Flag
+})
+export type Progress = typeof Progress.Type
+export const progressRow = layoutOf(Progress, 2)

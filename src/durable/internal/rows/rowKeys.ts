@@ -56,3 +56,8 @@ export const timeOfReminder = (key: string): number => timeOf(key.slice(prefixOf
 export const hashed = (text: string): string => createHash("sha256").update(text).digest("base64url").slice(0, 13)
 
 export const eventKey = (actorKey: string, number: number): string => `${actorKey}/${ordered(number)}`
+
+/** Returns what the keys of the kept states of a type begin with. No part begins like that. */
+export const keptPrefix = (type: string): string => `%kept/${part(type)}`
+
+export const keptKey = (actorKey: string, name: string): string => `${keptPrefix("")}${actorKey}/${name}`

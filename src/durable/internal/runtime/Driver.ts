@@ -9,7 +9,7 @@ import type { Endpoint } from "../../../network/Network.js"
 import * as Host from "../../../protocols/durable-actors/Host.js"
 import * as Protocol from "../../../protocols/durable-actors/Types.js"
 import { type CallWithTerms, stored, type Terms } from "../rows/records.js"
-import { idSuffix, isLater } from "./Membership.js"
+import { idSuffixOf, isLater } from "./Membership.js"
 import { type Dependencies, StoreLink } from "./StoreLink.js"
 
 type V = Uint8Array
@@ -52,7 +52,7 @@ export class Driver {
   constructor(
     private readonly env: Dependencies,
     private readonly listener: () => Listener,
-    start: { readonly isHost: boolean; readonly incarnation: number }
+    start: { readonly isHost: boolean; readonly incarnation: number; readonly release: string }
   ) {
     const { membership, store } = env
     const link = this.link = new StoreLink(env, start.isHost, {
@@ -66,7 +66,7 @@ export class Driver {
       store: storeId,
       partitions: store.partitions,
       isHost: start.isHost,
-      idSuffix,
+      idSuffix: idSuffixOf(start.release),
       maxAnswered: 32,
       lostAfterRounds,
       beats: 2 ** 30,

@@ -1,4 +1,7 @@
 /** What the parts of a node share. */
+import type { Carriers } from "../deploys/Carriers.js"
+import type { Releases } from "../deploys/Releases.js"
+import type { UnknownMessages } from "../deploys/UnknownMessages.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import type { Formats } from "../schemas/Formats.js"
 import type { Settings } from "../settings.js"
@@ -36,6 +39,9 @@ export interface Environment {
   readonly waits: Waits
   readonly reads: Reads
   readonly formats: Formats
+  readonly carriers: Carriers
+  readonly releases: Releases
+  readonly unknown: UnknownMessages
   readonly membership: Membership
   readonly driver: Driver
   /** The types of this node by name. Only a host has their code. */

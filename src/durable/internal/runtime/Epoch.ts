@@ -145,7 +145,9 @@ export class Epoch {
     this.step({ delivery, outcome: records.outcome.encode(outcome) })
   }
 
-  decline(delivery: Delivery, reason: records.Refusal, detail: string): void {
+  decline(delivery: Delivery, given: records.Refusal, detail: string): void {
+    // a caller of 0.3.0 sends no timeout, and cannot wait
+    const reason = given === "Unknown" && delivery.call.timeout === undefined ? "Unsupported" : given
     const outcome = records.outcome.encode({ _tag: "Refused", reason, detail } as records.Outcome) // it is one of two
     this.env.driver.request({ _tag: "Decline", delivery, outcome })
   }

@@ -1,12 +1,12 @@
 /**
- * What the nodes learn of each other from the table `members`, beside the placement: their versions, their clocks, and two
+ * What the nodes learn of each other from the table `members`, beside the placement: their releases, their clocks, and some
  * shared numbers. Version 0.3.0 ignores all of it.
  *
- * The id of a later host ends its incarnation with `+`, and its heartbeat is its time of day. When all hosts have been later for a while,
- * one of them writes the row `#format`. Owners then use layout 2, and a host of 0.3.0 no longer counts as a member.
+ * The id of a later host is `incarnation~release+:node`, and its heartbeat is its time of day. When all hosts have been later
+ * for a while, one of them writes the row `#format`. Owners then use layout 2, and a host of 0.3.0 no longer counts as a member.
  * Safety does not depend on this row: each partition has its own mark, which such a host cannot load.
  */
-import type { View, Write } from "../../../protocols/durable-actors/Rows.js"
+import { isNote, type View, type Write } from "../../../protocols/durable-actors/Rows.js"
 import { nodeOf, type Owned, type State, type Stored } from "../../../protocols/durable-actors/Types.js"
 import { stored } from "../rows/records.js"
 import type { Tasks } from "./Tasks.js"
@@ -14,15 +14,41 @@ import type { Heartbeat, TimeOfDay } from "./TimeOfDay.js"
 
 type V = Uint8Array
 
-export const idSuffix = "+"
+export const idSuffixOf = (release: string): string => `~${release}+`
 
 /** Whether the host with this id reads layout 2. */
-export const isLater = (id: string): boolean => id[id.indexOf(":") - 1] === idSuffix
+export const isLater = (id: string): boolean => id[id.indexOf(":") - 1] === "+"
+
+/** Returns the name of the release of a host, or "" for one of 0.3.0. */
+export const releaseOf = (id: string): string => /^\d+~([^:]*)\+:/.exec(id)?.[1] ?? ""
+
+export interface Host {
+  readonly id: string
+  readonly isLeaving: boolean
+}
+
+export const hostsIn = ({ members }: View<V>): ReadonlyArray<Host> =>
+  members.map(([, value]) => stored.decode(value)).filter((row) => row._tag === "Member")
+
+/** Returns the shared numbers. */
+export const notesIn = ({ members }: View<V>): ReadonlyMap<string, number> =>
+  new Map(members.flatMap(([key, value]) => {
+    const row = isNote(key) ? stored.decode(value) : undefined
+    return row?._tag === "Counter" ? [[key, row.value] as const] : []
+  }))
+
+/** The parts of a node that follow the members. */
+export interface Observer {
+  /** Gets the other hosts. */
+  readonly onHosts: (hosts: ReadonlyArray<Host>) => void
+  /** Whether a host deletes a shared number. */
+  readonly isStale: (key: string) => boolean
+}
 
 /** A store that has been used stays in the earlier format for this time, so that a deploy can go back. */
 const upgradeAfterMillis = 600_000
 
-const counter = (key: string, value: number): Write<V> => ({
+export const counter = (key: string, value: number): Write<V> => ({
   table: "members",
   key,
   value: stored.encode({ _tag: "Counter", value })
@@ -40,6 +66,7 @@ export class Membership {
   isUpgraded = false
   /** Whether this node is the only member. */
   isAlone = false
+  notes: ReadonlyMap<string, number> = new Map()
   private hasFormatRow = false
   /** The monotonic time from which this node may write the row `#format`. */
   private upgradeAt = Infinity
@@ -49,7 +76,17 @@ export class Membership {
   private caughtUpAt = 0
   private lastBeat = 0
 
-  constructor(private readonly tasks: Tasks, private readonly time: TimeOfDay, private readonly node: string) {}
+  constructor(
+    private readonly tasks: Tasks,
+    private readonly time: TimeOfDay,
+    private readonly node: string,
+    private readonly observer: Observer
+  ) {}
+
+  /** Whether a conversion of any type has been requested. */
+  get hasRequests(): boolean {
+    return [...this.notes.keys()].some((key) => key.startsWith("#migrate/"))
+  }
 
   /**
    * Returns the `sentAt` of a new call. An owner refuses retries up to the last stamp of a session that it has forgotten,
@@ -69,7 +106,8 @@ export class Membership {
 
   /** Returns what a host adds to a round. */
   writes({ owned }: State<V>): ReadonlyArray<Write<V>> {
-    const writes = this.outdated.map((key): Write<V> => ({ table: "members", key, value: undefined }))
+    const stale = [...this.notes.keys()].filter(this.observer.isStale)
+    const writes = [...this.outdated, ...stale].map((key): Write<V> => ({ table: "members", key, value: undefined }))
     if (!this.hasFormatRow && (this.isUpgraded || this.tasks.now() >= this.upgradeAt)) {
       writes.push(counter("#format", 2))
     }
@@ -82,15 +120,19 @@ export class Membership {
   observe(view: View<V>, since: number): View<V> {
     const heartbeats: Array<Heartbeat> = []
     const earlier = new Map<string, string>()
-    this.hasFormatRow = false
+    const hosts: Array<Host> = []
+    this.notes = notesIn(view)
+    this.hasFormatRow = this.notes.has("#format")
+    this.isUpgraded ||= this.hasFormatRow
+    this.caughtUpAt = this.notes.get("#caughtUp") ?? this.caughtUpAt
     for (const [key, value] of view.members) {
-      const row = stored.decode(value)
-      if (row._tag === "Counter" && key === "#format") this.isUpgraded = this.hasFormatRow = true
-      else if (row._tag === "Counter" && key === "#caughtUp") this.caughtUpAt = row.value
-      else if (row._tag !== "Member" || nodeOf(row.id) === this.node) continue
-      else if (isLater(row.id)) heartbeats.push({ node: nodeOf(row.id), time: row.beat })
+      const row = isNote(key) ? undefined : stored.decode(value)
+      if (row?._tag !== "Member" || nodeOf(row.id) === this.node) continue
+      if (isLater(row.id) || !this.isUpgraded) hosts.push(row)
+      if (isLater(row.id)) heartbeats.push({ node: nodeOf(row.id), time: row.beat })
       else earlier.set(key, nodeOf(row.id))
     }
+    this.observer.onHosts(hosts)
     this.time.observe(heartbeats, since)
     const delay = view.partitions.every(({ epoch }) => epoch === 0) ? 0 : upgradeAfterMillis
     this.upgradeAt = earlier.size > 0 ? Infinity : Math.min(this.upgradeAt, this.tasks.now() + delay)

@@ -1,5 +1,5 @@
 /** Reads of the store that do not fail: they are repeated until they succeed, or until nobody needs them. */
-import type * as Cause from "effect/Cause"
+import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Table } from "../../../protocols/durable-actors/Rows.js"
@@ -56,6 +56,22 @@ export class Reads {
   private isScheduled = false
 
   constructor(private readonly store: ActorStoreService, private readonly tasks: Tasks) {}
+
+  /** The store, with calls that are repeated until they succeed. A long listing then loses no progress. */
+  get patient(): ActorStoreService {
+    const { store } = this
+    const insist = <A>(call: () => Effect.Effect<A, ActorStoreError>): Effect.Effect<A> =>
+      Effect.catchAll(Effect.suspend(call), (error) => {
+        this.report(Cause.fail(error))
+        return Effect.zipRight(Durations.sleep(retryMillis), insist(call))
+      })
+    return {
+      ...store,
+      coordinate: (writes, claims) => insist(() => store.coordinate(writes, claims)),
+      get: (keys) => insist(() => store.get(keys)),
+      scan: (ranges) => insist(() => store.scan(ranges))
+    }
+  }
 
   report(cause: Cause.Cause<unknown>): void {
     this.tasks.warn("store", `${textOf(cause)}. The node tries again`)

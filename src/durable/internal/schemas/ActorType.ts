@@ -1,23 +1,25 @@
 /** A type of durable actors at runtime: the codecs of its values, and the rules by which it reads other formats. */
 import * as Duration from "effect/Duration"
-import * as Either from "effect/Either"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
-import { createHash } from "node:crypto"
 import { encode } from "../../../actor/internal/remote/messageCodec.js"
 import type { AnyClass, Supervision, Tagged } from "../../../actor/internal/types.js"
 import { restart } from "../../../actor/Supervision.js"
 import { conform, survey } from "../../../codec/conformance/conformance.js"
-import { breach, Misfit, nothing, Walk } from "../../../codec/conformance/Walk.js"
+import { breach, Misfit, nothing, Walk, type Warn } from "../../../codec/conformance/Walk.js"
+import { sideOf as sideOfCodec } from "../../../codec/description/composition.js"
+import { bare } from "../../../codec/description/typeNames.js"
+import { differenceOf } from "../../../codec/translation/differences.js"
+import { type Finding, findingsOf } from "../../../codec/translation/relation.js"
+import { type EditedSide, isSameSide, relateSides, runOf, translatedBy } from "../../../codec/translation/sides.js"
 import { tagOf, untyped } from "../../../edition/Schemas.js"
 import * as Codec from "../../../network/Codec.js"
 import * as SchemaChange from "../../../network/SchemaChange.js"
-import { type Manifest, manifest, type Value } from "../rows/records.js"
+import { type Manifest, type Value } from "../rows/records.js"
 import { assertKnown } from "../stores/options.js"
 import type { Declared } from "../types.js"
-
-/** What a value is. With the tag of a message it names a Schema. */
-export type Kind = "state" | "event" | "message" | "success" | "failure"
+import { editsByPart } from "./declaredEdits.js"
+import { ageOf, cached, type Chain, editsOf, editsPart, type Kind, nameOf, partOf, sideOf } from "./manifests.js"
 
 /** Other Schemas of the same type. `isEarlier` says that hosts have run them before those of this node. */
 export interface Format {
@@ -25,7 +27,11 @@ export interface Format {
   readonly isEarlier: boolean
 }
 
-const partOf = (kind: Kind, tag: string): string => tag === "" ? kind : `${kind} ${tag}`
+/** How the values of one Schema of another release are read. */
+interface Translation {
+  readonly findings: ReadonlyArray<Finding>
+  readonly codec: Codec.Codec<unknown>
+}
 
 const codecOf = (schema: Schema.Schema.Any): Codec.Codec<unknown> => Codec.fromSchema(untyped(schema))
 
@@ -45,6 +51,8 @@ const options: ReadonlyArray<keyof Declared> = [
   "singletons",
   "onWake",
   "supervision",
+  "removed",
+  "renamed",
   "version",
   "migration"
 ]
@@ -60,6 +68,7 @@ export class ActorType {
   readonly name: string
   readonly format: string
   readonly manifest: Manifest
+  readonly chain: Chain
   readonly supervision: Supervision
   readonly keptEvents: number
   /** In milliseconds. Undefined leaves it to the layer. */
@@ -75,7 +84,7 @@ export class ActorType {
   /** The classes that take their fields as a plain object. The others are their own Schemas. */
   private readonly classes = new Map<string, new(fields: unknown) => Tagged>()
   private readonly layouts = new Map<string, string>()
-  private readonly decoders = new WeakMap<Format, Map<string, Codec.Codec<unknown>>>()
+  private readonly translations = new WeakMap<Manifest, Map<string, Translation>>()
 
   /** Throws a `RangeError` for a declaration that cannot work. */
   constructor(readonly declared: Declared) {
@@ -100,15 +109,25 @@ export class ActorType {
     this.codecs.state.set("", codecOf(state))
     if (events !== undefined) this.codecs.event.set("", codecOf(events))
     for (const Class of [...declared.messages, ...declared.private ?? [], ...declared.jobs ?? []]) this.add(Class)
-    const parts = Object.entries(this.codecs).flatMap(([kind, codecs]) =>
-      // `kind` is a key of this record
-      Array.from(codecs, ([tag, codec]) =>
-        [partOf(kind as Kind, tag), JSON.stringify(SchemaChange.describe(codec))] as const)
-    ).sort(([a], [b]) => a < b ? -1 : 1)
+    const codecs = Object.entries(this.codecs).flatMap(([kind, ofKind]) =>
+      Array.from(ofKind, ([tag, codec]) => [partOf(kind as Kind, tag), codec] as const) // `kind` is a key of this record
+    )
+    const edits = editsByPart(declared, new Map(codecs.map(([part, codec]) => [part, sideOfCodec(codec).node])))
+    if (typeof edits === "string") this.refuse(edits)
+    const parts = [
+      ...codecs.map(([part, codec]) => [part, JSON.stringify(SchemaChange.describe(codec))] as const),
+      ...Object.keys(edits).length === 0 ? [] : [[editsPart, JSON.stringify(edits)] as const]
+    ].sort(([a], [b]) => a < b ? -1 : 1)
     // a migration that was removed may have converted messages
     const messageVersion = migration?.message === undefined ? this.earlier?.manifest.messageVersion ?? version : version
     this.manifest = { type: name, version, messageVersion, parts }
-    this.format = createHash("sha256").update(manifest.encode(this.manifest)).digest("base64url").slice(0, 12)
+    this.format = nameOf(this.manifest)
+    this.chain = [this.manifest, ...this.earlier?.chain ?? []]
+  }
+
+  /** Whether these are its format, and those from which it migrates. */
+  hasChain([first, ...rest]: ReadonlyArray<string>): boolean {
+    return first === this.format && (this.earlier?.hasChain(rest) ?? rest.length === 0)
   }
 
   private refuse(reason: string): never {
@@ -164,6 +183,11 @@ export class ActorType {
     return this.codecs[kind].has(tag)
   }
 
+  /** Whether a Schema has only one value. */
+  isConstant(kind: Kind, tag: string): boolean {
+    return bare(sideOfCodec(this.codec(kind, tag)).plain).base.shape.kind === "constant"
+  }
+
   private codec(kind: Kind, tag: string): Codec.Codec<unknown> {
     const codec = this.codecs[kind].get(tag)
     if (codec !== undefined) return codec
@@ -181,11 +205,13 @@ export class ActorType {
   }
 
   /** Encodes a value, and returns it also as decoding gives it. Throws if it does not satisfy its Schema. */
-  check(kind: Kind, tag: string, value: unknown): readonly [Value, unknown] {
+  check(kind: Kind, tag: string, value: unknown, onExcess?: Warn): readonly [Value, unknown] {
     const codec = this.codec(kind, tag)
     const root = kind === "message" ? tag : partOf(kind, tag)
     const fields = kind === "message" && this.classes.has(tag) ? { ...value as Tagged } : value
-    const bytes = encode(codec, conform(codec, fields, nothing, new Walk(root)))
+    const walk = new Walk(root)
+    walk.onExcess = onExcess
+    const bytes = encode(codec, conform(codec, fields, nothing, walk))
     try {
       return [{ format: this.format, tag, bytes }, Codec.decodeSync(codec, bytes)]
     } catch (error) {
@@ -203,27 +229,26 @@ export class ActorType {
   /** Decodes a value. `format` is needed unless this type wrote it. Throws if the value would change its meaning. */
   read(kind: Kind, value: Value, format: Format | undefined, id = ""): unknown {
     const { bytes, tag } = value
-    if (format !== undefined && (kind === "state" || kind === "message")) {
-      const since = kind === "state" ? "version" : "messageVersion"
-      const [theirs, own] = [format.manifest, this.manifest]
-      if (own.version < theirs[since]) {
-        throw new TypeError(`version ${theirs.version} of ${this.name} wrote it, and this node has an earlier one`)
-      }
-      if (theirs.version < own[since]) return this.migrate(kind, value, format, id)
+    const age = format === undefined ? "same" : ageOf(kind, format.manifest, this.manifest)
+    if (age === "earlier") return this.migrate(kind, value, format!, id)
+    if (age === "later") {
+      throw new TypeError(
+        `version ${format!.manifest.version} of ${this.name} wrote it, and this node has an earlier one`
+      )
     }
-    const codec = format === undefined ? this.codec(kind, tag) : this.decoder(kind, tag, format)
+    const codec = format === undefined ? this.codec(kind, tag) : this.translation(kind, tag, format).codec
     const decoded = Codec.decodeSync(codec, bytes)
     const Class = kind === "message" ? this.classes.get(tag) : undefined
     return Class === undefined ? decoded : new Class(decoded)
   }
 
-  private migrate(kind: "state" | "message", value: Value, format: Format, id: string): unknown {
+  private migrate(kind: Kind, value: Value, format: Format, id: string): unknown {
     const { earlier } = this
     const { migration } = this.declared
     if (earlier === undefined || migration === undefined) {
       throw new TypeError(`version ${format.manifest.version} of ${this.name} wrote it, and has no migration`)
     }
-    const old = earlier.read(kind, value, { ...format, isEarlier: true }, id)
+    const old = earlier.read(kind, value, format, id)
     if (kind === "state") return this.check(kind, "", migration.state(old, id))[1]
     const message = old as Tagged // it was read as one
     if (migration.message !== undefined) {
@@ -234,27 +259,42 @@ export class ActorType {
     return this.read(kind, earlier.write(kind, message._tag, message), between)
   }
 
-  /** A message never loses a part. A state loses only the fields that a later release has removed. */
-  private decoder(kind: Kind, tag: string, format: Format): Codec.Codec<unknown> {
-    const decoders = this.decoders.get(format) ?? new Map<string, Codec.Codec<unknown>>()
-    this.decoders.set(format, decoders)
-    const part = partOf(kind, tag)
-    if (decoders.has(part)) return decoders.get(part)!
-    const codec = this.codec(kind, tag)
-    const description = format.manifest.parts.find(([name]) => name === part)?.[1]
-    if (description === undefined) throw new TypeError(`the writer of the value has no ${part}`)
-    const lossless = kind === "message" || (kind === "state" && !format.isEarlier)
-    const decode = Either.getOrThrowWith(SchemaChange.decoder(description, codec, { lossless }), (error) => error)
-    decoders.set(part, { encode: codec.encode, decode })
-    return decoders.get(part)!
+  /** Returns a message of another release in this one's format. Throws if it cannot be read. */
+  convert(message: Value, format: Format | undefined): Value {
+    const read = this.read("message", message, format) as Tagged // it is a message class
+    return this.write("message", read._tag, read)
   }
 
-  /** Returns why states of an earlier format cannot be read. A version without a migration may have no actors left. */
-  conflicts(earlier: Manifest): ReadonlyArray<string> {
-    if (earlier.version < this.manifest.version) return this.earlier?.conflicts(earlier) ?? []
-    const description = earlier.parts.find(([name]) => name === "state")?.[1]
-    if (earlier.version > this.manifest.version || description === undefined) return []
-    const verdict = SchemaChange.check(description, this.codec("state", ""))
-    return verdict._tag === "Safe" ? [] : verdict.differences.map(({ message }) => message)
+  /** Returns this type, or the one among those from which it migrates, that decodes the values of a release. */
+  readerOf(kind: Kind, written: Manifest): ActorType | undefined {
+    const age = ageOf(kind, written, this.manifest)
+    return age === "same" ? this : age === "earlier" ? this.earlier?.readerOf(kind, written) : undefined
+  }
+
+  side(kind: Kind, tag: string): EditedSide {
+    return { ...sideOfCodec(this.codec(kind, tag)), edits: editsOf(this.manifest, partOf(kind, tag)) }
+  }
+
+  /** Returns how a Schema of another release differs. */
+  findings(kind: Kind, tag: string, format: Format): ReadonlyArray<Finding> {
+    return this.translation(kind, tag, format).findings
+  }
+
+  /** A message loses only the fields that this release declares as removed. */
+  private translation(kind: Kind, tag: string, { manifest }: Format): Translation {
+    const part = partOf(kind, tag)
+    return cached(cached(this.translations, manifest, () => new Map()), part, (): Translation => {
+      const [codec, own, written] = [this.codec(kind, tag), this.side(kind, tag), sideOf(manifest, part)]
+      if (written === undefined) throw new TypeError(`the writer of the value has no ${part}`)
+      if (isSameSide(written, own)) return { findings: [], codec }
+      const relation = relateSides(written, own, { lossless: kind === "message" })
+      const run = runOf(relation)
+      const refused = findingsOf(relation, true).filter(({ change }) => change === "refused")
+      const decode: Codec.Codec<unknown>["decode"] = (reader) => {
+        if (refused.length > 0) throw new SchemaChange.IncompatibleSchema({ differences: refused.map(differenceOf) })
+        return run === undefined ? codec.decode(reader) : translatedBy(run, codec, reader)
+      }
+      return { findings: findingsOf(relation), codec: { encode: codec.encode, decode } }
+    })
   }
 }

@@ -4,64 +4,73 @@
  */
 import * as Effect from "effect/Effect"
 import type { Write } from "../../../protocols/durable-actors/Rows.js"
-import { IncompatibleActor } from "../errors.js"
-import { manifest, rank, type Value } from "../rows/records.js"
+import { type Manifest, manifest, rank, type Value } from "../rows/records.js"
 import { endOf, part } from "../rows/rowKeys.js"
 import { allRows } from "../runtime/Reads.js"
 import { ActorStoreError, type ActorStoreService } from "../stores/types.js"
 import type { ActorType, Format } from "./ActorType.js"
+import { nameOf } from "./manifests.js"
+
+export const rowOfFormat = (one: Manifest): Write<Uint8Array> => ({
+  table: "schemas",
+  key: `format/${nameOf(one)}`,
+  value: manifest.encode(one)
+})
+
+export const rowOfRank = ({ format, name }: ActorType, number: number): Write<Uint8Array> => ({
+  table: "schemas",
+  key: `rank/${part(name)}/${format}`,
+  value: rank.encode(number)
+})
 
 export class Formats {
   private readonly known = new Map<string, Format>()
+  private readonly manifests = new Map<string, Manifest>()
 
   constructor(private readonly store: ActorStoreService) {}
 
-  /** Returns the rank of each format that hosts have run. */
-  private ranks(type: string): Effect.Effect<ReadonlyMap<string, number>, ActorStoreError> {
-    const prefix = `rank/${part(type)}`
+  /** Returns the rows of `schemas` below a prefix, by the rest of their keys. */
+  rows<A>(prefix: string, decode: (value: Uint8Array) => A): Effect.Effect<ReadonlyMap<string, A>, ActorStoreError> {
     return Effect.map(
       allRows(this.store, "schemas", 0, { after: `${prefix}/`, before: endOf(prefix) }),
-      (rows) => new Map(rows.map(([key, value]) => [key.slice(prefix.length + 1), rank.decode(value)]))
+      (rows) => new Map(rows.map(([key, value]) => [key.slice(prefix.length + 1), decode(value)]))
     )
   }
 
-  private manifestOf(format: string) {
+  /** Reads a row of `schemas` that another node has written before it referred to it. */
+  row(key: string): Effect.Effect<Uint8Array | undefined, ActorStoreError> {
+    const read = () => Effect.map(this.store.get([{ table: "schemas", partition: 0, key }]), ([value]) => value)
     return Effect.flatMap(
-      this.store.get([{ table: "schemas", partition: 0, key: `format/${part(format)}` }]),
-      ([value]) =>
-        value === undefined
-          ? Effect.fail(new ActorStoreError({ detail: `it lacks the Schemas ${format}; do all nodes use one store?` }))
-          : Effect.succeed(manifest.decode(value))
+      read(),
+      (value) => value ? Effect.succeed(value) : Effect.flatMap(this.store.coordinate([], []), read)
     )
   }
 
-  /** Records the Schemas of a type, unless they cannot read the states of an earlier release. */
-  register(type: ActorType, isHost: boolean): Effect.Effect<void, ActorStoreError | IncompatibleActor> {
+  /** Returns the rank of each format that hosts have run. */
+  ranks(type: string): Effect.Effect<ReadonlyMap<string, number>, ActorStoreError> {
+    return this.rows(`rank/${part(type)}`, rank.decode)
+  }
+
+  manifestOf(format: string): Effect.Effect<Manifest, ActorStoreError> {
     return Effect.gen(this, function*() {
-      yield* this.store.coordinate([], [])
-      const ranks = yield* this.ranks(type.name)
-      if (ranks.has(type.format)) return
-      const writes: Array<Write<Uint8Array>> = [
-        { table: "schemas", key: `format/${type.format}`, value: manifest.encode(type.manifest) }
-      ]
-      if (isHost) {
-        for (const format of ranks.keys()) {
-          const differences = type.conflicts(yield* this.manifestOf(format))
-          if (differences.length > 0) return yield* new IncompatibleActor({ type: type.name, differences })
+      if (!this.manifests.has(format)) {
+        const value = yield* this.row(`format/${part(format)}`)
+        if (value === undefined) {
+          return yield* new ActorStoreError({ detail: `it lacks the Schemas ${format}; do all nodes use one store?` })
         }
-        writes.push({ table: "schemas", key: `rank/${part(type.name)}/${type.format}`, value: rank.encode(ranks.size) })
+        if (!this.manifests.has(format)) this.manifests.set(format, manifest.decode(value))
       }
-      yield* this.store.coordinate(writes, [])
+      return this.manifests.get(format)!
     })
   }
 
   /** Whether `of` can be called for this value. Otherwise `fetch` must run first. */
-  has(type: ActorType, { format }: Value): boolean {
+  has(type: ActorType, { format }: Pick<Value, "format">): boolean {
     return format === type.format || this.known.has(format)
   }
 
   /** Returns the format of a value, or undefined if it is that of this node. */
-  of(type: ActorType, { format }: Value): Format | undefined {
+  of(type: ActorType, { format }: Pick<Value, "format">): Format | undefined {
     return format === type.format ? undefined : this.known.get(format)
   }
 
@@ -70,14 +79,16 @@ export class Formats {
     return (this.of(type, value) ?? type).manifest.version
   }
 
-  fetch(type: ActorType, value: Value): Effect.Effect<Format | undefined, ActorStoreError> {
+  fetch(type: ActorType, value: Pick<Value, "format">): Effect.Effect<Format | undefined, ActorStoreError> {
     return Effect.gen(this, function*() {
       if (this.has(type, value)) return this.of(type, value)
       yield* this.store.coordinate([], [])
       const found = yield* this.manifestOf(value.format)
       const ranks = yield* this.ranks(type.name)
-      const isEarlier = (ranks.get(value.format) ?? Infinity) < (ranks.get(type.format) ?? Infinity)
-      this.known.set(value.format, { manifest: found, isEarlier })
+      const isEarlier = found.version === type.manifest.version
+        ? (ranks.get(value.format) ?? Infinity) < (ranks.get(type.format) ?? Infinity)
+        : found.version < type.manifest.version
+      if (!this.has(type, value)) this.known.set(value.format, { manifest: found, isEarlier })
       return this.of(type, value)
     })
   }

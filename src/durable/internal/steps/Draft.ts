@@ -8,7 +8,16 @@ import type { Origin } from "../calls/Origin.js"
 import type { MailboxItem, ReminderItem } from "../hosting/MailboxItem.js"
 import { nextTime, scheduleOf, skewMillis } from "../reminders/schedules.js"
 import * as records from "../rows/records.js"
-import { eventKey, identityOfReminder, ordered, part, reminderPrefix, timeOfReminder } from "../rows/rowKeys.js"
+import {
+  eventKey,
+  hashed,
+  identityOfReminder,
+  keptKey,
+  ordered,
+  part,
+  reminderPrefix,
+  timeOfReminder
+} from "../rows/rowKeys.js"
 import { assertListed } from "../runtime/Environment.js"
 import { type Epoch, removal, type Row, type Send } from "../runtime/Epoch.js"
 import { type ActorType, typeOf } from "../schemas/ActorType.js"
@@ -69,6 +78,9 @@ export class Draft {
   row: records.ActorRow
   /** The size of that row, if the step writes it. */
   rowBytes: number | undefined = undefined
+
+  /** The row of a state that this step keeps aside. It is a step of its own, so that a large state fits. */
+  keptState: { readonly row: Row; readonly fields: ReadonlyArray<string> } | undefined = undefined
 
   constructor(private readonly subject: Subject, readonly item: MailboxItem, readonly before: records.ActorRow) {
     this.row = before
@@ -154,6 +166,34 @@ export class Draft {
     const first = this.row.reminders.find(([name]) => name.startsWith(`${purge}/`))
     this.isDeleted = true
     for (const entry of this.row.reminders) if (entry !== first) this.cancel(entry[0])
+    for (const name of this.row.kept ?? []) this.discardKept(keptKey(this.subject.key, name))
+  }
+
+  discardReminder(key: string): void {
+    const name = this.row.reminders.find(([, other]) => other === key)?.[0]
+    if (name === undefined) this.rows.push(removal("reminders", key))
+    else this.cancel(name)
+  }
+
+  discardKept(key: string): void {
+    const { kept = [], keptBy, ...rest } = this.row
+    const left = kept.filter((name) => keptKey(this.subject.key, name) !== key)
+    this.rows.push(removal("actors", key))
+    if (left.length === kept.length) return
+    this.row = left.length === 0
+      ? rest
+      : { ...rest, kept: left, keptBy: left.at(-1) === kept.at(-1) ? keptBy : undefined }
+  }
+
+  /** Keeps the stored state aside, unless an earlier one has all that it carries. The next one loses these `fields`. */
+  keep(fields: ReadonlyArray<string>): void {
+    const { epoch, id, key, type } = this.subject
+    const { kept = [], keptBy, state } = this.row
+    if (keptBy === type.format) return
+    const name = hashed(state!.format + Buffer.from(state!.bytes).toString("latin1"))
+    const value = records.keptRow.encode({ type: type.name, id, state: state!, fields, time: epoch.env.time.now() })
+    this.keptState = { row: { table: "actors", key: keptKey(key, name), value }, fields }
+    if (epoch.isUpgraded) this.row = { ...this.row, kept: [...new Set([...kept, name])], keptBy: type.format }
   }
 
   /** Removes a reminder that fires, or moves it to its next time. Only its first time continues a trace. */
@@ -233,7 +273,10 @@ export class Draft {
         message: undefined
       })
     }
-    if (state !== this.row.state) this.row = { ...this.row, state }
+    if (state !== this.row.state) {
+      const isKept = this.row.keptBy === undefined || this.row.keptBy === type.format
+      this.row = isKept ? { ...this.row, state } : { ...this.row, state, keptBy: undefined }
+    }
     if (this.row === this.before) return
     const isEmpty = state === undefined && this.row.lastEvent === 0 && this.row.reminders.length === 0
     const value = isEmpty ? undefined : records.actorRow.encode(this.row)
@@ -248,9 +291,9 @@ export class Draft {
   growth(rowBytes: number): { readonly bytes: number; readonly isExact: boolean } {
     const { item } = this
     let [bytes, isExact] = [0, true]
-    for (const { key, table, value } of this.rows) {
+    for (const { key, table, value } of this.keptState === undefined ? this.rows : [this.keptState.row, ...this.rows]) {
       if (value !== undefined) bytes += overheadBytes + key.length + value.length
-      const replaced = table === "actors"
+      const replaced = table === "actors" && key === this.subject.key
         ? rowBytes
         : item._tag === "Reminder" && key === item.key
         ? item.bytes

@@ -9,12 +9,15 @@ import * as Tracer from "effect/Tracer"
 import { Buffer } from "node:buffer"
 import { Answered, isLater } from "../../../actor/internal/Envelope.js"
 import type { Tagged } from "../../../actor/internal/types.js"
+import type { Warn } from "../../../codec/conformance/Walk.js"
 import { type Blocker, CurrentOrigin, type Identity, Origin } from "../calls/Origin.js"
+import { mustStore } from "../deploys/unchangedStates.js"
 import { invariant, textOf } from "../errors.js"
 import { deliveryOf, identityOf, isAsk, type MailboxItem, traceOf } from "../hosting/MailboxItem.js"
 import type { Jobs } from "../jobs/Jobs.js"
 import type { SpentKeys } from "../keys/SpentKeys.js"
 import { skewMillis } from "../reminders/schedules.js"
+import { readable } from "../rows/listings.js"
 import * as records from "../rows/records.js"
 import { Continuations } from "../runtime/Continuations.js"
 import { done, type Epoch, sizeOf } from "../runtime/Epoch.js"
@@ -84,7 +87,6 @@ export class Steps implements Subject {
   private state: unknown = undefined
   /** The encoded state. It is the initial one while the row has none. */
   private bytes: Uint8Array | undefined = undefined
-  private isMigrated = false
   private handlers: Handlers | undefined = undefined
 
   constructor(private readonly actor: Actor, private readonly code: Code, private readonly services: StepServices) {
@@ -100,24 +102,36 @@ export class Steps implements Subject {
     return this.unconfirmedBytes > maxUnconfirmedBytes || this.epoch.unconfirmedBytes > 8 * maxUnconfirmedBytes
   }
 
-  /** Reads the state of a row, whose format this node has fetched. Throws if it cannot. */
-  start(row: records.ActorRow, rowBytes: number): void {
-    const { epoch, id, type } = this
-    const { state } = this.row = row
-    const format = state && epoch.env.formats.of(type, state)
+  setRow(row: records.ActorRow, rowBytes: number): void {
+    this.row = row
     this.rowBytes = rowBytes
-    this.isMigrated = this.isOld(state)
+  }
+
+  /** Reads the state of the row, whose format this node has prepared. Throws if it cannot. */
+  start(): void {
+    const { epoch, id, row: { state }, type } = this
+    const format = state && epoch.env.formats.of(type, state)
     if (state === undefined) this.reset(type.declared.initial(id))
     else if (format === undefined) this.setState(state.bytes, type.read("state", state, undefined))
     else this.reset(type.read("state", state, format, id))
   }
 
-  private isOld(value: records.Value | undefined): boolean {
-    return value !== undefined && this.epoch.env.formats.versionOf(this.type, value) < this.type.manifest.version
+  /** Returns a stored message in this release's format, unless a host could then no longer read it. */
+  private converted(message: records.Value): records.Value {
+    const { epoch: { env: { formats, releases } }, type } = this
+    const format = formats.of(type, message)
+    if (format === undefined || releases.hasOther(type) || releases.hasEarlier(type)) return message
+    return readable(() => type.convert(message, format))[0] ?? message
   }
 
+  private readonly onExcess: Warn = (reason, location) =>
+    this.epoch.env.tasks.warn(
+      `excess ${this.type.name} ${reason}`,
+      `a step of ${nameOf(this.type.name, this.id)} has returned a field that is not stored: ${location()}: ${reason}`
+    )
+
   private reset(state: unknown): void {
-    const [value, checked] = this.type.check("state", "", state)
+    const [value, checked] = this.type.check("state", "", state, this.onExcess)
     this.setState(value.bytes, checked)
   }
 
@@ -131,18 +145,23 @@ export class Steps implements Subject {
   private open(item: MailboxItem, row?: Partial<records.ReminderRow>, pauseMillis = 0): Draft {
     const draft = new Draft(this, item, this.row)
     if (item._tag === "Reminder") draft.fire(item, { ...item.row, ...row }, pauseMillis)
+    if (item._tag === "Task") item.edit(draft)
     return draft
   }
 
   /** Takes a step without a handler. */
   pass(item: MailboxItem): Result {
-    return this.submit(() => this.open(item), this.row.state, done())
+    const { epoch: { env: { carriers } }, row: { state }, type } = this
+    const isConverted = item._tag === "Task" && item.convertsState === true && state !== undefined &&
+      !carriers.isCurrent(type, state)
+    const next = isConverted ? { format: type.format, tag: "", bytes: this.bytes! } : undefined
+    return this.submit(() => this.open(item), next, done())
   }
 
   /** Calls the handler of a message. */
   begin(item: MailboxItem, message: Tagged): Result | Running {
     invariant(this.draft === undefined, "an actor has one step at a time")
-    const { code, epoch, type } = this
+    const { code, epoch } = this
     const trace = epoch.env.settings.tracing ? traceOf(item) : undefined
     let result: unknown
     try {
@@ -150,9 +169,8 @@ export class Steps implements Subject {
       const handler = this.handlers[message._tag]
       if (typeof handler !== "function") throw new TypeError(`there is no handler for ${message._tag}`)
       if (item._tag === "Call") item.reservation?.identify(message)
-      // a repeated reminder of an earlier version continues with its converted message
-      const isRenewed = item._tag === "Reminder" && item.row.repeat !== undefined && this.isOld(item.message)
-      const draft = this.open(item, isRenewed ? { message: type.write("message", message._tag, message) } : undefined)
+      const isRepeated = item._tag === "Reminder" && item.row.repeat !== undefined
+      const draft = this.open(item, isRepeated ? { message: this.converted(item.message!) } : undefined)
       this.draft = draft
       if (typeof code.handlers === "function") draft.owner = {}
       if (trace !== undefined) result = this.traced(draft, trace, message, handler)
@@ -211,7 +229,7 @@ export class Steps implements Subject {
     }
     if (!isAsk(item)) return { _tag: "Unheard", detail: `nobody receives its failure: ${textOf(cause)}` }
     const outcome = records.outcome.encode({ _tag: "Failure", value })
-    const result = this.submit(() => Object.assign(this.open(item), { origin }), this.row.state, outcome)
+    const result = this.submit(() => Object.assign(this.open(item), { origin }), undefined, outcome)
     return result === succeeded ? { _tag: "Failed" } : result
   }
 
@@ -227,18 +245,15 @@ export class Steps implements Subject {
       return crashed(error)
     }
     const { next, outcome, stored } = checked
-    const result = this.submit(() => draft, draft.isDeleted ? undefined : stored, outcome)
+    const result = this.submit(() => draft, stored, outcome)
     if (result !== succeeded) this.undo()
-    else if (next !== undefined) {
-      this.isMigrated = false
-      this.setState(next[0].bytes, next[1])
-    }
+    else if (next !== undefined) this.setState(next[0].bytes, next[1])
     return result
   }
 
-  /** Returns the encoded answer, the state for the row, and the `next` state unless it is the present one. */
+  /** Returns the encoded answer, the state to store if there is one, and the `next` state unless it is the present one. */
   private check({ isDeleted, item }: Draft, tag: string, returned: unknown) {
-    const { row, type } = this
+    const { type } = this
     const isReply = returned instanceof Answered
     if (returned instanceof Promise) throw new TypeError("the handler returned a Promise. Wrap it in Effect.promise")
     if (type.has("success", tag) && (!isReply || isLater(returned))) throw new TypeError("a request needs Actor.reply")
@@ -248,23 +263,30 @@ export class Steps implements Subject {
       : done()
     const state: unknown = isDeleted ? type.declared.initial(this.id) : isReply ? returned.next : returned
     // the handler may have changed the state in place
-    const bytes = Object.is(state, this.state) && !this.isMigrated ? type.uncheckedBytes(state) : undefined
-    if (bytes !== undefined && Buffer.compare(bytes, this.bytes!) === 0) {
-      return { outcome, stored: row.state, next: undefined }
-    }
-    const next = type.check("state", "", state)
-    const isSame = !this.isMigrated && Buffer.compare(next[0].bytes, this.bytes!) === 0
-    return { outcome, stored: isSame ? row.state : next[0], next }
+    const isPresent = Object.is(state, this.state)
+    const bytes = isPresent ? type.uncheckedBytes(state) : undefined
+    const next = bytes !== undefined && Buffer.compare(bytes, this.bytes!) === 0
+      ? undefined
+      : type.check("state", "", state, this.onExcess)
+    const isChanged = next !== undefined && Buffer.compare(next[0].bytes, this.bytes!) !== 0
+    const stored = isChanged
+      ? next[0]
+      : this.row.state?.format !== type.format && mustStore(this, this.row.state, { item, state, isPresent })
+      ? { format: type.format, tag: "", bytes: this.bytes! }
+      : undefined
+    return { outcome, stored, next }
   }
 
-  /** Submits a step, unless it exceeds a limit. */
-  private submit(open: () => Draft, state: records.Value | undefined, outcome: Uint8Array): Result {
+  /** Submits a step, unless it exceeds a limit. Without a `next` state the stored one stays. */
+  private submit(open: () => Draft, next: records.Value | undefined, outcome: Uint8Array): Result {
     const { epoch, key, services: { jobs, spentKeys } } = this
-    const { capacity, counters, settings: { maxStepBytes }, tasks, time } = epoch.env
+    const { capacity, carriers, counters, settings: { maxStepBytes }, tasks, time } = epoch.env
     let draft: Draft
     try {
       draft = open()
-      draft.complete(state)
+      const carried = next === undefined || draft.isDeleted ? undefined : carriers.carry(this.row.state, next)
+      if (carried !== undefined && carried.lost.length > 0) draft.keep(carried.lost)
+      draft.complete(draft.isDeleted ? undefined : carried?.value ?? this.row.state)
     } catch (error) {
       return crashed(error)
     }
@@ -289,6 +311,8 @@ export class Steps implements Subject {
     const after = [...cancelled.map((job) => jobs.cancel(job)), ...draft.jobs.map((job) => jobs.add(epoch, job))]
     if (reservation !== undefined) after.push(reservation.release)
     if (item._tag === "Reminder") after.push(() => item.onEnd(true))
+    if (item._tag === "Task") after.push(() => item.onEnd?.())
+    if (draft.keptState !== undefined) this.keep(draft.keptState)
     if (origin !== undefined && origin.keys.length > 0 && !isRepeatable) {
       after.push(() => spentKeys.add(origin, item._tag === "Call" ? Math.max(0, item.deadline - tasks.now()) : 0))
     }
@@ -338,6 +362,18 @@ export class Steps implements Subject {
     return undefined
   }
 
+  private keep({ fields, row }: NonNullable<Draft["keptState"]>): void {
+    const { epoch, id, type: { name } } = this
+    epoch.step({ writes: [row], mayGrow: true })
+    epoch.env.tasks.warn(
+      `kept ${name} ${fields.join()}`,
+      `a step of ${nameOf(name, id)} cannot carry ${
+        fields.join(", ")
+      }, which another release has stored. Its earlier ` +
+        "state is kept, and DurableActors.keptStates lists it and those of other actors"
+    )
+  }
+
   /** Ends the attempt. Its fibers and promises can no longer use `self`, and their calls are those of outsiders. */
   private close(): void {
     if (this.draft?.origin !== undefined) this.draft.origin.isEnded = true
@@ -359,7 +395,7 @@ export class Steps implements Subject {
     const row = {
       type: type.name,
       id,
-      message: item.message!,
+      message: this.converted(item.message!),
       isJob: false,
       origin: epoch.isUpgraded ? stable ?? name : name,
       cause
@@ -372,7 +408,7 @@ export class Steps implements Subject {
       draft.rows.push(epoch.deadLetter(isCounted ? { ...row, count: count + 1 } : row, key))
       return draft
     }
-    return this.submit(open, this.row.state, done())
+    return this.submit(open, undefined, done())
   }
 
   stop(): void {

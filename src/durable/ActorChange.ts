@@ -1,0 +1,130 @@
+/**
+ * Compares two releases of the types of durable actors. Commit the description of the release that is in production, and let
+ * a test in CI check the code against it.
+ *
+ * @example
+ * ```ts
+ * import { Schema } from "effect"
+ * import { ActorChange, DurableActor } from "synod"
+ *
+ * const before = DurableActor.make("Cart", {
+ *   messages: [],
+ *   state: Schema.Struct({ credit: Schema.Int }),
+ *   initial: () => ({ credit: 0 })
+ * })
+ * const after = DurableActor.make("Cart", {
+ *   messages: [],
+ *   state: Schema.Struct({ balance: Schema.Int }),
+ *   initial: () => ({ balance: 0 }),
+ *   renamed: { credit: "balance" }
+ * })
+ * const committed = JSON.stringify(ActorChange.describe([before]))
+ * const verdict = ActorChange.check(committed, [after]) // { _tag: "Safe", ... }
+ * ```
+ *
+ * @since 0.4.0
+ */
+import * as Either from "effect/Either"
+import * as Schema from "effect/Schema"
+import { InvalidDescription } from "../network/SchemaChange.js"
+import { type Difference, differencesOf, type Level } from "./internal/deploys/verdicts.js"
+import { textOf } from "./internal/errors.js"
+import { typeOf } from "./internal/schemas/ActorType.js"
+import { type Chain, editsPart, sideOf } from "./internal/schemas/manifests.js"
+import type { Type } from "./internal/types.js"
+
+/** @since 0.4.0 */
+export type { Difference, Level } from "./internal/deploys/verdicts.js"
+
+/**
+ * The Schemas of a release. It is plain JSON: store it with `JSON.stringify`. Its other fields are internal.
+ *
+ * @since 0.4.0
+ * @category models
+ */
+export interface Description {
+  readonly synod: "actors/1"
+  /** @internal */
+  readonly types: ReadonlyArray<unknown>
+}
+
+/**
+ * `_tag` is the worst verdict of the differences, which come in that order.
+ *
+ * @since 0.4.0
+ * @category models
+ */
+export interface Verdict {
+  readonly _tag: Level
+  readonly differences: ReadonlyArray<Difference>
+}
+
+const Stage = Schema.Struct({
+  version: Schema.Number,
+  messageVersion: Schema.Number,
+  parts: Schema.Array(Schema.Struct({ part: Schema.String, is: Schema.Unknown }))
+})
+const Stored = Schema.Struct({
+  synod: Schema.Literal("actors/1"),
+  types: Schema.Array(Schema.Struct({ name: Schema.String, stages: Schema.NonEmptyArray(Stage) }))
+})
+
+/**
+ * Describes the types of a release: pass the list of `DurableActors.layer`.
+ *
+ * @since 0.4.0
+ * @category constructors
+ */
+export const describe = (types: ReadonlyArray<Type<never>>): Description => ({
+  synod: "actors/1",
+  types: types.toSorted((a, b) => a.name < b.name ? -1 : 1).map(({ declared, name }) => ({
+    name,
+    stages: typeOf(declared).chain.map(({ messageVersion, parts, version }) => ({
+      version,
+      messageVersion,
+      parts: parts.map(([part, text]) => ({ part, is: JSON.parse(text) as unknown }))
+    }))
+  }))
+})
+
+type Release = ReadonlyArray<Type<never>> | Description | string
+
+const chainsOf = (release: Release): ReadonlyMap<string, Chain> => {
+  const read = () => {
+    const json: unknown = typeof release === "string"
+      ? JSON.parse(release.replace(/^\uFEFF/, ""))
+      : Array.isArray(release)
+      ? describe(release)
+      : release
+    if (!Schema.is(Stored)(json)) {
+      throw new TypeError("expected an array of types, or the result of ActorChange.describe")
+    }
+    return new Map(json.types.map(({ name, stages }) => {
+      const chain = stages.map(({ parts, ...versions }) => ({
+        ...versions,
+        type: name,
+        parts: parts.map(({ is, part }) => [part, JSON.stringify(is)] as const)
+      }))
+      for (const stage of chain) for (const [part] of stage.parts) if (part !== editsPart) sideOf(stage, part)
+      return [name, chain] as const
+    }))
+  }
+  return Either.getOrThrowWith(Either.try(read), (error) => new InvalidDescription({ reason: textOf(error) }))
+}
+
+const levels: ReadonlyArray<Level> = ["NeedsMigration", "OneWay", "Safe"]
+
+/**
+ * Returns whether `after` can follow `before`, and whether you can go back. Each is a list of types, or its description as JSON
+ * text or as the parsed value. Throws `SchemaChange.InvalidDescription` for anything else.
+ *
+ * @since 0.4.0
+ * @category checks
+ */
+export const check = (before: Release, after: Release): Verdict => {
+  const [earlier, later] = [chainsOf(before), chainsOf(after)]
+  const differences = [...new Set([...earlier.keys(), ...later.keys()])]
+    .flatMap((name) => differencesOf(name, earlier.get(name), later.get(name)))
+    .sort((a, b) => levels.indexOf(a.verdict) - levels.indexOf(b.verdict))
+  return { _tag: differences[0]?.verdict ?? "Safe", differences }
+}

@@ -1,0 +1,241 @@
+/**
+ * Rewrites what other releases of one type have stored in one partition. It reads a page at a time, and stores how far it has
+ * come, so the next owner continues there. States and reminders are rewritten in steps of their actors.
+ */
+import * as Effect from "effect/Effect"
+import * as Durations from "../../../time/Durations.js"
+import { textOf } from "../errors.js"
+import type { TaskItem } from "../hosting/MailboxItem.js"
+import type { Jobs } from "../jobs/Jobs.js"
+import type { RowLocks } from "../keys/RowLocks.js"
+import { type Addressed, messageIn, messageInBody, readable, stateIn } from "../rows/listings.js"
+import * as records from "../rows/records.js"
+import { actorKey, endOf, part } from "../rows/rowKeys.js"
+import { fullDetail } from "../runtime/Capacity.js"
+import type { Epoch, Row, Step } from "../runtime/Epoch.js"
+import { nameOf } from "../runtime/Waits.js"
+import type { ActorType } from "../schemas/ActorType.js"
+import type { ActorStoreError, Page } from "../stores/types.js"
+
+export const progressKey = (type: string): string => `~migration/${part(type)}`
+
+export interface Site {
+  readonly epoch: Epoch
+  readonly locks: RowLocks
+  readonly jobs: Jobs
+  readonly offer: (id: string, item: TaskItem) => void
+  /** The partitions of a node take turns. */
+  readonly turns: Effect.Semaphore
+}
+
+const tables = ["actors", "reminders", "dead_letters"] as const
+const pageRows = 128
+const maxRetryMillis = 600_000
+
+type Work<A = void> = Effect.Effect<A, ActorStoreError>
+type Position = Pick<records.Progress, "after" | "table">
+
+export class Conversion {
+  private converted: number
+  /** The first value of this pass that could not be converted, and its place. */
+  private obstacle: { readonly text: string; readonly at: Position } | undefined = undefined
+  private position: Position
+
+  constructor(
+    private readonly site: Site,
+    private readonly type: ActorType,
+    private readonly progress: records.Progress
+  ) {
+    this.converted = progress.converted
+    this.position = progress
+  }
+
+  /** Repeats its passes until one has met no obstacle. */
+  readonly run: Work = Effect.gen(this, function*() {
+    const { epoch: { env: { tasks } }, turns } = this.site
+    let shown = this.progress.obstacle
+    for (let delay = 1_000;; delay = Math.min(2 * delay, maxRetryMillis)) {
+      while (this.position.table < tables.length) {
+        this.position = yield* turns.withPermits(1)(this.page())
+        yield* this.save(this.obstacle?.text ?? shown, false)
+      }
+      yield* this.outbox()
+      const { obstacle } = this
+      yield* this.save(shown = obstacle?.text, obstacle === undefined)
+      if (obstacle === undefined) return
+      if (delay > 1_000) {
+        tasks.warn(`migration ${this.type.name}`, `the migration of ${this.type.name} waits: ${obstacle.text}`)
+      }
+      yield* Durations.sleep(delay)
+      this.position = obstacle.at
+      this.obstacle = undefined
+    }
+  })
+
+  private commit(step: Step): Work {
+    return Effect.async((resume) => void this.site.epoch.step({ ...step, onCommitted: () => resume(Effect.void) }))
+  }
+
+  private save(obstacle: string | undefined, isFinished: boolean): Work {
+    const { converted, progress: { request } } = this
+    const { after, table } = this.obstacle?.at ?? this.position
+    const value = records.progressRow.encode({ request, table, after, converted, obstacle, isFinished })
+    return this.commit({ writes: [{ table: "counters", key: progressKey(this.type.name), value }] })
+  }
+
+  private note(text: string, at = this.position): void {
+    this.obstacle ??= { text: text.slice(0, 1_000), at }
+  }
+
+  /** Converts the next rows, and returns the position behind them. */
+  private page(): Work<Position> {
+    const { site: { epoch: { env: { reads: { patient } }, partition } }, type: { name } } = this
+    return Effect.gen(this, function*() {
+      const { after, table: number } = this.position
+      const table = tables[number]!
+      // the least key of an actor follows this bound, and belongs to the empty id
+      const range = table === "actors"
+        ? { after: after || `${part(name)}.${"~".repeat(300)}`, before: endOf(part(name)) }
+        : { after, before: undefined }
+      yield* this.commit({})
+      const [page] = yield* patient.scan([{ table, partition, limit: pageRows, ...range }])
+      const rows = page!.rows.filter(([key]) => table !== "actors" || key.startsWith(actorKey(name, "")))
+      if (table === "dead_letters") yield* Effect.forEach(rows, (row) => this.deadLetter(row), { discard: true })
+      else {
+        const ids = yield* table === "actors" ? this.idsOfStates(rows) : this.idsOfReminders(rows)
+        yield* Effect.forEach(new Set(ids), (id) => this.actor(id), { concurrency: "unbounded", discard: true })
+      }
+      return page!.hasMore ? { table: number, after: page!.rows.at(-1)![0] } : { table: number + 1, after: "" }
+    })
+  }
+
+  private idsOfStates(rows: Page["rows"]): Work<ReadonlyArray<string>> {
+    const { site: { epoch: { env: { carriers } } }, type } = this
+    const states = rows.flatMap(([, value]) => stateIn(value))
+    return Effect.map(
+      Effect.forEach(states, ({ state }) => carriers.prepare(type, state)),
+      () => states.filter(({ state }) => !carriers.isCurrent(type, state)).map(({ id }) => id)
+    )
+  }
+
+  private idsOfReminders(rows: Page["rows"]): Work<ReadonlyArray<string>> {
+    const reminders = rows.flatMap(([, value]) => messageIn("reminder", value))
+    return Effect.map(
+      Effect.forEach(reminders, (one) => this.message(one)),
+      (converted) => reminders.filter((_, i) => converted[i] !== undefined).map(({ id }) => id)
+    )
+  }
+
+  /** Returns the message in this release's format, if it has another. One of a later release is no obstacle. */
+  private message({ id, message, type: name }: Addressed, isNeeded = true): Work<records.Value | undefined> {
+    const { site: { epoch: { env: { formats } } }, type } = this
+    if (name !== type.name || message.format === type.format || message.format === "") return Effect.succeed(undefined)
+    return Effect.map(formats.fetch(type, message), (format) => {
+      try {
+        return type.convert(message, format)
+      } catch (error) {
+        if (isNeeded && format!.manifest.version < type.manifest.version) {
+          this.note(`${message.tag} for ${nameOf(name, id)} cannot be converted: ${textOf(error)}`)
+        }
+        return undefined
+      }
+    })
+  }
+
+  /** The mailbox waits while the reminders are read, so no step changes them meanwhile. */
+  private actor(id: string): Work {
+    const { epoch: { env: { reads: { patient }, settings }, partition }, offer } = this.site
+    let [writes, hasMore] = [new Array<Row>(), false]
+    const load = ({ reminders }: records.ActorRow) =>
+      Effect.gen(this, function*() {
+        const keys = reminders.map(([, key]) => ({ table: "reminders", partition, key } as const))
+        let bytes = 0
+        ;[writes, hasMore] = [[], false]
+        for (const [i, stored] of (keys.length === 0 ? [] : yield* patient.get(keys)).entries()) {
+          const [row] = readable(() => stored && records.reminderRow.decode(stored))
+          const message = row?.message && (yield* this.message({ ...row, message: row.message }))
+          if (message === undefined) continue
+          const value = records.reminderRow.encode({ ...row!, message })
+          hasMore = writes.length > 0 && bytes + value.length > settings.maxStepBytes / 4
+          if (hasMore) break
+          bytes += keys[i]!.key.length + value.length + 64
+          writes.push({ table: "reminders", key: keys[i]!.key, value })
+        }
+      })
+    const step = Effect.async<string | undefined>((resume) =>
+      offer(id, {
+        _tag: "Task",
+        message: undefined,
+        load,
+        convertsState: true,
+        edit: (draft) => void draft.rows.push(...writes),
+        onEnd: (problem) => resume(Effect.succeed(problem))
+      })
+    )
+    return Effect.flatMap(step, (problem) => {
+      if (problem !== undefined) return Effect.sync(() => this.note(problem))
+      this.converted += Math.max(1, writes.length)
+      return hasMore ? this.actor(id) : Effect.void
+    })
+  }
+
+  private deadLetter([key, value]: Page["rows"][number]): Work {
+    const { epoch, locks } = this.site
+    const [seen] = readable(() => records.deadLetterRow.decode(value))
+    return Effect.flatMap(
+      seen === undefined ? Effect.succeed(undefined) : this.message(seen, false),
+      (message) =>
+        message === undefined ?
+          Effect.void :
+          Effect.async((resume) =>
+            locks.hold({ table: "dead_letters", name: key, keys: () => [key] }, ([stored], release) => {
+              const end = (): void => {
+                release()
+                resume(Effect.void)
+              }
+              const row = stored && records.deadLetterRow.decode(stored)
+              if (row?.message.format !== seen!.message.format) return end()
+              if (!this.hasRoom(message, row.message)) return end()
+              const writes = [{
+                table: "dead_letters",
+                key,
+                value: records.deadLetterRow.encode({ ...row, message })
+              }] as const
+              epoch.step({ writes, mayGrow: true, onCommitted: end })
+            })
+          )
+    )
+  }
+
+  private hasRoom(next: records.Value, stored: records.Value): boolean {
+    const { capacity, settings } = this.site.epoch.env
+    if (next.bytes.length > settings.maxStepBytes / 2) {
+      this.note(`a converted ${next.tag} is larger than half of maxStepBytes`)
+    } else if (!capacity.take(next.bytes.length - stored.bytes.length)) this.note(fullDetail)
+    else return ++this.converted > 0
+    return false
+  }
+
+  /** Converts the jobs. A send is converted where it arrives, so this only waits for it. Both may become dead letters. */
+  private outbox(): Work {
+    const { site: { epoch, jobs }, type } = this
+    const { driver, formats } = epoch.env
+    const again = { table: tables.indexOf("dead_letters"), after: "" }
+    return Effect.gen(this, function*() {
+      this.position = again
+      for (const job of jobs.all(epoch)) {
+        const message = yield* this.message({ ...job.row, message: job.row.job })
+        if (message !== undefined && this.hasRoom(message, job.row.job)) jobs.replace(job, message)
+      }
+      const sends = [...driver.state.lanes].flatMap(([, { calls, source }]) =>
+        source === epoch.partition ? [...calls].flatMap(([, { body }]) => messageInBody(body)) : []
+      )
+      for (const { id, message } of sends.filter((send) => send.type === type.name)) {
+        const format = yield* formats.fetch(type, message)
+        if (format?.isEarlier === true) {
+          this.note(`the send of ${message.tag} to ${nameOf(type.name, id)} has not arrived`)
+        }
+      }
+    })
+  }
+}

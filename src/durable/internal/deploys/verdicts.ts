@@ -1,0 +1,175 @@
+/** Compares two releases of a type by their descriptions. It uses the translations that the hosts use. */
+import { bare } from "../../../codec/description/typeNames.js"
+import { differenceOf, isUnsafe } from "../../../codec/translation/differences.js"
+import { adviceOn, isUndeclared } from "../../../codec/translation/edits.js"
+import type { Finding } from "../../../codec/translation/relation.js"
+import type { Manifest } from "../rows/records.js"
+import {
+  type Chain,
+  editsOf,
+  editsPart,
+  findingsBetween,
+  hasRemoved,
+  type Kind,
+  prefixOf,
+  readerIn,
+  sideOf
+} from "../schemas/manifests.js"
+
+/**
+ * - `Safe`: you can deploy the release, and go back.
+ * - `OneWay`: you can deploy it. The earlier release cannot read all that it stores, or would miss values.
+ * - `NeedsMigration`: do not deploy it as it is. Each such difference says what to write.
+ *
+ * @since 0.4.0
+ * @category models
+ */
+export type Level = "Safe" | "OneWay" | "NeedsMigration"
+
+/**
+ * One difference between two releases of a type. `path` names a field as `removed` does, or is empty.
+ *
+ * @since 0.4.0
+ * @category models
+ */
+export interface Difference {
+  readonly type: string
+  readonly path: string
+  readonly verdict: Level
+  readonly message: string
+}
+
+type Note = (verdict: Level, path: string, message: string) => void
+
+const kindOf = (part: string): Kind => part.split(" ", 1)[0] as Kind // a part begins with its kind
+
+/** What to do about a Schema that cannot read the earlier values. */
+const remedies: Readonly<Record<Kind, string>> = {
+  state: "A `migration` with a higher `version` can convert them.",
+  message: "A `migration` with a higher `version` and a `message` function can convert them.",
+  event: "Events are not migrated: keep the earlier Schema, and add a field or a member.",
+  success: "Answers are not migrated: keep the earlier Schema, and add a field or a request.",
+  failure: "Failures are not migrated: keep the earlier Schema, and add a member."
+}
+
+/** What follows if the earlier release meets a value that it does not accept. */
+const consequences: Readonly<Record<Kind, readonly [Level, string]>> = {
+  state: ["OneWay", "It refuses an actor that has stored such a value."],
+  message: ["Safe", "Such a message waits for a host of the later release."],
+  event: ["OneWay", "Its subscribers fail at such an event."],
+  success: ["OneWay", "Its callers die at such an answer, so deploy them first."],
+  failure: ["OneWay", "Its callers die at such a failure, so deploy them first."]
+}
+
+const comparePart = (before: Manifest, after: Manifest, part: string, note: Note): void => {
+  const [kind, prefix] = [kindOf(part), prefixOf(part)]
+  const add = (verdict: Level, { fields = [] }: Finding, message: string) =>
+    note(verdict, (prefix + fields.join(".")).replace(/\.$/, ""), `${part}: ${message}`)
+  const forward = findingsBetween(before, after, part)
+  for (const one of forward) {
+    const text = adviceOn(one, forward, prefix)
+    if (isUnsafe(one)) add("NeedsMigration", one, `${text} ${remedies[kind]}`)
+    else if (isUndeclared(one) && (kind === "state" || kind === "message")) add("NeedsMigration", one, text)
+    else if (one.change === "skipped" && kind === "state") {
+      add("OneWay", one, `${one.path} is declared as removed: each write deletes its value.`)
+    } else if (one.change !== "widened") add("Safe", one, differenceOf(one).message)
+  }
+  if (forward.some(isUnsafe)) return
+  const isUnion = bare(sideOf(after, part)!.node).base.shape.kind === "union"
+  for (const one of findingsBetween(after, before, part)) {
+    const subject = one.path || "The value"
+    if (isUnsafe(one)) {
+      const [verdict, consequence] = kind === "event" && isUnion && one.path === "" && one.change === "removed"
+        ? ["Safe", "Its subscribers skip such an event."] as const
+        : consequences[kind]
+      const what = one.before === "nothing" || one.before === "optional" ? "be missing" : `be ${one.before}`
+      add(verdict, one, `${subject} can ${what}, which the earlier release does not accept. ${consequence}`)
+    } else if (one.change === "skipped" && kind === "state" && one.path.includes("[]")) {
+      add(
+        "Safe",
+        one,
+        `After a rollback, a step that changes or removes an element keeps ${subject} only in DurableActors.keptStates.`
+      )
+    }
+  }
+  const known = editsOf(before, part).renamed ?? {}
+  for (const [former, present] of Object.entries(editsOf(after, part).renamed ?? {})) {
+    if (known[former] !== present) {
+      note("Safe", prefix + former, `${part}: ${former} is now ${present}. Both releases read both names.`)
+    }
+  }
+  for (const [former, present] of Object.entries(known)) {
+    if (Object.hasOwn(editsOf(after, part).renamed ?? {}, former)) continue
+    note("Safe", prefix + former, `${part}: ${present} is no longer declared as renamed. ${afterMigrate}`)
+  }
+}
+
+const afterMigrate =
+  "Run DurableActors.migrate under the earlier release first: a host does not start while a stored state needs it."
+
+const partsOf = ({ parts }: Manifest): ReadonlyArray<string> =>
+  parts.map(([name]) => name).filter((name) => name !== editsPart)
+
+const compareParts = (before: Manifest, chain: Chain, note: Note): void => {
+  const after = chain[0]!
+  for (const part of partsOf(before)) {
+    const [kind, tag] = [kindOf(part), part.slice(part.indexOf(" ") + 1)]
+    const reader = readerIn(chain, kind, before)
+    if (reader === undefined) continue
+    if (sideOf(reader, part) !== undefined) comparePart(before, reader, part, note)
+    else if (kind === "message") {
+      const line = `\`removed: [${JSON.stringify(tag)}]\``
+      if (hasRemoved(after, tag)) {
+        note("Safe", tag, `${tag} is declared as removed: those that wait become dead letters.`)
+      } else {note(
+          "NeedsMigration",
+          tag,
+          `${tag} is gone, and may wait in the store. Keep it, or write ${line} to make those dead letters.`
+        )}
+    } else if (kind === "event") {
+      note("NeedsMigration", "events", "The type has no events any longer, and some may be stored.")
+    } else if (sideOf(after, `message ${tag}`) !== undefined) {
+      note("NeedsMigration", tag, `${tag} has lost its ${kind}. ${remedies[kind]}`)
+    }
+  }
+  for (
+    const part of partsOf(after).filter((name) => kindOf(name) === "message" && sideOf(before, name) === undefined)
+  ) {
+    const tag = part.slice("message ".length)
+    note("Safe", tag, `${tag} is new: it waits for a host of the later release.`)
+  }
+}
+
+const compareVersions = (before: Chain, after: Chain, note: Note): void => {
+  const [was, is] = [before[0]!.version, after[0]!.version]
+  if (is < was) note("NeedsMigration", "", `The version was ${was}, and version ${is} cannot read its states.`)
+  else if (readerIn(after, "state", before[0]!) === undefined) {
+    note("NeedsMigration", "", `Version ${is} has no \`migration\` from version ${was}. Declare one.`)
+  } else if (is > was) note("OneWay", "", `Version ${was} cannot read an actor that version ${is} has stored.`)
+  for (const { version } of before.slice(1).filter((stage) => readerIn(after, "state", stage) === undefined)) {
+    note("Safe", "", `The migration from version ${version} is gone. ${afterMigrate}`)
+  }
+}
+
+/** A release lacks the chain of a type that it does not have. */
+export const differencesOf = (
+  type: string,
+  before: Chain | undefined,
+  after: Chain | undefined
+): ReadonlyArray<Difference> => {
+  const found = new Map<string, Difference>()
+  const note: Note = (verdict, path, message) =>
+    void found.set(message, { type, path, verdict, message: `${type}: ${message}` })
+  if (before === undefined) note("Safe", "", "The type is new: its calls wait for a host of the later release.")
+  else if (after === undefined) {
+    note(
+      "NeedsMigration",
+      "",
+      "The type is gone: nothing serves its states and its waiting messages, also under another name."
+    )
+  } else {
+    compareVersions(before, after, note)
+    compareParts(before[0]!, after, note)
+  }
+  return [...found.values()]
+}

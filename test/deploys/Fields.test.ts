@@ -1,0 +1,216 @@
+import { Effect, HashMap, Option, Schema } from "effect"
+import { Actor, DurableActor, DurableActors } from "synod"
+import { expect, test } from "vitest"
+import { ask, tell } from "../durable-actors/bank.js"
+import { story } from "../durable-actors/stage.js"
+import { all } from "../durable-actors/worker.js"
+import { cart, change, ids, Int, optional, Text, under, visit, withDefault } from "./cart.js"
+
+const { Array: List, Struct } = Schema
+const plain = cart({ items: Int }, { items: 0 })
+const credited = cart({ items: Int, credit: optional(Int) }, { items: 0 })
+
+story("two branches of releases keep the fields of each other", function*(stage) {
+  const hotfix = cart({ items: Int, note: optional(Text) }, { items: 0 })
+  const merged = cart({ items: Int, note: optional(Text), credit: optional(Int) }, { items: 0 })
+  yield* visit(stage, credited, { credit: 500 })
+  expect(yield* visit(stage, plain, { items: 2 })).toEqual({ items: 2 })
+  yield* visit(stage, hotfix, { note: "hot" })
+  yield* visit(stage, plain, { items: 3 })
+  yield* visit(stage, credited, ({ credit, items }) => ({ items, credit: credit + 1 }))
+  expect(yield* visit(stage, merged)).toEqual({ items: 3, note: "hot", credit: 501 })
+  expect(stage.logged(/credit is not in the Schema.*removed: \["credit"\]/)).not.toEqual([])
+  expect(yield* under(stage, merged, all(DurableActors.keptStates(merged)))).toEqual([])
+})
+
+const line = (fields) => Struct({ sku: Text, count: Int, ...fields })
+const order = (fields, options?) => cart({ lines: List(line(fields)), total: Int }, { lines: [], total: 0 }, options)
+const [short, noted] = [order({}), order({ note: optional(Text) })]
+const [a, b] = [{ sku: "a", count: 1 }, { sku: "b", count: 1 }]
+const notedLines = [{ ...a, note: "red" }, { ...b, note: "blue" }]
+
+story("an element that is unchanged keeps its fields, wherever it moves", function*(stage) {
+  yield* visit(stage, noted, { lines: notedLines })
+  yield* visit(stage, short, ({ lines }) => ({ lines: [{ sku: "c", count: 1 }, ...lines.toReversed()], total: 3 }))
+  expect((yield* visit(stage, noted)).lines).toEqual([{ sku: "c", count: 1 }, ...notedLines.toReversed()])
+  expect(yield* stage.keys("actors")).toHaveLength(1)
+})
+
+story("a state that a step cannot carry is kept aside once for each rollback", function*(stage) {
+  const bump = (sku) => (state) => ({
+    ...state,
+    lines: state.lines.map((one) => one.sku === sku ? { ...one, count: one.count + 1 } : one)
+  })
+  const kept = (type) => under(stage, type, all(DurableActors.keptStates(type)))
+  yield* visit(stage, noted, { lines: notedLines })
+  yield* visit(stage, short, bump("a"))
+  yield* visit(stage, short, bump("b"))
+  const [first, ...others] = yield* kept(short)
+  expect([first.id, first.fields, JSON.parse(first.json).lines, others]).toEqual([
+    "ann",
+    ["lines[].note"],
+    notedLines,
+    []
+  ])
+  expect(stage.logged(/Cart "ann" cannot carry lines\[\].note/)).toHaveLength(1)
+  expect((yield* kept(noted))[0].state.lines).toEqual(notedLines)
+
+  yield* visit(stage, noted, { lines: [{ ...a, note: "green" }] })
+  yield* visit(stage, short, bump("a"))
+  expect(yield* kept(short)).toHaveLength(2)
+  const twice = Effect.all([DurableActors.discard(first.key), DurableActors.discard(first.key)])
+  expect(yield* under(stage, short, twice)).toEqual([true, false])
+  expect((yield* kept(short)).map(({ json }) => json)).toEqual([expect.stringContaining("green")])
+  yield* visit(stage, short, (_, self) => self.delete())
+  expect(yield* stage.keys("actors")).toEqual([])
+})
+
+story("a state that takes most of a step can be kept aside", function*(stage) {
+  const lines = [{ sku: "x".repeat(15_000), count: 1, note: "red" }]
+  const options = { maxStepBytes: 40_000 }
+  yield* under(stage, noted, Effect.ignore(change(noted, "ann", { lines })), options)
+  yield* under(stage, short, change(short, "ann", { lines: [{ ...lines[0], note: undefined, count: 2 }] }), options)
+  expect(yield* stage.keys("actors")).toHaveLength(2)
+})
+
+const containers = {
+  record: [(of) => Schema.Record({ key: Text, value: of }), (v) => ({ k: v }), (c) => c.k],
+  map: [(of) => Schema.ReadonlyMapFromSelf({ key: Int, value: of }), (v) => new Map([[7, v]]), (c) => c.get(7)],
+  HashMap: [
+    (of) => Schema.HashMapFromSelf({ key: Text, value: of }),
+    (v) => HashMap.make(["k", v]),
+    (c) => Option.getOrThrow(HashMap.get(c, "k"))
+  ],
+  option: [Schema.OptionFromSelf, Option.some, Option.getOrThrow],
+  "nullable struct": [Schema.NullOr, (v) => v, (c) => c],
+  tuple: [(of) => Schema.Tuple(Int, of), (v) => [1, v], (c) => c[1]]
+}
+
+for (const [name, [schemaOf, wrap, unwrap]] of Object.entries(containers)) {
+  story(`a changed value in a ${name} keeps its unknown field`, function*(stage) {
+    const release = (fields) => cart({ box: schemaOf(line(fields)) }, { box: wrap(a) })
+    const [before, after] = [release({}), release({ note: optional(Text) })]
+    let found
+    yield* visit(stage, after, { box: wrap({ ...a, note: "red" }) })
+    yield* visit(stage, before, { box: wrap({ ...a, count: 9 }) })
+    yield* visit(stage, after, ({ box }) => void (found = unwrap(box)))
+    expect(found).toEqual({ sku: "a", count: 9, note: "red" })
+  })
+}
+
+story("a declared name works in both directions, and through a second one", function*(stage) {
+  const release = (name, renamed?) => cart({ [name]: Int }, { [name]: 0 }, { renamed })
+  yield* visit(stage, release("credit"), { credit: 500 })
+  const balance = release("balance", { credit: "balance" })
+  expect(yield* visit(stage, balance, (state) => ({ balance: state.balance + 1 }))).toEqual({ balance: 501 })
+  expect(yield* visit(stage, release("credit"), (state) => ({ credit: state.credit + 1 }))).toEqual({ credit: 502 })
+  expect(yield* visit(stage, release("funds", { credit: "balance", balance: "funds" }), {})).toEqual({ funds: 502 })
+  expect(yield* visit(stage, balance)).toEqual({ balance: 502 })
+})
+
+story("a rename reaches into lists, recursive structs and waiting messages", function*(stage) {
+  const release = (name, renamed?) => {
+    const Node = Struct({ [name]: Int, children: List(Schema.suspend(() => Node)) })
+    class Pay extends Actor.Message("Pay", { [name]: Int }) {}
+    const handlers = { Pay: (state, message) => ({ ...state, paid: message[name] }) }
+    return [cart({ trees: List(Node), paid: Int }, { trees: [], paid: 0 }, { renamed, messages: [Pay], handlers }), Pay]
+  }
+  const [before, Pay] = release("qty")
+  yield* visit(stage, before, (state, self) => {
+    self.remind("pay", { after: 5_000 }, new Pay({ qty: 3 }))
+    return { ...state, trees: [{ qty: 1, children: [{ qty: 2, children: [] }] }] }
+  })
+  const [after] = release("count", { "trees.qty": "count", "Pay.qty": "count" })
+  expect(yield* under(stage, after, Effect.delay(change(after, "ann"), 6_000)))
+    .toEqual({ trees: [{ count: 1, children: [{ count: 2, children: [] }] }], paid: 3 })
+})
+
+story("only a declared removal deletes a value, and only at its path", function*(stage) {
+  const release = (fields, options?) => {
+    const Address = Struct({ city: Text, ...fields })
+    return cart({ home: Address, work: Address }, { home: { city: "" }, work: { city: "" } }, options)
+  }
+  const full = release({ zip: optional(Int) })
+  yield* visit(stage, full, { home: { city: "a", zip: 1 }, work: { city: "b", zip: 2 } })
+  yield* visit(stage, release({}, { removed: ["home.zip"] }), { home: { city: "c" } })
+  expect(yield* visit(stage, full)).toEqual({ home: { city: "c" }, work: { city: "b", zip: 2 } })
+  expect(stage.logged(/home.zip/)).toEqual([])
+})
+
+story("a migration keeps aside what another branch has stored", function*(stage) {
+  const migration = { from: plain, state: ({ items }) => ({ count: items }) }
+  const second = cart({ count: Int }, { count: 0 }, { version: 2, migration })
+  yield* visit(stage, credited, { items: 1, credit: 500 })
+  expect(yield* visit(stage, second)).toEqual({ count: 1 })
+  expect(yield* under(stage, second, all(DurableActors.keptStates(second))))
+    .toMatchObject([{ fields: ["credit"], json: `{"items":1,"credit":500}` }])
+})
+
+test.each([
+  [{ removed: ["items"] }, /items is declared as removed, and the Schema has it/],
+  [{ removed: ["Run"] }, /Run is declared as removed, and the type has it/],
+  [{ removed: "credit" }, /must be an array/],
+  [{ removed: ["lnes.note"] }, /begins with lnes/],
+  [{ renamed: { items: "credit" } }, /items is now credit, and the Schema has no such field/],
+  [{ renamed: new Map() }, /plain object/]
+])("the declaration %j is refused", (options, cause) => {
+  expect(() => cart({ items: Int }, { items: 0 }, options)).toThrow(cause)
+})
+
+story("a written value stays when its default or `initial` changes, also through a rollback", function*(stage) {
+  const release = (fee) => cart({ items: Int, fee: withDefault(fee) }, { items: 0, fee })
+  yield* visit(stage, plain, { items: 1 }, "translated")
+  for (const id of ["translated", "new"]) yield* visit(stage, release(5), { fee: 5 }, id)
+  yield* visit(stage, release(5), undefined, "only read")
+  yield* visit(stage, plain, { items: 2 }, "translated")
+  const fees = yield* Effect.forEach(
+    ["translated", "new", "only read"],
+    (id) => visit(stage, release(9), undefined, id)
+  )
+  expect(fees.map(({ fee }) => fee)).toEqual([5, 5, 9])
+})
+
+story("a number that equals `initial` is stored by a command, and not by a query", function*(stage) {
+  class Reset extends Actor.Message("Reset") {}
+  class Get extends Actor.Request("Get", { success: Int }) {}
+  const release = (initial) =>
+    DurableActor.make("Fee", { messages: [Reset, Get], state: Int, initial: () => initial })
+      .on({ Reset: () => 5, Get: (fee) => Actor.reply(fee, fee) })
+  const [five, nine] = [release(5), release(9)]
+  yield* under(stage, five, Effect.zipRight(tell(five, "set", new Reset()), ask(five, "read", new Get())))
+  expect(yield* under(stage, nine, Effect.forEach(["set", "read"], (id) => ask(nine, id, new Get())))).toEqual([5, 9])
+})
+
+story("a field outside of the Schema is named", function*(stage) {
+  yield* visit(stage, short, { lines: [{ ...a, nte: "red" }] })
+  expect(stage.logged(/Cart "ann".*state.lines\[0\].*"nte"/)).toHaveLength(1)
+})
+
+const inCents = cart({ cents: Int }, { cents: 0 }, {
+  version: 2,
+  migration: { from: plain, state: ({ items }) => ({ cents: 100 * items }) }
+})
+
+for (const end of ["stop", "kill"]) {
+  story(`a canary that only reads can go back, also after a ${end} of it`, function*({ host }) {
+    const old = yield* host("a", [plain])
+    yield* old.run(Effect.forEach(ids, (id) => change(plain, id, { items: 1 })))
+    const canary = yield* host("b", [inCents])
+    yield* Effect.sleep(2_000)
+    const seen = yield* old.run(Effect.forEach(ids, (id) => change(plain, id, {})))
+    expect(seen).toContainEqual({ cents: 100 })
+    yield* canary[end]
+    expect(yield* old.run(Effect.forEach(ids, (id) => change(plain, id)))).toEqual(ids.map(() => ({ items: 1 })))
+  })
+}
+
+story("a canary stores no migration while the earlier host restarts after a crash", function*({ host }) {
+  const old = yield* host("a", [plain])
+  yield* old.run(Effect.forEach(ids, (id) => change(plain, id, { items: 1 })))
+  const canary = yield* host("b", [inCents])
+  yield* old.kill
+  yield* canary.run(Effect.forEach(ids, (id) => change(inCents, id)))
+  const back = yield* old.restart()
+  yield* canary.stop
+  expect(yield* back.run(Effect.forEach(ids, (id) => change(plain, id)))).toEqual(ids.map(() => ({ items: 1 })))
+})

@@ -1,0 +1,106 @@
+import { Effect, Fiber, Stream } from "effect"
+import { Actor, DurableActors } from "synod"
+import { expect } from "vitest"
+import { tell } from "../durable-actors/bank.js"
+import { deadLetters, range, story, together } from "../durable-actors/stage.js"
+import { all } from "../durable-actors/worker.js"
+import { cart, change, Int, refusalOf, under, visit, withDefault } from "./cart.js"
+
+class Pay extends Actor.Message("Pay", { amount: Int }) {}
+class Mail extends Actor.Message("Mail", { amount: Int }) {}
+
+/** Version 1 counts euros, and version 2 cents. Until the end a payment of 13 euros crashes, and jobs hang. */
+const release = (options, isLast = false) =>
+  cart({ n: Int }, { n: 0 }, {
+    messages: [Pay],
+    jobs: [Mail],
+    handlers: { Pay: ({ n }, { amount }) => amount === 13 ? Effect.die("planted") : ({ n: n + amount }) },
+    jobHandlers: { Mail: ({ amount }) => isLast ? Effect.succeed(new Pay({ amount })) : Effect.never },
+    ...options
+  })
+const euros = release({})
+const migrating = (state = ({ n }) => ({ n: 100 * n })) =>
+  release({
+    version: 2,
+    migration: {
+      from: euros,
+      state,
+      message: (one) => "amount" in one ? new one.constructor({ amount: 100 * one.amount }) : one
+    }
+  })
+const [both, cents] = [migrating(), release({ version: 2 }, true)]
+const many = ["", ...range(700).map(String)]
+const fill = (stage) => under(stage, euros, together(many, (id) => change(euros, id, { n: 1 })))
+
+story("one call converts states, reminders, jobs and dead letters, and the migration can go", function*(stage) {
+  yield* fill(stage)
+  yield* visit(stage, euros, (_, self) => {
+    for (const i of range(300)) self.remind(`r${i}`, { after: "2 minutes" }, new Pay({ amount: 1 }))
+    self.run(new Mail({ amount: 2 }))
+  })
+  yield* under(stage, euros, tell(euros, "ann", new Pay({ amount: 13 })))
+  yield* under(stage, both, Effect.void)
+  expect(yield* refusalOf(stage, cents)).toMatch(/DurableActors.migrate/)
+  const statuses = yield* under(stage, both, all(DurableActors.migrate(both)), { maxStepBytes: 20_000 })
+  expect(statuses.at(-1)).toEqual({
+    converted: 1_003,
+    partitions: 4,
+    finishedPartitions: 4,
+    obstacles: [],
+    isFinished: true
+  })
+  const after = Effect.gen(function*() {
+    yield* Effect.flatMap(deadLetters, Effect.forEach(({ key }) => DurableActors.resend(key)))
+    yield* Effect.sleep("2 minutes")
+    return yield* together(["ann", ...many], (id) => change(cents, id))
+  })
+  expect(yield* under(stage, cents, after)).toEqual([{ n: 31_500 }, ...many.map(() => ({ n: 100 }))])
+}, { crashes: true })
+
+story("it continues after a kill, without a further call, and converts nothing twice", function*(stage) {
+  yield* fill(stage)
+  const node = yield* stage.host("a", [both])
+  yield* node.run(Stream.runHead(DurableActors.migrate(both)))
+  const status = DurableActors.migrationStatus(both)
+  const begun = yield* node.run(Effect.repeat(Effect.delay(status, 1), { until: ({ converted }) => converted > 0 }))
+  expect(begun.isFinished).toBe(false)
+  yield* node.kill
+  const next = yield* stage.host("b", [both])
+  expect(yield* next.run(Effect.delay(status, 10_000))).toMatchObject({ isFinished: true })
+  yield* next.stop
+  expect(yield* under(stage, cents, together(many, (id) => change(cents, id)))).toEqual(many.map(() => ({ n: 100 })))
+})
+
+story("it waits for the last earlier host, and a rollback undoes its verdict", function*(stage) {
+  const old = yield* stage.host("a", [euros])
+  const next = yield* stage.host("b", [both])
+  const run = yield* Effect.fork(next.run(all(DurableActors.migrate(both))))
+  yield* Effect.sleep(3_000)
+  yield* old.stop
+  const statuses = yield* Fiber.join(run)
+  expect(statuses[0].obstacles).toEqual(["a has other Schemas of Cart than this node"])
+  yield* next.stop
+  yield* visit(stage, euros, { n: 1 })
+  expect(yield* under(stage, both, DurableActors.migrationStatus(both))).toMatchObject({ isFinished: false })
+})
+
+story("an actor whose migration throws is named, and the others are converted", function*(stage) {
+  let isFixed = false
+  const picky = migrating(({ n }) => n === 7 && !isFixed ? JSON.parse("no") : { n: 100 * n })
+  yield* fill(stage)
+  yield* visit(stage, euros, { n: 7 }, "3")
+  const node = yield* stage.host("a", [picky])
+  const run = yield* Effect.fork(node.run(Stream.runDrain(DurableActors.migrate(picky))))
+  expect(yield* node.run(Effect.delay(DurableActors.migrationStatus(picky), 10_000)))
+    .toMatchObject({ converted: 700, finishedPartitions: 3, obstacles: [expect.stringMatching(/Cart "3"/)] })
+  isFixed = true
+  yield* Fiber.join(run)
+})
+
+story("it also finishes a rename, and keeps the fields of other releases", function*(stage) {
+  const release = (fields, options?) => cart({ balance: withDefault(0), ...fields }, { balance: 0, fee: 0 }, options)
+  const renamed = release({}, { renamed: { credit: "balance" } })
+  yield* visit(stage, cart({ credit: Int, fee: Int }, { credit: 0, fee: 0 }), { credit: 500, fee: 3 })
+  yield* under(stage, renamed, Stream.runDrain(DurableActors.migrate(renamed)))
+  expect(yield* visit(stage, release({ fee: withDefault(0) }))).toEqual({ balance: 500, fee: 3 })
+})
