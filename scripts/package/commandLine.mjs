@@ -3,8 +3,10 @@
 // would have to install packages that only the command line uses. All files are in one folder, because worker threads
 // are started from files in the folder of the current file.
 import { build } from "esbuild"
-import { chmodSync, copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
+import { chmodSync, readdirSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
+import { pathToFileURL } from "node:url"
+import { gzipSync } from "node:zlib"
 import { root } from "./manifest.mjs"
 
 const threads = [
@@ -21,6 +23,19 @@ const workload = "internal/demo/workload"
 
 /** The script of the page `/docs`. It has 2 MB, and is read on request. */
 const swagger = "internal/httpApiSwagger.js"
+
+/** Writes a module with the same exports, which reads them from a compressed file. */
+const writeSwagger = async (folder) => {
+  const texts = await import(pathToFileURL(join(root, "node_modules", "@effect", "platform", "dist", "esm", swagger)))
+  writeFileSync(join(folder, "internal", "httpApiSwagger.json.gz"), gzipSync(JSON.stringify({ ...texts })))
+  const lines = [
+    `import { readFileSync } from "node:fs"`,
+    `import { gunzipSync } from "node:zlib"`,
+    `const file = new URL("./httpApiSwagger.json.gz", import.meta.url)`,
+    `export const { ${Object.keys(texts).join(", ")} } = JSON.parse(gunzipSync(readFileSync(file)))`
+  ]
+  writeFileSync(join(folder, swagger), `${lines.join("\n")}\n`)
+}
 
 /** Returns the licences of the packages in a bundle, which must be distributed with their code. */
 const licences = (files) => {
@@ -67,7 +82,7 @@ export const writeCommandLine = async (target) => {
     }
   })
   await build({ ...common, entryPoints: [`src/cli/${workload}.ts`], outfile: join(folder, `${workload}.js`) })
-  copyFileSync(join(root, "node_modules", "@effect", "platform", "dist", "esm", swagger), join(folder, swagger))
+  await writeSwagger(folder)
   writeFileSync(join(folder, "LICENCES.txt"), licences(Object.keys(metafile.inputs)))
   chmodSync(join(folder, "main.js"), 0o755)
 }

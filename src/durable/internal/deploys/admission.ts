@@ -60,13 +60,15 @@ const versionAdvice = (type: ActorType, written: records.Manifest): string =>
     ? `Deploy a release with version ${written.version} or a later one.`
     : `Declare a \`migration\` from version ${written.version}, and keep it until DurableActors.migrate has finished.`
 
-/** Says what to write so that a type reads the states of a format. */
-const adviceFor = (type: ActorType, written: records.Manifest): ReadonlyArray<string> => {
+/** Says what to write so that a type reads the states of a format, beyond what its `problem` says. */
+const adviceFor = (type: ActorType, written: records.Manifest, problem: string): ReadonlyArray<string> => {
   const reader = readerIn(type.chain, "state", written)
   if (reader === undefined) return [versionAdvice(type, written)]
   const findings = findingsBetween(written, reader, "state")
   return [
-    ...new Set(findings.filter(isUnsafe).map((one) => adviceOn(one, findings))),
+    ...new Set(
+      findings.filter(isUnsafe).map((one) => adviceOn(one, findings)).filter((text) => !problem.includes(text))
+    ),
     reader === type.manifest
       ? "Let the Schema accept the stored values, or raise `version` and declare a `migration`."
       : "Let the state of `migration.from` accept the stored values."
@@ -85,7 +87,7 @@ class Admission {
         if (format !== undefined) type.read("state", state, format, id)
         return { written, problem: undefined }
       } catch (error) {
-        return { written, problem: `${actorName(type.name, id)} cannot be read: ${textOf(error)}.` }
+        return { written, problem: `${actorName(type.name, id)} cannot be read: ${textOf(error).replace(/\.$/, "")}.` }
       }
     })
   }
@@ -112,7 +114,7 @@ class Admission {
             return this.refuse([`${actorName(name, actor.id)} has a former name of a field.`, rename])
           }
           return problem !== undefined && others.some((other) => canRead(other, "state", written, actor.state))
-            ? this.refuse([problem, ...adviceFor(type, written)])
+            ? this.refuse([problem, ...adviceFor(type, written, problem)])
             : Effect.void
         })
     )
@@ -151,7 +153,7 @@ class Admission {
       const [first] = unreadable
       if (first === undefined) return Effect.void
       const count = `Of ${all.length} states that were read, ${unreadable.length} cannot be used.`
-      const text = [count, first.problem!, ...adviceFor(type, first.written)]
+      const text = [count, first.problem!, ...adviceFor(type, first.written, first.problem!)]
       return 2 * unreadable.length > all.length
         ? this.refuse(text)
         : Effect.sync(() =>

@@ -9,7 +9,7 @@ import { conform, survey } from "../../../codec/conformance/conformance.js"
 import { breach, Misfit, nothing, Walk, type Warn } from "../../../codec/conformance/Walk.js"
 import { sideOf as sideOfCodec } from "../../../codec/description/composition.js"
 import { bare } from "../../../codec/description/typeNames.js"
-import { differenceOf } from "../../../codec/translation/differences.js"
+import { adviceOn } from "../../../codec/translation/edits.js"
 import { type Finding, findingsOf } from "../../../codec/translation/relation.js"
 import { type EditedSide, isSameSide, relateSides, runOf, translatedBy } from "../../../codec/translation/sides.js"
 import { tagOf, untyped } from "../../../edition/Schemas.js"
@@ -19,7 +19,18 @@ import { type Manifest, type Value } from "../rows/records.js"
 import { assertKnown } from "../stores/options.js"
 import type { Declared } from "../types.js"
 import { editsByPart } from "./declaredEdits.js"
-import { ageOf, cached, type Chain, editsOf, editsPart, type Kind, nameOf, partOf, sideOf } from "./manifests.js"
+import {
+  ageOf,
+  cached,
+  type Chain,
+  editsOf,
+  editsPart,
+  type Kind,
+  nameOf,
+  partOf,
+  prefixOf,
+  sideOf
+} from "./manifests.js"
 
 /** Other Schemas of the same type. `isEarlier` says that hosts have run them before those of this node. */
 export interface Format {
@@ -289,12 +300,14 @@ export class ActorType {
       if (isSameSide(written, own)) return { findings: [], codec }
       const relation = relateSides(written, own, { lossless: kind === "message" })
       const run = runOf(relation)
-      const refused = findingsOf(relation, true).filter(({ change }) => change === "refused")
+      const findings = findingsOf(relation)
+      const refusal = findingsOf(relation, true).filter(({ change }) => change === "refused")
+        .map((one) => adviceOn(one, findings, prefixOf(part))).join(" ")
       const decode: Codec.Codec<unknown>["decode"] = (reader) => {
-        if (refused.length > 0) throw new SchemaChange.IncompatibleSchema({ differences: refused.map(differenceOf) })
+        if (refusal !== "") throw new TypeError(refusal)
         return run === undefined ? codec.decode(reader) : translatedBy(run, codec, reader)
       }
-      return { findings: findingsOf(relation), codec: { encode: codec.encode, decode } }
+      return { findings, codec: { encode: codec.encode, decode } }
     })
   }
 }
