@@ -73,7 +73,7 @@ story("a migration cannot go while only a reminder needs it", function*(stage) {
 const scanned = []
 const wrap = (store) => ({
   ...store,
-  scan: (ranges) => (scanned.push(...ranges.map(({ table }) => table)), store.scan(ranges))
+  scan: (ranges) => (ranges.forEach(({ table }) => scanned.push(table)), store.scan(ranges))
 })
 
 story("only the start that narrows a Schema reads the actors", function*(stage) {

@@ -4,7 +4,7 @@ import { Actor, DurableActor, DurableActors } from "synod"
 import { ask } from "../durable-actors/bank.js"
 
 const steps = []
-export class Run extends Actor.Request("Run", { payload: { step: Schema.Int }, success: Schema.Unknown }) {}
+class Run extends Actor.Request("Run", { payload: { step: Schema.Int }, success: Schema.Unknown }) {}
 
 /** `handlers` are those of further `messages`. */
 export const cart = (

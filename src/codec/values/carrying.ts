@@ -59,7 +59,7 @@ const move = (before: Tree | undefined, after: Tree | undefined, isMap = false):
   if (shape.kind === "struct") {
     const own = shape.fields.length - (shape.carried ?? 0)
     for (let i = 0; i < own; i++) move(before.fields[i], after.fields[i])
-    after.fields.push(...before.fields.splice(own))
+    for (const field of before.fields.splice(own)) after.fields.push(field)
   }
   if (shape.kind === "struct" || shape.kind === "map") {
     for (const [from, to] of matched(pairsOf(before.parts), pairsOf(after.parts), ([key]) => ownText(key))) {

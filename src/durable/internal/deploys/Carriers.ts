@@ -4,11 +4,11 @@ import { describeSide } from "../../../codec/description/description.js"
 import { adviceOn, isUndeclared } from "../../../codec/translation/edits.js"
 import { Carrier } from "../../../codec/values/carrying.js"
 import type { Manifest, Value } from "../rows/records.js"
-import type { Environment } from "../runtime/Environment.js"
+import type { Tasks } from "../runtime/Tasks.js"
 import type { ActorType, Format } from "../schemas/ActorType.js"
-import { rowOfFormat } from "../schemas/Formats.js"
+import { type Formats, rowOfFormat } from "../schemas/Formats.js"
 import { editsOf, editsPart, nameOf, sideOf } from "../schemas/manifests.js"
-import type { ActorStoreError } from "../stores/types.js"
+import type { ActorStoreError, ActorStoreService } from "../stores/types.js"
 
 interface Entry {
   /** Undefined if the reader has all fields. */
@@ -28,7 +28,9 @@ export class Carriers {
   private readonly entries = new Map<string, Entry>()
   private readonly named = new Set<string>()
 
-  constructor(private readonly env: Pick<Environment, "formats" | "store" | "tasks">) {}
+  constructor(
+    private readonly env: { readonly formats: Formats; readonly store: ActorStoreService; readonly tasks: Tasks }
+  ) {}
 
   /** Whether a state can be read and replaced. Otherwise `prepare` must run first. */
   has(type: ActorType, { format }: Pick<Value, "format">): boolean {

@@ -168,7 +168,7 @@ export class Conversion {
         message: undefined,
         load,
         convertsState: true,
-        edit: (draft) => void draft.rows.push(...writes),
+        edit: (draft) => writes.forEach((row) => draft.rows.push(row)),
         onEnd: (problem) => resume(Effect.succeed(problem))
       })
     )

@@ -6,14 +6,23 @@ import * as Effect from "effect/Effect"
 import type { Write } from "../../../protocols/durable-actors/Rows.js"
 import * as records from "../rows/records.js"
 import { hashed } from "../rows/rowKeys.js"
-import type { Environment } from "../runtime/Environment.js"
 import { type Host, releaseOf } from "../runtime/Membership.js"
+import type { Reads } from "../runtime/Reads.js"
+import type { Tasks } from "../runtime/Tasks.js"
 import type { ActorType } from "../schemas/ActorType.js"
+import type { Formats } from "../schemas/Formats.js"
 import { canRead, type Chain, type Kind, nameOf } from "../schemas/manifests.js"
 import type { ActorStoreError } from "../stores/types.js"
 
 /** The types of a release by name. */
 export type Release = ReadonlyMap<string, { readonly formats: ReadonlyArray<string>; readonly chain: Chain }>
+
+interface Dependencies {
+  readonly formats: Formats
+  readonly reads: Reads
+  readonly tasks: Tasks
+  readonly types: ReadonlyMap<string, { readonly type: ActorType }>
+}
 
 /** A host that was lost probably returns. It counts for this time, so that a short outage ends no canary. */
 const lostMillis = 60_000
@@ -29,7 +38,7 @@ export class Releases {
   /** A release is undefined while it is read. */
   private readonly known = new Map<string, Release | undefined>([["", undefined]])
 
-  constructor(private readonly env: Pick<Environment, "formats" | "reads" | "tasks" | "types">) {
+  constructor(private readonly env: Dependencies) {
     const types = [...env.types.values()].map(({ type }) => [type.name, type.chain.map(nameOf)] as const)
     types.sort(([a], [b]) => a < b ? -1 : 1)
     this.name = hashed(JSON.stringify(types)).slice(0, 10)

@@ -1,23 +1,28 @@
 /** Decides what becomes of the sends, jobs and reminders that their owner cannot read. */
 import * as Schema from "effect/Schema"
-import * as Sessions from "../../../protocols/durable-actors/Sessions.js"
-import * as records from "../rows/records.js"
-import type { Environment } from "../runtime/Environment.js"
-import { type Delivery, type Epoch, removal } from "../runtime/Epoch.js"
+import type { Value } from "../rows/records.js"
+import type { Tasks } from "../runtime/Tasks.js"
 import { ActorType } from "../schemas/ActorType.js"
+import type { Formats } from "../schemas/Formats.js"
 import { cached, hasRemoved } from "../schemas/manifests.js"
+import type { Settings } from "../settings.js"
+import type { Releases } from "./Releases.js"
 
-/** The key of the row of `counters` that says that a send is discarded when its turn comes. */
-const markOf = (session: string, sequence: number): string => `~discard/${session}/${sequence}`
+interface Dependencies {
+  readonly formats: Formats
+  readonly releases: Releases
+  readonly settings: Settings
+  readonly tasks: Tasks
+  readonly types: ReadonlyMap<string, { readonly type: ActorType }>
+}
 
 export class UnknownMessages {
   /** Since when no host has known each class of messages. */
   private readonly since = new Map<string, number>()
   private changes = 0
   private readonly standIns = new Map<string, ActorType>()
-  private readonly marks = new WeakMap<Epoch, Set<string>>()
 
-  constructor(private readonly env: Pick<Environment, "formats" | "releases" | "settings" | "tasks" | "types">) {}
+  constructor(private readonly env: Dependencies) {}
 
   /** Returns a type of this node, or one without messages in the place of a type that it lacks. */
   typeOf(name: string): ActorType {
@@ -26,7 +31,7 @@ export class UnknownMessages {
   }
 
   /** Whether a message that this node cannot read becomes a dead letter now. Otherwise it waits for another release. */
-  isLost(type: ActorType, message: records.Value): boolean {
+  isLost(type: ActorType, message: Value): boolean {
     const { formats, releases, settings, tasks, types } = this.env
     const format = formats.of(type, message)
     if (format === undefined || hasRemoved(type.manifest, message.tag)) return true
@@ -43,42 +48,5 @@ export class UnknownMessages {
         "or set deadLetterUnknownAfter"
     )
     return false
-  }
-
-  private marksOf(epoch: Epoch): Set<string> {
-    const stored = () => [...epoch.inheritance.notes.keys()].filter((key) => key.startsWith("~discard/"))
-    return cached(this.marks, epoch, () => new Set(stored()))
-  }
-
-  /** Marks a send to this partition. It cannot leave its place: later sends of its sender would pass earlier ones. */
-  discardSend(epoch: Epoch, delivery: Delivery, session: string, sequence: number): void {
-    const known = epoch.owned?.sessions.get(session)
-    const entry = known?.entries.get(String(sequence))
-    const key = markOf(session, sequence)
-    if (!epoch.isUpgraded) {
-      epoch.decline(
-        delivery,
-        "Unsupported",
-        "a send can be discarded ten minutes after the last host of 0.3.0 has gone"
-      )
-    } else if (entry?.isHandled === true || (known !== undefined && Sessions.hasEnded(known, sequence))) {
-      epoch.answer(delivery, { _tag: "Absent" })
-    } else if (entry !== undefined) epoch.decline(delivery, "Overloaded", "the send is in the mailbox of its actor")
-    else {
-      this.marksOf(epoch).add(key)
-      epoch.step({ delivery, writes: [{ table: "counters", key, value: records.markRow.encode({}) }] })
-    }
-  }
-
-  /** Returns whether a send has a mark. It then needs no actor. */
-  skipSend(epoch: Epoch, delivery: Delivery): boolean {
-    const marks = this.marksOf(epoch)
-    const key = marks.size === 0 ? "" : markOf(delivery.call.session, delivery.call.sequence)
-    if (!marks.has(key)) return false
-    if (epoch.isNext(delivery)) {
-      marks.delete(key)
-      epoch.step({ delivery, writes: [removal("counters", key)] })
-    } else epoch.decline(delivery, "Overloaded", "it came too early")
-    return true
   }
 }

@@ -2,6 +2,7 @@
 import { isDurable, type Pending } from "../../../protocols/durable-actors/Types.js"
 import type { Caller } from "../calls/Caller.js"
 import { Conversions } from "../deploys/Conversions.js"
+import { Discards } from "../deploys/Discards.js"
 import { invariant, textOf } from "../errors.js"
 import { Jobs } from "../jobs/Jobs.js"
 import { Keys, type Reservation } from "../keys/Keys.js"
@@ -24,6 +25,7 @@ interface Partition {
   readonly epoch: Epoch
   readonly locks: RowLocks
   readonly keys: Keys
+  readonly discards: Discards
   readonly reminders: Reminders
   readonly singletons: ReadonlyArray<readonly [type: string, id: string]>
   readonly actors: Map<string, Activation>
@@ -97,10 +99,20 @@ export class Hosting implements ActorServices, Observer {
       else actor.offer(item)
     })
     const keys = new Keys(epoch, locks, this.expiry)
+    const discards = new Discards(epoch, this.jobs, (type, id, item) => this.offerTask(number, type, id, item))
     const singletons = [...env.types.values()]
       .flatMap(({ type: { declared, name } }) => (declared.singletons ?? []).map((id) => [name, id] as const))
       .filter(([type, id]) => partitionOf(actorKey(type, id), env.store.partitions) === number)
-    this.partitions.set(number, { epoch, locks, keys, reminders, singletons, actors: new Map(), deadline: Infinity })
+    this.partitions.set(number, {
+      epoch,
+      locks,
+      keys,
+      discards,
+      reminders,
+      singletons,
+      actors: new Map(),
+      deadline: Infinity
+    })
     reminders.pullBack()
     this.jobs.open(epoch, jobs)
     for (const [type, id] of singletons) this.wake(number, type, id)?.call()
@@ -137,25 +149,10 @@ export class Hosting implements ActorServices, Observer {
     else actor.offer(item)
   }
 
-  /** Deletes a waiting message or a kept state. */
-  private discard(epoch: Epoch, delivery: Delivery, { id, key, kind, type }: records.BodyOf<"Discard">): void {
-    if (kind === "send") {
-      const [session, sequence] = key.split("/")
-      return this.env.unknown.discardSend(epoch, delivery, session!, Number(sequence))
-    }
-    if (kind !== "job") {
-      const edit: TaskItem["edit"] = (draft) => kind === "state" ? draft.discardKept(key) : draft.discardReminder(key)
-      return this.offerTask(epoch.partition, type, id, { _tag: "Task", message: undefined, delivery, edit })
-    }
-    const job = this.jobs.all(epoch).find((one) => one.key === key)
-    if (job === undefined) epoch.answer(delivery, { _tag: "Absent" })
-    else epoch.step({ delivery, writes: this.jobs.removalOf(job), onCommitted: this.jobs.cancel(job) })
-  }
-
   deliver(delivery: Delivery): void {
     const partition = this.partitions.get(delivery.call.partition)
     if (partition === undefined) return
-    const { epoch, keys, locks } = partition
+    const { discards, epoch, keys, locks } = partition
     let body: records.Body
     try {
       body = records.body.decode(delivery.call.body)
@@ -165,10 +162,10 @@ export class Hosting implements ActorServices, Observer {
     }
     if (body._tag === "Remove") return removeDeadLetter({ epoch, locks, services: this }, delivery, body)
     if (body._tag === "Forget") return keys.forget(body.rows, delivery)
-    if (body._tag === "Discard") return this.discard(epoch, delivery, body)
+    if (body._tag === "Discard") return discards.discard(delivery, body)
     const { store, tasks, types, unknown } = this.env
     const isSend = isDurable(delivery.call.session)
-    if (isSend && unknown.skipSend(epoch, delivery)) return
+    if (isSend && discards.skips(delivery)) return
     if (!isSend && !types.has(body.type)) {
       const detail = `${store.node} has no actor ${JSON.stringify(body.type)} in DurableActors.layer`
       tasks.warn(`type ${body.type}`, `calls wait for another host, because ${detail}`)

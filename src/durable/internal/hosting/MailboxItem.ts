@@ -5,8 +5,7 @@ import type { Identity } from "../calls/Origin.js"
 import type { Reservation } from "../keys/Keys.js"
 import type * as records from "../rows/records.js"
 import { identityOfReminder } from "../rows/rowKeys.js"
-import type { Delivery } from "../runtime/Epoch.js"
-import type { Draft } from "../steps/Draft.js"
+import type { Delivery, Row } from "../runtime/Epoch.js"
 import type { Suspect } from "./Quarantine.js"
 
 /** What has happened to the earlier attempts of an item at this activation. */
@@ -61,6 +60,13 @@ export interface WakeItem extends Attempts {
   readonly message: records.Value
 }
 
+/** What a task can do in its step. */
+interface Editable {
+  readonly rows: Array<Row>
+  discardKept(key: string): void
+  discardReminder(key: string): void
+}
+
 /** A step of the runtime, for an operator. It also runs at an actor whose state cannot be read. */
 export interface TaskItem extends Attempts {
   readonly _tag: "Task"
@@ -70,7 +76,7 @@ export interface TaskItem extends Attempts {
   load?: ((row: records.ActorRow) => Effect.Effect<void, unknown>) | undefined
   /** Whether the step stores the state in the format of this release. */
   readonly convertsState?: boolean
-  readonly edit: (draft: Draft) => void
+  readonly edit: (draft: Editable) => void
   /** Called when its step is durable, or with the reason for which it has none. */
   readonly onEnd?: (problem?: string) => void
 }

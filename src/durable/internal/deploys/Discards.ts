@@ -1,0 +1,71 @@
+/** Deletes a waiting message or a kept state for an operator, at the owner of its actor. */
+import * as Sessions from "../../../protocols/durable-actors/Sessions.js"
+import type { TaskItem } from "../hosting/MailboxItem.js"
+import type { Jobs } from "../jobs/Jobs.js"
+import * as records from "../rows/records.js"
+import { type Delivery, type Epoch, removal } from "../runtime/Epoch.js"
+
+/** A row of `counters` with this prefix says that a send is discarded when its turn comes. */
+const prefix = "~discard/"
+
+export class Discards {
+  private readonly marks: Set<string>
+
+  /** `offer` passes an item to an actor. */
+  constructor(
+    private readonly epoch: Epoch,
+    private readonly jobs: Jobs,
+    private readonly offer: (type: string, id: string, item: TaskItem) => void
+  ) {
+    this.marks = new Set([...epoch.inheritance.notes.keys()].filter((key) => key.startsWith(prefix)))
+  }
+
+  discard(delivery: Delivery, { id, key, kind, type }: records.BodyOf<"Discard">): void {
+    const { epoch, jobs } = this
+    if (kind === "send") return this.mark(delivery, key)
+    if (kind !== "job") {
+      const edit: TaskItem["edit"] = (draft) => kind === "state" ? draft.discardKept(key) : draft.discardReminder(key)
+      return this.offer(type, id, { _tag: "Task", message: undefined, delivery, edit })
+    }
+    const job = jobs.all(epoch).find((one) => one.key === key)
+    if (job === undefined) epoch.answer(delivery, { _tag: "Absent" })
+    else epoch.step({ delivery, writes: jobs.removalOf(job), onCommitted: jobs.cancel(job) })
+  }
+
+  /** A send cannot leave its place at once: later sends of its sender would pass earlier ones. */
+  private mark(delivery: Delivery, receipt: string): void {
+    const { epoch } = this
+    const [session = "", sequence = ""] = receipt.split("/")
+    const known = epoch.owned?.sessions.get(session)
+    const entry = known?.entries.get(sequence)
+    const key = prefix + receipt
+    if (!epoch.isUpgraded) {
+      epoch.decline(
+        delivery,
+        "Unsupported",
+        "a send can be discarded ten minutes after the last host of 0.3.0 has gone"
+      )
+    } else if (
+      this.marks.has(key) || entry?.isHandled === true ||
+      (known !== undefined && Sessions.hasEnded(known, Number(sequence)))
+    ) {
+      epoch.answer(delivery, { _tag: "Absent" })
+    } else if (entry !== undefined) epoch.decline(delivery, "Overloaded", "the send is in the mailbox of its actor")
+    else {
+      this.marks.add(key)
+      epoch.step({ delivery, writes: [{ table: "counters", key, value: records.markRow.encode({}) }] })
+    }
+  }
+
+  /** Returns whether a send has a mark. It then needs no actor. */
+  skips(delivery: Delivery): boolean {
+    const { epoch, marks } = this
+    const key = marks.size === 0 ? "" : prefix + Sessions.receiptKey(delivery.call.session, delivery.call.sequence)
+    if (!marks.has(key)) return false
+    if (epoch.isNext(delivery)) {
+      marks.delete(key)
+      epoch.step({ delivery, writes: [removal("counters", key)] })
+    } else epoch.decline(delivery, "Overloaded", "it came too early")
+    return true
+  }
+}
