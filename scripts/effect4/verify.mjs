@@ -62,7 +62,8 @@ const quick = {
   "actor": "Backoff Durations Group Interruptible Lifecycle Look Messaging Remote Router Stash Stop Supervision " +
     "Supported Timers Placements.live",
   "client": "Arguments",
-  "codec": "Combination Condensing FieldNames LongValues MergedMembers Unions",
+  "codec": "Carrying Combination Condensing FieldNames LongValues MergedMembers Unions",
+  "deploys": "ActorChange Additions Fields Migrate Start",
   "durable-actors":
     "Interruptions AutomaticKeys Budgets Causes Change Clocks Cron Cycles Damage Digest Fairness Isolation Jobs " +
     "Outages Overload Owners Quarantine Reminders Retries Shrinking Steps Subscribers Waits WrongClocks",

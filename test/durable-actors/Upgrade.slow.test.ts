@@ -225,3 +225,30 @@ it.sim(
     expect(yield* sum("a")).toBe(32)
   })
 )
+
+it.sim(
+  "a program that has dropped a field under 0.3.0 serves its actors after the upgrade, and after going back",
+  { seeds: 1 },
+  Effect.gen(function*() {
+    const { deploy, at } = yield* begin()
+    const counter = ({ Actor, ActorStore, DurableActor, DurableActors }, fields) => {
+      class Add extends Actor.Request("Add", { success: Schema.Int }) {}
+      const Counter = DurableActor.make("Counter", {
+        messages: [Add],
+        state: Schema.Struct({ n: Schema.Int, ...fields }),
+        initial: () => ({ n: 0, ..."legacy" in fields && { legacy: 7 } })
+      }).on({ Add: (state) => Actor.reply(state.n + 1, { ...state, n: state.n + 1 }) })
+      return {
+        host: (node) =>
+          Layer.provide(DurableActors.layer([Counter]), ActorStore.layerRemote({ node, replicas: ["store"] })),
+        add: () => Effect.flatMap(DurableActor.ref(Counter, "x"), DurableActor.ask(new Add()))
+      }
+    }
+    const addUnder = (program) => Effect.zipRight(deploy("a", program), at("a", "add"))
+    expect(yield* addUnder(counter(released.exports, { legacy: Schema.Int }))).toBe(1)
+    yield* deploy("a", counter(released.exports, {}))
+    yield* Effect.sleep(1_000)
+    expect(yield* addUnder(counter(present, {}))).toBe(2)
+    expect(yield* addUnder(counter(released.exports, {}))).toBe(3)
+  })
+)

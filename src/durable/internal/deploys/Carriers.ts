@@ -6,7 +6,7 @@ import { Carrier } from "../../../codec/values/carrying.js"
 import type { Manifest, Value } from "../rows/records.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import type { ActorType, Format } from "../schemas/ActorType.js"
-import { type Formats, rowOfFormat } from "../schemas/Formats.js"
+import { type Formats, rowOfFormat, rowOfRank } from "../schemas/Formats.js"
 import { editsOf, editsPart, nameOf, sideOf } from "../schemas/manifests.js"
 import type { ActorStoreError, ActorStoreService } from "../stores/types.js"
 
@@ -50,7 +50,10 @@ export class Carriers {
       const manifest = manifestOf(type, written.manifest, carrier)
       const format = nameOf(manifest)
       if (format !== value.format && !this.has(type, { format })) {
-        yield* store.coordinate([rowOfFormat(manifest)], [])
+        // a host of 0.3.0 with these Schemas reads the state only if its format ranks before them, as the stored one does
+        const own = written.isEarlier ? (yield* formats.ranks(type.name)).get(type.format) : undefined
+        const rank = own === undefined ? [] : [rowOfRank(type.name, format, own - 0.5)]
+        yield* store.coordinate([rowOfFormat(manifest), ...rank], [])
         yield* this.prepare(type, { format })
       }
       this.entries.set(value.format, { carrier, format })

@@ -183,7 +183,7 @@ class Admission {
       const own = type.chain.map(nameOf)
       const value = records.servedRow.encode({ number: (last?.number ?? 0) + 1, formats: own })
       const row = { table: "schemas", key: `${prefix}/${hashed(own.join())}`, value } as const
-      return ranks.has(type.format) ? [row] : [rowOfRank(type, ranks.size), row]
+      return ranks.has(type.format) ? [row] : [rowOfRank(type.name, type.format, ranks.size), row]
     })
   }
 }

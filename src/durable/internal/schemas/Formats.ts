@@ -17,7 +17,7 @@ export const rowOfFormat = (one: Manifest): Write<Uint8Array> => ({
   value: manifest.encode(one)
 })
 
-export const rowOfRank = ({ format, name }: ActorType, number: number): Write<Uint8Array> => ({
+export const rowOfRank = (name: string, format: string, number: number): Write<Uint8Array> => ({
   table: "schemas",
   key: `rank/${part(name)}/${format}`,
   value: rank.encode(number)
