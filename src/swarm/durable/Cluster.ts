@@ -19,6 +19,8 @@ const expectedCrash = /planted|stepTimeout|maxStepBytes|outboxCapacity|maxOutbox
 
 export class Cluster {
   readonly nodes = new Map<string, Nodes.Node<DurableActors>>()
+  /** The logged errors that the run causes on purpose. */
+  expectedError: RegExp | undefined
 
   private readonly expected: Array<{ readonly text: string; isLogged: boolean }> = []
 
@@ -67,7 +69,9 @@ export class Cluster {
       const text = [message, ...Cause.isEmpty(cause) ? [] : [Cause.squash(cause)]].join(": ")
       this.stage.tell(`${node} logs ${logLevel.label}: ${text}`)
       for (const warning of this.expected) warning.isLogged ||= text.includes(warning.text)
-      if (logLevel._tag === "Error") this.stage.violation("no defect", `${node}: ${text}`)
+      if (logLevel._tag === "Error" && !this.expectedError?.test(text)) {
+        this.stage.violation("no defect", `${node}: ${text}`)
+      }
     })
   }
 

@@ -4,6 +4,8 @@
  * ```
  * draw -> load and faults -> heal -> settle -> one abuse -> settle -> idle -> judge -> stop the nodes
  * ```
+ *
+ * One seed in five deploys releases instead: see `releases/Rollouts.ts`.
  */
 import * as Effect from "effect/Effect"
 import * as Option from "effect/Option"
@@ -32,6 +34,7 @@ import { type Allowance, excess, leftovers } from "./judges/size.js"
 import { declare, guardedJobs } from "./messages.js"
 import type { Parts } from "./Parts.js"
 import { Probes } from "./Probes.js"
+import { rareEvents as ofRollouts, Rollouts, settingOfRollouts } from "./releases/Rollouts.js"
 import { Rogues } from "./Rogues.js"
 import { type Cell, nameOf, reminderNames, Script } from "./Script.js"
 import { day, drawSetting, minute, type Setting, type Stage } from "./Setting.js"
@@ -39,14 +42,26 @@ import { rareEvents as ofStore, SharedStore } from "./SharedStore.js"
 import { maxReceipts, Siege } from "./Siege.js"
 
 export const durable = {
-  rareEvents: () => [...ofCalls, ...ofCells, ...ofClients, ...ofFaults, ...ofJobs, ...ofStore, "a job is given up"],
+  rareEvents: () => [
+    ...ofCalls,
+    ...ofCells,
+    ...ofClients,
+    ...ofFaults,
+    ...ofJobs,
+    ...ofStore,
+    ...ofRollouts,
+    "a job is given up"
+  ],
   perform: (draws: Draws, observations: Observations): Effect.Effect<void, never, Scope.Scope> =>
     Effect.gen(function*() {
-      const setting = drawSetting(draws.fork("setting"), observations.allows)
+      const hasReleases = draws.fork("releases").chance(0.2)
+      const setting = hasReleases
+        ? settingOfRollouts(draws.fork("setting"), observations)
+        : drawSetting(draws.fork("setting"), observations.allows)
       const healing = { at: Infinity }
       const stageOf = stagesOf(draws, observations, setting, healing)
       observations.tell(`durable actors on ${JSON.stringify(setting)}`)
-      const trial = new Trial(stageOf, yield* Cluster.make(stageOf("cluster")), healing)
+      const trial = new (hasReleases ? Rollouts : Trial)(stageOf, yield* Cluster.make(stageOf("cluster")), healing)
       for (const phase of trial.phases) if (observations.violations.length === 0) yield* phase
     })
 }

@@ -1,0 +1,108 @@
+/** A release of the application as plain data, and the shape of its states. */
+
+/** The top of the state, a struct in it, the elements of an array, and the values of a record. */
+export const places = ["", "inner", "lines", "byKey"] as const
+
+export interface Field {
+  /** It stays through a declared rename. */
+  readonly id: number
+  readonly place: (typeof places)[number]
+  readonly name: string
+  readonly kind: "int" | "number" | "text" | ReadonlyArray<string>
+  readonly presence: "required" | "optional" | "default"
+  /** Gives the default and the initial value. It is below 100, and what handlers write is not. */
+  readonly usual: number
+}
+
+/** All types of a release have the same Schemas. */
+export interface Release {
+  readonly name: string
+  readonly version: number
+  /** The release from which this version has come. Each version has only one. */
+  readonly previous: Release | undefined
+  readonly hasMigration: boolean
+  /** Each message has this number. A migration of messages changes it. */
+  readonly unit: number
+  readonly fields: ReadonlyArray<Field>
+  readonly types: ReadonlyArray<string>
+  readonly messages: ReadonlyArray<string>
+  /** The optional fields of the message `Do`. */
+  readonly memos: ReadonlyArray<string>
+  readonly jobs: ReadonlyArray<string>
+  readonly events: ReadonlyArray<string>
+  readonly removed: ReadonlyArray<string>
+  readonly renamed: Readonly<Record<string, string>>
+}
+
+export type Row = Readonly<Record<string, unknown>>
+
+export interface State extends Row {
+  /** The number of the last step that has changed it. */
+  readonly last: number
+  /** Each migration adds 1, so it equals the version. */
+  readonly scale: number
+  readonly inner: Row
+  readonly lines: ReadonlyArray<Row>
+  readonly byKey: Readonly<Record<string, Row>>
+}
+
+export const pathOf = ({ name, place }: Field): string => place === "" ? name : `${place}.${name}`
+
+export const fieldOf = ({ fields }: Release, id: number): Field | undefined => fields.find((field) => field.id === id)
+
+/** Returns the fields of a row, whose name begins with its place. */
+export const fieldsAt = ({ fields }: Release, row: string): ReadonlyArray<Field> =>
+  fields.filter(({ place }) => place === row.split(" ")[0])
+
+export const usualOf = ({ kind, presence, usual }: Field): unknown =>
+  presence === "optional" ? undefined : kind === "text" ? `${usual}` : typeof kind === "string" ? usual : "plain"
+
+/** Whether some release may give this value to a field that nobody has written. */
+export const isUsual = ({ presence }: Field, value: unknown): boolean =>
+  presence === "optional" ? value === undefined : value === "plain" || Number(value) < 100
+
+export const accepts = ({ kind }: Field, value: unknown): boolean =>
+  typeof kind !== "string"
+    ? kind.some((literal) => literal === value)
+    : kind === "int"
+    ? Number.isInteger(value)
+    : typeof value === (kind === "text" ? "string" : "number")
+
+/** Returns the release, and those from which its versions have come. */
+export const lineOf = (release: Release | undefined): ReadonlyArray<Release> =>
+  release === undefined ? [] : [release, ...lineOf(release.previous)]
+
+/** The earliest version that a release can migrate. */
+export const oldestOf = (release: Release): number => lineOf(release).find((one) => !one.hasMigration)!.version
+
+/** Equal for two releases that the store may not tell apart. */
+export const shapeOf = ({ events, fields, jobs, memos, messages, version }: Release): string =>
+  JSON.stringify([version, fields.map((one) => [pathOf(one), one.kind, one.presence]), messages, memos, jobs, events])
+
+export const rowsOf = (state: State): ReadonlyMap<string, Row> =>
+  new Map([
+    ["", state],
+    ["inner", state.inner],
+    ...state.lines.map((row) => [`lines ${row["key"]}`, row] as const),
+    ...Object.values(state.byKey).map((row) => [`byKey ${row["key"]}`, row] as const)
+  ])
+
+/** Builds a state anew. `f` returns the fields of each row. */
+export const mapRows = (state: State, f: (row: Row, name: string) => Row): State => {
+  const keyed = (place: string, row: Row) => ({ ...f(row, `${place} ${row["key"]}`), key: row["key"] })
+  return {
+    ...f(state, ""),
+    last: state.last,
+    scale: state.scale,
+    inner: f(state.inner, "inner"),
+    lines: state.lines.map((row) => keyed("lines", row)),
+    byKey: Object.fromEntries(Object.entries(state.byKey).map(([key, row]) => [key, keyed("byKey", row)]))
+  }
+}
+
+/** Returns a row with the fields of a release. One without a value gets its usual one. */
+export const rowWith = (release: Release, name: string, valueOf: (field: Field) => unknown = () => undefined): Row =>
+  Object.fromEntries(
+    fieldsAt(release, name).map((field) => [field.name, valueOf(field) ?? usualOf(field)])
+      .filter(([, value]) => value !== undefined)
+  )
