@@ -42,6 +42,13 @@ story("a rollback that can read few actors is refused", function*(stage) {
   expect(yield* refusalOf(stage, plain)).toMatch(/Of 17 states that were read, 16 cannot be used/)
 })
 
+story("a rollback looks beyond a short page", function*(stage) {
+  yield* under(stage, plain, Effect.forEach(ids, (id) => change(plain, id, { status: "paid" })))
+  yield* visit(stage, gift, { status: "gift" })
+  yield* visit(stage, plain, undefined, "id1")
+  expect(stage.logged(/Of 17 states that were read, 1 /)).toHaveLength(1)
+}, { wrap: (store) => ({ ...store, scan: (ranges) => store.scan(ranges.map((range) => ({ ...range, limit: 1 }))) }) })
+
 story("the advice for a renamed field keeps its value", function*(stage) {
   yield* visit(stage, cart({ credit: Int }, { credit: 0 }), { credit: 500 })
   const advice = yield* refusalOf(stage, cart({ balance: Int }, { balance: 0 }))

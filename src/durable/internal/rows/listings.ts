@@ -18,7 +18,7 @@ const boundOf = (store: ActorStoreService, range: Range): Effect.Effect<string, 
     return page!.hasMore ? boundOf(store, { ...range, after }) : Effect.succeed(`${after} `)
   })
 
-/** With a `sample` it reads only one page of that size from each partition. */
+/** With a `sample` it reads only that many rows of each partition. */
 export const rowsOf = (
   store: ActorStoreService,
   table: Table,
@@ -26,26 +26,34 @@ export const rowsOf = (
   sample?: number
 ): Stream.Stream<Row, ActorStoreError> => {
   const [start, end] = prefix === undefined ? ["", undefined] : [`${prefix}/`, endOf(prefix)]
-  const from = (partition: number, after: string, before = end) => ({ partition, after, before })
-  const pages = Stream.paginateChunkEffect(from(0, start), ({ after, before, partition }) =>
-    Effect.gen(function*() {
-      const range = { table, partition, after, before, limit: sample ?? 256 }
-      const [page] = yield* store.scan([range])
-      // the actor with the empty id has the key at which the range begins
-      const [first] = prefix !== undefined && after === start
-        ? yield* store.get([{ table, partition, key: start }])
-        : []
-      const rows = page!.rows.map(([key, value]): Row => [partition, key, value])
-      // reminders and dead letters return under later keys, which a listing without a bound would follow forever
-      const next = page!.hasMore && sample === undefined
-        ? from(partition, rows.at(-1)![1], before ?? (yield* boundOf(store, range)))
-        : from(partition + 1, start)
-      const all = first === undefined ? rows : [[partition, start, first] as const, ...rows]
-      return [
-        Chunk.unsafeFromArray(all),
-        next.partition < store.partitions ? Option.some(next) : Option.none()
-      ] as const
-    }))
+  const from = (partition: number, after: string, before = end, left = sample ?? Infinity) => ({
+    partition,
+    after,
+    before,
+    left
+  })
+  const pages = Stream.paginateChunkEffect(
+    from(0, start),
+    ({ after, before, left, partition }) =>
+      Effect.gen(function*() {
+        const range = { table, partition, after, before, limit: Math.min(left, 256) }
+        const [page] = yield* store.scan([range])
+        // the actor with the empty id has the key at which the range begins
+        const [first] = prefix !== undefined && after === start
+          ? yield* store.get([{ table, partition, key: start }])
+          : []
+        const rows = page!.rows.map(([key, value]): Row => [partition, key, value])
+        // reminders and dead letters return under later keys, which a listing without a bound would follow forever
+        const next = page!.hasMore && rows.length < left
+          ? from(partition, rows.at(-1)![1], before ?? (yield* boundOf(store, range)), left - rows.length)
+          : from(partition + 1, start)
+        const all = first === undefined ? rows : [[partition, start, first] as const, ...rows]
+        return [
+          Chunk.unsafeFromArray(all),
+          next.partition < store.partitions ? Option.some(next) : Option.none()
+        ] as const
+      })
+  )
   return Stream.unwrap(Effect.as(store.coordinate([], []), pages))
 }
 
