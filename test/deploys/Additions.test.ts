@@ -51,6 +51,15 @@ story("such a call is refused at its deadline, and never executed", function*({ 
   expect(yield* next.run(Effect.delay(change(second, "ann"), 3_000))).toEqual({ n: 0 })
 })
 
+story("a call of a removed message waits while a host still has it", function*({ host }) {
+  const old = yield* host("a", [second])
+  const canary = yield* host("b", [cart({ n: Int }, { n: 0 }, { messages: [Credit], handlers, removed: ["Bonus"] })])
+  yield* Effect.sleep(3_000)
+  const calls = yield* Effect.fork(old.run(together(ids, (id) => tell(second, id, new Bonus({ amount: 5 })))))
+  yield* Effect.delay(canary.stop, 3_000)
+  yield* Fiber.join(calls)
+})
+
 /** A release leaves two sends, a job and a reminder for each of two types. It is rolled back, and five credits follow. */
 const rollBack = (stage) =>
   Effect.gen(function*() {

@@ -438,7 +438,7 @@ export class Activation implements Actor, Runnable {
 
   /** Returns undefined for a message that this node cannot read. */
   private decode(item: MailboxItem, message: records.Value): Tagged | undefined {
-    const { epoch: { env: { formats, store, tasks, unknown } }, type } = this
+    const { epoch: { env: { formats, releases, store, tasks, unknown } }, type } = this
     const format = formats.of(type, message)
     try {
       return type.read("message", message, format) as Tagged // it is a message class
@@ -446,11 +446,10 @@ export class Activation implements Actor, Runnable {
       const detail = `${message.tag} for ${type.name} cannot be read at ${store.node}: ${textOf(error)}`
       tasks.warn(`message ${type.name} ${message.tag}`, detail)
       if (item._tag !== "Call" && unknown.isLost(type, message)) this.giveUp(item, detail)
-      else {this.decline(
-          item,
-          format === undefined || hasRemoved(type.manifest, message.tag) ? "Unsupported" : "Unknown",
-          detail
-        )}
+      else {
+        const isGone = hasRemoved(type.manifest, message.tag) && !releases.canRead(type, "message", message)
+        this.decline(item, format === undefined || isGone ? "Unsupported" : "Unknown", detail)
+      }
       return undefined
     }
   }
