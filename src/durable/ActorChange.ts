@@ -26,8 +26,10 @@
  */
 import * as Either from "effect/Either"
 import * as Schema from "effect/Schema"
+import type { Edition } from "../codec/description/editions.js"
+import { edition } from "../edition/Schemas.js"
 import { InvalidDescription } from "../network/SchemaChange.js"
-import { type Difference, differencesOf, type Level } from "./internal/deploys/verdicts.js"
+import { type Difference, differencesOf, editionWarnings, type Level } from "./internal/deploys/verdicts.js"
 import { textOf } from "./internal/errors.js"
 import { typeOf } from "./internal/schemas/ActorType.js"
 import { type Chain, editsPart, sideOf } from "./internal/schemas/manifests.js"
@@ -44,6 +46,8 @@ export type { Difference, Level } from "./internal/deploys/verdicts.js"
  */
 export interface Description {
   readonly synod: "actors/1"
+  /** @internal */
+  readonly effect: number
   /** @internal */
   readonly types: ReadonlyArray<unknown>
 }
@@ -66,6 +70,7 @@ const Stage = Schema.Struct({
 })
 const Stored = Schema.Struct({
   synod: Schema.Literal("actors/1"),
+  effect: Schema.Literal(3, 4),
   types: Schema.Array(Schema.Struct({ name: Schema.String, stages: Schema.NonEmptyArray(Stage) }))
 })
 
@@ -77,6 +82,7 @@ const Stored = Schema.Struct({
  */
 export const describe = (types: ReadonlyArray<Type<never>>): Description => ({
   synod: "actors/1",
+  effect: edition,
   types: types.toSorted((a, b) => a.name < b.name ? -1 : 1).map(({ declared, name }) => ({
     name,
     stages: typeOf(declared).chain.map(({ messageVersion, parts, version }) => ({
@@ -89,7 +95,7 @@ export const describe = (types: ReadonlyArray<Type<never>>): Description => ({
 
 type Release = ReadonlyArray<Type<never>> | Description | string
 
-const chainsOf = (release: Release): ReadonlyMap<string, Chain> => {
+const chainsOf = (release: Release): readonly [ReadonlyMap<string, Chain>, Edition] => {
   const read = () => {
     const json: unknown = typeof release === "string"
       ? JSON.parse(release.replace(/^\uFEFF/, ""))
@@ -99,7 +105,7 @@ const chainsOf = (release: Release): ReadonlyMap<string, Chain> => {
     if (!Schema.is(Stored)(json)) {
       throw new TypeError("expected an array of types, or the result of ActorChange.describe")
     }
-    return new Map(json.types.map(({ name, stages }) => {
+    const chains = new Map(json.types.map(({ name, stages }) => {
       const chain = stages.map(({ parts, ...versions }) => ({
         ...versions,
         type: name,
@@ -108,6 +114,7 @@ const chainsOf = (release: Release): ReadonlyMap<string, Chain> => {
       for (const stage of chain) for (const [part] of stage.parts) if (part !== editsPart) sideOf(stage, part)
       return [name, chain] as const
     }))
+    return [chains, json.effect] as const
   }
   return Either.getOrThrowWith(Either.try(read), (error) => new InvalidDescription({ reason: textOf(error) }))
 }
@@ -122,9 +129,12 @@ const levels: ReadonlyArray<Level> = ["NeedsMigration", "OneWay", "Safe"]
  * @category checks
  */
 export const check = (before: Release, after: Release): Verdict => {
-  const [earlier, later] = [chainsOf(before), chainsOf(after)]
+  const [[earlier, from], [later, to]] = [chainsOf(before), chainsOf(after)]
   const differences = [...new Set([...earlier.keys(), ...later.keys()])]
-    .flatMap((name) => differencesOf(name, earlier.get(name), later.get(name)))
+    .flatMap((name) => {
+      const [old, next] = [earlier.get(name), later.get(name)]
+      return [...differencesOf(name, old, next), ...old && next ? editionWarnings([old[0]!, from], [next[0]!, to]) : []]
+    })
     .sort((a, b) => levels.indexOf(a.verdict) - levels.indexOf(b.verdict))
   return { _tag: differences[0]?.verdict ?? "Safe", differences }
 }

@@ -182,7 +182,7 @@ export const keptStates = <S>(
 
 /**
  * Rewrites all states and stored messages of a type with its present Schemas. The stream reports the progress, and ends when
- * `migration` and `renamed` can be removed. It first waits until all hosts have these Schemas. The hosts then do the work in
+ * `migration` can be removed. It first waits until all hosts have these Schemas. The hosts then do the work in
  * the background, also after a restart or an interruption of the stream. You cannot go back to an earlier version afterwards.
  *
  * @example

@@ -5,6 +5,7 @@ import { describeSide, readSide } from "synod/codec/description/description"
 import { findingsOf } from "synod/codec/translation/relation"
 import { relateSides } from "synod/codec/translation/sides"
 import { Carrier } from "synod/codec/values/carrying"
+import { mark } from "synod/codec/values/origins"
 import { jsonOf } from "synod/codec/values/tree"
 import { expect, test } from "vitest"
 import { scaled } from "../scale.js"
@@ -80,6 +81,18 @@ const generator = (choice) => {
   return struct(3)
 }
 
+/** Changes each struct with a spread, and reverses each list. */
+const counted = (value) => {
+  if (typeof value !== "object" || value === null) return value
+  if (Option.isOption(value)) return Option.map(value, counted)
+  if (Chunk.isChunk(value)) return Chunk.fromIterable(Array.from(value, counted).toReversed())
+  if (HashMap.isHashMap(value)) return HashMap.fromIterable(Array.from(value, ([key, one]) => [key, counted(one)]))
+  if (value instanceof Map) return new Map(Array.from(value, ([key, one]) => [key, counted(one)]))
+  if (Array.isArray(value)) return value.map(counted).toReversed()
+  if ("inner" in value) return { ...value, inner: counted(value.inner), o0: 7 }
+  return Object.fromEntries(Object.entries(value).map(([key, one]) => [key, counted(one)]))
+}
+
 const secretsIn = (json) => json.match(/secret\d+!/g) ?? []
 
 test("a change keeps each unknown value or reports its loss, and no change keeps all in their places", () => {
@@ -94,15 +107,25 @@ test("a change keeps each unknown value or reports its loss, and no change keeps
     const [stored, other] = [Codec.encodeSync(wide, value()), Codec.encodeSync(wide, value())]
     const before = secretsIn(jsonOf(written.node, stored))
     for (const next of [shortened(stored), shortened(other)]) {
-      const { bytes = next, lost } = carrier.carry(stored, next)
+      const cargo = carrier.carry(carrier.load(stored, shortened(stored)), Codec.decodeSync(own, next), next)
+      const [bytes, lost] = [carrier.bytesOf(cargo) ?? next, carrier.lossesOf(cargo)]
       const format = bytes === next ? SchemaChange.describe(own) : describeSide(carrier.side)
       const restored = Codec.encodeSync(wide, read(format, wide, bytes))
       const after = secretsIn(jsonOf(written.node, restored))
       const replay = `seed ${seed}`
       expect(Codec.encodeSync(own, read(format, own, bytes)), replay).toEqual(next)
       expect(new Set(after).size, replay).toBe(after.length)
-      expect(lost.length > 0, replay).toBe(after.length < before.length)
-      if (Buffer.compare(next, shortened(stored)) === 0) expect(restored, replay).toEqual(stored)
+      if (after.length < before.length) expect(lost, replay).not.toEqual([])
+      if (Buffer.compare(next, shortened(stored)) === 0) expect([restored, lost], replay).toEqual([stored, []])
     }
+    const cargo = carrier.load(stored, shortened(stored))
+    const marked = Codec.decodeSync(own, shortened(stored))
+    mark(cargo.tree, marked)
+    const changed = carrier.carry(cargo, counted(marked), Codec.encodeSync(own, counted(marked)))
+    if (before.length === 0) continue
+    const result = Codec.encodeSync(wide, read(describeSide(carrier.side), wide, carrier.bytesOf(changed)))
+    expect(jsonOf(written.node, result), `seed ${seed}`).toEqual(
+      jsonOf(written.node, Codec.encodeSync(wide, counted(Codec.decodeSync(wide, stored))))
+    )
   }
 })

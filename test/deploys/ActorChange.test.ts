@@ -66,3 +66,12 @@ test("a file that is no description, or was edited, is refused", () => {
     expect(() => ActorChange.check(text, [before])).toThrow(SchemaChange.InvalidDescription)
   }
 })
+
+test("the name of a removed field is not free, and the former name of an event stays needed", () => {
+  const verdictOf = (from, to) => ActorChange.check([from], [to]).differences[0]
+  expect(verdictOf(release(rest, { removed: ["credit"] }), release({ ...rest, credit: optional(Int) })))
+    .toMatchObject({ verdict: "NeedsMigration", path: "credit" })
+  const events = Schema.Struct({ amount: Int })
+  expect(verdictOf(release(base, { events, renamed: { "events.credit": "amount" } }), release(base, { events })))
+    .toMatchObject({ verdict: "NeedsMigration", path: "events.credit" })
+})

@@ -139,3 +139,40 @@ story("a subscriber skips an event that its release lacks, unless it must see al
   expect(stage.logged(/skips the event 2 of Cart "ann"/)).toHaveLength(1)
   expect(yield* under(stage, before, outcomeOf(read({ skipUnknown: false })))).toBe("Unsupported")
 })
+
+story("the messages of a release that was taken back also wait under a hotfix", function*(stage) {
+  yield* rollBack(stage)
+  const hotfix = cart({ n: Int, note: Schema.optional(Int) }, { n: 0 }, { messages: [Credit], handlers })
+  expect(yield* under(stage, hotfix, Effect.delay(deadLetters, 10_000))).toEqual([])
+})
+
+story(
+  "a host of a higher version calls earlier hosts with each message that its migration leaves as it is",
+  function*({ host }) {
+    const message = (one) => one._tag === "Bonus" ? new Bonus({ amount: 100 * one.amount }) : one
+    const later = cart({ n: Int }, { n: 0 }, {
+      messages: [Credit, Bonus],
+      handlers,
+      version: 2,
+      migration: { from: second, state: (s) => s, message }
+    })
+    yield* host("a", [second])
+    const canary = yield* host("b", [later])
+    yield* Effect.sleep(2_000)
+    const outcomes = (one) => canary.run(together(ids, (id) => outcomeOf(tell(later, id, one, { timeout: 2_000 }))))
+    expect(new Set(yield* outcomes(new Credit()))).toEqual(new Set([undefined]))
+    expect(new Set(yield* outcomes(new Bonus({ amount: 1 })))).toEqual(new Set([undefined, "Unsupported"]))
+  }
+)
+
+story("a message does not lose an optional field that has only one value", function*({ caller, host }) {
+  class Trial
+    extends Actor.Message("Credit", { isDryRun: Schema.optionalWith(Schema.Literal(true), { exact: true }) })
+  {}
+  const later = cart({ n: Int }, { n: 0 }, { messages: [Trial] })
+  yield* host("a", [first])
+  const client = yield* caller("c", [later])
+  expect(yield* client.run(outcomeOf(tell(later, "ann", new Trial({ isDryRun: true }), { timeout: 1_000 })))).toBe(
+    "Unsupported"
+  )
+})

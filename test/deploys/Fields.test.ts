@@ -29,7 +29,7 @@ const [short, noted] = [order({}), order({ note: optional(Text) })]
 const [a, b] = [{ sku: "a", count: 1 }, { sku: "b", count: 1 }]
 const notedLines = [{ ...a, note: "red" }, { ...b, note: "blue" }]
 
-story("an element that is unchanged keeps its fields, wherever it moves", function*(stage) {
+story("an element keeps its fields wherever it moves", function*(stage) {
   yield* visit(stage, noted, { lines: notedLines })
   yield* visit(stage, short, ({ lines }) => ({ lines: [{ sku: "c", count: 1 }, ...lines.toReversed()], total: 3 }))
   expect((yield* visit(stage, noted)).lines).toEqual([{ sku: "c", count: 1 }, ...notedLines.toReversed()])
@@ -39,7 +39,7 @@ story("an element that is unchanged keeps its fields, wherever it moves", functi
 story("a state that a step cannot carry is kept aside once for each rollback", function*(stage) {
   const bump = (sku) => (state) => ({
     ...state,
-    lines: state.lines.map((one) => one.sku === sku ? { ...one, count: one.count + 1 } : one)
+    lines: state.lines.map((one) => one.sku === sku ? { sku, count: one.count + 1 } : one)
   })
   const kept = (type) => under(stage, type, all(DurableActors.keptStates(type)))
   yield* visit(stage, noted, { lines: notedLines })
@@ -92,7 +92,7 @@ for (const [name, [schemaOf, wrap, unwrap]] of Object.entries(containers)) {
     const [before, after] = [release({}), release({ note: optional(Text) })]
     let found
     yield* visit(stage, after, { box: wrap({ ...a, note: "red" }) })
-    yield* visit(stage, before, { box: wrap({ ...a, count: 9 }) })
+    yield* visit(stage, before, ({ box }) => ({ box: wrap({ ...unwrap(box), count: 9 }) }))
     yield* visit(stage, after, ({ box }) => void (found = unwrap(box)))
     expect(found).toEqual({ sku: "a", count: 9, note: "red" })
   })
@@ -213,4 +213,100 @@ story("a canary stores no migration while the earlier host restarts after a cras
   const back = yield* old.restart()
   yield* canary.stop
   expect(yield* back.run(Effect.forEach(ids, (id) => change(plain, id)))).toEqual(ids.map(() => ({ items: 1 })))
+})
+
+const payment = (fields) => Struct({ cents: Int, ...fields })
+const payments = (Payment) =>
+  cart({ queue: List(Payment), open: Payment, hold: optional(Payment) }, { queue: [], open: { cents: 0 } })
+const [anonymous, addressed] = [payments(payment({})), payments(payment({ to: optional(Text) }))]
+const [ann, bob, cy, di] = ["ann", "bob", "cy", "di"].map((to) => ({ cents: 10, to }))
+const fresh = { cents: 10 }
+
+for (
+  const [name, step, isKept] of [
+    ["removes one of two equal elements", ({ queue }) => ({ queue: queue.slice(1) }), true],
+    ["replaces an element by an equal one", ({ queue }) => ({ queue: [queue[1], { ...fresh }] }), true],
+    ["prepends an equal element", ({ queue }) => ({ queue: [{ ...fresh }, ...queue] }), false],
+    [
+      "changes each element with a spread",
+      ({ queue }) => ({ queue: queue.map((one) => ({ ...one, cents: 11 })) }),
+      false
+    ],
+    ["swaps two equal structs", ({ hold, open }) => ({ hold: open, open: hold }), false],
+    ["moves a struct into a list", ({ open, queue }) => ({ open: { cents: 3 }, queue: [...queue, open] }), false],
+    ["replaces an optional struct", () => ({ hold: { cents: 7 } }), true],
+    ["changes a list in place", ({ queue }) => (queue.reverse().push({ cents: 1 }), {}), false]
+  ]
+) {
+  story(`a step that ${name} has the result of the release that knows all fields`, function*(stage) {
+    const begin = () => structuredClone({ queue: [ann, bob], open: cy, hold: di })
+    yield* visit(stage, addressed, begin())
+    const twice = [{}, (state) => ({ ...state, ...step(state) })]
+    yield* under(stage, anonymous, Effect.forEach(twice, (one) => change(anonymous, "ann", one)))
+    expect(yield* visit(stage, addressed)).toEqual(twice[1](begin()))
+    expect(yield* stage.keys("actors")).toHaveLength(isKept ? 2 : 1)
+  })
+}
+
+story("a failed step and a deep copy lose no carried field", function*(stage) {
+  yield* visit(stage, noted, { lines: notedLines })
+  const steps = [
+    ({ lines }) => (lines.pop(), JSON.parse("no")),
+    (state) => ({ ...state, lines: state.lines.map((one) => ({ ...one, count: 2 })) }),
+    (state) => ({ ...structuredClone(state), total: 4 })
+  ]
+  yield* under(stage, short, Effect.forEach(steps, (step) => Effect.ignore(change(short, "ann", step))))
+  expect(yield* visit(stage, noted)).toEqual({ lines: notedLines.map((one) => ({ ...one, count: 2 })), total: 4 })
+}, { crashes: true })
+
+story("a rebuilt struct that may be another one keeps its fields, and the state is kept aside", function*(stage) {
+  const release = (fields) => cart({ last: line(fields) }, { last: a })
+  const after = release({ note: optional(Text) })
+  yield* visit(stage, after, { last: notedLines[0] })
+  yield* visit(stage, release({}), { last: { sku: "a", count: 2 } })
+  expect(yield* visit(stage, after)).toEqual({ last: { sku: "a", count: 2, note: "red" } })
+  expect(yield* stage.keys("actors")).toHaveLength(2)
+})
+
+story("a field is carried behind hundreds of other differences", function*(stage) {
+  const release = (more) => {
+    const Part = Struct({ n: Int, ...more && { x: optional(Int), y: optional(Int), z: optional(Int) } })
+    const parts = Object.fromEntries(Array.from({ length: 80 }, (_, i) => [`p${i}`, optional(Part)]))
+    return cart({ ...parts, z: optional(Struct({ n: Int, ...more && { credit: optional(Int) } })) }, {})
+  }
+  yield* visit(stage, release(true), { z: { n: 1, credit: 500 } })
+  yield* visit(stage, release(false), { p0: { n: 1 } })
+  expect((yield* visit(stage, release(true))).z.credit).toBe(500)
+})
+
+story("a removal does not reach a struct that only looks like its own", function*(stage) {
+  const release = (note, options?) =>
+    cart({ items: List(Struct({ items: Int, ...note })), ...note }, { items: [] }, options)
+  const full = release({ note: optional(Text) })
+  yield* visit(stage, full, { note: "top", items: [{ items: 1, note: "inner" }] })
+  yield* visit(stage, release({}, { removed: ["note"] }), {})
+  expect(yield* visit(stage, full)).toEqual({ items: [{ items: 1, note: "inner" }] })
+})
+
+story("a removal does not reach a field of a later release", function*(stage) {
+  const without = cart({ items: Int }, { items: 0 }, { removed: ["credit"] })
+  yield* visit(stage, without, { items: 1 })
+  yield* visit(stage, credited, { credit: 500 })
+  yield* visit(stage, without, { items: 2 })
+  expect(yield* visit(stage, credited)).toEqual({ items: 2, credit: 500 })
+})
+
+story("a written `Option.none()` stays when `initial` changes", function*(stage) {
+  const release = (initial) => cart(Schema.OptionFromSelf(Int), initial)
+  yield* visit(stage, release(Option.none()), Option.none)
+  expect(yield* visit(stage, release(Option.some(9)))).toMatchObject({ _tag: "None" })
+})
+
+story("a field that a migration returns outside of the Schema is named", function*(stage) {
+  yield* visit(stage, plain, { items: 1 })
+  yield* visit(
+    stage,
+    cart({ n: Int }, { n: 0 }, { version: 2, migration: { from: plain, state: () => ({ n: 1, oops: 2 }) } })
+  )
+  expect(stage.logged(/"oops"/)).toHaveLength(1)
 })

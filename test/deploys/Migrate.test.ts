@@ -104,3 +104,17 @@ story("it also finishes a rename, and keeps the fields of other releases", funct
   yield* under(stage, renamed, Stream.runDrain(DurableActors.migrate(renamed)))
   expect(yield* visit(stage, release({ fee: withDefault(0) }))).toEqual({ balance: 500, fee: 3 })
 })
+
+story("a handler that hangs is named, and holds back no other actor", function*(stage) {
+  const stuck = release({
+    version: 2,
+    migration: { from: euros, state: (state) => state },
+    handlers: { Pay: () => Effect.never }
+  })
+  yield* fill(stage)
+  const node = yield* stage.host("a", [stuck])
+  yield* node.run(Effect.ignore(tell(stuck, "3", new Pay({ amount: 1 }), { timeout: 1_000 })))
+  yield* node.run(Stream.runHead(DurableActors.migrate(stuck)))
+  expect(yield* node.run(Effect.delay(DurableActors.migrationStatus(stuck), 20_000)))
+    .toMatchObject({ converted: 700, finishedPartitions: 3, obstacles: [`the mailbox of Cart "3" is busy`] })
+})

@@ -1,6 +1,7 @@
 import { Effect, Schema } from "effect"
 import { Actor } from "synod"
 import { expect } from "vitest"
+import { ask } from "../durable-actors/bank.js"
 import { outcomeOf, story } from "../durable-actors/stage.js"
 import { cart, change, ids, Int, optional, refusalOf, Text, under, visit, withDefault } from "./cart.js"
 
@@ -93,3 +94,106 @@ story("only the start that narrows a Schema reads the actors", function*(stage) 
   }
   expect(reads).toEqual([true, false, false])
 }, { wrap })
+
+const named = (name, renamed?) => cart({ [name]: withDefault(0), n: Int }, { [name]: 0, n: 0 }, { renamed })
+
+story("a forgotten rename can be declared later, also after writes and a rollback", function*(stage) {
+  yield* visit(stage, named("credit"), { credit: 500 })
+  yield* visit(stage, named("balance"), { n: 1 })
+  yield* visit(stage, named("credit"), (state) => ({ ...state, credit: state.credit + 100 }))
+  expect(yield* visit(stage, named("balance", { credit: "balance" }))).toEqual({ balance: 600, n: 1 })
+})
+
+story("two values under the two names of a field need a migration", function*(stage) {
+  yield* visit(stage, named("credit"), { credit: 500 })
+  yield* visit(stage, named("balance"), { balance: 10 })
+  expect(yield* refusalOf(stage, named("balance", { credit: "balance" }))).toMatch(/balance and credit.*Merge them/)
+  const from = cart({ credit: withDefault(0), balance: withDefault(0), n: Int }, {})
+  const migration = { from, state: ({ balance, credit, n }) => ({ balance: balance + credit, n }) }
+  expect(yield* visit(stage, cart({ balance: Int, n: Int }, {}, { version: 2, migration }))).toEqual({
+    balance: 510,
+    n: 0
+  })
+})
+
+story("a second rename cannot take the place of the first line", function*(stage) {
+  yield* visit(stage, named("credit"), { credit: 500 })
+  yield* under(stage, named("balance", { credit: "balance" }), Effect.void)
+  expect(yield* refusalOf(stage, named("funds", { balance: "funds" }))).toMatch(
+    /Keep `renamed: \{ "credit": "funds" \}`/
+  )
+})
+
+story("a release without the line is refused again after a rollback has written the former name", function*(stage) {
+  yield* under(stage, named("credit"), Effect.void)
+  yield* under(stage, named("balance", { credit: "balance" }), Effect.void)
+  yield* under(stage, named("balance"), Effect.void)
+  yield* visit(stage, named("credit"), { credit: 500 })
+  expect(yield* refusalOf(stage, named("balance"))).toMatch(/Keep `renamed/)
+})
+
+story("a new field cannot take the name of a rename that was taken back", function*(stage) {
+  yield* visit(stage, named("balance", { credit: "balance" }), { balance: 600 })
+  const both = cart({ credit: withDefault(0), balance: withDefault(0), n: Int }, {})
+  expect(yield* refusalOf(stage, both)).toMatch(/another name/)
+})
+
+for (const path of ["events.credit", "Pay.credit", "Pay.success.credit"]) {
+  story(`the line for ${path} cannot go while a stored value has that name`, function*(stage) {
+    const release = (name, renamed?) => {
+      const fieldsOf = (own) => ({ [own === path ? name : "credit"]: withDefault(0) })
+      class Pay extends Actor.Request("Pay", {
+        payload: fieldsOf("Pay.credit"),
+        success: Schema.Struct(fieldsOf("Pay.success.credit"))
+      }) {}
+      const handlers = { Pay: (state) => Actor.reply({ credit: 500 }, state) }
+      return [
+        cart({ n: Int }, { n: 0 }, {
+          messages: [Pay],
+          events: Schema.Struct(fieldsOf("events.credit")),
+          handlers,
+          renamed
+        }),
+        Pay
+      ]
+    }
+    const [first, Pay] = release("credit")
+    yield* visit(stage, first, (_, self) => {
+      self.publish({ credit: 500 })
+      self.remind("pay", { after: "1 day" }, new Pay({ credit: 500 }))
+    })
+    yield* under(stage, first, ask(first, "ann", new Pay({ credit: 500 }), { key: "k" }))
+    yield* under(stage, release("amount", { [path]: "amount" })[0], Effect.void)
+    expect(yield* refusalOf(stage, release("amount")[0])).toContain(`Keep \`renamed: { "${path}": "amount" }\``)
+  })
+}
+
+const first = cart({ euros: Int }, { euros: 0 })
+const second = (fields, state) => cart(fields, {}, { version: 2, migration: { from: first, state } })
+
+story("a migration that fails for most states is refused", function*(stage) {
+  yield* visit(stage, first, { euros: 1 })
+  expect(yield* refusalOf(stage, second({ cents: Int }, ({ euros }) => ({ cents: euros / 3 })))).toMatch(
+    /cents.*Correct `migration`/s
+  )
+})
+
+story("a release that has restarted during a deploy is judged again", function*(stage) {
+  const next = second({ cents: Int }, ({ euros }) => ({ cents: 100 * euros }))
+  yield* visit(stage, first, { euros: 1 })
+  const node = yield* stage.host("a", [next])
+  yield* under(stage, first, Effect.void)
+  yield* node.run(change(next, "ann", { cents: 5 }))
+  yield* node.stop
+  expect(yield* refusalOf(stage, first)).toMatch(/version 2/)
+})
+
+story("another migration to a version that was taken back is refused, or named", function*(stage) {
+  yield* under(stage, first, Effect.forEach(ids, (id) => change(first, id, { euros: 6 })))
+  yield* visit(stage, second({ cents: Int }, ({ euros }) => ({ cents: 100 * euros })), { cents: 601 }, "id1")
+  yield* under(stage, first, Effect.void)
+  const mills = second({ mills: withDefault(0) }, ({ euros }) => ({ mills: 1_000 * euros }))
+  expect(yield* refusalOf(stage, mills)).toMatch(/Cart "id1" was converted.*version 3/)
+  yield* under(stage, second({ cents: Int }, ({ euros }) => ({ cents: 10 * euros })), Effect.void)
+  expect(stage.logged(/^durable actors: Cart "id1" was converted/)).toHaveLength(1)
+})

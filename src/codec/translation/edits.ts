@@ -2,7 +2,7 @@
  * The fields that a release says it has removed or renamed. A path has the names of fields, with dots between them. Lists,
  * records, options and unions add nothing to it. All names but the last are those that the fields have now.
  */
-import { type Described, type Shape, type Struct, withParts } from "../description/shape.js"
+import { type Described, mapShape, type Shape, type Struct, withParts } from "../description/shape.js"
 import { bare } from "../description/typeNames.js"
 import { differenceOf } from "./differences.js"
 import type { Finding } from "./relation.js"
@@ -53,13 +53,26 @@ const isEmpty = ({ removed = [], renamed = {} }: Edits): boolean => removed.leng
 
 const signatureOf = ({ fields }: Struct<Described>): string => fields.map(({ name }) => name).join()
 
+const containsItself = ({ shape }: Described): boolean => {
+  const found = new Set<Described>()
+  mapShape(shape, (part) => found.add(part))
+  for (const node of found) mapShape(node.shape, (part) => found.add(part))
+  return [...found].some((node) =>
+    node.shape === shape ||
+    (node.shape.kind === "struct" && shape.kind === "struct" && shape.source !== undefined &&
+      node.shape.source === shape.source)
+  )
+}
+
 /** Returns the same graph, whose structs have their `edits`. A struct that contains itself has them at each depth. */
 export const withEdits = (root: Described, edits: Edits = {}): Described => {
   const none = new Level()
   const known = new Map<Level, Map<Described, Described>>()
   const go = (node: Described, given: Level, above: ReadonlyMap<string, Level>): Described => {
     const { shape } = node
-    const level = given === none && shape.kind === "struct" ? above.get(signatureOf(shape)) ?? none : given
+    const level = given === none && shape.kind === "struct" && above.has(signatureOf(shape)) && containsItself(node)
+      ? above.get(signatureOf(shape))!
+      : given
     if (level === none && above.size === 0) return node
     const copies = known.get(level) ?? known.set(level, new Map()).get(level)!
     if (copies.has(node)) return copies.get(node)!
@@ -143,14 +156,19 @@ export const adviceOn = (finding: Finding, all: ReadonlyArray<Finding>, prefix =
   const pathOf = (one: Finding) => JSON.stringify(prefix + namesOf(one).join("."))
   const renaming = (former: Finding, present: Finding) =>
     `\`renamed: { ${pathOf(former)}: ${JSON.stringify(namesOf(present).at(-1))} }\``
-  const likest = (others: ReadonlyArray<Finding>) =>
-    others.find(({ after, before }) => after === finding.before || before === finding.after) ?? others[0]
+  const isAlike = (a: Finding, b: Finding) =>
+    a.before.replace(" | undefined", "") === b.after.replace(" | undefined", "")
   if (isUndeclared(finding)) {
-    const present = likest(all.filter((other) => isNew(other) && isSibling(other)))
+    const present = all.find((other) =>
+      isNew(other) && isSibling(other) && (isAlike(finding, other) || other.change === "refused")
+    )
     const rename = present === undefined ? "" : `If it is now ${present.path}, write ${renaming(finding, present)}. `
     return `${finding.path} is not in the Schema, and is not declared as removed or renamed. ${rename}` +
-      `To delete its values for good, write \`removed: [${pathOf(finding)}]\`.`
+      `If a later release needs it again, write nothing. Only to delete its values for good, write \`removed: [${
+        pathOf(finding)
+      }]\`.`
   }
+  const likest = (others: ReadonlyArray<Finding>) => others.find((other) => isAlike(other, finding)) ?? others[0]
   const former = likest(all.filter((other) => isUndeclared(other) && isSibling(other)))
   return finding.change === "refused" && isNew(finding) && former !== undefined
     ? `${finding.path} is new and required, and ${former.path} has vanished. If that is its former name, write ` +

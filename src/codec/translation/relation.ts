@@ -91,7 +91,7 @@ export const refusing = (before: string, after: string): Run => () => {
   throw new Refusal(before, after)
 }
 
-/** Maximum number of findings. A Schema that is used in many places repeats its findings in each. */
+/** A Schema that is used in many places repeats its findings in each, until there are this many. Then it has them once. */
 const mostFindings = 200
 
 /**
@@ -103,9 +103,11 @@ export const findingsOf = (root: Relation, onlyInEach = false): ReadonlyArray<Fi
   const open = new Set<Relation>()
   const recursive = new Set<Relation>()
   const quiet = new Set<Relation>()
+  const seen = new Set<Relation>()
   const visit = (relation: Relation, path: string, fields: ReadonlyArray<string>): void => {
     if (open.has(relation)) recursive.add(relation)
-    if (recursive.has(relation) || quiet.has(relation) || found.length >= mostFindings) return
+    if (recursive.has(relation) || quiet.has(relation) || (found.length >= mostFindings && seen.has(relation))) return
+    seen.add(relation)
     const before = found.length
     open.add(relation)
     const into = (at: string) => relation.names?.has(at) === true ? [...fields, relation.names.get(at)!] : fields

@@ -42,6 +42,8 @@ export const relateStruct = (
   }
   const positions = placesOf(from, to)
   if (typeof positions === "string") return out.refuse("one field", "matched by the names of two", positions)
+  const reused = reusedName(from, to)
+  if (reused !== undefined) return out.refuse("a renamed field", reused[0], reused[1])
   out.names = new Map([
     ...to.fields.map(({ name }) => [name, name] as const),
     ...from.fields.map(({ name }, i) => [name, to.fields[positions[i]!]?.name ?? name] as const)
@@ -49,6 +51,9 @@ export const relateStruct = (
   const moves = from.fields.map((field, i) => moveOf(out, field, positions[i]!, from, to, go, terms))
   const fillings = to.fields.map((field, i) =>
     fillingOf(out, field, from.fields[positions.indexOf(i)], from, to, terms)
+  )
+  const merges = to.fields.map((field, at) =>
+    mergeOf(out, from.fields.filter((_, i) => positions[i] === at), field, fillOf(to, field, terms.defaults))
   )
   const required = from.fields.filter(({ optional }) => !optional).length
   const mask = maskOf(from)
@@ -73,7 +78,7 @@ export const relateStruct = (
         throw error
       }
       if (at === entry) moved.push(scratch.finish())
-      else if (at !== skipped) parts[at] = scratch.finish()
+      else if (at !== skipped) parts[at] = merges[at]?.(parts[at], scratch.finish()) ?? scratch.finish()
     }
     for (let i = 0; i < required; i++) take(moves[i]!)
     const present = reader.raw(mask)
@@ -122,10 +127,43 @@ const placesOf = (from: Struct<Described>, to: Struct<Described>): ReadonlyArray
   }
   from.fields.forEach(({ name }, i) => {
     if ((positions[i]! >= 0 && !isCarried(to, positions[i]!)) || to.edits?.removed.has(name) === true) return
-    const at = to.fields.findIndex((other, j) => !positions.includes(j) && isRenamed(from, to, name, other.name))
+    const at = to.fields.findIndex((other, j) => !isCarried(to, j) && isRenamed(from, to, name, other.name))
     if (at >= 0) positions[i] = at
   })
   return positions
+}
+
+/** Returns the former and the present name of a field that the writer has renamed, if the reader has two fields for them. */
+const reusedName = (from: Struct<Described>, to: Struct<Described>): readonly [string, string] | undefined => {
+  const has = (struct: Struct<Described>, name: string) =>
+    struct.fields.some((field, at) => field.name === name && !isCarried(struct, at))
+  return [...from.edits?.renamed ?? []].find(([former, present]) =>
+    has(from, present) && !has(from, former) && has(to, present) && has(to, former)
+  )
+}
+
+/**
+ * A release that has forgotten a rename leaves both names in a value. The one that is not blank wins, and two different
+ * values are refused.
+ */
+const mergeOf = (
+  out: Relation,
+  written: ReadonlyArray<Field<Described>>,
+  { name, of }: Field<Described>,
+  fill: (() => Uint8Array) | undefined
+) => {
+  if (written.length < 2) return undefined
+  const both = `a value each for ${written.map((field) => field.name).join(" and ")}`
+  const type = follow(of).shape
+  const blank = type.kind === "union" ? type.members.findIndex(isUndefined) : -1
+  const isBlank = (bytes: Uint8Array) =>
+    (bytes.length === 1 && bytes[0] === blank) || (fill !== undefined && areSame(bytes, fill()))
+  out.note("removed", both, "one field", name)
+  return (first: Uint8Array | undefined, second: Uint8Array): Uint8Array => {
+    if (first === undefined || isBlank(first)) return second
+    if (isBlank(second) || areSame(first, second)) return first
+    throw new Refusal(both, "one field", name)
+  }
 }
 
 const isCarried = ({ carried = 0, fields }: Struct<Described>, at: number): boolean => at >= fields.length - carried
@@ -209,12 +247,12 @@ const defaultTest = (field: Field<Described>, struct: Struct<Described>, go: Rel
 
 /** Skips only values without information: the default, `undefined`, or the only possible value. It reports others. */
 const skipNothing = (
-  { of }: Field<Described>,
+  { of, optional }: Field<Described>,
   fill: (() => Uint8Array) | undefined,
   skip: Run,
   onValue: () => void
 ): Run => {
-  if (bare(of).base.shape.kind === "constant") return skip
+  if (isUndefined(of) || (!optional && bare(of).base.shape.kind === "constant")) return skip
   const type = follow(of).shape
   const blank = type.kind === "union" ? type.members.findIndex(isUndefined) : -1
   return (reader, writer) => {

@@ -41,30 +41,36 @@ const leafOf = (reader: Reader, { decode, shape }: Described): unknown => {
   }
 }
 
-const noFields: Array<never> = []
+const none: Array<never> = []
 
-/** Throws `CodecError`. */
-export const parse = (node: Described, reader: Reader, layout: Layout = "whole"): Tree => {
-  const { base } = bare(node)
-  const { shape } = base
-  if (shape.kind === "codec" && shape.of !== undefined && !isComposed(bare(shape.of).base.shape)) {
-    return parse(shape.of, reader, layout)
+const unread: Shape<Described> = { kind: "bytes" }
+
+/** A node that `isLeaf`, and has a decoder, becomes a leaf of bytes. Throws `CodecError`. */
+export const parse = (root: Described, reader: Reader, layout: Layout, isLeaf: (node: Described) => boolean): Tree => {
+  const go = (node: Described): Tree => {
+    const { base } = bare(node)
+    const { shape } = base
+    let start = reader.offset
+    const head = () => reader.bytes.subarray(start, reader.offset)
+    if (node.decode !== undefined && isLeaf(node)) {
+      node.decode(reader)
+      return { shape: unread, head: head(), fields: none, parts: none }
+    }
+    if (shape.kind === "codec" && shape.of !== undefined && !isComposed(bare(shape.of).base.shape)) return go(shape.of)
+    const fields = shape.kind === "struct" ? fieldsIn(fieldsOf(shape, layout)) : none
+    start = reader.offset
+    const nodes = nodesIn(base, reader)
+    return { shape, head: head(), fields, parts: nodes.map(go) }
   }
-  const fields = shape.kind === "struct" ? parseFields(shape, reader, layout) : noFields
-  const start = reader.offset
-  const nodes = nodesIn(base, reader)
-  const head = reader.bytes.subarray(start, reader.offset)
-  return { shape, head, fields, parts: nodes.map((part) => parse(part, reader, layout)) }
-}
-
-const parseFields = (struct: Struct<Described>, reader: Reader, layout: Layout): Array<Tree | undefined> => {
-  const fields = fieldsOf(struct, layout)
-  let mask: Uint8Array | undefined
-  let bit = -1
-  return fields.map(({ of, optional }, i) => {
-    if (optional) mask ??= reader.raw((fields.length - i + 7) >> 3)
-    return optional && (mask![++bit >> 3]! & 1 << (bit & 7)) === 0 ? undefined : parse(of, reader, layout)
-  })
+  const fieldsIn = (fields: ReadonlyArray<Field<Described>>): Array<Tree | undefined> => {
+    let mask: Uint8Array | undefined
+    let bit = -1
+    return fields.map(({ of, optional }, i) => {
+      if (optional) mask ??= reader.raw((fields.length - i + 7) >> 3)
+      return optional && (mask![++bit >> 3]! & 1 << (bit & 7)) === 0 ? undefined : go(of)
+    })
+  }
+  return go(root)
 }
 
 /** Reads the head of a value, and returns the nodes of its parts. */
@@ -154,6 +160,6 @@ const replacer = (_: string, value: unknown): unknown =>
 
 /** Returns a value as JSON text, for people. Throws `CodecError` for a part whose codec was written by hand. */
 export const jsonOf = (node: Described, bytes: Uint8Array): string =>
-  JSON.stringify(plainOf(parse(node, new Reader(new Uint8Array(bytes)))), replacer) ?? "null"
+  JSON.stringify(plainOf(parse(node, new Reader(new Uint8Array(bytes)), "whole", () => false)), replacer) ?? "null"
 
 export const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1")

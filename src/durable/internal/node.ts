@@ -283,7 +283,7 @@ export const make = (
     const releases = new Releases({ formats, reads, tasks, types })
     const time = new TimeOfDay(tasks, store.node, settings.lostAfter)
     const membership = new Membership(tasks, time, store.node, {
-      onHosts: (hosts) => isHost && releases.observe(hosts),
+      onHosts: (hosts) => releases.observe(hosts),
       isStale: (key) => isForeignRequest(types, key)
     })
     const capacity = new Capacity(store, tasks, settings.lostAfter)

@@ -95,7 +95,7 @@ export const call = (
   options: CallOptions | undefined
 ): Effect.Effect<unknown, unknown> =>
   withFiber((fiber): Effect.Effect<unknown, unknown> => {
-    const { id, node: { caller, env: { settings, tasks } }, partition, type } = target
+    const { id, node: { caller, env: { releases, settings, tasks } }, partition, type } = target
     const [tag, given, isAsk] = [request._tag, options?.key, mode !== "tell"]
     checkOptions(options)
     if (mode === "ask" && !type.has("success", tag) && type.has("message", tag)) {
@@ -129,7 +129,7 @@ export const call = (
       _tag: "Message",
       type: type.name,
       id,
-      message,
+      message: releases.forAll(type, message),
       isAsk,
       key,
       trace,

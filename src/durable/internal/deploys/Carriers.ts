@@ -2,7 +2,8 @@
 import * as Effect from "effect/Effect"
 import { describeSide } from "../../../codec/description/description.js"
 import { adviceOn, isUndeclared } from "../../../codec/translation/edits.js"
-import { Carrier } from "../../../codec/values/carrying.js"
+import { type Cargo, Carrier } from "../../../codec/values/carrying.js"
+import { mark } from "../../../codec/values/origins.js"
 import type { Manifest, Value } from "../rows/records.js"
 import type { Tasks } from "../runtime/Tasks.js"
 import type { ActorType, Format } from "../schemas/ActorType.js"
@@ -22,6 +23,45 @@ const manifestOf = ({ manifest }: ActorType, written: Manifest, { side }: Carrie
   const names = Object.entries({ ...editsOf(written, "state").renamed, ...editsOf(manifest, "state").renamed })
   const edits = { state: { renamed: Object.fromEntries(names.sort(([a], [b]) => a < b ? -1 : 1)) } }
   return { ...manifest, parts: [[editsPart, JSON.stringify(edits)], ["state", JSON.stringify(describeSide(side))]] }
+}
+
+/** The memory of one part of a state that carries fields. */
+const bytesPerPart = 200
+
+/** The fields of other releases in one state. */
+export class Carried {
+  constructor(
+    private readonly carrier: Carrier,
+    private readonly format: string | undefined,
+    private readonly cargo: Cargo
+  ) {}
+
+  /** Lets the objects of the state take their fields along. Returns the memory that this needs. */
+  mark(state: unknown): number {
+    return this.cargo.tree === undefined ? 0 : bytesPerPart * mark(this.cargo.tree, state)
+  }
+
+  /** Returns those of the state that a handler has returned. */
+  into(returned: unknown, { bytes }: Value): Carried {
+    const { cargo, carrier, format } = this
+    return format === undefined ? this : new Carried(carrier, format, carrier.carry(cargo, returned, bytes))
+  }
+
+  /** The paths of the fields that the state has lost since it was stored. */
+  get lost(): ReadonlyArray<string> {
+    return this.carrier.lossesOf(this.cargo)
+  }
+
+  /** Returns the value to store in the place of one without these fields. */
+  addTo(own: Value): Value {
+    const bytes = this.carrier.bytesOf(this.cargo)
+    return bytes === undefined ? own : { format: this.format!, tag: "", bytes }
+  }
+
+  /** Returns what is left when the state has been stored as this value. */
+  storedAs({ format }: Value): Carried | undefined {
+    return format === this.format ? new Carried(this.carrier, format, { ...this.cargo, lost: new Set() }) : undefined
+  }
 }
 
 export class Carriers {
@@ -50,10 +90,10 @@ export class Carriers {
       const manifest = manifestOf(type, written.manifest, carrier)
       const format = nameOf(manifest)
       if (format !== value.format && !this.has(type, { format })) {
-        // a host of 0.3.0 with these Schemas reads the state only if its format ranks before them, as the stored one does
-        const own = written.isEarlier ? (yield* formats.ranks(type.name)).get(type.format) : undefined
-        const rank = own === undefined ? [] : [rowOfRank(type.name, format, own - 0.5)]
-        yield* store.coordinate([rowOfFormat(manifest), ...rank], [])
+        // it ranks on the same side of this release as the stored one, which decides whether `removed` applies
+        const own = (yield* formats.ranks(type.name)).get(type.format)!
+        const rank = rowOfRank(type.name, format, own + (written.isEarlier ? -0.5 : 0.5))
+        yield* store.coordinate([rowOfFormat(manifest), rank], [])
         yield* this.prepare(type, { format })
       }
       this.entries.set(value.format, { carrier, format })
@@ -65,22 +105,23 @@ export class Carriers {
     const unknown = findings.filter(isUndeclared)
     for (const finding of unknown.filter(({ path }) => !this.named.has(`${reader.format} ${path}`))) {
       this.named.add(`${reader.format} ${finding.path}`)
+      const isReused = editsOf(reader.manifest, "state").removed?.includes(finding.fields!.join(".")) === true
       this.env.tasks.log(
-        `another release has stored states of ${reader.name} with a field that this one does not know. Its values ` +
-          `are kept, and a rollback needs nothing more. ${adviceOn(finding, findings)}`
+        `another release has stored states of ${reader.name} with a field that this one does not know. Its values are kept. ` +
+          (isReused
+            ? `${finding.path} is declared as removed, but that release is a later one.`
+            : adviceOn(finding, findings))
       )
     }
     return unknown.length === 0
       ? undefined
-      : new Carrier(sideOf(written.manifest, "state")!, reader.side("state", ""), findings)
+      : new Carrier(sideOf(written.manifest, "state")!, reader.side("state", "", written), findings)
   }
 
-  /** Returns the value that replaces a stored state, and the paths of the fields that it could not carry. */
-  carry(stored: Value | undefined, next: Value): { readonly value: Value; readonly lost: ReadonlyArray<string> } {
-    const { carrier, format } = (stored && this.entries.get(stored.format)) ?? {}
-    if (carrier === undefined) return { value: next, lost: [] }
-    const { bytes, lost } = carrier.carry(stored!.bytes, format === undefined ? undefined : next.bytes)
-    return { value: bytes === undefined ? next : { format: format!, tag: "", bytes }, lost }
+  /** Returns what a stored state carries, if it may. `own` has its bytes under this release. It requires `has`. */
+  load(stored: Value, own: Uint8Array): Carried | undefined {
+    const { carrier, format } = this.entries.get(stored.format) ?? {}
+    return carrier && new Carried(carrier, format, carrier.load(stored.bytes, format === undefined ? undefined : own))
   }
 
   /** Whether this release has written a state, with or without carried fields. It requires `has`. */

@@ -31,6 +31,8 @@ export interface Site {
 const tables = ["actors", "reminders", "dead_letters"] as const
 const pageRows = 128
 const maxRetryMillis = 600_000
+/** A page waits for an actor for this time. Its step still runs when its turn comes. */
+const mailboxMillis = 2_000
 
 type Work<A = void> = Effect.Effect<A, ActorStoreError>
 type Position = Pick<records.Progress, "after" | "table">
@@ -103,7 +105,10 @@ export class Conversion {
       if (table === "dead_letters") yield* Effect.forEach(rows, (row) => this.deadLetter(row), { discard: true })
       else {
         const ids = yield* table === "actors" ? this.idsOfStates(rows) : this.idsOfReminders(rows)
-        yield* Effect.forEach(new Set(ids), (id) => this.actor(id), { concurrency: "unbounded", discard: true })
+        const busy = (id: string) => Effect.sync(() => this.note(`the mailbox of ${nameOf(name, id)} is busy`))
+        const convert = (id: string) =>
+          Effect.race(this.actor(id), Effect.zipRight(Durations.sleep(mailboxMillis), busy(id)))
+        yield* Effect.forEach(new Set(ids), convert, { concurrency: "unbounded", discard: true })
       }
       return page!.hasMore ? { table: number, after: page!.rows.at(-1)![0] } : { table: number + 1, after: "" }
     })
@@ -135,7 +140,11 @@ export class Conversion {
         return type.convert(message, format)
       } catch (error) {
         if (isNeeded && format!.manifest.version < type.manifest.version) {
-          this.note(`${message.tag} for ${nameOf(name, id)} cannot be converted: ${textOf(error)}`)
+          this.note(
+            `${message.tag} for ${
+              nameOf(name, id)
+            } cannot be converted; correct \`migration.message\`, or discard it: ${textOf(error)}`
+          )
         }
         return undefined
       }
@@ -219,7 +228,7 @@ export class Conversion {
   /** Converts the jobs. A send is converted where it arrives, so this only waits for it. Both may become dead letters. */
   private outbox(): Work {
     const { site: { epoch, jobs }, type } = this
-    const { driver, formats } = epoch.env
+    const { driver } = epoch.env
     const again = { table: tables.indexOf("dead_letters"), after: "" }
     return Effect.gen(this, function*() {
       this.position = again
@@ -230,11 +239,9 @@ export class Conversion {
       const sends = [...driver.state.lanes].flatMap(([, { calls, source }]) =>
         source === epoch.partition ? [...calls].flatMap(([, { body }]) => messageInBody(body)) : []
       )
-      for (const { id, message } of sends.filter((send) => send.type === type.name)) {
-        const format = yield* formats.fetch(type, message)
-        if (format?.isEarlier === true) {
-          this.note(`the send of ${message.tag} to ${nameOf(type.name, id)} has not arrived`)
-        }
+      for (const send of sends) {
+        if ((yield* this.message(send)) === undefined) continue
+        this.note(`the send of ${send.message.tag} to ${nameOf(type.name, send.id)} has not arrived`)
       }
     })
   }

@@ -111,6 +111,11 @@ export class Releases {
     return this.some(this.recent, (release) => (release.get(name)?.chain[0]!.version ?? version) < version)
   }
 
+  /** Returns a message of this node in the format that the most hosts read. */
+  forAll(type: ActorType, message: records.Value): records.Value {
+    return type.chain.length > 1 && this.hasEarlier(type) ? type.downgrade(message) : message
+  }
+
   /** Whether a host has other Schemas of a type, or lacks it. */
   hasOther({ format, name }: ActorType): boolean {
     return this.some(this.running.keys(), (release) => release.get(name)?.formats[0] !== format)

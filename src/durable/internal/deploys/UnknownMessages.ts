@@ -36,7 +36,7 @@ export class UnknownMessages {
     const format = formats.of(type, message)
     if (format === undefined || hasRemoved(type.manifest, message.tag)) return true
     if (releases.canRead(type, "message", message)) return false
-    if (format.isEarlier && types.has(type.name)) return true
+    if (format.isEarlier && format.isTakenBack !== true && types.has(type.name)) return true
     if (this.changes !== releases.changes) this.since.clear()
     this.changes = releases.changes
     const since = cached(this.since, `${message.format} ${message.tag}`, tasks.now)

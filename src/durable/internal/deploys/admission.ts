@@ -2,16 +2,17 @@
  * Decides whether a release may host actors, and records it. Only stored values bind it. It reads them only if its Schemas
  * may refuse one that the hosts before it accept, so a usual start reads no actor.
  *
- * | the release | is refused if |
+ * | a release that | is refused if |
  * |---|---|
- * | has started last | never |
- * | has served before | it cannot read most states of a type |
+ * | has started last, and alone | never |
  * | is new | it cannot read a state that a running host or the last one can, or lacks a migration that they need |
+ * | has served before, or brings a migration | it cannot read most states of a type |
+ * | has dropped a line of `renamed` | a stored value needs it |
  */
 import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import { isUnsafe } from "../../../codec/translation/differences.js"
-import { adviceOn, isUndeclared, namesIn } from "../../../codec/translation/edits.js"
+import { adviceOn, isUndeclared } from "../../../codec/translation/edits.js"
 import type { Write } from "../../../protocols/durable-actors/Rows.js"
 import { IncompatibleActor, textOf } from "../errors.js"
 import { statesOf, storedMessages } from "../rows/listings.js"
@@ -22,8 +23,9 @@ import { hostsIn } from "../runtime/Membership.js"
 import { nameOf as actorName } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { rowOfFormat, rowOfRank } from "../schemas/Formats.js"
-import { ageOf, canRead, type Chain, editsOf, findingsBetween, nameOf, readerIn } from "../schemas/manifests.js"
+import { ageOf, canRead, type Chain, findingsBetween, kindOf, nameOf, partOf, readerIn } from "../schemas/manifests.js"
 import type { ActorStoreError } from "../stores/types.js"
+import { lostRenames, valuesOf } from "./lostRenames.js"
 import type { Release } from "./Releases.js"
 
 type Failure = ActorStoreError | IncompatibleActor
@@ -39,21 +41,7 @@ const obstaclesOf = (chain: Chain, written: records.Manifest): ReadonlyArray<str
     : findingsBetween(written, reader, "state").filter(isUnsafe).map((one) => `${one.path} ${one.before} ${one.after}`)
 }
 
-/** Returns the advice if a chain has lost a line of `renamed` that a format needs. The field would get its default. */
-const lostRename = (chain: Chain, others: ReadonlyArray<Chain>, written: records.Manifest): string | undefined => {
-  const reader = readerIn(chain, "state", written)
-  const findings = reader === undefined ? [] : findingsBetween(written, reader, "state")
-  const renamed = others.flatMap((other) => {
-    const stage = readerIn(other, "state", written)
-    return Object.entries((stage && editsOf(stage, "state").renamed) ?? {})
-  })
-  const needed = renamed.find(([former, present]) =>
-    findings.some((one) => isUndeclared(one) && one.fields!.join() === namesIn(former).join()) &&
-    findings.some((one) => one.before === "nothing" && one.fields!.at(-1) === namesIn(present).at(-1))
-  )
-  return needed && `Keep \`renamed: { ${needed.map((name) => JSON.stringify(name)).join(": ")} }\`, ` +
-      "until DurableActors.migrate has finished under a release that has it."
-}
+const migrationOf = ({ declared: { migration } }: ActorType): string => hashed(String(migration?.state))
 
 const versionAdvice = (type: ActorType, written: records.Manifest): string =>
   ageOf("state", written, type.manifest) === "later"
@@ -71,7 +59,7 @@ const adviceFor = (type: ActorType, written: records.Manifest, problem: string):
     ),
     reader === type.manifest
       ? "Let the Schema accept the stored values, or raise `version` and declare a `migration`."
-      : "Let the state of `migration.from` accept the stored values."
+      : "Correct `migration`: its `from` must accept the stored values, and its result must fit the state."
   ]
 }
 
@@ -102,17 +90,11 @@ class Admission {
     const store = env.reads.patient
     const isWorse = (written: records.Manifest, obstacle: string) =>
       others.some((other) => !obstaclesOf(other, written).some((one) => one === obstacle || one === "version"))
-    const suspects = formats.filter((written) =>
-      obstaclesOf(chain, written).some((one) => isWorse(written, one)) || lostRename(chain, others, written)
-    )
+    const suspects = formats.filter((written) => obstaclesOf(chain, written).some((one) => isWorse(written, one)))
     const states = Stream.runForEach(
       statesOf(store, name),
       (actor) =>
         Effect.flatMap(this.attempt(actor), ({ problem, written }) => {
-          const rename = lostRename(chain, others, written)
-          if (rename !== undefined) {
-            return this.refuse([`${actorName(name, actor.id)} has a former name of a field.`, rename])
-          }
           return problem !== undefined && others.some((other) => canRead(other, "state", written, actor.state))
             ? this.refuse([problem, ...adviceFor(type, written, problem)])
             : Effect.void
@@ -143,10 +125,63 @@ class Admission {
     )
   }
 
-  /** A few unreadable actors must not keep a team from going back. */
-  private admitRollback(formats: ReadonlyArray<records.Manifest>): Effect.Effect<void, Failure> {
+  private admitRenames(
+    others: ReadonlyArray<Chain>,
+    formats: ReadonlyArray<records.Manifest>
+  ): Effect.Effect<void, Failure> {
+    const { env: { reads }, type: { chain, name } } = this
+    const lines = new Map(formats.map((written) => [nameOf(written), lostRenames(chain, others, formats, written)]))
+    const kinds = new Set([...lines.values()].flatMap((parts) => [...parts.keys()].map(kindOf)))
+    return Effect.forEach(
+      kinds,
+      (kind) =>
+        Stream.runForEach(valuesOf(reads.patient, name, kind), ([{ format, tag }, subject]) => {
+          const line = lines.get(format)?.get(partOf(kind, tag))
+          const until = kind === "state" || kind === "message"
+            ? "until DurableActors.migrate has finished"
+            : "while such values are kept"
+          return line === undefined
+            ? Effect.void
+            : this.refuse([`${subject} has a former name of a field.`, `Keep ${line} ${until}.`])
+        }),
+      { discard: true }
+    )
+  }
+
+  /** A version that was taken back may have stored states, which another migration to that version would skip. */
+  private admitVersion(starts: ReadonlyArray<records.Served>): Effect.Effect<void, Failure> {
+    const { env: { formats, reads, tasks }, type, type: { manifest: { version }, name } } = this
+    return Effect.gen(this, function*() {
+      const manifests = yield* Effect.forEach(starts, (one) => formats.manifestOf(one.formats[0]!))
+      if (type.chain.length === 1 || (manifests.at(-1)?.version ?? version) >= version) return
+      const rivals = starts.filter((one, i) => manifests[i]!.version === version && one.migration !== migrationOf(type))
+      if (rivals.length === 0) return
+      const isRival = ({ state }: { readonly state: records.Value }) =>
+        rivals.some((one) => one.formats[0] === state.format)
+      const found = yield* Stream.runHead(Stream.filter(statesOf(reads.patient, name), isRival))
+      if (found._tag === "None") return
+      const findings = findingsBetween(yield* formats.manifestOf(found.value.state.format), type.manifest, "state")
+      const text = [
+        `${
+          actorName(name, found.value.id)
+        } was converted to version ${version} by a release that was taken back, and had another migration.`,
+        `If this release means something else by that version, give it version ${
+          version + 1
+        }, and migrate from that release.`
+      ]
+      if (findings.some(isUndeclared)) {
+        return yield* this.refuse([
+          ...text,
+          ...findings.filter(isUndeclared).map((one) => adviceOn(one, findings))
+        ])
+      }
+      tasks.log(text.join(" "))
+    })
+  }
+
+  /** A few unreadable actors must not keep a team from going back. It also tries a new migration. */
+  private admitMost(): Effect.Effect<void, Failure> {
     const { env: { reads, tasks }, type } = this
-    if (formats.every((written) => obstaclesOf(type.chain, written).length === 0)) return Effect.void
     const sample = Stream.mapEffect(statesOf(reads.patient, type.name, sampleSize), (actor) => this.attempt(actor))
     return Effect.flatMap(Stream.runCollect(sample), (all) => {
       const unreadable = [...all].filter(({ problem }) => problem !== undefined)
@@ -166,23 +201,36 @@ class Admission {
   run(running: ReadonlyArray<Release>): Effect.Effect<ReadonlyArray<Write<Uint8Array>>, Failure> {
     const { env: { formats }, type } = this
     return Effect.gen(this, function*() {
-      const prefix = `served/${part(type.name)}`
-      const served = [...(yield* formats.rows(prefix, records.servedRow.decode)).values()]
-      const last = served.sort((a, b) => a.number - b.number).at(-1)
-      if (last !== undefined && type.hasChain(last.formats)) return []
+      const starts = yield* formats.starts(type.name)
+      const last = starts.at(-1)
+      const isAlone = running.every((release) => type.hasChain(release.get(type.name)?.formats ?? []))
+      if (last?.isAlone === true && isAlone && type.hasChain(last.formats)) return []
       const ranks = yield* formats.ranks(type.name)
       const names = [...ranks].sort(([, a], [, b]) => a - b).map(([name]) => name)
       const manifestsOf = (all: ReadonlyArray<string>) => Effect.forEach(all, (name) => formats.manifestOf(name))
       const stored = yield* manifestsOf(names.filter((name) => name !== type.format))
       // version 0.3.0 has recorded only the ranks
-      const isRollback = served.some((one) => type.hasChain(one.formats)) ||
-        (ranks.has(type.format) && !served.some((one) => one.formats[0] === type.format))
+      const hasServed = starts.some((one) => type.hasChain(one.formats)) ||
+        (ranks.has(type.format) && !starts.some((one) => one.formats[0] === type.format))
+
       const others: Array<Chain> = [yield* manifestsOf(last?.formats ?? names.slice(-1))]
       for (const release of running) others.push(release.get(type.name)?.chain ?? [])
-      yield* isRollback ? this.admitRollback(stored) : this.admitNew(others, stored)
+      if (!hasServed) yield* this.admitNew(others, stored)
+      const isMigration = type.chain.length > 1 &&
+        others.some((other) => (other[0]?.version ?? Infinity) < type.manifest.version)
+      if (isMigration || (hasServed && stored.some((written) => obstaclesOf(type.chain, written).length > 0))) {
+        yield* this.admitMost()
+      }
+      yield* this.admitRenames(others, stored)
+      yield* this.admitVersion(starts)
       const own = type.chain.map(nameOf)
-      const value = records.servedRow.encode({ number: (last?.number ?? 0) + 1, formats: own })
-      const row = { table: "schemas", key: `${prefix}/${hashed(own.join())}`, value } as const
+      const value = records.servedRow.encode({
+        number: (last?.number ?? 0) + 1,
+        formats: own,
+        isAlone,
+        migration: migrationOf(type)
+      })
+      const row = { table: "schemas", key: `served/${part(type.name)}/${hashed(own.join())}`, value } as const
       return ranks.has(type.format) ? [row] : [rowOfRank(type.name, type.format, ranks.size), row]
     })
   }

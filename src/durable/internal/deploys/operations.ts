@@ -65,7 +65,7 @@ export interface MigrationStatus {
   readonly finishedPartitions: number
   /** What keeps it from finishing now. */
   readonly obstacles: ReadonlyArray<string>
-  /** Whether the store needs no `migration` and no `renamed` of this type any longer. */
+  /** Whether no state and no stored message needs `migration` or `renamed` any longer. */
   readonly isFinished: boolean
 }
 
@@ -73,7 +73,7 @@ export const waitingMessages = ({ env }: Node): Stream.Stream<WaitingMessage, Ac
   Stream.unwrap(Effect.gen(function*() {
     const { formats, releases, store, unknown } = env
     const running = yield* releases.read(hostsIn(yield* store.coordinate([], [])))
-    return Stream.mapConcatEffect(
+    return Stream.mapEffect(
       storedMessages(store),
       ({ id, key, kind, message, partition, type: name }) =>
         Effect.gen(function*() {
@@ -91,7 +91,7 @@ export const waitingMessages = ({ env }: Node): Stream.Stream<WaitingMessage, Ac
           const json = jsonIn(written, "message", message)
           return [{ key: `${kind}/${partition}/${key}`, kind, type: name, id, tag: message.tag, json }]
         })
-    )
+    ).pipe(Stream.mapConcat((found) => found))
   }))
 
 export const keptStates = (

@@ -2,6 +2,7 @@
  * Decides whether a step stores a state that it has not changed. The store may lack that state: it came from `initial`, from
  * a default or from a migration, which the next release may edit.
  */
+import { isUndeclared } from "../../../codec/translation/edits.js"
 import type { MailboxItem } from "../hosting/MailboxItem.js"
 import type { Value } from "../rows/records.js"
 import type { Subject } from "../steps/Draft.js"
@@ -9,22 +10,25 @@ import type { Subject } from "../steps/Draft.js"
 interface Returned {
   readonly item: MailboxItem
   readonly state: unknown
+  readonly bytes: Uint8Array
   /** Whether the handler has returned the very value that it got. */
   readonly isPresent: boolean
 }
 
 /**
- * A handler that returns a new object has written it. A number or a string has no identity, so its message decides: only a
+ * A handler that returns a new object has written it. A number, a string or `Option.none()` has no identity, so its message decides: only a
  * request that has an answer, no fields and no key is taken for a read.
  */
-const isWrite = ({ epoch, type }: Subject, { isPresent, item, state }: Returned): boolean => {
+const isWrite = ({ epoch, type }: Subject, { bytes, isPresent, item, state }: Returned): boolean => {
   if (!isPresent) return true
-  if (typeof state === "object" && state !== null) return false
+  const isShared = () =>
+    bytes.length <= 2 && type.read("state", { format: type.format, tag: "", bytes }, undefined) === state
+  if (typeof state === "object" && state !== null && !isShared()) return false
   if (item._tag === "Wake" || type.isConstant("state", "")) return false
   if (item._tag !== "Call" || item.reservation?.isDerived === false) return true
-  const { bytes, tag } = item.message
+  const { tag } = item.message
   const isQuery = type.has("success", tag) && !type.isConstant("success", tag)
-  return !isQuery || (bytes.length > 0 && !epoch.env.capacity.isScarce)
+  return !isQuery || (item.message.bytes.length > 0 && !epoch.env.capacity.isScarce)
 }
 
 /** `stored` has another format than that of the type. */
@@ -37,7 +41,8 @@ export const mustStore = (subject: Subject, stored: Value | undefined, returned:
   // a host of the earlier version could no longer read it
   if (isMigrated && releases.hasEarlier(type)) return false
   if (isWrite(subject, returned)) return true
-  return !capacity.isScarce &&
-    (isMigrated ||
-      (!releases.hasOther(type) && type.findings("state", "", format).some(({ change }) => change === "filled")))
+  if (capacity.isScarce || isMigrated) return !capacity.isScarce
+  // a default beside an unknown field may stand for that field under a new name
+  const findings = type.findings("state", "", format)
+  return !releases.hasOther(type) && findings.some(({ change }) => change === "filled") && !findings.some(isUndeclared)
 }

@@ -1,7 +1,9 @@
 /** Compares two releases of a type by their descriptions. It uses the translations that the hosts use. */
+import { describeSide } from "../../../codec/description/description.js"
+import { type Edition, editionDifferences } from "../../../codec/description/editions.js"
 import { bare } from "../../../codec/description/typeNames.js"
 import { differenceOf, isUnsafe } from "../../../codec/translation/differences.js"
-import { adviceOn, isUndeclared } from "../../../codec/translation/edits.js"
+import { adviceOn, isUndeclared, namesIn } from "../../../codec/translation/edits.js"
 import type { Finding } from "../../../codec/translation/relation.js"
 import type { Manifest } from "../rows/records.js"
 import {
@@ -11,6 +13,7 @@ import {
   findingsBetween,
   hasRemoved,
   type Kind,
+  kindOf,
   prefixOf,
   readerIn,
   sideOf
@@ -41,8 +44,6 @@ export interface Difference {
 
 type Note = (verdict: Level, path: string, message: string) => void
 
-const kindOf = (part: string): Kind => part.split(" ", 1)[0] as Kind // a part begins with its kind
-
 /** What to do about a Schema that cannot read the earlier values. */
 const remedies: Readonly<Record<Kind, string>> = {
   state: "A `migration` with a higher `version` can convert them.",
@@ -65,10 +66,25 @@ const comparePart = (before: Manifest, after: Manifest, part: string, note: Note
   const [kind, prefix] = [kindOf(part), prefixOf(part)]
   const add = (verdict: Level, { fields = [] }: Finding, message: string) =>
     note(verdict, (prefix + fields.join(".")).replace(/\.$/, ""), `${part}: ${message}`)
-  const forward = findingsBetween(before, after, part)
+  // a Schema without values has stored none
+  const forward = findingsBetween(before, after, part).filter((one) => one.before !== "never")
+  const { removed = [] } = editsOf(before, part)
   for (const one of forward) {
     const text = adviceOn(one, forward, prefix)
-    if (isUnsafe(one)) add("NeedsMigration", one, `${text} ${remedies[kind]}`)
+    if (kind === "message" && after.version > before.version && (isUnsafe(one) || isUndeclared(one))) {
+      add(
+        "NeedsMigration",
+        one,
+        `${one.path} has changed, and the migration has no \`message\` function. Convert it there.`
+      )
+    } else if (one.before === "nothing" && removed.includes(one.fields!.join("."))) {
+      add(
+        "NeedsMigration",
+        one,
+        `${one.path} was declared as removed, and what has not been written since still has its former value. ` +
+          "Take another name, or run DurableActors.migrate and deploy a release without that line first."
+      )
+    } else if (isUnsafe(one)) add("NeedsMigration", one, `${text} ${remedies[kind]}`)
     else if (isUndeclared(one) && (kind === "state" || kind === "message")) add("NeedsMigration", one, text)
     else if (one.change === "skipped" && kind === "state") {
       add("OneWay", one, `${one.path} is declared as removed: each write deletes its value.`)
@@ -88,7 +104,7 @@ const comparePart = (before: Manifest, after: Manifest, part: string, note: Note
       add(
         "Safe",
         one,
-        `After a rollback, a step that changes or removes an element keeps ${subject} only in DurableActors.keptStates.`
+        `After a rollback, a step that rebuilds or removes an element keeps ${subject} only in DurableActors.keptStates.`
       )
     }
   }
@@ -100,12 +116,18 @@ const comparePart = (before: Manifest, after: Manifest, part: string, note: Note
   }
   for (const [former, present] of Object.entries(known)) {
     if (Object.hasOwn(editsOf(after, part).renamed ?? {}, former)) continue
-    note("Safe", prefix + former, `${part}: ${present} is no longer declared as renamed. ${afterMigrate}`)
+    const isKept = kind !== "state" && kind !== "message"
+    const advice = isKept ? "Stored events and answers keep their names, so keep the line." : afterMigrate
+    note(
+      isKept ? "NeedsMigration" : "Safe",
+      prefix + former,
+      `${part}: ${former} is no longer declared as renamed to ${present}. ${advice}`
+    )
   }
 }
 
 const afterMigrate =
-  "Run DurableActors.migrate under the earlier release first: a host does not start while a stored state needs it."
+  "Run DurableActors.migrate under the earlier release first: a host does not start while a stored value needs it."
 
 const partsOf = ({ parts }: Manifest): ReadonlyArray<string> =>
   parts.map(([name]) => name).filter((name) => name !== editsPart)
@@ -173,3 +195,24 @@ export const differencesOf = (
   }
   return [...found.values()]
 }
+
+/** Returns what may behave differently because the releases run on different editions of Effect. */
+export const editionWarnings = (
+  before: readonly [Manifest, Edition],
+  after: readonly [Manifest, Edition]
+): ReadonlyArray<Difference> =>
+  partsOf(before[0]).flatMap((part) => {
+    const [from, to] = [before, after].map(([manifest, effect]) => {
+      const side = sideOf(manifest, part)
+      return side && { description: describeSide(side), effect }
+    })
+    const { type } = after[0]
+    return from === undefined || to === undefined ? [] : editionDifferences(from, to).map(({ message, path }) => (
+      {
+        type,
+        path: prefixOf(part) + namesIn(path).join("."),
+        verdict: "OneWay",
+        message: `${type}: ${part}: ${message}`
+      } as const
+    ))
+  })

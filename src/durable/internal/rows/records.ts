@@ -313,8 +313,13 @@ export const rank = layoutOf(Num)
 /** A row of `schemas`, under `release/name`: for each type its format, and then those from which it migrates. */
 export const releaseRow = layoutOf(List(Schema.Tuple(Text, List(Text))), 2)
 
-/** A row of `schemas`, under `served/type/name`: such formats that a host has run. The last to start has the highest number. */
-export const servedRow = layoutOf(Struct({ number: Num, formats: List(Text) }), 2)
+/**
+ * A row of `schemas`, under `served/type/name`: such formats that a host has run. The last to start has the highest number.
+ * `isAlone` says that no host of another release ran then. `migration` is a hash of the code that converts its states.
+ */
+const Served = Struct({ number: Num, formats: List(Text), isAlone: Flag, migration: Text })
+export type Served = typeof Served.Type
+export const servedRow = layoutOf(Served, 2)
 
 /** A row `~discard/session/number` of `counters`. */
 export const markRow = layoutOf(Struct({}), 2)

@@ -2,6 +2,7 @@
 import * as Duration from "effect/Duration"
 import * as Schedule from "effect/Schedule"
 import * as Schema from "effect/Schema"
+import { Buffer } from "node:buffer"
 import { encode } from "../../../actor/internal/remote/messageCodec.js"
 import type { AnyClass, Supervision, Tagged } from "../../../actor/internal/types.js"
 import { restart } from "../../../actor/Supervision.js"
@@ -36,6 +37,8 @@ import {
 export interface Format {
   readonly manifest: Manifest
   readonly isEarlier: boolean
+  /** Whether hosts have gone back from it to one that is earlier still. */
+  readonly isTakenBack?: boolean
 }
 
 /** How the values of one Schema of another release are read. */
@@ -238,10 +241,10 @@ export class ActorType {
   }
 
   /** Decodes a value. `format` is needed unless this type wrote it. Throws if the value would change its meaning. */
-  read(kind: Kind, value: Value, format: Format | undefined, id = ""): unknown {
+  read(kind: Kind, value: Value, format: Format | undefined, id = "", onExcess?: Warn): unknown {
     const { bytes, tag } = value
     const age = format === undefined ? "same" : ageOf(kind, format.manifest, this.manifest)
-    if (age === "earlier") return this.migrate(kind, value, format!, id)
+    if (age === "earlier") return this.migrate(kind, value, format!, id, onExcess)
     if (age === "later") {
       throw new TypeError(
         `version ${format!.manifest.version} of ${this.name} wrote it, and this node has an earlier one`
@@ -253,14 +256,14 @@ export class ActorType {
     return Class === undefined ? decoded : new Class(decoded)
   }
 
-  private migrate(kind: Kind, value: Value, format: Format, id: string): unknown {
+  private migrate(kind: Kind, value: Value, format: Format, id: string, onExcess?: Warn): unknown {
     const { earlier } = this
     const { migration } = this.declared
     if (earlier === undefined || migration === undefined) {
       throw new TypeError(`version ${format.manifest.version} of ${this.name} wrote it, and has no migration`)
     }
-    const old = earlier.read(kind, value, format, id)
-    if (kind === "state") return this.check(kind, "", migration.state(old, id))[1]
+    const old = earlier.read(kind, value, format, id, onExcess)
+    if (kind === "state") return this.check(kind, "", migration.state(old, id), onExcess)[1]
     const message = old as Tagged // it was read as one
     if (migration.message !== undefined) {
       const converted = migration.message(message)
@@ -276,14 +279,35 @@ export class ActorType {
     return this.write("message", read._tag, read)
   }
 
+  /**
+   * Returns a message in the format of the earlier version, if the migration turns that into the same message again. Hosts of
+   * both versions then read it.
+   */
+  downgrade(message: Value): Value {
+    const { earlier, manifest } = this
+    if (earlier === undefined || manifest.messageVersion <= earlier.manifest.version) return message
+    try {
+      const { tag } = message
+      const { codec } = earlier.translation("message", tag, { manifest, isEarlier: false })
+      const old = earlier.write("message", tag, Codec.decodeSync(codec, message.bytes))
+      const again = this.convert(old, { manifest: earlier.manifest, isEarlier: true })
+      return again.tag === tag && Buffer.compare(again.bytes, message.bytes) === 0 ? old : message
+    } catch {
+      return message
+    }
+  }
+
   /** Returns this type, or the one among those from which it migrates, that decodes the values of a release. */
   readerOf(kind: Kind, written: Manifest): ActorType | undefined {
     const age = ageOf(kind, written, this.manifest)
     return age === "same" ? this : age === "earlier" ? this.earlier?.readerOf(kind, written) : undefined
   }
 
-  side(kind: Kind, tag: string): EditedSide {
-    return { ...sideOfCodec(this.codec(kind, tag)), edits: editsOf(this.manifest, partOf(kind, tag)) }
+  /** Returns a Schema as the reader of a format. A later release may have given the name of a removed field to a new one. */
+  side(kind: Kind, tag: string, written: Format): EditedSide {
+    const edits = editsOf(this.manifest, partOf(kind, tag))
+    const isLater = kind === "state" && !written.isEarlier
+    return { ...sideOfCodec(this.codec(kind, tag)), edits: isLater ? { renamed: edits.renamed } : edits }
   }
 
   /** Returns how a Schema of another release differs. */
@@ -292,10 +316,11 @@ export class ActorType {
   }
 
   /** A message loses only the fields that this release declares as removed. */
-  private translation(kind: Kind, tag: string, { manifest }: Format): Translation {
+  private translation(kind: Kind, tag: string, format: Format): Translation {
+    const { manifest } = format
     const part = partOf(kind, tag)
     return cached(cached(this.translations, manifest, () => new Map()), part, (): Translation => {
-      const [codec, own, written] = [this.codec(kind, tag), this.side(kind, tag), sideOf(manifest, part)]
+      const [codec, own, written] = [this.codec(kind, tag), this.side(kind, tag, format), sideOf(manifest, part)]
       if (written === undefined) throw new TypeError(`the writer of the value has no ${part}`)
       if (isSameSide(written, own)) return { findings: [], codec }
       const relation = relateSides(written, own, { lossless: kind === "message" })

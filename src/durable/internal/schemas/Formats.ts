@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import type { Write } from "../../../protocols/durable-actors/Rows.js"
-import { type Manifest, manifest, rank, type Value } from "../rows/records.js"
+import { type Manifest, manifest, rank, type Served, servedRow, type Value } from "../rows/records.js"
 import { endOf, part } from "../rows/rowKeys.js"
 import { allRows } from "../runtime/Reads.js"
 import { ActorStoreError, type ActorStoreService } from "../stores/types.js"
@@ -30,7 +30,10 @@ export class Formats {
   constructor(private readonly store: ActorStoreService) {}
 
   /** Returns the rows of `schemas` below a prefix, by the rest of their keys. */
-  rows<A>(prefix: string, decode: (value: Uint8Array) => A): Effect.Effect<ReadonlyMap<string, A>, ActorStoreError> {
+  private rows<A>(
+    prefix: string,
+    decode: (value: Uint8Array) => A
+  ): Effect.Effect<ReadonlyMap<string, A>, ActorStoreError> {
     return Effect.map(
       allRows(this.store, "schemas", 0, { after: `${prefix}/`, before: endOf(prefix) }),
       (rows) => new Map(rows.map(([key, value]) => [key.slice(prefix.length + 1), decode(value)]))
@@ -49,6 +52,14 @@ export class Formats {
   /** Returns the rank of each format that hosts have run. */
   ranks(type: string): Effect.Effect<ReadonlyMap<string, number>, ActorStoreError> {
     return this.rows(`rank/${part(type)}`, rank.decode)
+  }
+
+  /** Returns the releases of a type that hosts have run, in the order of their last starts. */
+  starts(type: string): Effect.Effect<ReadonlyArray<Served>, ActorStoreError> {
+    return Effect.map(
+      this.rows(`served/${part(type)}`, servedRow.decode),
+      (rows) => [...rows.values()].sort((a, b) => a.number - b.number)
+    )
   }
 
   manifestOf(format: string): Effect.Effect<Manifest, ActorStoreError> {
@@ -88,7 +99,11 @@ export class Formats {
       const isEarlier = found.version === type.manifest.version
         ? (ranks.get(value.format) ?? Infinity) < (ranks.get(type.format) ?? Infinity)
         : found.version < type.manifest.version
-      if (!this.has(type, value)) this.known.set(value.format, { manifest: found, isEarlier })
+      const starts = yield* this.starts(type.name)
+      const after = starts.slice(1 + starts.findLastIndex(({ formats }) => formats[0] === value.format))
+      const isTakenBack = after.length < starts.length &&
+        after.some(({ formats }) => ranks.get(formats[0]!)! < ranks.get(value.format)!)
+      if (!this.has(type, value)) this.known.set(value.format, { manifest: found, isEarlier, isTakenBack })
       return this.of(type, value)
     })
   }

@@ -17,6 +17,8 @@ export type Chain = ReadonlyArray<Manifest>
 
 export const partOf = (kind: Kind, tag: string): string => tag === "" ? kind : `${kind} ${tag}`
 
+export const kindOf = (part: string): Kind => part.split(" ", 1)[0] as Kind // a part begins with its kind
+
 /** The part of a manifest that has the `Edits` of the other parts, as JSON. */
 export const editsPart = "edits"
 
@@ -36,7 +38,7 @@ export const hasRemoved = (manifest: Manifest, tag: string): boolean =>
 
 /** Returns what precedes the paths of a part in `removed` and `renamed`. */
 export const prefixOf = (part: string): string => {
-  const [kind, tag] = [part.split(" ", 1)[0], part.slice(part.indexOf(" ") + 1)]
+  const [kind, tag] = [kindOf(part), part.slice(part.indexOf(" ") + 1)]
   return kind === "state" ? "" : kind === "event" ? "events." : kind === "message" ? `${tag}.` : `${tag}.${kind}.`
 }
 

@@ -87,7 +87,7 @@ export class Draft {
   }
 
   private messageOf(type: ActorType, message: Tagged): records.Value {
-    const value = type.write("message", message._tag, message)
+    const value = this.subject.epoch.env.releases.forAll(type, type.write("message", message._tag, message))
     const most = Math.floor(this.subject.epoch.env.settings.maxStepBytes / 2)
     if (value.bytes.length <= most) return value
     throw new RangeError(

@@ -11,6 +11,7 @@ import { Answered, isLater } from "../../../actor/internal/Envelope.js"
 import type { Tagged } from "../../../actor/internal/types.js"
 import type { Warn } from "../../../codec/conformance/Walk.js"
 import { type Blocker, CurrentOrigin, type Identity, Origin } from "../calls/Origin.js"
+import type { Carried } from "../deploys/Carriers.js"
 import { mustStore } from "../deploys/unchangedStates.js"
 import { invariant, textOf } from "../errors.js"
 import { deliveryOf, identityOf, isAsk, type MailboxItem, traceOf } from "../hosting/MailboxItem.js"
@@ -60,6 +61,13 @@ export interface Running {
   readonly effect: Effect.Effect<unknown, unknown>
 }
 
+/** A state to store, without and with the fields of other releases. */
+interface Storing {
+  readonly own: records.Value
+  readonly value: records.Value
+  readonly carried: Carried | undefined
+}
+
 /** Maximum size of the steps of one actor that are not durable yet. A partition may have 8 times as much. */
 const maxUnconfirmedBytes = 2 ** 20
 
@@ -87,6 +95,8 @@ export class Steps implements Subject {
   private state: unknown = undefined
   /** The encoded state. It is the initial one while the row has none. */
   private bytes: Uint8Array | undefined = undefined
+  private carried: Carried | undefined = undefined
+  private memoryBytes = 0
   private handlers: Handlers | undefined = undefined
 
   constructor(private readonly actor: Actor, private readonly code: Code, private readonly services: StepServices) {
@@ -113,7 +123,11 @@ export class Steps implements Subject {
     const format = state && epoch.env.formats.of(type, state)
     if (state === undefined) this.reset(type.declared.initial(id))
     else if (format === undefined) this.setState(state.bytes, type.read("state", state, undefined))
-    else this.reset(type.read("state", state, format, id))
+    else {
+      const [value, checked] = type.check("state", "", type.read("state", state, format, id, this.onExcess))
+      this.carried = epoch.env.carriers.load(state, value.bytes)
+      this.setState(value.bytes, checked)
+    }
   }
 
   /** Returns a stored message in this release's format, unless a host could then no longer read it. */
@@ -136,7 +150,9 @@ export class Steps implements Subject {
   }
 
   private setState(bytes: Uint8Array, state: unknown): void {
-    this.services.onResize(bytes.length - (this.bytes?.length ?? 0))
+    const memoryBytes = bytes.length + (this.carried?.mark(state) ?? 0)
+    this.services.onResize(memoryBytes - this.memoryBytes)
+    this.memoryBytes = memoryBytes
     this.bytes = bytes
     this.state = state
   }
@@ -154,7 +170,7 @@ export class Steps implements Subject {
     const { epoch: { env: { carriers } }, row: { state }, type } = this
     const isConverted = item._tag === "Task" && item.convertsState === true && state !== undefined &&
       !carriers.isCurrent(type, state)
-    const next = isConverted ? { format: type.format, tag: "", bytes: this.bytes! } : undefined
+    const next = isConverted ? this.storing(undefined, this.carried) : undefined
     return this.submit(() => this.open(item), next, done())
   }
 
@@ -268,25 +284,37 @@ export class Steps implements Subject {
     const next = bytes !== undefined && Buffer.compare(bytes, this.bytes!) === 0
       ? undefined
       : type.check("state", "", state, this.onExcess)
+    const carried = next === undefined || isDeleted ? this.carried : this.carried?.into(state, next[0])
     const isChanged = next !== undefined && Buffer.compare(next[0].bytes, this.bytes!) !== 0
-    const stored = isChanged
-      ? next[0]
-      : this.row.state?.format !== type.format && mustStore(this, this.row.state, { item, state, isPresent })
-      ? { format: type.format, tag: "", bytes: this.bytes! }
-      : undefined
-    return { outcome, stored, next }
+    const { state: present } = this.row
+    if (!isChanged && present?.format === type.format) return { outcome, stored: undefined, next }
+    const isDue = isChanged || mustStore(this, present, { item, state, isPresent, bytes: this.bytes! })
+    if (!isDue && (next === undefined || carried === undefined)) return { outcome, stored: undefined, next }
+    const stored = this.storing(next?.[0], carried)
+    // equal elements may have changed their places, and their carried fields with them
+    const isMoved = () =>
+      this.epoch.env.carriers.isCurrent(type, present!) &&
+      (present!.format !== stored.value.format || Buffer.compare(present!.bytes, stored.value.bytes) !== 0)
+    return { outcome, stored: isDue || isMoved() ? stored : undefined, next }
+  }
+
+  private storing(next: records.Value | undefined, carried: Carried | undefined): Storing {
+    const own = next ?? { format: this.type.format, tag: "", bytes: this.bytes! }
+    return { own, value: carried?.addTo(own) ?? own, carried }
   }
 
   /** Submits a step, unless it exceeds a limit. Without a `next` state the stored one stays. */
-  private submit(open: () => Draft, next: records.Value | undefined, outcome: Uint8Array): Result {
+  private submit(open: () => Draft, next: Storing | undefined, outcome: Uint8Array): Result {
     const { epoch, key, services: { jobs, spentKeys } } = this
-    const { capacity, carriers, counters, settings: { maxStepBytes }, tasks, time } = epoch.env
+    const { capacity, counters, settings: { maxStepBytes }, tasks, time } = epoch.env
     let draft: Draft
     try {
       draft = open()
-      const carried = next === undefined || draft.isDeleted ? undefined : carriers.carry(this.row.state, next)
-      if (carried !== undefined && carried.lost.length > 0) draft.keep(carried.lost)
-      draft.complete(draft.isDeleted ? undefined : carried?.value ?? this.row.state)
+      const lost = draft.isDeleted ? [] : next?.carried?.lost ?? []
+      if (lost.length > 0) draft.keep(lost)
+      // the format of 0.3.0 cannot say that a state was kept, so the next one carries nothing that it could lose
+      const state = lost.length > 0 && !epoch.isUpgraded ? next!.own : next?.value
+      draft.complete(draft.isDeleted ? undefined : state ?? this.row.state)
     } catch (error) {
       return crashed(error)
     }
@@ -326,6 +354,7 @@ export class Steps implements Subject {
     }
     counters.steps++
     this.row = draft.row
+    if (next !== undefined || draft.isDeleted) this.carried = this.row.state && next?.carried?.storedAs(this.row.state)
     this.rowBytes = draft.rowBytes ?? this.rowBytes
     this.renewed = draft.renewed ?? this.renewed
     const onCommitted = after.length === 0 ? undefined : () => after.forEach((f) => f())
@@ -384,7 +413,7 @@ export class Steps implements Subject {
   private undo(): void {
     const { bytes, type } = this
     this.close()
-    this.state = type.read("state", { format: type.format, tag: "", bytes: bytes! }, undefined)
+    this.setState(bytes!, type.read("state", { format: type.format, tag: "", bytes: bytes! }, undefined))
   }
 
   /** Makes a message a dead letter, in a step that leaves the state as it is. A repeated reminder has one, with a count. */
@@ -414,6 +443,6 @@ export class Steps implements Subject {
   stop(): void {
     if (this.draft?.origin !== undefined) this.draft.origin.isCutOff = true
     this.close()
-    this.services.onResize(-(this.bytes?.length ?? 0))
+    this.services.onResize(-this.memoryBytes)
   }
 }

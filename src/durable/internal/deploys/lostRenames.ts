@@ -1,0 +1,89 @@
+/** Finds the lines of `renamed` that a release has dropped too early. A field would get its default, and hide its value. */
+import * as Stream from "effect/Stream"
+import { isUndeclared, namesIn } from "../../../codec/translation/edits.js"
+import { readable, rowsOf, statesOf, storedMessages } from "../rows/listings.js"
+import * as records from "../rows/records.js"
+import { part as escaped } from "../rows/rowKeys.js"
+import { nameOf } from "../runtime/Waits.js"
+import {
+  type Chain,
+  editsOf,
+  editsPart,
+  findingsBetween,
+  type Kind,
+  kindOf,
+  prefixOf,
+  readerIn,
+  sideOf
+} from "../schemas/manifests.js"
+import type { ActorStoreError, ActorStoreService } from "../stores/types.js"
+
+const lastOf = (path: string): string => namesIn(path).at(-1)!
+
+/** Returns the line that a chain lacks for one Schema of a format. `history` has the releases that have run. */
+const lineFor = (chain: Chain, history: ReadonlyArray<records.Manifest>, written: records.Manifest, part: string) => {
+  const reader = readerIn(chain, kindOf(part), written)
+  const findings = reader === undefined ? [] : findingsBetween(written, reader, part)
+  const renames = [...history, ...chain].flatMap((one) => Object.entries(editsOf(one, part).renamed ?? {}))
+  for (const { fields = [] } of findings.filter(isUndeclared)) {
+    const names = new Set(fields.slice(-1))
+    for (const name of names) {
+      for (const [former, present] of renames) if (lastOf(former) === name) names.add(lastOf(present))
+    }
+    const present = findings.find((one) =>
+      one.before === "nothing" && one.fields!.slice(0, -1).join() === fields.slice(0, -1).join() &&
+      names.has(one.fields!.at(-1)!)
+    )
+    if (present === undefined) continue
+    return `\`renamed: { ${JSON.stringify(prefixOf(part) + fields.join("."))}: ${
+      JSON.stringify(present.fields!.at(-1))
+    } }\``
+  }
+  return undefined
+}
+
+/**
+ * Returns the lines that a chain lacks, by the parts of a format. A value matters only if one of the `others` has its field: a
+ * release that lacks it too has looked for such values already.
+ */
+export const lostRenames = (
+  chain: Chain,
+  others: ReadonlyArray<Chain>,
+  history: ReadonlyArray<records.Manifest>,
+  written: records.Manifest
+): ReadonlyMap<string, string> =>
+  new Map(written.parts.flatMap(([part]) => {
+    const line = part === editsPart ? undefined : lineFor(chain, history, written, part)
+    const isKnown = (other: Chain) =>
+      other[0] !== undefined && sideOf(other[0], part) !== undefined &&
+      lineFor(other, history, written, part) === undefined
+    return line !== undefined && others.some(isKnown) ? [[part, line] as const] : []
+  }))
+
+/** Lists the stored values of one kind, and says what each is. The keys of all types share a table. */
+export const valuesOf = (
+  store: ActorStoreService,
+  type: string,
+  kind: Kind
+): Stream.Stream<readonly [records.Value, string], ActorStoreError> => {
+  if (kind === "state") return Stream.map(statesOf(store, type), ({ id, state }) => [state, nameOf(type, id)])
+  if (kind === "message") {
+    return Stream.map(
+      storedMessages(store),
+      ({ id, kind, message }) => [message, `The ${kind} ${message.tag} for ${nameOf(type, id)}`]
+    )
+  }
+  return Stream.mapConcat(
+    kind === "event" ? rowsOf(store, "events", escaped(type)) : rowsOf(store, "keys"),
+    ([, , row]) =>
+      readable(() => {
+        if (kind === "event") return [records.eventRow.decode(row), "A kept event"] as const
+        const outcome = records.outcome.decode(
+          (row[0] === 2 ? records.keyRow : records.namedKeyRow).decode(row).outcome
+        )
+        return "value" in outcome && outcome._tag.toLowerCase() === kind
+          ? [outcome.value, "The answer of a key"] as const
+          : undefined
+      })
+  )
+}
