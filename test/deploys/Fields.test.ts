@@ -235,7 +235,7 @@ for (
     ["swaps two equal structs", ({ hold, open }) => ({ hold: open, open: hold }), false],
     ["moves a struct into a list", ({ open, queue }) => ({ open: { cents: 3 }, queue: [...queue, open] }), false],
     ["replaces an optional struct", () => ({ hold: { cents: 7 } }), true],
-    ["changes a list in place", ({ queue }) => (queue.reverse().push({ cents: 1 }), {}), false]
+    ["changes a list in place", ({ queue }) => (queue.push(queue.shift(), { cents: 1 }), {}), false]
   ]
 ) {
   story(`a step that ${name} has the result of the release that knows all fields`, function*(stage) {

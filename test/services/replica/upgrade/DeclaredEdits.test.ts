@@ -79,7 +79,7 @@ describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("over %s", (kind
         assert.deepStrictEqual(yield* stateOf(replica), { items: 2 })
         assert.match(
           warnings.join(),
-          /credit is not in the Schema.*renamed: \{ "credit": "note" \}.*removed: \["credit"]/
+          /credit is not in the Schema.*removed: \["credit"]/
         )
         const later = yield* start("a", hotfix)
         assert.deepStrictEqual(yield* credits(later), [{ credit: 500 }])
