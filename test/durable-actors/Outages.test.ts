@@ -7,11 +7,12 @@ import { call, message, metric, notes, outcomeOf, puppet, range, story, together
 const withOutage = (name, body, options = {}) => {
   const outage = {}
   const failure = Effect.delay(Effect.fail(new ActorStore.ActorStoreError({ detail: "it is down" })), 5)
-  const guarded = (f) => (...args) => Effect.suspend(() => outage.isDown ? failure : f(...args))
+  const guarded = (f, name?) => (...args) =>
+    Effect.suspend(() => outage.isDown === true || outage.isDown === name ? failure : f(...args))
   const wrap = (store) => ({
     ...store,
-    coordinate: guarded(store.coordinate),
-    commit: guarded(store.commit),
+    coordinate: guarded(store.coordinate, "coordinate"),
+    commit: guarded(store.commit, "commit"),
     scan: guarded(store.scan),
     get: (keys) => Effect.suspend(() => (outage.gets++, guarded(store.get)(keys)))
   })
@@ -28,6 +29,16 @@ withOutage("a key does not age while the store is down", function*({ host }, out
   outage.isDown = false
   expect(yield* Effect.delay(pay, 2_000)).toBe("paid")
   expect(yield* a.run(notes(Shop, "x"))).toEqual(["paid"])
+})
+
+withOutage("a key that is made after failed commits is no older at the next owner", function*({ host }, outage) {
+  const Shop = puppet("Shop")
+  const a = yield* host("a", [Shop], { keyLifetime: 20_000, lostAfter: 10_000 })
+  const pay = (key) => a.run(call(Shop, "x", `note ${key}`, { key }))
+  const fail = (name, millis) => Effect.suspend(() => (outage.isDown = name, Effect.sleep(millis)))
+  yield* Effect.all([pay("earlier"), fail("coordinate", 12_000), Effect.fork(Effect.delay(pay("stuck"), 1))])
+  yield* Effect.all([fail("commit", 3_000), fail(false, 1_000), pay("k"), a.restart(), Effect.sleep(18_000), pay("k")])
+  expect(yield* a.run(notes(Shop, "x"))).toEqual(["earlier", "stuck", "k"])
 })
 
 for (const [kind, options] of Object.entries({ keys: (n) => ({ key: `${n}` }), actors: () => ({}) })) {

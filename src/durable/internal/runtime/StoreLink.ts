@@ -66,7 +66,7 @@ export class StoreLink {
   private runningCommits = 0
   private runningRounds = 0
   private roundBeganAt = -Infinity
-  private lastRound = { at: 0, served: 0 }
+  private lastRound = { at: 0, served: 0, isStuck: false }
   private readonly runningBatches = new Set<Batch<V>>()
   private readonly runningLoads = new Set<number>()
   /** The number of failed attempts of each batch. They may have written it. */
@@ -79,9 +79,13 @@ export class StoreLink {
     this.maxCommitBytes = env.store.maxCommitBytes
   }
 
-  /** A clock that runs like the monotonic one, and stands still while the store has been silent for `lostAfter`, or fails commits. */
+  /**
+   * A clock that runs like the monotonic one, and stands still while the store has been silent for `lostAfter`, or fails
+   * commits. It never goes back, because the next owner continues from an age that was stored.
+   */
   get served(): number {
     const { env: { settings, store, tasks }, lastRound } = this
+    if (lastRound.isStuck) return lastRound.served
     return lastRound.served +
       Math.min(tasks.now() - lastRound.at, store.isExclusive === true ? Infinity : settings.lostAfter)
   }
@@ -135,9 +139,7 @@ export class StoreLink {
       const isStuck = client.state().owned.some((one) =>
         one?.inFlight !== undefined && this.failures.has(one.inFlight.batch)
       )
-      if (exit._tag === "Success") {
-        this.lastRound = { served: isStuck ? this.lastRound.served : this.served, at: tasks.now() }
-      }
+      if (exit._tag === "Success") this.lastRound = { served: this.served, at: tasks.now(), isStuck }
       if (exit._tag === "Failure") {
         this.roundBeganAt = -Infinity
         reads.report(exit.cause)
