@@ -9,6 +9,7 @@ import { mark } from "synod/codec/values/origins"
 import { jsonOf } from "synod/codec/values/tree"
 import { expect, test } from "vitest"
 import { scaled } from "../scale.js"
+import { chunkOf, hashMapOf, optionOf } from "./containers.js"
 
 /** Draws two Schemas, of which the full one has further fields, and a function that draws a value of the full one. */
 const generator = (choice) => {
@@ -48,9 +49,9 @@ const generator = (choice) => {
     (d) => struct(d),
     (d) => struct(d),
     (d) => around(any(d), Schema.Array, several),
-    (d) => around(any(d), Schema.ChunkFromSelf, (v) => Chunk.fromIterable(several(v))),
+    (d) => around(any(d), chunkOf, (v) => Chunk.fromIterable(several(v))),
     (d) => around(struct(d), Schema.NullOr, (v) => below(3) === 0 ? null : v()),
-    (d) => around(any(d), Schema.OptionFromSelf, (v) => below(3) === 0 ? Option.none() : Option.some(v())),
+    (d) => around(any(d), optionOf, (v) => below(3) === 0 ? Option.none() : Option.some(v())),
     (d) => around(any(d), (of) => Schema.Tuple(of, Schema.Int, of), (v) => [v(), below(2), v()]),
     (d) =>
       around(
@@ -67,7 +68,7 @@ const generator = (choice) => {
     (d) =>
       around(
         any(d),
-        (value) => Schema.HashMapFromSelf({ key: Schema.Int, value }),
+        (value) => hashMapOf(Schema.Int, value),
         (v) => HashMap.fromIterable(several(() => [below(3), v()]))
       ),
     (d) => {

@@ -1,6 +1,7 @@
 import { Effect, HashMap, Option, Schema } from "effect"
 import { Actor, DurableActor, DurableActors } from "synod"
 import { expect, test } from "vitest"
+import { hashMapOf, optionOf } from "../codec/containers.js"
 import { ask, tell } from "../durable-actors/bank.js"
 import { story } from "../durable-actors/stage.js"
 import { all } from "../durable-actors/worker.js"
@@ -77,11 +78,11 @@ const containers = {
   record: [(of) => Schema.Record({ key: Text, value: of }), (v) => ({ k: v }), (c) => c.k],
   map: [(of) => Schema.ReadonlyMapFromSelf({ key: Int, value: of }), (v) => new Map([[7, v]]), (c) => c.get(7)],
   HashMap: [
-    (of) => Schema.HashMapFromSelf({ key: Text, value: of }),
+    (of) => hashMapOf(Text, of),
     (v) => HashMap.make(["k", v]),
     (c) => Option.getOrThrow(HashMap.get(c, "k"))
   ],
-  option: [Schema.OptionFromSelf, Option.some, Option.getOrThrow],
+  option: [optionOf, Option.some, Option.getOrThrow],
   "nullable struct": [Schema.NullOr, (v) => v, (c) => c],
   tuple: [(of) => Schema.Tuple(Int, of), (v) => [1, v], (c) => c[1]]
 }
@@ -297,7 +298,7 @@ story("a removal does not reach a field of a later release", function*(stage) {
 })
 
 story("a written `Option.none()` stays when `initial` changes", function*(stage) {
-  const release = (initial) => cart(Schema.OptionFromSelf(Int), initial)
+  const release = (initial) => cart(optionOf(Int), initial)
   yield* visit(stage, release(Option.none()), Option.none)
   expect(yield* visit(stage, release(Option.some(9)))).toMatchObject({ _tag: "None" })
 })
