@@ -168,7 +168,7 @@ export const waitingMessages: Stream.Stream<deploys.WaitingMessage, ActorStoreEr
 
 /**
  * Lists the states that were kept because a step could not carry all fields of another release. One stays until it is
- * discarded, or its actor is deleted.
+ * discarded, or a release that knows these fields deletes its actor.
  *
  * @since 0.4.0
  * @category deploys

@@ -4,7 +4,7 @@ import { expect } from "vitest"
 import { tell } from "../durable-actors/bank.js"
 import { deadLetters, outcomeOf, range, story, together } from "../durable-actors/stage.js"
 import { all } from "../durable-actors/worker.js"
-import { cart, change, ids, Int, under, visit } from "./cart.js"
+import { cart, change, ids, Int, under, visit, withDefault } from "./cart.js"
 
 class Credit extends Actor.Message("Credit") {}
 class Bonus extends Actor.Message("Bonus", { amount: Int }) {}
@@ -175,4 +175,40 @@ story("a message does not lose an optional field that has only one value", funct
   expect(yield* client.run(outcomeOf(tell(later, "ann", new Trial({ isDryRun: true }), { timeout: 1_000 })))).toBe(
     "Unsupported"
   )
+})
+
+const paying = (fields, options?) => {
+  class Pay extends Actor.Message("Pay", fields) {}
+  return [
+    cart({ n: Int }, { n: 0 }, {
+      messages: [Pay],
+      handlers: { Pay: (state, { fee = state.n }) => ({ n: fee }) },
+      ...options
+    }),
+    Pay
+  ]
+}
+
+story("a stored message keeps a field that has its default through a rollback", function*(stage) {
+  const [[plain], [five, Pay], [nine]] = [paying({}), paying({ fee: withDefault(5) }), paying({ fee: withDefault(9) })]
+  yield* visit(stage, five, (_, self) => self.remind("pay", { every: 5_000 }, new Pay({ fee: 5 })))
+  yield* under(stage, plain, Effect.delay(Stream.runDrain(DurableActors.migrate(plain)), 6_000))
+  expect(yield* under(stage, nine, Effect.delay(change(nine, "ann"), 6_000))).toEqual({ n: 5 })
+})
+
+story("a key recognises its message under the new name of a field", function*(stage) {
+  const [[before, Old], [after, Pay]] = [
+    paying({ amt: Int }),
+    paying({ amount: Int }, { renamed: { "Pay.amt": "amount" } })
+  ]
+  yield* under(stage, before, tell(before, "ann", new Old({ amt: 1 }), { key: "k" }))
+  const repeat = (amount) => outcomeOf(tell(after, "ann", new Pay({ amount }), { key: "k" }))
+  expect(yield* under(stage, after, Effect.forEach([1, 77], repeat))).toEqual([undefined, "KeyReused"])
+})
+
+story("a dead letter shows its fields to a release that cannot read it", function*(stage) {
+  const [[before, Pay], without] = [paying({ fee: Int }), cart({ n: Int }, { n: 0 }, { removed: ["Pay"] })]
+  yield* visit(stage, before, (_, self) => self.remind("pay", { after: 5_000 }, new Pay({ fee: 5 })))
+  const [{ json, message }] = yield* under(stage, without, Effect.delay(deadLetters, 6_000))
+  expect([JSON.parse(json).fee, message]).toEqual([5, undefined])
 })

@@ -62,7 +62,7 @@ story("a state that a step cannot carry is kept aside once for each rollback", f
   const twice = Effect.all([DurableActors.discard(first.key), DurableActors.discard(first.key)])
   expect(yield* under(stage, short, twice)).toEqual([true, false])
   expect((yield* kept(short)).map(({ json }) => json)).toEqual([expect.stringContaining("green")])
-  yield* visit(stage, short, (_, self) => self.delete())
+  yield* visit(stage, noted, (_, self) => self.delete())
   expect(yield* stage.keys("actors")).toEqual([])
 })
 
@@ -144,7 +144,7 @@ story("a migration keeps aside what another branch has stored", function*(stage)
   yield* visit(stage, credited, { items: 1, credit: 500 })
   expect(yield* visit(stage, second)).toEqual({ count: 1 })
   expect(yield* under(stage, second, all(DurableActors.keptStates(second))))
-    .toMatchObject([{ fields: ["credit"], json: `{"items":1,"credit":500}` }])
+    .toMatchObject([{ fields: ["credit"], state: undefined, json: `{"items":1,"credit":500}` }])
 })
 
 test.each([
@@ -310,4 +310,85 @@ story("a field that a migration returns outside of the Schema is named", functio
     cart({ n: Int }, { n: 0 }, { version: 2, migration: { from: plain, state: () => ({ n: 1, oops: 2 }) } })
   )
   expect(stage.logged(/"oops"/)).toHaveLength(1)
+})
+
+story(
+  "a class, whose constructor copies all objects, keeps its state aside when an element may be another one",
+  function*(stage) {
+    const release = (fields) => {
+      class State extends Schema.Class("State")({ queue: List(payment(fields)) }) {}
+      return [cart(State, new State({ queue: [] })), State]
+    }
+    const [[before, Short], [after, Full]] = [release({}), release({ to: optional(Text) })]
+    yield* visit(stage, after, () => new Full({ queue: [ann, bob] }))
+    yield* visit(stage, before, ({ queue }) => new Short({ queue: [...queue, fresh] }))
+    expect(yield* visit(stage, after)).toEqual({ queue: [ann, bob, fresh] })
+    expect(yield* stage.keys("actors")).toHaveLength(2)
+  }
+)
+
+story("only an object that carries a value has a symbol, and a spread of another object leaves it", function*(stage) {
+  let symbols
+  const [full, empty] = [{ n: 1, x: 1, draft: { n: 2, x: 2 }, other: { n: 3 } }, {
+    n: 0,
+    draft: { n: 0 },
+    other: { n: 0 }
+  }]
+  const of = (more) =>
+    cart({ n: Int, draft: Struct({ n: Int, ...more }), other: Struct({ n: Int, ...more }), ...more }, empty)
+  yield* visit(stage, of({ x: optional(Int) }), full)
+  yield* visit(
+    stage,
+    of({}),
+    (state) => (symbols = Object.getOwnPropertySymbols(state.other), { ...state, ...state.draft })
+  )
+  expect([symbols, yield* visit(stage, of({ x: optional(Int) }))]).toEqual([[], { ...full, n: 2 }])
+})
+
+story("the values of a HashMap with objects as keys keep their own fields", function*(stage) {
+  const release = (fields) =>
+    cart({ n: Int, map: hashMapOf(Struct({ id: Int }), payment(fields)) }, { n: 0, map: HashMap.empty() })
+  const [before, after] = [release({}), release({ to: optional(Text) })]
+  let found
+  yield* visit(stage, after, { map: HashMap.fromIterable(ids.map((to, id) => [{ id }, { cents: 1, to }])) })
+  yield* under(stage, before, Effect.forEach([1, 2, 3], (n) => change(before, "ann", { n })))
+  yield* visit(
+    stage,
+    after,
+    ({ map }) => void (found = [...map].sort(([x], [y]) => x.id - y.id).map(([, { to }]) => to))
+  )
+  expect(found).toEqual(ids)
+})
+
+story("a reused name stays safe when a third release has carried it", function*(stage) {
+  const without = cart({ items: Int }, { items: 0 }, { removed: ["credit"] })
+  for (
+    const [type, step] of [[plain, {}], [without, {}], [credited, { credit: 500 }], [plain, { items: 1 }], [without, {
+      items: 2
+    }]]
+  ) {
+    yield* visit(stage, type, step)
+  }
+  expect(yield* visit(stage, credited)).toEqual({ items: 2, credit: 500 })
+  expect(stage.logged(/Cart has credit again/)).toHaveLength(1)
+})
+
+story("a canary stores no row for an actor that it only reads", function*(stage) {
+  const old = yield* stage.host("a", [plain])
+  yield* stage.host("b", [inCents])
+  yield* Effect.sleep(2_000)
+  const seen = yield* old.run(Effect.forEach(ids, (id) => change(plain, id, {})))
+  expect(yield* stage.keys("actors")).toHaveLength(seen.filter((state) => "items" in state).length)
+})
+
+story("a deletion keeps what it has not seen after a rollback, and nothing after a plain removal", function*(stage) {
+  const remove = (_, self) => self.delete()
+  const kept = () => under(stage, credited, all(DurableActors.keptStates(credited)))
+  yield* under(stage, credited, Effect.forEach(["ann", "bob"], (id) => change(credited, id, { credit: 500 })))
+  yield* visit(stage, plain, remove, "ann")
+  expect(yield* stage.keys("actors")).toHaveLength(1)
+  const later = cart({ items: Int, credit: optional(Int), tip: optional(Int) }, { items: 0 })
+  yield* visit(stage, later, { tip: 7 }, "bob")
+  yield* visit(stage, credited, remove, "bob")
+  expect(yield* kept()).toMatchObject([{ id: "bob", fields: ["tip"], state: undefined }])
 })

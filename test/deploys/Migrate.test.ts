@@ -118,3 +118,12 @@ story("a handler that hangs is named, and holds back no other actor", function*(
   expect(yield* node.run(Effect.delay(DurableActors.migrationStatus(stuck), 20_000)))
     .toMatchObject({ converted: 700, finishedPartitions: 3, obstacles: [`the mailbox of Cart "3" is busy`] })
 })
+
+story("nothing is stored in the earlier version after the verdict", function*(stage) {
+  const old = yield* stage.host("a", [euros])
+  const node = yield* stage.host("b", [both])
+  yield* Effect.delay(old.kill, 2_000)
+  yield* node.run(Stream.runDrain(DurableActors.migrate(both)))
+  yield* node.run(change(both, "ann", (_, self) => self.remind("pay", { after: "1 day" }, new Pay({ amount: 0 }))))
+  expect((yield* node.run(all(DurableActors.reminders))).map(({ version }) => version)).toEqual([2])
+})

@@ -102,6 +102,8 @@ story("a forgotten rename can be declared later, also after writes and a rollbac
   yield* visit(stage, named("balance"), { n: 1 })
   yield* visit(stage, named("credit"), (state) => ({ ...state, credit: state.credit + 100 }))
   expect(yield* visit(stage, named("balance", { credit: "balance" }))).toEqual({ balance: 600, n: 1 })
+  yield* visit(stage, named("balance", { credit: "balance" }), { n: 2 })
+  expect(yield* stage.keys("actors")).toEqual([expect.stringContaining("kept"), "Cart/ann"])
 })
 
 story("two values under the two names of a field need a migration", function*(stage) {
@@ -196,4 +198,39 @@ story("another migration to a version that was taken back is refused, or named",
   expect(yield* refusalOf(stage, mills)).toMatch(/Cart "id1" was converted.*version 3/)
   yield* under(stage, second({ cents: Int }, ({ euros }) => ({ cents: 10 * euros })), Effect.void)
   expect(stage.logged(/^durable actors: Cart "id1" was converted/)).toHaveLength(1)
+})
+
+story("a canary that only stops has been taken back", function*(stage) {
+  const old = yield* stage.host("a", [first])
+  yield* old.run(Effect.forEach(ids, (id) => change(first, id, { euros: 6 })))
+  const canary = yield* stage.host("b", [second({ cents: Int }, ({ euros }) => ({ cents: 100 * euros }))])
+  yield* Effect.delay(old.run(Effect.forEach(ids, (id) => change(first, id, { cents: 601 }))), 2_000)
+  yield* canary.stop
+  yield* Effect.sleep(2_000)
+  expect(yield* refusalOf(stage, second({ mills: withDefault(0) }, () => ({ mills: 0 })))).toMatch(/taken back/)
+})
+
+story("going back over a rename whose line has gone is refused", function*(stage) {
+  yield* under(stage, named("credit"), Effect.void)
+  yield* under(stage, named("balance", { credit: "balance" }), Effect.void)
+  yield* visit(stage, named("balance"), { balance: 500 })
+  expect(yield* refusalOf(stage, named("credit"))).toMatch(/`renamed: \{ "balance": "credit" \}`/)
+})
+
+story("a new required field of a message is refused while such a message is stored", function*(stage) {
+  const release = (fields) => {
+    class Pay extends Actor.Message("Pay", fields) {}
+    return [cart({ n: Int }, { n: 0 }, { messages: [Pay] }), Pay]
+  }
+  const [before, Pay] = release({})
+  yield* visit(stage, before, (_, self) => self.remind("pay", { after: "1 day" }, new Pay()))
+  expect(yield* refusalOf(stage, release({ fee: Int })[0])).toMatch(
+    /reminder Pay for Cart "ann".*fee is new and required/
+  )
+})
+
+story("stored actors of a type that the layer lacks are named", function*(stage) {
+  yield* visit(stage, first, { euros: 500 })
+  yield* under(stage, cart({ euros: Int }, { euros: 0 }, { name: "Basket" }), Effect.void)
+  expect(stage.logged(/has actors of "Cart"/)).toHaveLength(1)
 })

@@ -32,6 +32,9 @@ export const refusalOf = (refusal: Refusal): string => {
 export const isUnsafe = ({ change }: Finding): boolean =>
   change === "refused" || change === "removed" || change === "narrowed"
 
+/** Whether two written fields are one in the reader. */
+export const isMerge = ({ after }: Finding): boolean => after === "one field"
+
 /** Describes a finding in one sentence. */
 export const differenceOf = ({ after, before, change, path }: Finding): Difference => ({
   path,
@@ -53,13 +56,13 @@ const sentences: Record<Finding["change"], (path: string, before: string, after:
     before === "optional"
       ? `${path} was optional and is required: old values without it are refused. Give it a default.`
       : after === "one field"
-      ? `${path} may have ${before}: old values that have two different ones are refused. Merge them in a migration from a Schema that has both fields.`
+      ? `${path} may have ${before}: old values that have both are refused. Merge them in a migration from a Schema that has both fields.`
       : `${path} could be ${before}, which ${after} does not accept: old values that have it are refused.`,
   refused: (path, before, after) =>
     before === "no fixed default"
       ? `${path} is new, and its default is another one each time: old values would be read as different ones. Give it a fixed default.`
       : before === "a renamed field"
-      ? `${path} is the field that was called ${after}, and the Schema now has both. Give the new field another name.`
+      ? `${path} is the field that was called ${after}, and the Schema now has both. Give the new field another name. The former one is free when all values have been rewritten by a release without the rename.`
       : before === "one field"
       ? `${path} cannot be matched: its name and its encoded name now belong to different fields.`
       : before === "nothing"

@@ -143,8 +143,8 @@ const reusedName = (from: Struct<Described>, to: Struct<Described>): readonly [s
 }
 
 /**
- * A release that has forgotten a rename leaves both names in a value. The one that is not blank wins, and two different
- * values are refused.
+ * A release that has forgotten a rename leaves both names in a value. The one that is not blank wins, and two values are
+ * refused.
  */
 const mergeOf = (
   out: Relation,
@@ -161,7 +161,7 @@ const mergeOf = (
   out.note("removed", both, "one field", name)
   return (first: Uint8Array | undefined, second: Uint8Array): Uint8Array => {
     if (first === undefined || isBlank(first)) return second
-    if (isBlank(second) || areSame(first, second)) return first
+    if (isBlank(second)) return first
     throw new Refusal(both, "one field", name)
   }
 }

@@ -6,12 +6,12 @@
  * |---|---|
  * | the root, or the value of a key | always |
  * | a field | if it is equal. With doubt, if it is a class, or is always there and has kept a value |
- * | an element of a list | if all objects have lost their origins, and only one was equal to it |
+ * | an element of a list | with doubt, if all objects have lost their origins, and the list has only grown, or one element was equal to it |
  */
 import { bytesOf } from "../bytes.js"
 import type { Described, Field } from "../description/shape.js"
 import type { Origins } from "./origins.js"
-import { pairsOf, textOf, type Tree, write } from "./tree.js"
+import { isBlank, pairsOf, textOf, type Tree, write } from "./tree.js"
 
 /** A `choice` is a field that may be absent, or hold something else. */
 type Place = "key" | "field" | "choice"
@@ -23,9 +23,6 @@ const carriedIn = ({ shape }: Tree): ReadonlyArray<Field<Described>> =>
 
 const ownCount = (tree: Tree): number =>
   tree.shape.kind === "struct" ? tree.shape.fields.length - carriedIn(tree).length : 0
-
-const isBlank = ({ parts, shape }: Tree): boolean =>
-  shape.kind === "union" ? isBlank(parts[0]!) : shape.kind === "constant" && shape.type === "undefined"
 
 /** Calls a function for each carried field that has a value. */
 export const eachCarried = (tree: Tree | undefined, visit: (name: string, value: Tree) => void): void => {
@@ -55,7 +52,8 @@ export class Transfer {
   readonly placed = new Set<Tree>()
   private readonly taken: ReadonlySet<Tree>
 
-  constructor(private readonly origins: Origins) {
+  /** `isSameValue` says that both trees have one value. */
+  constructor(private readonly origins: Origins, private readonly isSameValue: boolean) {
     this.taken = new Set(origins.of.values())
   }
 
@@ -132,11 +130,17 @@ export class Transfer {
   private list(tree: Tree, earlier: Tree | undefined, isCertain: boolean): void {
     const { of, visited } = this.origins
     const isCopy = earlier !== undefined && (of.size === 0 || !visited.has(tree))
-    const isEqual = isCopy && ownText(tree) === ownText(earlier)
-    const [before, after] = [earlier, tree].map((one) => byKey(isCopy && !isEqual ? one!.parts : [], ownText))
+    const isGrown = isCopy && earlier.parts.every((part, i) => ownText(part) === ownText(tree.parts[i]))
+    const [before, after] = [earlier, tree].map((one) => byKey(isCopy && !isGrown ? one!.parts : [], ownText))
     tree.parts.forEach((part, i) => {
       const key = before!.size === 0 ? "" : ownText(part)
-      this.fill(part, isEqual ? earlier.parts[i] : after!.get(key) && before!.get(key), "choice", isCertain)
+      // an equal element may have taken the place of another
+      this.fill(
+        part,
+        isGrown ? earlier.parts[i] : after!.get(key) && before!.get(key),
+        "choice",
+        isCertain && this.isSameValue
+      )
     })
   }
 }

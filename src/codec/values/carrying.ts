@@ -5,6 +5,8 @@
 import { bytesOf, Reader } from "../bytes.js"
 import type { Side } from "../description/composition.js"
 import { type Described, type Field, mapShape, withParts } from "../description/shape.js"
+import { say } from "../description/typeNames.js"
+import { isMerge } from "../translation/differences.js"
 import { isUndeclared } from "../translation/edits.js"
 import type { Finding, Run } from "../translation/relation.js"
 import { type EditedSide, relateSides } from "../translation/sides.js"
@@ -18,6 +20,11 @@ const extended = (reader: Side, skipped: ReadonlyArray<Finding>): Side => {
   for (const { field: { alias, name, of }, reader: { source } } of skipped.map((finding) => finding.skipped!)) {
     const fields = added.get(source) ?? added.set(source, new Map()).get(source)!
     if (!fields.has(name)) fields.set(name, { name, of, optional: true, ...(alias !== undefined && { alias }) })
+  }
+  // one struct of the reader may stand for two, whose unknown fields have one name and different types
+  for (const { field: { name, of }, reader: { source } } of skipped.map((finding) => finding.skipped!)) {
+    const other = added.get(source)!.get(name)
+    if (other !== undefined && say(other.of) !== say(of)) added.get(source)!.delete(name)
   }
   added.delete(undefined)
   const known = new Map<Described, Described>()
@@ -53,10 +60,16 @@ export interface Cargo {
   readonly lost: ReadonlySet<string>
 }
 
+export const isEmpty = ({ tree }: Cargo): boolean => {
+  let hasNone = true
+  eachCarried(tree, () => hasNone = false)
+  return hasNone
+}
+
 const noOrigins: Origins = { of: new Map(), visited: new Set() }
 
 const transferred = (before: Cargo, tree: Tree | undefined, origins: Origins): Cargo => {
-  const transfer = new Transfer(origins)
+  const transfer = new Transfer(origins, origins === noOrigins)
   const lost = new Set(before.lost)
   transfer.fill(tree, before.tree, "key")
   eachCarried(before.tree, (name, value) => transfer.placed.has(value) || lost.add(name))
@@ -67,6 +80,8 @@ const transferred = (before: Cargo, tree: Tree | undefined, origins: Origins): C
 export class Carrier {
   readonly side: Side
   private readonly skipped: ReadonlyArray<Finding>
+  /** A default under one of two names may have been written on purpose. */
+  private readonly merged: ReadonlyArray<string>
   private readonly translate: Run
   private readonly parse: (bytes: Uint8Array, layout: Layout) => Tree
   private unplaced = new Set<string>()
@@ -74,6 +89,7 @@ export class Carrier {
   /** `findings` are those from the written layout to the reader. */
   constructor(written: EditedSide, reader: EditedSide, findings: ReadonlyArray<Finding>) {
     this.skipped = findings.filter(isUndeclared)
+    this.merged = findings.filter(isMerge).map(({ path }) => path)
     const { node } = this.side = extended(reader, this.skipped)
     const onLoss = ({ name }: Field<Described>) => void this.unplaced.add(name)
     const nodes = carryingNodes(node)
@@ -83,11 +99,11 @@ export class Carrier {
 
   /** `own` is the stored value in the reader's layout. Without it nothing is carried. */
   load(stored: Uint8Array, own: Uint8Array | undefined): Cargo {
-    const lost = this.unplaced = new Set<string>()
+    const lost = this.unplaced = new Set(this.merged)
     let tree: Tree | undefined
     try {
       tree = this.parse(bytesOf((writer) => this.translate(new Reader(stored), writer)), "whole")
-    } catch { // one struct of the reader stands for two, whose unknown fields have one name and different types
+    } catch { // two unknown fields with one name differ in a part
       for (const { skipped } of this.skipped) lost.add(skipped!.field.name)
     }
     return transferred({ tree, lost }, own && this.parse(own, "own"), noOrigins)
@@ -99,11 +115,14 @@ export class Carrier {
     return transferred(cargo, tree, originsIn(tree, changed))
   }
 
+  /** Returns what is left when the value is deleted. */
+  dropped(cargo: Cargo): Cargo {
+    return transferred(cargo, undefined, noOrigins)
+  }
+
   /** Returns the value in the layout of `side`, or undefined if it carries nothing. */
-  bytesOf({ tree }: Cargo): Uint8Array | undefined {
-    let isEmpty = true
-    eachCarried(tree, () => isEmpty = false)
-    return isEmpty ? undefined : bytesOf((writer) => write(tree!, writer, "whole"))
+  bytesOf(cargo: Cargo): Uint8Array | undefined {
+    return isEmpty(cargo) ? undefined : bytesOf((writer) => write(cargo.tree!, writer, "whole"))
   }
 
   /** Returns the paths of the fields that have lost a value. */

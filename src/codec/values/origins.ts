@@ -1,11 +1,27 @@
 /**
- * Finds out where the objects of a changed value have come from. Each object that may carry fields gets its tree under a
- * symbol. A spread copies that symbol, so it follows an object just as the fields would if the code knew them.
+ * Finds out where the objects of a changed value have come from. An object is known by its identity. One that carries a value
+ * also gets a symbol. A spread copies that symbol, so it follows the object just as the field would if the code knew it.
  */
+import * as Equal from "effect/Equal"
 import * as Predicate from "effect/Predicate"
-import type { Tree } from "./tree.js"
+import { hasCarried, type Tree } from "./tree.js"
 
-const origin = Symbol("synod/carried")
+const identities = new WeakMap<object, Tree>()
+
+/** Each Schema has its own symbol, so that an object keeps its mark when another one is spread into it. */
+const symbols = new WeakMap<object, symbol>()
+
+const symbolOf = ({ shape }: Tree): symbol | undefined => {
+  const source = shape.kind === "struct" && shape.carried !== undefined ? shape.source : undefined
+  return source && (symbols.get(source) ?? symbols.set(source, Symbol("synod/carried")).get(source))
+}
+
+/** A hashed collection has another order after each decoding if it knows its keys only by their identity. */
+const isOrdered = (by: string, elements: ReadonlyArray<unknown> = []): boolean =>
+  /(Chunk|List)$/.test(by) || (by.endsWith("HashMap") && elements.every((pair) => {
+    const key: unknown = Array.isArray(pair) ? pair[0] : pair
+    return typeof key !== "object" || Equal.isEqual(key)
+  }))
 
 const elementsOf = (value: unknown): ReadonlyArray<unknown> | undefined =>
   Predicate.isIterable(value) && typeof value !== "string" ? [...value] : undefined
@@ -17,7 +33,7 @@ const partsIn = ({ parts, shape }: Tree, value: unknown): ReadonlyArray<unknown>
     case "union":
       return [value]
     case "encoded":
-      return /(Chunk|List|HashMap|HashSet)$/.test(shape.by) ? [elementsOf(value)] : undefined
+      return isOrdered(shape.by, elementsOf(value)) ? [elementsOf(value)] : undefined
     case "option":
     case "either":
       return Predicate.isRecord(value) ? parts.map(() => value["value"] ?? value["right"] ?? value["left"]) : undefined
@@ -53,7 +69,8 @@ export const mark = (root: Tree, value: unknown): number => {
   let count = 0
   walk(root, value, (tree, object) => {
     count += 1 + tree.fields.length
-    if (isMarked(tree)) Reflect.set(object, origin, tree)
+    if (isMarked(tree)) identities.set(object, tree)
+    if (hasCarried(tree)) Reflect.set(object, symbolOf(tree)!, tree)
   })
   return count
 }
@@ -68,7 +85,9 @@ export interface Origins {
 export const originsIn = (root: Tree, value: unknown): Origins => {
   const [of, visited] = [new Map<Tree, Tree>(), new Set<Tree>()]
   walk(root, value, (tree, object) => {
-    const earlier = isMarked(tree) ? Reflect.get(object, origin) as Tree | undefined : undefined // only `mark` sets it
+    const symbol = symbolOf(tree)
+    const copied = symbol && Reflect.get(object, symbol) as Tree | undefined // only `mark` sets it
+    const earlier = isMarked(tree) ? identities.get(object) ?? copied : undefined
     visited.add(tree)
     if (earlier !== undefined) of.set(tree, earlier)
   })

@@ -121,6 +121,14 @@ export const write = (tree: Tree, writer: Writer, layout: Layout): void => {
   for (const part of tree.parts) write(part, writer, layout)
 }
 
+export const isBlank = ({ parts, shape }: Tree): boolean =>
+  shape.kind === "union" ? isBlank(parts[0]!) : shape.kind === "constant" && shape.type === "undefined"
+
+/** Whether a struct itself carries a value. */
+export const hasCarried = ({ fields, shape }: Tree): boolean =>
+  shape.kind === "struct" &&
+  fields.slice(shape.fields.length - (shape.carried ?? 0)).some((one) => one && !isBlank(one))
+
 /** Returns the keys and the values of a map or a record. */
 export const pairsOf = <A>(parts: ReadonlyArray<A>): ReadonlyArray<readonly [A, A]> =>
   Array.from({ length: parts.length / 2 }, (_, i) => [parts[2 * i]!, parts[2 * i + 1]!])

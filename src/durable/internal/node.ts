@@ -12,7 +12,7 @@ import { isImporter } from "../../protocols/durable-actors/Imports.js"
 import type { Event } from "../../protocols/durable-actors/Types.js"
 import * as Durations from "../../time/Durations.js"
 import { Caller } from "./calls/Caller.js"
-import { register } from "./deploys/admission.js"
+import { recordSurvival, register } from "./deploys/admission.js"
 import { Carriers } from "./deploys/Carriers.js"
 import { isForeignRequest } from "./deploys/Conversions.js"
 import { Releases } from "./deploys/Releases.js"
@@ -210,11 +210,16 @@ class Parts implements Node, Listener {
 
   /** Records the Schemas, and then begins the rounds. */
   start(isHost: boolean): void {
-    const { driver, reads, tasks } = this.env
+    const { driver, reads, releases, tasks } = this.env
     const admitted = Effect.catchTag(register(this.env, isHost), "IncompatibleActor", Effect.succeed)
     reads.insist({ isOpen: true }, admitted, (problem) => {
       if (problem === undefined) {
         this.isStarted = true
+        releases.onAlone = () => {
+          if (isHost && driver.state.phase === "member") {
+            reads.insist({ isOpen: true }, recordSurvival(this.env), () => {})
+          }
+        }
         return driver.start()
       }
       this.caller.problem = new Refused({ reason: "Unsupported", detail: problem.message })

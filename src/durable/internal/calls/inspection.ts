@@ -10,6 +10,7 @@ import type { Node } from "../node.js"
 import { rowsOf } from "../rows/listings.js"
 import * as records from "../rows/records.js"
 import { part, timeOf, timeOfReminder } from "../rows/rowKeys.js"
+import { jsonIn } from "../schemas/manifests.js"
 import { ActorStoreError } from "../stores/types.js"
 import { readValue, type Target } from "./calls.js"
 
@@ -47,6 +48,8 @@ export interface DeadLetter {
   /** How often a repeated reminder has failed. It has one dead letter, with the latest cause. Otherwise 1. */
   readonly count: number
   readonly tag: string
+  /** The fields of the message as JSON text, also if this node cannot read it. Undefined for a codec written by hand. */
+  readonly json: string | undefined
   /** The `version` of the type that wrote the message. Undefined if this node lacks the type. */
   readonly version: number | undefined
   readonly message: Tagged | undefined
@@ -128,7 +131,14 @@ export const deadLetters = (node: Node): Stream.Stream<DeadLetter, ActorStoreErr
   Stream.mapEffect(rowsOf(node.env.store, "dead_letters"), ([partition, key, value]) => {
     const { cause, count = 1, id, message: stored, type } = decodeOr(records.deadLetterRow, value, unreadableDeadLetter)
     const fields = { key: `${partition}/${key}`, type, id, time: new Date(timeOf(key)), cause, count, tag: stored.tag }
-    return Effect.map(messageOf(node, type, stored), (content) => ({ ...fields, ...content }))
+    const json = stored.format === ""
+      ? Effect.succeed(undefined)
+      : Effect.map(node.env.formats.manifestOf(stored.format), (manifest) => jsonIn(manifest, "message", stored))
+    return Effect.zipWith(
+      messageOf(node, type, stored),
+      json,
+      (content, text) => ({ ...fields, ...content, json: text })
+    )
   })
 
 export const removeDeadLetter = (

@@ -1,8 +1,9 @@
 /** Lets the steps of a node carry the fields of other releases. The format of such a state is recorded before its first use. */
 import * as Effect from "effect/Effect"
 import { describeSide } from "../../../codec/description/description.js"
+import { isMerge } from "../../../codec/translation/differences.js"
 import { adviceOn, isUndeclared } from "../../../codec/translation/edits.js"
-import { type Cargo, Carrier } from "../../../codec/values/carrying.js"
+import { type Cargo, Carrier, isEmpty } from "../../../codec/values/carrying.js"
 import { mark } from "../../../codec/values/origins.js"
 import type { Manifest, Value } from "../rows/records.js"
 import type { Tasks } from "../runtime/Tasks.js"
@@ -52,6 +53,11 @@ export class Carried {
     return this.carrier.lossesOf(this.cargo)
   }
 
+  /** The paths of all fields that the state has lost or carries. */
+  get paths(): ReadonlyArray<string> {
+    return this.carrier.lossesOf(this.carrier.dropped(this.cargo))
+  }
+
   /** Returns the value to store in the place of one without these fields. */
   addTo(own: Value): Value {
     const bytes = this.carrier.bytesOf(this.cargo)
@@ -83,14 +89,14 @@ export class Carriers {
       const written = yield* formats.fetch(type, value)
       if (written === undefined || this.has(type, value)) return
       const reader = type.readerOf("state", written.manifest)
-      const carrier = reader && this.carrierOf(reader, written)
+      const carrier = reader && this.carrierOf(type, reader, written)
       if (carrier === undefined || reader !== type) {
         return void this.entries.set(value.format, carrier === undefined ? {} : { carrier })
       }
       const manifest = manifestOf(type, written.manifest, carrier)
       const format = nameOf(manifest)
       if (format !== value.format && !this.has(type, { format })) {
-        // it ranks on the same side of this release as the stored one, which decides whether `removed` applies
+        // a host of 0.3.0 drops the fields of a format that ranks before its own, so this one takes the side of the stored one
         const own = (yield* formats.ranks(type.name)).get(type.format)!
         const rank = rowOfRank(type.name, format, own + (written.isEarlier ? -0.5 : 0.5))
         yield* store.coordinate([rowOfFormat(manifest), rank], [])
@@ -100,20 +106,22 @@ export class Carriers {
     })
   }
 
-  private carrierOf(reader: ActorType, written: Format): Carrier | undefined {
+  private carrierOf(type: ActorType, reader: ActorType, written: Format): Carrier | undefined {
     const findings = reader.findings("state", "", written)
     const unknown = findings.filter(isUndeclared)
     for (const finding of unknown.filter(({ path }) => !this.named.has(`${reader.format} ${path}`))) {
       this.named.add(`${reader.format} ${finding.path}`)
       const isReused = editsOf(reader.manifest, "state").removed?.includes(finding.fields!.join(".")) === true
       this.env.tasks.log(
-        `another release has stored states of ${reader.name} with a field that this one does not know. Its values are kept. ` +
+        `another release has stored states of ${reader.name} with a field that ${
+          reader === type ? "this one" : "`migration.from`"
+        } does not know. Its values are kept. ` +
           (isReused
-            ? `${finding.path} is declared as removed, but that release is a later one.`
+            ? `${finding.path} is declared as removed, but a later release has it again.`
             : adviceOn(finding, findings))
       )
     }
-    return unknown.length === 0
+    return unknown.length === 0 && !findings.some(isMerge)
       ? undefined
       : new Carrier(sideOf(written.manifest, "state")!, reader.side("state", "", written), findings)
   }
@@ -121,7 +129,10 @@ export class Carriers {
   /** Returns what a stored state carries, if it may. `own` has its bytes under this release. It requires `has`. */
   load(stored: Value, own: Uint8Array): Carried | undefined {
     const { carrier, format } = this.entries.get(stored.format) ?? {}
-    return carrier && new Carried(carrier, format, carrier.load(stored.bytes, format === undefined ? undefined : own))
+    const cargo = carrier?.load(stored.bytes, format === undefined ? undefined : own)
+    return cargo === undefined || (cargo.lost.size === 0 && isEmpty(cargo))
+      ? undefined
+      : new Carried(carrier!, format, cargo)
   }
 
   /** Whether this release has written a state, with or without carried fields. It requires `has`. */

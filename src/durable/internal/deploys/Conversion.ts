@@ -3,6 +3,7 @@
  * come, so the next owner continues there. States and reminders are rewritten in steps of their actors.
  */
 import * as Effect from "effect/Effect"
+import { isUndeclared } from "../../../codec/translation/edits.js"
 import * as Durations from "../../../time/Durations.js"
 import { textOf } from "../errors.js"
 import type { TaskItem } from "../hosting/MailboxItem.js"
@@ -137,7 +138,11 @@ export class Conversion {
     if (name !== type.name || message.format === type.format || message.format === "") return Effect.succeed(undefined)
     return Effect.map(formats.fetch(type, message), (format) => {
       try {
-        return type.convert(message, format)
+        const isSame = format!.manifest.version >= type.manifest.version
+        // a field that has its default is read as absent, and must stay for the release that knows it
+        return isSame && type.findings("message", message.tag, format!).some(isUndeclared)
+          ? undefined
+          : type.convert(message, format)
       } catch (error) {
         if (isNeeded && format!.manifest.version < type.manifest.version) {
           this.note(

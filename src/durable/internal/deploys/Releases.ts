@@ -32,6 +32,8 @@ export class Releases {
   readonly row: Write<Uint8Array>
   /** Counts the changes of the releases that run. */
   changes = 0
+  /** Called when the last host of another release has gone. */
+  onAlone = (): void => {}
   /** The other releases that run, and whether all their hosts are leaving. That of a host of 0.3.0 has no name. */
   private running = new Map<string, boolean>()
   private readonly lost = new Map<string, number>()
@@ -89,7 +91,9 @@ export class Releases {
       this.known.set(name, undefined)
       reads.insist({ isOpen: true }, this.fetch(name), () => {})
     }
+    const isLast = this.running.size > 0 && running.size === 0
     this.running = running
+    if (isLast) this.onAlone()
   }
 
   /** A release that is not known may be anything. */
@@ -107,13 +111,13 @@ export class Releases {
   }
 
   /** Whether a host has an earlier version of a type, or had one when it was lost a moment ago. */
-  hasEarlier({ manifest: { version }, name }: ActorType): boolean {
-    return this.some(this.recent, (release) => (release.get(name)?.chain[0]!.version ?? version) < version)
+  hasEarlier({ manifest: { version }, name }: ActorType, names: Iterable<string> = this.recent): boolean {
+    return this.some(names, (release) => (release.get(name)?.chain[0]!.version ?? version) < version)
   }
 
   /** Returns a message of this node in the format that the most hosts read. */
   forAll(type: ActorType, message: records.Value): records.Value {
-    return type.chain.length > 1 && this.hasEarlier(type) ? type.downgrade(message) : message
+    return type.chain.length > 1 && this.hasEarlier(type, this.running.keys()) ? type.downgrade(message) : message
   }
 
   /** Whether a host has other Schemas of a type, or lacks it. */

@@ -5,7 +5,7 @@
  * | a release that | is refused if |
  * |---|---|
  * | has started last, and alone | never |
- * | is new | it cannot read a state that a running host or the last one can, or lacks a migration that they need |
+ * | is new | it cannot read a state or a stored message that a running host or the last one can |
  * | has served before, or brings a migration | it cannot read most states of a type |
  * | has dropped a line of `renamed` | a stored value needs it |
  */
@@ -15,15 +15,26 @@ import { isUnsafe } from "../../../codec/translation/differences.js"
 import { adviceOn, isUndeclared } from "../../../codec/translation/edits.js"
 import type { Write } from "../../../protocols/durable-actors/Rows.js"
 import { IncompatibleActor, textOf } from "../errors.js"
-import { statesOf, storedMessages } from "../rows/listings.js"
+import { rowsOf, statesOf, storedMessages } from "../rows/listings.js"
 import * as records from "../rows/records.js"
-import { hashed, part } from "../rows/rowKeys.js"
+import { hashed, part, unescaped } from "../rows/rowKeys.js"
 import type { Environment } from "../runtime/Environment.js"
 import { hostsIn } from "../runtime/Membership.js"
 import { nameOf as actorName } from "../runtime/Waits.js"
 import type { ActorType } from "../schemas/ActorType.js"
 import { rowOfFormat, rowOfRank } from "../schemas/Formats.js"
-import { ageOf, canRead, type Chain, findingsBetween, kindOf, nameOf, partOf, readerIn } from "../schemas/manifests.js"
+import {
+  ageOf,
+  canRead,
+  type Chain,
+  editsOf,
+  findingsBetween,
+  kindOf,
+  nameOf,
+  partOf,
+  prefixOf,
+  readerIn
+} from "../schemas/manifests.js"
 import type { ActorStoreError } from "../stores/types.js"
 import { lostRenames, valuesOf } from "./lostRenames.js"
 import type { Release } from "./Releases.js"
@@ -63,6 +74,17 @@ const adviceFor = (type: ActorType, written: records.Manifest, problem: string):
   ]
 }
 
+const rowOfStart = (type: ActorType, last: records.Served | undefined, isAlone: boolean): Write<Uint8Array> => {
+  const formats = type.chain.map(nameOf)
+  const value = records.servedRow.encode({
+    number: (last?.number ?? 0) + 1,
+    formats,
+    isAlone,
+    migration: migrationOf(type)
+  })
+  return { table: "schemas", key: `served/${part(type.name)}/${hashed(formats.join())}`, value }
+}
+
 class Admission {
   constructor(private readonly env: Environment, private readonly type: ActorType) {}
 
@@ -100,29 +122,59 @@ class Admission {
             : Effect.void
         })
     )
-    const lacksMigration = (written: records.Manifest) =>
-      written.version < type.manifest.version && readerIn(chain, "message", written) === undefined
-    const messages = Stream.runForEach(
-      Stream.filter(storedMessages(store), (one) => one.type === name),
-      (stored) =>
-        Effect.flatMap(
-          env.formats.manifestOf(stored.message.format),
-          (written) =>
-            lacksMigration(written) && others.some((other) => canRead(other, "message", written, stored.message))
-              ? this.refuse([
-                `The ${stored.kind} ${stored.message.tag} for ${
-                  actorName(name, stored.id)
-                } has version ${written.version}.`,
-                versionAdvice(type, written)
-              ])
-              : Effect.void
-        )
-    )
     if (suspects.length === 0) return Effect.void
-    return Effect.logInfo(`durable actors: the node checks the stored states of ${name} against its Schemas`).pipe(
-      Effect.zipRight(states),
-      Effect.zipRight(suspects.some(lacksMigration) ? messages : Effect.void)
+    return Effect.zipRight(
+      Effect.logInfo(`durable actors: the node checks the stored states of ${name} against its Schemas`),
+      states
     )
+  }
+
+  /** A message that has only lost its class or a field becomes a dead letter, and refuses no start. */
+  private admitMessages(
+    others: ReadonlyArray<Chain>,
+    formats: ReadonlyArray<records.Manifest>
+  ): Effect.Effect<void, Failure> {
+    const { env, type, type: { chain, name } } = this
+    const adviceOf = (reading: Chain, written: records.Manifest, part: string): ReadonlyArray<string> => {
+      const reader = readerIn(reading, "message", written)
+      if (reader === undefined) return written.version < type.manifest.version ? [versionAdvice(type, written)] : []
+      const findings = findingsBetween(written, reader, part)
+      return findings.filter(isUnsafe).map((one) => adviceOn(one, findings, prefixOf(part)))
+    }
+    const isSuspect = (written: records.Manifest) =>
+      written.parts.some(([part]) =>
+        kindOf(part) === "message" &&
+        adviceOf(chain, written, part).some((text) =>
+          others.some((other) => readerIn(other, "message", written) && !adviceOf(other, written, part).includes(text))
+        )
+      )
+    if (!formats.some(isSuspect)) return Effect.void
+    const messages = Stream.filter(storedMessages(env.reads.patient), (one) => one.type === name)
+    return Stream.runForEach(
+      messages,
+      ({ id, kind, message }) =>
+        Effect.flatMap(env.formats.manifestOf(message.format), (written) => {
+          const isLost = !canRead(chain, "message", written, message) &&
+            others.some((other) => canRead(other, "message", written, message))
+          const advice = isLost ? adviceOf(chain, written, partOf("message", message.tag)) : []
+          const subject = `The ${kind} ${message.tag} for ${
+            actorName(name, id)
+          } has version ${written.version}, and cannot be read.`
+          return advice.length === 0 ? Effect.void : this.refuse([subject, ...advice])
+        })
+    )
+  }
+
+  /** An actor that has not been written since the removal of a field still has its value. */
+  private warnOfReuse(last: Chain): void {
+    const { env: { tasks }, type: { manifest, name } } = this
+    const removed = last[0] === undefined ? [] : editsOf(last[0], "state").removed ?? []
+    for (const { before, fields, path } of removed.length === 0 ? [] : findingsBetween(last[0]!, manifest, "state")) {
+      if (before !== "nothing" || !removed.includes(fields!.join("."))) continue
+      tasks.log(
+        `${name} has ${path} again. Unless DurableActors.migrate has run since its removal, some actors have its former value`
+      )
+    }
   }
 
   private admitRenames(
@@ -142,7 +194,7 @@ class Admission {
             : "while such values are kept"
           return line === undefined
             ? Effect.void
-            : this.refuse([`${subject} has a former name of a field.`, `Keep ${line} ${until}.`])
+            : this.refuse([`${subject} has another name of a field.`, `Keep ${line} ${until}.`])
         }),
       { discard: true }
     )
@@ -215,7 +267,11 @@ class Admission {
 
       const others: Array<Chain> = [yield* manifestsOf(last?.formats ?? names.slice(-1))]
       for (const release of running) others.push(release.get(type.name)?.chain ?? [])
-      if (!hasServed) yield* this.admitNew(others, stored)
+      if (!hasServed) {
+        yield* this.admitNew(others, stored)
+        yield* this.admitMessages(others, stored)
+        this.warnOfReuse(others[0]!)
+      }
       const isMigration = type.chain.length > 1 &&
         others.some((other) => (other[0]?.version ?? Infinity) < type.manifest.version)
       if (isMigration || (hasServed && stored.some((written) => obstaclesOf(type.chain, written).length > 0))) {
@@ -223,14 +279,7 @@ class Admission {
       }
       yield* this.admitRenames(others, stored)
       yield* this.admitVersion(starts)
-      const own = type.chain.map(nameOf)
-      const value = records.servedRow.encode({
-        number: (last?.number ?? 0) + 1,
-        formats: own,
-        isAlone,
-        migration: migrationOf(type)
-      })
-      const row = { table: "schemas", key: `served/${part(type.name)}/${hashed(own.join())}`, value } as const
+      const row = rowOfStart(type, last, isAlone)
       return ranks.has(type.format) ? [row] : [rowOfRank(type.name, type.format, ranks.size), row]
     })
   }
@@ -250,4 +299,29 @@ export const register = (env: Environment, isHost: boolean): Effect.Effect<void,
     // each call has a maximum size, and a row comes before those that refer to it
     for (const row of wanted.filter((_, i) => found[i] === undefined)) yield* store.coordinate([row], [])
     for (const rows of admitted) if (rows.length > 0) yield* store.coordinate(rows, [])
+    if (isHost) yield* warnOfAbsentTypes(env)
   })
+
+/** A type that has got another name starts without data. */
+const warnOfAbsentTypes = ({ formats, store, tasks, types }: Environment): Effect.Effect<void, ActorStoreError> =>
+  Effect.gen(function*() {
+    const own = new Set(Array.from(types.keys(), part))
+    for (const name of yield* formats.types) {
+      if (own.has(name) || (yield* Stream.runHead(rowsOf(store, "actors", name, 1)))._tag === "None") continue
+      tasks.log(
+        `the store has actors of ${
+          JSON.stringify(unescaped(name))
+        }, which is not in DurableActors.layer. Their data are kept under that name`
+      )
+    }
+  })
+
+/** Records that this release has outlasted the others. Their deploy has ended, or was taken back. */
+export const recordSurvival = ({ formats, store, types }: Environment): Effect.Effect<void, ActorStoreError> =>
+  Effect.forEach(types.values(), ({ type }) =>
+    Effect.flatMap(formats.starts(type.name), (starts) => {
+      const last = starts.at(-1)
+      return last?.isAlone === true && type.hasChain(last.formats)
+        ? Effect.void
+        : store.coordinate([rowOfStart(type, last, true)], [])
+    }), { discard: true })

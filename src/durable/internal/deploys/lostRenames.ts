@@ -28,7 +28,9 @@ const lineFor = (chain: Chain, history: ReadonlyArray<records.Manifest>, written
   for (const { fields = [] } of findings.filter(isUndeclared)) {
     const names = new Set(fields.slice(-1))
     for (const name of names) {
-      for (const [former, present] of renames) if (lastOf(former) === name) names.add(lastOf(present))
+      for (const pair of renames.map((paths) => paths.map(lastOf))) {
+        if (pair.includes(name)) pair.forEach((one) => names.add(one))
+      }
     }
     const present = findings.find((one) =>
       one.before === "nothing" && one.fields!.slice(0, -1).join() === fields.slice(0, -1).join() &&
@@ -37,7 +39,7 @@ const lineFor = (chain: Chain, history: ReadonlyArray<records.Manifest>, written
     if (present === undefined) continue
     return `\`renamed: { ${JSON.stringify(prefixOf(part) + fields.join("."))}: ${
       JSON.stringify(present.fields!.at(-1))
-    } }\``
+    } }\`${reader === chain[0] ? "" : " in `migration.from`"}`
   }
   return undefined
 }

@@ -2,6 +2,8 @@
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Stream from "effect/Stream"
+import { isMerge } from "../../../codec/translation/differences.js"
+import { isUndeclared } from "../../../codec/translation/edits.js"
 import { nodeOf, sessionOf } from "../../../protocols/durable-actors/Types.js"
 import type { OutcomeUnknown } from "../../../services/ReplicatedStateMachine.js"
 import * as Durations from "../../../time/Durations.js"
@@ -11,7 +13,7 @@ import { messageIn, readable, rowsOf, storedMessages, tableOf } from "../rows/li
 import * as records from "../rows/records.js"
 import { keptPrefix } from "../rows/rowKeys.js"
 import { counter, hostsIn, notesIn, releaseOf } from "../runtime/Membership.js"
-import type { ActorType } from "../schemas/ActorType.js"
+import type { ActorType, Format } from "../schemas/ActorType.js"
 import { canRead, jsonIn } from "../schemas/manifests.js"
 import type { ActorStoreError } from "../stores/types.js"
 import { progressKey } from "./Conversion.js"
@@ -46,7 +48,7 @@ export interface KeptState<out S = unknown> {
   readonly time: Date
   /** The paths of the fields that lost a value in that step. */
   readonly fields: ReadonlyArray<string>
-  /** The state as this node reads it. Undefined if it cannot. */
+  /** The state as this node reads it. Undefined if it cannot read it with all of its fields. */
   readonly state: S | undefined
   /** The state with all of its fields, as JSON text. Undefined if one has a codec that was written by hand. */
   readonly json: string | undefined
@@ -94,6 +96,12 @@ export const waitingMessages = ({ env }: Node): Stream.Stream<WaitingMessage, Ac
     ).pipe(Stream.mapConcat((found) => found))
   }))
 
+const isWhole = (type: ActorType, format: Format | undefined): boolean =>
+  format === undefined ||
+  type.readerOf("state", format.manifest)?.findings("state", "", format).some((one) =>
+      isUndeclared(one) || isMerge(one)
+    ) === false
+
 export const keptStates = (
   { env: { formats, store } }: Node,
   type: ActorType
@@ -105,7 +113,7 @@ export const keptStates = (
       id,
       time: new Date(time),
       fields,
-      state: readable(() => type.read("state", state, format, id))[0],
+      state: readable(() => isWhole(type, format) ? type.read("state", state, format, id) : undefined)[0],
       json: jsonIn((format ?? type).manifest, "state", state)
     }))
   })

@@ -34,11 +34,12 @@ const isWrite = ({ epoch, type }: Subject, { bytes, isPresent, item, state }: Re
 /** `stored` has another format than that of the type. */
 export const mustStore = (subject: Subject, stored: Value | undefined, returned: Returned): boolean => {
   const { epoch: { env: { capacity, carriers, formats, releases } }, type } = subject
-  if (stored === undefined) return isWrite(subject, returned)
+  // a host of an earlier version could no longer read the actor
+  if (stored === undefined) return isWrite(subject, returned) && (type.chain.length === 1 || !releases.hasEarlier(type))
   if (carriers.isCurrent(type, stored)) return false
   const format = formats.of(type, stored)!
   const isMigrated = format.manifest.version < type.manifest.version
-  // a host of the earlier version could no longer read it
+
   if (isMigrated && releases.hasEarlier(type)) return false
   if (isWrite(subject, returned)) return true
   if (capacity.isScarce || isMigrated) return !capacity.isScarce

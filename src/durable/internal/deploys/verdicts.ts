@@ -97,6 +97,8 @@ const comparePart = (before: Manifest, after: Manifest, part: string, note: Note
     if (isUnsafe(one)) {
       const [verdict, consequence] = kind === "event" && isUnion && one.path === "" && one.change === "removed"
         ? ["Safe", "Its subscribers skip such an event."] as const
+        : kind === "message" && one.before === "nothing"
+        ? ["OneWay", "It cannot read the messages that the later release stores."] as const
         : consequences[kind]
       const what = one.before === "nothing" || one.before === "optional" ? "be missing" : `be ${one.before}`
       add(verdict, one, `${subject} can ${what}, which the earlier release does not accept. ${consequence}`)
@@ -187,7 +189,7 @@ export const differencesOf = (
     note(
       "NeedsMigration",
       "",
-      "The type is gone: nothing serves its states and its waiting messages, also under another name."
+      "The type is gone, and nothing would serve its states and its waiting messages. A type cannot get another name."
     )
   } else {
     compareVersions(before, after, note)

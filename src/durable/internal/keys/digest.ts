@@ -18,11 +18,14 @@ import type { Described, HandWritten, Struct, Tuple } from "../../../codec/descr
 import { isComposed, mapShape, valueOf } from "../../../codec/description/shape.js"
 import { bare } from "../../../codec/description/typeNames.js"
 import * as dynamic from "../../../codec/schema/dynamicCodec.js"
+import { isUnsafe } from "../../../codec/translation/differences.js"
+import { findingsOf } from "../../../codec/translation/relation.js"
+import { relateSides, runOf } from "../../../codec/translation/sides.js"
 import { Digest } from "../../../core/Canonical.js"
 import { untyped } from "../../../edition/Schemas.js"
 import * as Codec from "../../../network/Codec.js"
-import * as SchemaChange from "../../../network/SchemaChange.js"
 import type { ActorType, Format } from "../schemas/ActorType.js"
+import * as manifests from "../schemas/manifests.js"
 
 const tagBytes = 2
 
@@ -145,11 +148,15 @@ const otherOf = (type: ActorType, own: Own, format: Format): Other | undefined =
   const isMigrated = theirs.version < ours.messageVersion || ours.version < theirs.messageVersion
   if (description === undefined || isMigrated) return undefined
   return Either.getOrUndefined(Either.try((): Other | undefined => {
-    const verdict = SchemaChange.check(description, own.codec)
-    if (verdict._tag === "Unsafe" || verdict.skipped.length > 0) return undefined
-    const run = Either.getOrThrow(SchemaChange.translator(own.codec, description))
+    const [written, side] = [
+      manifests.sideOf(theirs, manifests.partOf("message", own.tag))!,
+      type.side("message", own.tag, format)
+    ]
+    const findings = findingsOf(relateSides(written, side, { isDry: true }))
+    if (findings.some((one) => isUnsafe(one) || one.change === "skipped")) return undefined
+    const run = runOf(relateSides(side, written))
     return {
-      root: Either.getOrThrow(readSide(description)).node,
+      root: written.node,
       translate: (bytes) => run === undefined ? bytes : bytesOf((writer) => run(new Reader(bytes), writer))
     }
   }))

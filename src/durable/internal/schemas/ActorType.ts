@@ -10,7 +10,7 @@ import { conform, survey } from "../../../codec/conformance/conformance.js"
 import { breach, Misfit, nothing, Walk, type Warn } from "../../../codec/conformance/Walk.js"
 import { sideOf as sideOfCodec } from "../../../codec/description/composition.js"
 import { bare } from "../../../codec/description/typeNames.js"
-import { adviceOn } from "../../../codec/translation/edits.js"
+import { adviceOn, namesIn } from "../../../codec/translation/edits.js"
 import { type Finding, findingsOf } from "../../../codec/translation/relation.js"
 import { type EditedSide, isSameSide, relateSides, runOf, translatedBy } from "../../../codec/translation/sides.js"
 import { tagOf, untyped } from "../../../edition/Schemas.js"
@@ -39,6 +39,10 @@ export interface Format {
   readonly isEarlier: boolean
   /** Whether hosts have gone back from it to one that is earlier still. */
   readonly isTakenBack?: boolean
+  /** The fields that this node has removed, and that a release after it has again. Their values are not deleted. */
+  readonly reused?: ReadonlySet<string>
+  /** Whether a release that may return has fields which this node does not know. */
+  readonly hasBranches?: boolean
 }
 
 /** How the values of one Schema of another release are read. */
@@ -306,8 +310,10 @@ export class ActorType {
   /** Returns a Schema as the reader of a format. A later release may have given the name of a removed field to a new one. */
   side(kind: Kind, tag: string, written: Format): EditedSide {
     const edits = editsOf(this.manifest, partOf(kind, tag))
-    const isLater = kind === "state" && !written.isEarlier
-    return { ...sideOfCodec(this.codec(kind, tag)), edits: isLater ? { renamed: edits.renamed } : edits }
+    const removed = edits.removed?.filter((path) =>
+      kind !== "state" || written.reused?.has(namesIn(path).join(".")) !== true
+    )
+    return { ...sideOfCodec(this.codec(kind, tag)), edits: { ...edits, removed } }
   }
 
   /** Returns how a Schema of another release differs. */

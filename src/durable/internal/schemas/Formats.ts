@@ -3,13 +3,14 @@
  * reads those of others when it first meets their format.
  */
 import * as Effect from "effect/Effect"
+import { isUndeclared } from "../../../codec/translation/edits.js"
 import type { Write } from "../../../protocols/durable-actors/Rows.js"
 import { type Manifest, manifest, rank, type Served, servedRow, type Value } from "../rows/records.js"
 import { endOf, part } from "../rows/rowKeys.js"
 import { allRows } from "../runtime/Reads.js"
 import { ActorStoreError, type ActorStoreService } from "../stores/types.js"
 import type { ActorType, Format } from "./ActorType.js"
-import { nameOf } from "./manifests.js"
+import { findingsBetween, nameOf } from "./manifests.js"
 
 export const rowOfFormat = (one: Manifest): Write<Uint8Array> => ({
   table: "schemas",
@@ -22,6 +23,11 @@ export const rowOfRank = (name: string, format: string, number: number): Write<U
   key: `rank/${part(name)}/${format}`,
   value: rank.encode(number)
 })
+
+/** `served` has the formats in the order of their last starts. */
+const isTakenBack = (format: string, served: ReadonlyArray<string>, ranks: ReadonlyMap<string, number>): boolean =>
+  served.includes(format) &&
+  served.slice(served.lastIndexOf(format)).some((other) => ranks.get(other)! < ranks.get(format)!)
 
 export class Formats {
   private readonly known = new Map<string, Format>()
@@ -48,6 +54,11 @@ export class Formats {
       (value) => value ? Effect.succeed(value) : Effect.flatMap(this.store.coordinate([], []), read)
     )
   }
+
+  /** Returns the escaped names of the types that hosts have run. */
+  readonly types: Effect.Effect<ReadonlySet<string>, ActorStoreError> = Effect.suspend(() =>
+    Effect.map(this.rows("rank", rank.decode), (rows) => new Set(Array.from(rows.keys(), (key) => key.split("/")[0]!)))
+  )
 
   /** Returns the rank of each format that hosts have run. */
   ranks(type: string): Effect.Effect<ReadonlyMap<string, number>, ActorStoreError> {
@@ -90,6 +101,28 @@ export class Formats {
     return (this.of(type, value) ?? type).manifest.version
   }
 
+  /** Returns what the releases on other branches, or ahead of this one, have in their states. */
+  private branchesOf(type: ActorType, served: ReadonlyArray<string>, ranks: ReadonlyMap<string, number>) {
+    const isLater = (format: string) => ranks.get(format)! > (ranks.get(type.format) ?? Infinity)
+    const others = served.filter((format) =>
+      format !== type.format && (isLater(format) || isTakenBack(format, served, ranks))
+    )
+    return Effect.map(Effect.forEach(others, (format) => this.manifestOf(format)), (manifests) => {
+      const found = manifests.flatMap((one, i) =>
+        one.version === type.manifest.version
+          ? findingsBetween(one, type.manifest, "state").map((finding) => ({
+            ...finding,
+            isLater: isLater(others[i]!)
+          }))
+          : []
+      )
+      const reused = found.filter((one) => one.isDeclared === true && one.isLater).map(({ fields }) =>
+        fields!.join(".")
+      )
+      return { reused: new Set(reused), hasBranches: found.some(isUndeclared) }
+    })
+  }
+
   fetch(type: ActorType, value: Pick<Value, "format">): Effect.Effect<Format | undefined, ActorStoreError> {
     return Effect.gen(this, function*() {
       if (this.has(type, value)) return this.of(type, value)
@@ -99,11 +132,14 @@ export class Formats {
       const isEarlier = found.version === type.manifest.version
         ? (ranks.get(value.format) ?? Infinity) < (ranks.get(type.format) ?? Infinity)
         : found.version < type.manifest.version
-      const starts = yield* this.starts(type.name)
-      const after = starts.slice(1 + starts.findLastIndex(({ formats }) => formats[0] === value.format))
-      const isTakenBack = after.length < starts.length &&
-        after.some(({ formats }) => ranks.get(formats[0]!)! < ranks.get(value.format)!)
-      if (!this.has(type, value)) this.known.set(value.format, { manifest: found, isEarlier, isTakenBack })
+      const served = (yield* this.starts(type.name)).map(({ formats }) => formats[0]!)
+      const format = {
+        manifest: found,
+        isEarlier,
+        isTakenBack: isTakenBack(value.format, served, ranks),
+        ...yield* this.branchesOf(type, served, ranks)
+      }
+      if (!this.has(type, value)) this.known.set(value.format, format)
       return this.of(type, value)
     })
   }

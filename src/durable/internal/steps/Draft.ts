@@ -166,7 +166,16 @@ export class Draft {
     const first = this.row.reminders.find(([name]) => name.startsWith(`${purge}/`))
     this.isDeleted = true
     for (const entry of this.row.reminders) if (entry !== first) this.cancel(entry[0])
-    for (const name of this.row.kept ?? []) this.discardKept(keptKey(this.subject.key, name))
+  }
+
+  /** Deletes the kept states of a deleted actor, unless its release does not know what they have. `fields` are kept too. */
+  deleteKept(fields: ReadonlyArray<string>): void {
+    const { kept = [], keptBy, ...rest } = this.row
+    if (fields.length > 0) this.keep(fields)
+    else if (keptBy !== this.subject.type.format) {
+      for (const name of kept) this.rows.push(removal("actors", keptKey(this.subject.key, name)))
+    }
+    if (this.row.kept !== undefined) this.row = rest
   }
 
   discardReminder(key: string): void {

@@ -130,11 +130,11 @@ export class Steps implements Subject {
     }
   }
 
-  /** Returns a stored message in this release's format, unless a host could then no longer read it. */
+  /** Returns a stored message of an earlier version in this one, unless a host could then no longer read it. */
   private converted(message: records.Value): records.Value {
     const { epoch: { env: { formats, releases } }, type } = this
     const format = formats.of(type, message)
-    if (format === undefined || releases.hasOther(type) || releases.hasEarlier(type)) return message
+    if (formats.versionOf(type, message) >= type.manifest.version || releases.hasEarlier(type)) return message
     return readable(() => type.convert(message, format))[0] ?? message
   }
 
@@ -294,7 +294,8 @@ export class Steps implements Subject {
     // equal elements may have changed their places, and their carried fields with them
     const isMoved = () =>
       this.epoch.env.carriers.isCurrent(type, present!) &&
-      (present!.format !== stored.value.format || Buffer.compare(present!.bytes, stored.value.bytes) !== 0)
+      (present!.format !== stored.value.format || Buffer.compare(present!.bytes, stored.value.bytes) !== 0 ||
+        carried!.lost.length > 0)
     return { outcome, stored: isDue || isMoved() ? stored : undefined, next }
   }
 
@@ -311,7 +312,8 @@ export class Steps implements Subject {
     try {
       draft = open()
       const lost = draft.isDeleted ? [] : next?.carried?.lost ?? []
-      if (lost.length > 0) draft.keep(lost)
+      if (draft.isDeleted) draft.deleteKept(this.foreignFields)
+      else if (lost.length > 0) draft.keep(lost)
       // the format of 0.3.0 cannot say that a state was kept, so the next one carries nothing that it could lose
       const state = lost.length > 0 && !epoch.isUpgraded ? next!.own : next?.value
       draft.complete(draft.isDeleted ? undefined : state ?? this.row.state)
@@ -389,6 +391,12 @@ export class Steps implements Subject {
     if (shortage !== undefined) return { _tag: "OutboxFull", detail: shortage.detail, isOwn: shortage.receiver === key }
     if (!isFull) this.outboxFullSince = undefined
     return undefined
+  }
+
+  /** The fields of the state that a release which may return has stored. A deletion has not seen them. */
+  private get foreignFields(): ReadonlyArray<string> {
+    const { carried, epoch: { env: { formats } }, row: { state }, type } = this
+    return carried !== undefined && formats.of(type, state!)?.hasBranches === true ? carried.paths : []
   }
 
   private keep({ fields, row }: NonNullable<Draft["keptState"]>): void {
