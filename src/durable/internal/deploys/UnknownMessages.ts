@@ -34,8 +34,9 @@ export class UnknownMessages {
   isLost(type: ActorType, message: Value): boolean {
     const { formats, releases, settings, tasks, types } = this.env
     const format = formats.of(type, message)
-    if (format === undefined || hasRemoved(type.manifest, message.tag)) return true
+    if (format === undefined) return true
     if (releases.canRead(type, "message", message)) return false
+    if (hasRemoved(type.manifest, message.tag)) return true
     if (format.isEarlier && format.isTakenBack !== true && types.has(type.name)) return true
     if (this.changes !== releases.changes) this.since.clear()
     this.changes = releases.changes

@@ -1,4 +1,4 @@
-/** The state of an actor that is awake, and its steps: it runs a handler, checks the result, and submits it. */
+/** The steps of an actor that is awake: it runs a handler, checks the result, and submits it. */
 import * as Cause from "effect/Cause"
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
@@ -6,13 +6,9 @@ import type * as Exit from "effect/Exit"
 import * as Option from "effect/Option"
 import * as Scope from "effect/Scope"
 import * as Tracer from "effect/Tracer"
-import { Buffer } from "node:buffer"
 import { Answered, isLater } from "../../../actor/internal/Envelope.js"
 import type { Tagged } from "../../../actor/internal/types.js"
-import type { Warn } from "../../../codec/conformance/Walk.js"
 import { type Blocker, CurrentOrigin, type Identity, Origin } from "../calls/Origin.js"
-import type { Carried } from "../deploys/Carriers.js"
-import { mustStore } from "../deploys/unchangedStates.js"
 import { invariant, textOf } from "../errors.js"
 import { deliveryOf, identityOf, isAsk, type MailboxItem, traceOf } from "../hosting/MailboxItem.js"
 import type { Jobs } from "../jobs/Jobs.js"
@@ -30,6 +26,7 @@ import { Draft, type Subject } from "./Draft.js"
 import { chargeOfJob, chargeOfSend, type Outbox } from "./Outbox.js"
 import { Resources } from "./Resources.js"
 import { selfOf } from "./self.js"
+import { type Change, State } from "./State.js"
 import { isAbandoned, TimedOut } from "./timeouts.js"
 
 /** What the steps of a node share. */
@@ -61,12 +58,7 @@ export interface Running {
   readonly effect: Effect.Effect<unknown, unknown>
 }
 
-/** A state to store, without and with the fields of other releases. */
-interface Storing {
-  readonly own: records.Value
-  readonly value: records.Value
-  readonly carried: Carried | undefined
-}
+const unchanged: Change = {}
 
 /** Maximum size of the steps of one actor that are not durable yet. A partition may have 8 times as much. */
 const maxUnconfirmedBytes = 2 ** 20
@@ -92,11 +84,7 @@ export class Steps implements Subject {
   private continuations: Continuations | undefined = undefined
   private rowBytes = 0
   private unconfirmedBytes = 0
-  private state: unknown = undefined
-  /** The encoded state. It is the initial one while the row has none. */
-  private bytes: Uint8Array | undefined = undefined
-  private carried: Carried | undefined = undefined
-  private memoryBytes = 0
+  private readonly state: State
   private handlers: Handlers | undefined = undefined
 
   constructor(private readonly actor: Actor, private readonly code: Code, private readonly services: StepServices) {
@@ -104,6 +92,7 @@ export class Steps implements Subject {
     this.type = actor.type
     this.id = actor.id
     this.key = actor.key
+    this.state = new State(this, services.onResize)
     this.row = { id: this.id, state: undefined, reminders: [], firstEvent: 1, lastEvent: 0 }
   }
 
@@ -119,42 +108,14 @@ export class Steps implements Subject {
 
   /** Reads the state of the row, whose format this node has prepared. Throws if it cannot. */
   start(): void {
-    const { epoch, id, row: { state }, type } = this
-    const format = state && epoch.env.formats.of(type, state)
-    if (state === undefined) this.reset(type.declared.initial(id))
-    else if (format === undefined) this.setState(state.bytes, type.read("state", state, undefined))
-    else {
-      const [value, checked] = type.check("state", "", type.read("state", state, format, id, this.onExcess))
-      this.carried = epoch.env.carriers.load(state, value.bytes)
-      this.setState(value.bytes, checked)
-    }
+    this.state.load(this.row.state)
   }
 
   /** Returns a stored message of an earlier version in this one, unless a host could then no longer read it. */
   private converted(message: records.Value): records.Value {
     const { epoch: { env: { formats, releases } }, type } = this
-    const format = formats.of(type, message)
     if (formats.versionOf(type, message) >= type.manifest.version || releases.hasEarlier(type)) return message
-    return readable(() => type.convert(message, format))[0] ?? message
-  }
-
-  private readonly onExcess: Warn = (reason, location) =>
-    this.epoch.env.tasks.warn(
-      `excess ${this.type.name} ${reason}`,
-      `a step of ${nameOf(this.type.name, this.id)} has returned a field that is not stored: ${location()}: ${reason}`
-    )
-
-  private reset(state: unknown): void {
-    const [value, checked] = this.type.check("state", "", state, this.onExcess)
-    this.setState(value.bytes, checked)
-  }
-
-  private setState(bytes: Uint8Array, state: unknown): void {
-    const memoryBytes = bytes.length + (this.carried?.mark(state) ?? 0)
-    this.services.onResize(memoryBytes - this.memoryBytes)
-    this.memoryBytes = memoryBytes
-    this.bytes = bytes
-    this.state = state
+    return readable(() => type.convert(message, formats.of(type, message)))[0] ?? message
   }
 
   /** Begins a draft. A reminder fires in it, and continues with the changes in `row`. */
@@ -167,11 +128,8 @@ export class Steps implements Subject {
 
   /** Takes a step without a handler. */
   pass(item: MailboxItem): Result {
-    const { epoch: { env: { carriers } }, row: { state }, type } = this
-    const isConverted = item._tag === "Task" && item.convertsState === true && state !== undefined &&
-      !carriers.isCurrent(type, state)
-    const next = isConverted ? this.storing(undefined, this.carried) : undefined
-    return this.submit(() => this.open(item), next, done())
+    const isConverted = item._tag === "Task" && item.convertsState === true
+    return this.submit(() => this.open(item), isConverted ? this.state.converted(this.row.state) : unchanged, done())
   }
 
   /** Calls the handler of a message. */
@@ -190,8 +148,8 @@ export class Steps implements Subject {
       this.draft = draft
       if (typeof code.handlers === "function") draft.owner = {}
       if (trace !== undefined) result = this.traced(draft, trace, message, handler)
-      else if (draft.owner === undefined) result = handler(this.state, message)
-      else result = detached(() => handler(this.state, message), draft.owner)
+      else if (draft.owner === undefined) result = handler(this.state.value, message)
+      else result = detached(() => handler(this.state.value, message), draft.owner)
     } catch (error) {
       this.undo()
       return crashed(error)
@@ -204,7 +162,7 @@ export class Steps implements Subject {
     const options = { parent: Tracer.externalSpan(trace), kind: "consumer", attributes: { actor: this.key } } as const
     return Effect.useSpan(`synod.durable.${message._tag}`, options, (span) => {
       draft.trace = { traceId: span.traceId, spanId: span.spanId }
-      const result = handler(this.state, message)
+      const result = handler(this.state.value, message)
       return Effect.isEffect(result) && !(result instanceof Answered)
         ? Effect.withParentSpan(result, span)
         : Effect.succeed(result)
@@ -245,7 +203,7 @@ export class Steps implements Subject {
     }
     if (!isAsk(item)) return { _tag: "Unheard", detail: `nobody receives its failure: ${textOf(cause)}` }
     const outcome = records.outcome.encode({ _tag: "Failure", value })
-    const result = this.submit(() => Object.assign(this.open(item), { origin }), undefined, outcome)
+    const result = this.submit(() => Object.assign(this.open(item), { origin }), unchanged, outcome)
     return result === succeeded ? { _tag: "Failed" } : result
   }
 
@@ -260,15 +218,14 @@ export class Steps implements Subject {
       this.undo()
       return crashed(error)
     }
-    const { next, outcome, stored } = checked
-    const result = this.submit(() => draft, stored, outcome)
+    const result = this.submit(() => draft, checked.change, checked.outcome)
     if (result !== succeeded) this.undo()
-    else if (next !== undefined) this.setState(next[0].bytes, next[1])
     return result
   }
 
-  /** Returns the encoded answer, the state to store if there is one, and the `next` state unless it is the present one. */
-  private check({ isDeleted, item }: Draft, tag: string, returned: unknown) {
+  /** Returns the encoded answer, and what becomes of the state. */
+  private check(draft: Draft, tag: string, returned: unknown) {
+    const { item } = draft
     const { type } = this
     const isReply = returned instanceof Answered
     if (returned instanceof Promise) throw new TypeError("the handler returned a Promise. Wrap it in Effect.promise")
@@ -277,46 +234,17 @@ export class Steps implements Subject {
     const outcome = isReply && isWanted && type.has("success", tag)
       ? records.outcome.encode({ _tag: "Success", value: type.write("success", tag, returned.value) })
       : done()
-    const state: unknown = isDeleted ? type.declared.initial(this.id) : isReply ? returned.next : returned
-    // the handler may have changed the state in place
-    const isPresent = Object.is(state, this.state)
-    const bytes = isPresent ? type.uncheckedBytes(state) : undefined
-    const next = bytes !== undefined && Buffer.compare(bytes, this.bytes!) === 0
-      ? undefined
-      : type.check("state", "", state, this.onExcess)
-    const carried = next === undefined || isDeleted ? this.carried : this.carried?.into(state, next[0])
-    const isChanged = next !== undefined && Buffer.compare(next[0].bytes, this.bytes!) !== 0
-    const { state: present } = this.row
-    if (!isChanged && present?.format === type.format) return { outcome, stored: undefined, next }
-    const isDue = isChanged || mustStore(this, present, { item, state, isPresent, bytes: this.bytes! })
-    if (!isDue && (next === undefined || carried === undefined)) return { outcome, stored: undefined, next }
-    const stored = this.storing(next?.[0], carried)
-    // equal elements may have changed their places, and their carried fields with them
-    const isMoved = () =>
-      this.epoch.env.carriers.isCurrent(type, present!) &&
-      (present!.format !== stored.value.format || Buffer.compare(present!.bytes, stored.value.bytes) !== 0 ||
-        carried!.lost.length > 0)
-    return { outcome, stored: isDue || isMoved() ? stored : undefined, next }
+    return { outcome, change: this.state.changeTo(isReply ? returned.next : returned, draft) }
   }
 
-  private storing(next: records.Value | undefined, carried: Carried | undefined): Storing {
-    const own = next ?? { format: this.type.format, tag: "", bytes: this.bytes! }
-    return { own, value: carried?.addTo(own) ?? own, carried }
-  }
-
-  /** Submits a step, unless it exceeds a limit. Without a `next` state the stored one stays. */
-  private submit(open: () => Draft, next: Storing | undefined, outcome: Uint8Array): Result {
+  /** Submits a step, unless it exceeds a limit. */
+  private submit(open: () => Draft, change: Change, outcome: Uint8Array): Result {
     const { epoch, key, services: { jobs, spentKeys } } = this
     const { capacity, counters, settings: { maxStepBytes }, tasks, time } = epoch.env
     let draft: Draft
     try {
       draft = open()
-      const lost = draft.isDeleted ? [] : next?.carried?.lost ?? []
-      if (draft.isDeleted) draft.deleteKept(this.foreignFields)
-      else if (lost.length > 0) draft.keep(lost)
-      // the format of 0.3.0 cannot say that a state was kept, so the next one carries nothing that it could lose
-      const state = lost.length > 0 && !epoch.isUpgraded ? next!.own : next?.value
-      draft.complete(draft.isDeleted ? undefined : state ?? this.row.state)
+      this.state.write(draft, change)
     } catch (error) {
       return crashed(error)
     }
@@ -356,7 +284,7 @@ export class Steps implements Subject {
     }
     counters.steps++
     this.row = draft.row
-    if (next !== undefined || draft.isDeleted) this.carried = this.row.state && next?.carried?.storedAs(this.row.state)
+    this.state.accept(draft, change)
     this.rowBytes = draft.rowBytes ?? this.rowBytes
     this.renewed = draft.renewed ?? this.renewed
     const onCommitted = after.length === 0 ? undefined : () => after.forEach((f) => f())
@@ -393,21 +321,14 @@ export class Steps implements Subject {
     return undefined
   }
 
-  /** The fields of the state that a release which may return has stored. A deletion has not seen them. */
-  private get foreignFields(): ReadonlyArray<string> {
-    const { carried, epoch: { env: { formats } }, row: { state }, type } = this
-    return carried !== undefined && formats.of(type, state!)?.hasBranches === true ? carried.paths : []
-  }
-
   private keep({ fields, row }: NonNullable<Draft["keptState"]>): void {
     const { epoch, id, type: { name } } = this
     epoch.step({ writes: [row], mayGrow: true })
+    const names = fields.join(", ")
     epoch.env.tasks.warn(
-      `kept ${name} ${fields.join()}`,
-      `a step of ${nameOf(name, id)} cannot carry ${
-        fields.join(", ")
-      }, which another release has stored. Its earlier ` +
-        "state is kept, and DurableActors.keptStates lists it and those of other actors"
+      `kept ${name} ${names}`,
+      `a step of ${nameOf(name, id)} cannot carry ${names}, which another release has stored. Its earlier state is ` +
+        "kept, and DurableActors.keptStates lists it and those of other actors"
     )
   }
 
@@ -419,9 +340,8 @@ export class Steps implements Subject {
 
   /** Forgets what the handler has done, also to the state in place. */
   private undo(): void {
-    const { bytes, type } = this
     this.close()
-    this.setState(bytes!, type.read("state", { format: type.format, tag: "", bytes: bytes! }, undefined))
+    this.state.restore()
   }
 
   /** Makes a message a dead letter, in a step that leaves the state as it is. A repeated reminder has one, with a count. */
@@ -445,12 +365,12 @@ export class Steps implements Subject {
       draft.rows.push(epoch.deadLetter(isCounted ? { ...row, count: count + 1 } : row, key))
       return draft
     }
-    return this.submit(open, undefined, done())
+    return this.submit(open, unchanged, done())
   }
 
   stop(): void {
     if (this.draft?.origin !== undefined) this.draft.origin.isCutOff = true
     this.close()
-    this.services.onResize(-this.memoryBytes)
+    this.state.release()
   }
 }

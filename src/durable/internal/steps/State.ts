@@ -1,0 +1,121 @@
+/** The state of an actor that is awake: its value, its bytes, and the fields of other releases that it carries. */
+import { Buffer } from "node:buffer"
+import type { Warn } from "../../../codec/conformance/Walk.js"
+import type { Carried } from "../deploys/Carriers.js"
+import { mustStore } from "../deploys/unchangedStates.js"
+import type { Value } from "../rows/records.js"
+import { nameOf } from "../runtime/Waits.js"
+import type { Draft, Subject } from "./Draft.js"
+
+/** What a step makes of the state. */
+export interface Change {
+  /** The next state as it is encoded and decoded, unless it is the present one. */
+  readonly next?: readonly [Value, unknown] | undefined
+  /** What the row gets, without and with the carried fields. Otherwise the stored state stays. */
+  readonly stored?: { readonly own: Value; readonly value: Value; readonly carried: Carried | undefined } | undefined
+}
+
+const isSame = (a: Uint8Array, b: Uint8Array): boolean => Buffer.compare(a, b) === 0
+
+const noBytes = new Uint8Array(0)
+
+export class State {
+  value: unknown = undefined
+  /** Those of the initial state while the row has none. */
+  private bytes: Uint8Array = noBytes
+  private carried: Carried | undefined = undefined
+  private memoryBytes = 0
+
+  constructor(private readonly subject: Subject, private readonly onResize: (bytes: number) => void) {}
+
+  private get own(): Value {
+    return { format: this.subject.type.format, tag: "", bytes: this.bytes }
+  }
+
+  private readonly onExcess: Warn = (reason, location) => {
+    const { epoch, id, type: { name } } = this.subject
+    const text = `a step of ${nameOf(name, id)} has returned a field that is not stored: ${location()}: ${reason}`
+    epoch.env.tasks.warn(`excess ${name} ${reason}`, text)
+  }
+
+  private set(bytes: Uint8Array, value: unknown): void {
+    const memoryBytes = bytes.length + (this.carried?.mark(value) ?? 0)
+    this.onResize(memoryBytes - this.memoryBytes)
+    this.memoryBytes = memoryBytes
+    this.bytes = bytes
+    this.value = value
+  }
+
+  /** Reads a stored state, whose format this node has prepared. Throws if it cannot. */
+  load(stored: Value | undefined): void {
+    const { epoch: { env: { carriers, formats } }, id, type } = this.subject
+    if (stored?.format === type.format) return this.set(stored.bytes, type.read("state", stored, undefined))
+    const given = stored === undefined
+      ? type.declared.initial(id)
+      : type.read("state", stored, formats.of(type, stored), id, this.onExcess)
+    const [{ bytes }, value] = type.check("state", "", given, this.onExcess)
+    this.carried = stored && carriers.load(stored, bytes)
+    this.set(bytes, value)
+  }
+
+  /** Checks the state that a handler has returned. Throws if it does not satisfy its Schema. */
+  changeTo(returned: unknown, { before: { state: present }, isDeleted, item }: Draft): Change {
+    const { bytes, subject, subject: { epoch, id, type } } = this
+    if (isDeleted) return { next: type.check("state", "", type.declared.initial(id)) }
+    // the handler may have changed the state in place
+    const isPresent = Object.is(returned, this.value)
+    const unchecked = isPresent ? type.uncheckedBytes(returned) : undefined
+    const next = unchecked && isSame(unchecked, bytes) ? undefined : type.check("state", "", returned, this.onExcess)
+    const carried = next === undefined ? this.carried : this.carried?.into(returned, next[0])
+    const isDue = (next !== undefined && !isSame(next[0].bytes, bytes)) ||
+      (present?.format !== type.format && mustStore(subject, present, { item, state: returned, isPresent, bytes }))
+    if (isDue) return { next, stored: this.storing(next?.[0] ?? this.own, carried) }
+    if (next === undefined || carried === undefined || !epoch.env.carriers.isCurrent(type, present!)) return { next }
+    // equal elements may have changed their places, and their carried fields with them
+    const stored = this.storing(next[0], carried)
+    return isSame(stored.value.bytes, present!.bytes) && carried.lost.length === 0 ? { next } : { next, stored }
+  }
+
+  /** Returns the change that stores the state in the format of this release. */
+  converted(present: Value | undefined): Change {
+    const { epoch, type } = this.subject
+    const isCurrent = present === undefined || epoch.env.carriers.isCurrent(type, present)
+    return isCurrent ? {} : { stored: this.storing(this.own, this.carried) }
+  }
+
+  private storing(own: Value, carried: Carried | undefined): NonNullable<Change["stored"]> {
+    return { own, value: carried?.addTo(own) ?? own, carried }
+  }
+
+  /** Completes a draft with a change. It keeps the stored state aside if a value would be lost. */
+  write(draft: Draft, { stored }: Change): void {
+    const { carried, subject: { epoch, type } } = this
+    const { state: present } = draft.before
+    if (draft.isDeleted) {
+      // the handler has not seen the fields of a release that may return
+      const isForeign = carried !== undefined && epoch.env.formats.of(type, present!)?.hasBranches === true
+      draft.deleteKept(isForeign ? carried.paths : [])
+      return draft.complete(undefined)
+    }
+    const lost = stored?.carried?.lost
+    if (lost === undefined || lost.length === 0) return draft.complete(stored?.value ?? present)
+    draft.keep(lost)
+    // the format of 0.3.0 cannot say that a state was kept, so the next one carries nothing that it could lose
+    draft.complete(epoch.isUpgraded ? stored!.value : stored!.own)
+  }
+
+  /** Continues with the change of a draft that has been submitted. */
+  accept({ isDeleted, row: { state } }: Draft, { next, stored }: Change): void {
+    if (stored !== undefined || isDeleted) this.carried = state && stored?.carried?.storedAs(state)
+    if (next !== undefined) this.set(next[0].bytes, next[1])
+  }
+
+  /** Forgets what a handler has done to the value in place. */
+  restore(): void {
+    this.set(this.bytes, this.subject.type.read("state", this.own, undefined))
+  }
+
+  release(): void {
+    this.onResize(-this.memoryBytes)
+  }
+}
