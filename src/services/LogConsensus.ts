@@ -37,7 +37,9 @@ import { RecoveryFailed } from "../node/NodeError.js"
 import { layerMemory, Storage } from "../storage/Storage.js"
 import * as Durations from "../time/Durations.js"
 import type { Settings } from "./internal/replica/algorithm.js"
+import { schemasIn } from "./internal/replica/divergence/messages.js"
 import { replicate } from "./internal/replica/replica.js"
+import { stillInUse } from "./internal/replica/upgrade/edits.js"
 import { SchemaReader } from "./internal/replica/upgrade/schemaReader.js"
 import { Entries } from "./internal/shared-log/entries.js"
 import { importInto } from "./internal/shared-log/import.js"
@@ -45,8 +47,10 @@ import { logShelf, savingAfter } from "./internal/shared-log/keptStates.js"
 import { keepCampaigning } from "./internal/shared-log/leadership.js"
 import type { Contact } from "./internal/shared-log/link.js"
 import { logNetwork } from "./internal/shared-log/network.js"
+import { findRunning } from "./internal/shared-log/peers.js"
 import { logId, sharedLog } from "./internal/shared-log/replica.js"
 import { Schemas } from "./internal/shared-log/schemas.js"
+import type { Log } from "./internal/shared-log/types.js"
 import type { ReplicaOptions } from "./ReplicaOptions.js"
 import { decide } from "./ReplicaOptions.js"
 import type { Machine, Replica, StartError } from "./ReplicatedStateMachine.js"
@@ -168,6 +172,7 @@ const start = <S, C, R>(
     const contact: Contact = { problem: undefined, members: () => [settings.node] }
     const service = yield* SharedLog
     const { entries, logs } = yield* open(service, settings, machine, written)
+    yield* assertUnused(logs.notes, settings, written)
     const shelf = logShelf(
       service.engine,
       Effect.suspend(() => service.open(nameOf(settings.cluster, machine.name, "kept")))
@@ -189,6 +194,20 @@ const start = <S, C, R>(
       Effect.provideService(Storage, Context.get(storage, Storage))
     )
   })
+
+/** Refuses the start while another node has a field of the state that this release would drop without declaring it. */
+const assertUnused = <S, C, R>(notes: Log, { node, timeout }: Settings, written: SchemaReader<S, C, R>) => {
+  const lostAt = (declaration: string) => written.lostSince(schemasIn(declaration))
+  if (written.texts.every((text) => lostAt(text).length === 0)) return Effect.void
+  return persistently(findRunning(notes, node, (declaration) => lostAt(declaration).length > 0), timeout).pipe(
+    Effect.mapError((cause) => new RecoveryFailed({ node, detail: cause.message, isHalted: true, cause })),
+    Effect.flatMap((other) =>
+      other === undefined
+        ? Effect.void
+        : new RecoveryFailed({ node, detail: stillInUse(other.from, lostAt(other.declaration)), isHalted: true })
+    )
+  )
+}
 
 const open = <S, C, R>(
   service: SharedLogService,

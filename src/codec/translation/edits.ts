@@ -147,9 +147,9 @@ export const isUndeclared = ({ change, isDeclared }: Finding): boolean => change
 
 /**
  * Describes a finding, and says what to write. No advice destroys a value: a new field beside a vanished one may be its
- * new name. `prefix` precedes the paths in a declaration.
+ * new name. `prefix` precedes the paths in a declaration. `isCarried` says that a release keeps the fields that it lacks.
  */
-export const adviceOn = (finding: Finding, all: ReadonlyArray<Finding>, prefix = ""): string => {
+export const adviceOn = (finding: Finding, all: ReadonlyArray<Finding>, prefix = "", isCarried = true): string => {
   const isNew = ({ before }: Finding) => before === "nothing"
   const namesOf = ({ fields }: Finding) => fields ?? []
   const isSibling = (other: Finding) => namesOf(other).slice(0, -1).join() === namesOf(finding).slice(0, -1).join()
@@ -163,8 +163,9 @@ export const adviceOn = (finding: Finding, all: ReadonlyArray<Finding>, prefix =
       isNew(other) && isSibling(other) && (isAlike(finding, other) || other.change === "refused")
     )
     const rename = present === undefined ? "" : `If it is now ${present.path}, write ${renaming(finding, present)}. `
+    const keep = isCarried ? "write nothing" : "keep it in the Schema"
     return `${finding.path} is not in the Schema, and is not declared as removed or renamed. ${rename}` +
-      `If a later release needs it again, write nothing. Only to delete its values for good, write \`removed: [${
+      `If a later release needs it again, ${keep}. Only to delete its values for good, write \`removed: [${
         pathOf(finding)
       }]\`.`
   }

@@ -27,9 +27,11 @@ import type { RevisionSkip } from "./revisionSkip.js"
 import { withPages } from "./snapshot/pageMessages.js"
 import type { SnapshotKeeper } from "./snapshot/snapshots.js"
 import type { Readiness } from "./status/Readiness.js"
+import type { DropGate } from "./upgrade/DropGate.js"
 
 interface Parts<S, C, R, P extends Replicating<S, C, R>> {
   readonly feed: Feed<C, R>
+  readonly gate: DropGate<P>
   readonly keeper: SnapshotKeeper
   /** `undefined` if the protocol compares the states itself. */
   readonly divergence: DivergenceCheck<S, C, R> | undefined
@@ -46,12 +48,13 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
   settings: Settings,
   machine: Machine<S, C, R>,
   algorithm: Algorithm<P>,
-  { feed, keeper, liveMajority, onBatch, onIncarnationEnd, divergence, readiness, repair, separation, skip }: Parts<
-    S,
-    C,
-    R,
-    P
-  >
+  { feed, gate, keeper, liveMajority, onBatch, onIncarnationEnd, divergence, readiness, repair, separation, skip }:
+    Parts<
+      S,
+      C,
+      R,
+      P
+    >
 ): NodeOptions<Remembering<P>> => {
   const { images, onEvent } = algorithm
   const hosted = withOrigin(
@@ -79,7 +82,8 @@ export const nodeOptionsOf = <S, C, R, P extends Replicating<S, C, R>>(
         }
       },
       aside: (from, message) => {
-        if (separation?.refuses(from, message) === true || liveMajority.received(from, message)) return true
+        if (separation?.refuses(from, message) === true || gate.refuses(from)) return true
+        if (liveMajority.received(from, message)) return true
         if (!(message instanceof Report)) {
           readiness.heard(message)
           return repair?.received(from, message) === true || keeper.received(from, message)

@@ -11,6 +11,7 @@
  * | `Repair` | replaces a damaged state by that of another member |
  * | `LiveMajority` | checks a change of the members |
  * | `Separation` | ignores the nodes of another cluster of the same name |
+ * | `DropGate` | keeps the node out while a member has a field that its release lacks |
  * | `RevisionSkip` | the first revision of a restored cluster |
  * | `StatusSource`, `StatusLog`, `Changes` | the status, also as log messages and as a stream |
  *
@@ -54,6 +55,7 @@ import { Readiness } from "./status/Readiness.js"
 import { RemovalNotice } from "./status/removalNotice.js"
 import { StatusSource } from "./status/status.js"
 import { guarded } from "./upgrade/callGate.js"
+import { DropGate } from "./upgrade/DropGate.js"
 import { keptByReplica } from "./upgrade/KeptStates.js"
 import { keepingOf, unversionedEdits } from "./upgrade/start.js"
 import { rollbackObstacles } from "./upgrade/status.js"
@@ -77,6 +79,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const client = clientOf(settings, machine, algorithm, capacity, host, { alarm, now, onDoubt })
     const skip = yield* makeSkip(host, (entry) => client.order(entry))
     const readiness = new Readiness(algorithm.isAdministrable === true, skip)
+    const gate = new DropGate(settings.node, algorithm.layout, host)
     const statusSource = new StatusSource(
       settings,
       algorithm,
@@ -89,7 +92,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
         divergence: divergence?.divergence,
         sizes: { ...capacity.sizes(client.counters.largestCommandBytes), ...machine.disk?.sizes() }
       }),
-      () => ({ repair: repair?.status, problem: repair?.problem(keeper.progress()?.problem) }),
+      () => ({ repair: repair?.status, problem: repair?.problem(keeper.progress()?.problem) ?? gate.problem }),
       readiness,
       yield* RemovalNotice
     )
@@ -115,7 +118,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const keeping = yield* keepingOf(algorithm, journalOf(settings, machine))
     const keeper = yield* makeKeeper(machine, algorithm, capacity, host, { ...port, status, client, keeping })
     const liveMajority = liveMajorityOf(algorithm, host, status, now)
-    const listeners = { divergence, feed, keeper, liveMajority, readiness, repair, separation, skip }
+    const listeners = { divergence, feed, gate, keeper, liveMajority, readiness, repair, separation, skip }
     const node = yield* Effect.provideService(
       Node.make(nodeOptionsOf(settings, machine, algorithm, {
         ...listeners,
@@ -150,13 +153,12 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       feed.close()
       changes.publish()
     })
-    yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeper), stop))
+    yield* Effect.addFinalizer(() => Effect.ensuring(leaving(algorithm, host, keeper, gate), stop))
     // a stop waits until the data have the verdict
     yield* afterEnd(node.await, statusSource, () => Effect.zipRight(condemned(settings, machine, divergence), stop))
     yield* Effect.forkScoped(ticking(alarm, client))
     const tail = tailReader(machine, algorithm, host.state)
-    const parts = { changes, client, feed, liveMajority, node, separation, status, tail }
-    const replica = replicaOf(settings, algorithm, parts)
+    const replica = replicaOf(settings, algorithm, { ...listeners, changes, client, node, status, tail })
     keptByReplica.set(replica.status, keeping.all)
     return yield* guarded(replica, machine, settings, { isSaving: keeper.isSaving, host, skip, status, now })
   })
@@ -234,9 +236,10 @@ const warnOfUnknown = (
 const leaving = <S, C, R, P extends Replicating<S, C, R>>(
   { isBehind }: Pick<Algorithm<P>, "isBehind">,
   host: Host<P>,
-  { last }: SnapshotKeeper
+  { last }: SnapshotKeeper,
+  gate: DropGate<P>
 ): Effect.Effect<void> =>
-  isBehind === undefined ? Effect.void : leave({
+  isBehind === undefined || gate.problem !== undefined ? Effect.void : leave({
     ask: host.request,
     leads: host.isLeader,
     isBehind: () => {

@@ -27,6 +27,8 @@ const lookMillis = 5_000
 const greetMillis = 10_000
 /** How long a node without greetings is remembered. */
 const silenceMillis = 35_000
+/** How often a node reads notes while its start waits for another node. */
+const signMillis = 500
 /** The number of notes between two compactions. */
 const compactEvery = 256
 
@@ -198,6 +200,22 @@ class Peers {
     ))
   )
 
+  /** Reads the notes, and writes none. Ends when no node that is wanted is present, or one of them greets again. */
+  awaitSign(isWanted: (declaration: string) => boolean): Effect.Effect<Greeting | undefined, LogCompacted | LogError> {
+    const read = Effect.catchTag(this.read, "LogCompacted", () => Effect.zipRight(this.load, this.read))
+    const wanted = () => this.present.filter(({ greeting }) => isWanted(greeting.declaration))
+    return Effect.gen(this, function*() {
+      yield* Effect.zipRight(this.load, read)
+      const first = new Set(wanted())
+      while (wanted().length > 0) {
+        yield* Effect.zipRight(Durations.sleep(signMillis), read)
+        const running = wanted().find((peer) => !first.has(peer))
+        if (running !== undefined) return running.greeting
+      }
+      return undefined
+    })
+  }
+
   /** Reads which nodes run. */
   readonly begin = Effect.zipRight(this.load, this.turn)
 
@@ -205,6 +223,21 @@ class Peers {
     Effect.ignore(this.log.append([encodeNote({ _tag: "Farewell", from: this.port.node })]))
   )
 }
+
+/**
+ * Returns the greeting of another node that runs with a wanted declaration. A node that was killed has said no farewell,
+ * so this waits for its next greeting, or until it counts as gone.
+ */
+export const findRunning = (
+  log: Log,
+  node: NodeId,
+  isWanted: (declaration: string) => boolean
+): Effect.Effect<Greeting | undefined, LogCompacted | LogError> =>
+  Effect.gen(function*() {
+    const port = { node, speech: { protocol: 0, declaration: "" }, onMail: () => {}, onLeader: () => {} }
+    const wake = yield* Queue.sliding<number>(1)
+    return yield* new Peers(log, Effect.succeed(log), port, yield* Durations.makeStopwatch, wake).awaitSign(isWanted)
+  })
 
 /** Connects to the other nodes. This node says farewell when the Scope closes. */
 export const make = (

@@ -79,7 +79,7 @@ describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("over %s", (kind
         assert.deepStrictEqual(yield* stateOf(replica), { items: 2 })
         assert.match(
           warnings.join(),
-          /credit is not in the Schema.*removed: \["credit"]/
+          /credit is not in the Schema.*keep it in the Schema.*removed: \["credit"]/
         )
         const later = yield* start("a", hotfix)
         assert.deepStrictEqual(yield* credits(later), [{ credit: 500 }])
@@ -108,6 +108,46 @@ describe.each(["Raft", "Multi-Paxos", "a shared log"] as const)("over %s", (kind
         assert.deepStrictEqual([yield* credits(replica), warnings], [[], []])
       })
     ))
+
+  const removal = { removed: ["credit"] }
+  const returned = Effect.tap(foundation(kind, ["a"]), ({ start }) =>
+    Effect.gen(function*() {
+      yield* set(yield* start("a", cart({}, {}, removal)), { items: 1 })
+      yield* set(yield* start("a", withCredit), { credit: 500 })
+    }))
+
+  it.scoped("a node does not go back to the removal of a field that has returned since", () =>
+    logging(() =>
+      Effect.gen(function*() {
+        const { start } = yield* returned
+        const refusal = yield* Effect.flip(Effect.flatMap(start("a", cart({}, {}, removal)), stateOf))
+        if (kind !== "a shared log") assert.match(`${refusal}`, /credit was stored after/)
+        assert.deepStrictEqual(yield* stateOf(yield* start("a", withCredit)), { items: 1, credit: 500 })
+      })
+    ))
+
+  it.scoped("a hotfix of that removal keeps the state aside", () =>
+    logging((warnings) =>
+      Effect.gen(function*() {
+        const replica = yield* (yield* returned).start("a", cart({ note: optional(String) }, {}, removal))
+        assert.deepStrictEqual([yield* stateOf(replica), yield* credits(replica)], [{ items: 1 }, [{ credit: 500 }]])
+        assert.match(warnings.join(), /credit was stored after/)
+      })
+    ))
+
+  it.scoped.skipIf(kind === "a shared log")(
+    "a removal that runs a second time keeps the state aside",
+    () =>
+      logging(() =>
+        Effect.gen(function*() {
+          const { start } = yield* stored
+          yield* stateOf(yield* start("a", cart({}, {}, removal)))
+          yield* set(yield* start("a", withCredit), { credit: 600 })
+          const replica = yield* start("a", cart({}, {}, removal))
+          assert.deepStrictEqual([yield* stateOf(replica), yield* credits(replica)], [{ items: 1 }, [{ credit: 600 }]])
+        })
+      )
+  )
 
   it.scoped("a renamed field keeps its value, and its declaration can be removed after one start", () =>
     logging((warnings) =>
@@ -164,21 +204,6 @@ describe("in a cluster", () => {
           }
         }
         assert.deepStrictEqual(warnings, [])
-      })
-    ))
-
-  it.scoped("a member keeps the state that it receives with a field that it lacks", () =>
-    logging(() =>
-      Effect.gen(function*() {
-        const { start, stop } = yield* foundation("Raft", nodes, { snapshotEvery: 2 })
-        const [a] = yield* Effect.forEach(nodes, (node) => start(node, withCredit))
-        yield* stateOf(a!)
-        yield* stop("c")
-        for (let items = 0; items < 40; items++) yield* set(a!, { credit: 500, items })
-        for (const node of ["a", "b"]) yield* start(node, withCredit) // a stop takes a snapshot
-        const c = yield* start("c", hotfix)
-        assert.deepStrictEqual(yield* stateOf(c), { items: 39 })
-        assert.deepStrictEqual(yield* credits(c), [{ credit: 500 }])
       })
     ))
 })

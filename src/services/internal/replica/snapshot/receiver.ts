@@ -12,6 +12,7 @@ import type { NodeId } from "../../../../core/NodeId.js"
 import { PageLost } from "../../../../core/Pages.js"
 import { Reader } from "../../../../network/Codec.js"
 import type { Endpoint } from "../../../../network/Network.js"
+import { NodeHalted } from "../../../../node/NodeError.js"
 import { renewed } from "../../../../protocols/replication/Images.js"
 import type { Image, SnapshotArrived, SnapshotLost, SnapshotRestored } from "../../../../protocols/replication/Types.js"
 import { StorageClosed, StorageFailed } from "../../../../storage/StorageError.js"
@@ -20,9 +21,10 @@ import type { CheckpointDigests } from "../algorithms/checkpointDigests.js"
 import { makeFork } from "../background.js"
 import type { Results, Versioned } from "../batch.js"
 import { batched, imageCodec } from "../batchMachine.js"
-import { knowsPages } from "../divergence/messages.js"
+import { knowsPages, schemasIn } from "../divergence/messages.js"
 import type { Limits } from "../limits.js"
 import type { Machine } from "../machine.js"
+import { stillInUse } from "../upgrade/edits.js"
 import type { Layout } from "../upgrade/layout.js"
 import { type PagedImages, readReference, type Reference, sizeOf } from "./pagedImages.js"
 import * as Exchange from "./pageExchange.js"
@@ -129,7 +131,7 @@ export const make = <S, C, R>(
     disk?.connect(links, limits.resultBytes)
     const failure = new TransferFailure(warn, now)
     const restorer = yield* Restorer.make<Versioned<S>, Results<R>>({
-      restore: restorerOf(machine, layout, images, exchange, digests, { save, warn }),
+      restore: restorerOf(machine, layout, images, exchange, digests, { links, save, warn }),
       // Without a reply the node has crashed, and its journal may name the state. So the state is not released.
       ask: (answer, onReply) => request(answer, (reply) => reply && onReply(reply._tag === "SnapshotKept")),
       kept: (restored) => {
@@ -179,7 +181,7 @@ const restorerOf = <S, C, R>(
   images: PagedImages,
   exchange: Exchange.PageExchange,
   digests: CheckpointDigests<Versioned<S>, Results<R>> | undefined,
-  { save, warn }: Pick<Host<S, R>, "save" | "warn">
+  { links, save, warn }: Pick<Host<S, R>, "links" | "save" | "warn">
 ) => {
   const codec = imageCodec(machine, digests === undefined ? layout : undefined)
   const pagedImageOf = (reference: Reference): Image<Versioned<S>, Results<R>> =>
@@ -187,6 +189,12 @@ const restorerOf = <S, C, R>(
       ? layout.imageOf(images, reference) as Image<Versioned<S>, Results<R>> // the layout is that of this machine
       : images.imageOf<Image<Versioned<S>, Results<R>>>(reference, (_, decode) => decode(codec)).image
   const { disk } = machine
+  /** Call it when the image was read, because that shows which Schemas are the earlier ones. */
+  const assertFollows = (from: NodeId): void => {
+    const declaration = links()?.peer?.(from)?.declaration
+    const lost = declaration === undefined ? [] : layout.lostSince(schemasIn(declaration))
+    if (lost.length > 0) throw new NodeHalted({ detail: stillInUse(from, lost) })
+  }
   function* restore(
     { data, from, index, layout: text }: SnapshotArrived
   ): Making<Restored<Versioned<S>, Results<R>>> {
@@ -199,6 +207,7 @@ const restorerOf = <S, C, R>(
     const reference = readReference(data)
     if (reference === undefined) {
       const own = renewed(layout, data, text, index)
+      assertFollows(from)
       yield layout.kept.isSaved ? undefined : save
       const image = yield* codec.decodeSteps(new Reader(own))
       if (disk === undefined) return { data: own, image, size: own.length, release: () => {} }
@@ -218,6 +227,7 @@ const restorerOf = <S, C, R>(
       // equal pages are sent once, and may still make a state that no memory can hold
       if (digests !== undefined && pages.sizeOf(root) > digests.maxImageBytes) throw new PageLost(root, "too large")
       const image = pagedImageOf(reference)
+      assertFollows(from)
       if (!layout.kept.isSaved) yield save
       isRestored = true
       return { data, image, size, release }

@@ -144,7 +144,11 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
       if (unsaved !== undefined && isSelfChecking !== true) prompt.need(unsaved) // signed snapshots have fixed places
     }
     let stage: { readonly until: number } | undefined
-    const answered = (index: number, isKept: boolean) => isKept ? prompt.kept(index) : prompt.abandoned()
+    const answered = (index: number, isKept: boolean) => {
+      if (!isKept) return prompt.abandoned()
+      layout.dropping = []
+      prompt.kept(index)
+    }
     const stalled = () => prompt.failed()
     const mayPage = () => readPages(members(), node, links())
     const mayUseTree = (kind: Kind) =>
@@ -193,7 +197,8 @@ export const make = <S, C, R, P extends Replicating<S, C, R>>(
         receiver.see(arrived?.snapshot.index, applied)
         noteUnsaved()
         prompt.see(applied)
-        layout.kept.drain(warn)
+        // without a leader, the node may still stop before it has dropped anything
+        if (layout.dropping.length === 0 || status().leader !== undefined) layout.kept.drain(warn)
         tidy()
       },
       isSaving: () => {

@@ -33,7 +33,7 @@ const older = "-"
 /** Maximum number of remembered Schemas. Each was in use at some time of a rolling upgrade. */
 const maxKnown = 64
 
-const cached = <A>(known: Map<string, A>, key: string, make: () => A): A => {
+export const cached = <A>(known: Map<string, A>, key: string, make: () => A): A => {
   if (known.has(key)) return known.get(key) as A // it has the key
   if (known.size >= maxKnown) known.clear()
   const made = make()

@@ -63,6 +63,11 @@ export class KnownSchemas<S, C, R> {
     return own >= 0 && own < this.positionOf(part, description)
   }
 
+  /** When these data first had the release of a text, with its declarations, or -1. */
+  indexOf(text: string): number {
+    return this.history.findIndex((one) => textOf(one) === text)
+  }
+
   /** When these data first had a Schema, or -1. */
   positionOf(part: Part, description: string | null): number {
     return this.history.findIndex((one) => {
@@ -77,7 +82,7 @@ export class KnownSchemas<S, C, R> {
    */
   completed(text: string, part: Part): string | null {
     let description = partOf(parse(text), part)
-    const at = this.history.findIndex((one) => textOf(one) === text)
+    const at = this.indexOf(text)
     for (const later of at < 0 ? [] : this.history.slice(at + 1)) {
       const next = partOf(later, part)
       if (!isSameDescription(description, next)) break

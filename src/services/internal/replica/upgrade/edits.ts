@@ -8,11 +8,12 @@ import { keyTestOf } from "../../../../codec/conformance/narrowing.js"
 import type { Description } from "../../../../codec/description/description.js"
 import { placesIn } from "../../../../codec/description/places.js"
 import { bare } from "../../../../codec/description/typeNames.js"
-import { declaring, editedSideOf, editsOf, readEdited } from "../../../../codec/translation/declared.js"
+import { declaring, editedSideOf, editsOf, readEdited, undeclaring } from "../../../../codec/translation/declared.js"
 import { type Difference, differenceOf, isUnsafe } from "../../../../codec/translation/differences.js"
 import { adviceOn, checkEdits, type Edits, isUndeclared } from "../../../../codec/translation/edits.js"
 import { type Finding, findingsOf, some } from "../../../../codec/translation/relation.js"
 import { type EditedSide, relateSides } from "../../../../codec/translation/sides.js"
+import type { NodeId } from "../../../../core/NodeId.js"
 import type { Codec } from "../../../../network/Codec.js"
 import { InvalidDescription, isDescribed } from "../../../../network/SchemaChange.js"
 
@@ -49,12 +50,44 @@ export const isRenaming = <A>(written: string, codec: Codec<A>): boolean =>
 
 /** The differences of some findings, each with what to write. */
 const advised = (found: ReadonlyArray<Finding>, is: (one: Finding) => boolean): ReadonlyArray<Difference> => {
-  const all = found.filter(is).map((one) => ({ ...differenceOf(one), message: adviceOn(one, found) }))
+  const all = found.filter(is).map((one) => ({ ...differenceOf(one), message: adviceOn(one, found, "", false) }))
   return all.filter(({ message }, i) => all.findIndex((other) => other.message === message) === i)
 }
 
 /** The fields of a state that have vanished without a declaration. */
 export const undeclaredIn = (found: ReadonlyArray<Finding>): ReadonlyArray<Difference> => advised(found, isUndeclared)
+
+export const namesOf = (lost: ReadonlyArray<Difference>): string => lost.map(({ path }) => path).join(", ")
+
+/** Why a node takes no part while another one has these fields. */
+export const stillInUse = (node: NodeId, lost: ReadonlyArray<Difference>): string =>
+  `${node} runs a release whose state has ${namesOf(lost)}, and this release would drop its values. Nothing was ` +
+  `dropped: start this node with the release of ${node}, or with one that has the fields of both. ` +
+  lost.map(({ message }) => message).join(" ")
+
+/** Returns the codec without those of its removals for which `isSpent` holds, or `undefined` if there are none. */
+export const withoutRemovals = <S>(state: Codec<S>, isSpent: (path: string) => boolean): Codec<S> | undefined => {
+  const edits = editsOf(state)
+  return edits?.removed?.some(isSpent) === true
+    ? declaring(undeclaring(state), { ...edits, removed: edits.removed.filter((path) => !isSpent(path)) })
+    : undefined
+}
+
+/** The paths that a description declares as removed. */
+export const removedIn = (description: string | null): ReadonlyArray<string> =>
+  description?.includes(`"declares"`) === true ? sideOf(description).edits?.removed ?? [] : []
+
+/** The fields that `spent` lacks since `withoutRemovals` has made it from `state`. */
+export const returnedIn = <S>(written: string, state: Codec<S>, spent: Codec<S>): ReadonlyArray<Difference> => {
+  const others = undeclaredIn(findingsBetween(written, state))
+  return undeclaredIn(findingsBetween(written, spent))
+    .filter(({ path }) => !others.some((other) => other.path === path))
+    .map((one) => ({
+      ...one,
+      message: `${one.path} was stored after a release had declared it as removed, so \`removed\` may not mean these ` +
+        "values. If a later release needs it again, keep it in the Schema."
+    }))
+}
 
 /** Why some states would be refused. */
 export const refusalsIn = (found: ReadonlyArray<Finding>): ReadonlyArray<Difference> => advised(found, isUnsafe)

@@ -1,4 +1,5 @@
 /** The interface between the journal of a node and the reader of other Schemas. */
+import type { Difference } from "../../../../codec/translation/differences.js"
 import { Reader } from "../../../../network/Codec.js"
 import type { Foreign, Versioned } from "../batch.js"
 import type { PagedImages, Reference } from "../snapshot/pagedImages.js"
@@ -43,6 +44,12 @@ export interface Layout extends SchemaHistory {
   readonly initial: Pick<InitialState<unknown>, "isMissing" | "note" | "problem" | "reset" | "stored">
   /** The states from which this node has dropped values. */
   readonly kept: KeptStates
+  /** The undeclared fields that the data have and this release lacks, until it has a snapshot without them. */
+  dropping: ReadonlyArray<Difference>
+  /** The fields of the state under a text that this release lacks, and does not declare. */
+  readonly lostFrom: (text: string) => ReadonlyArray<Difference>
+  /** The same, if these data have had that state before the one of this release. */
+  readonly lostSince: (text: string) => ReadonlyArray<Difference>
   /** Returns why the state needs a snapshot, once for each time that it was read. */
   readonly takeUnsaved: () => Unsaved | undefined
   /** Requests a snapshot if this node fills or removes parts of the commands that were written under a text. */

@@ -9,6 +9,7 @@
  * @internal
  */
 import * as Either from "effect/Either"
+import type { Difference } from "../../../../codec/translation/differences.js"
 import { isUndeclared } from "../../../../codec/translation/edits.js"
 import * as Sides from "../../../../edition/Sides.js"
 import { type Codec, CodecError, Reader } from "../../../../network/Codec.js"
@@ -22,9 +23,17 @@ import { schemasIn } from "../divergence/messages.js"
 import { advising, isBehind, lastForeign, type Logged, withReadableLog } from "../recovery.js"
 import { type Decode, isReference, type PagedImages, type ReadUnder, type Reference } from "../snapshot/pagedImages.js"
 import type { StateSize } from "../snapshot/StateSize.js"
-import { BatchReader } from "./BatchReader.js"
+import { BatchReader, cached } from "./BatchReader.js"
 import { type Name, parse, partOf } from "./descriptions.js"
-import { findingsBetween, isRenaming, refusalsIn, undeclaredIn } from "./edits.js"
+import {
+  findingsBetween,
+  isRenaming,
+  refusalsIn,
+  removedIn,
+  returnedIn,
+  undeclaredIn,
+  withoutRemovals
+} from "./edits.js"
 import { beginning } from "./firstVersion.js"
 import { InitialState } from "./InitialState.js"
 import { KeptStates } from "./KeptStates.js"
@@ -47,7 +56,9 @@ export class SchemaReader<S, C, R> implements Layout {
   readonly kept = new KeptStates()
   private readonly known: KnownSchemas<S, C, R>
   private readonly reader: BatchReader<S, C, R>
+  private readonly losses = new Map<string, ReadonlyArray<Difference>>()
   private unsaved: Unsaved | undefined
+  dropping: ReadonlyArray<Difference> = []
   /** The Schemas of the journal, as far as it is read. `undefined` for the Schemas of this node. */
   previous: string | undefined
   /**
@@ -92,17 +103,45 @@ export class SchemaReader<S, C, R> implements Layout {
 
   /** The warning for a node that applies commands again whose release, of this text, had more fields in its state. */
   replayWarning(text: string | undefined): string | undefined {
+    const written = text === undefined ? null : this.stateIn(text)
+    if (text === undefined || written === null) return undefined
     const { state, version = 1 } = this.machine
-    const { migrations } = this.known.own
-    const theirs = text === undefined ? undefined : parse(text)
-    // a migration converts the state of the machine that had these fields
-    if (theirs === undefined || (migrations.at(-1)?.[0] ?? 0) > (theirs.migrations.at(-1)?.[0] ?? theirs.minVersion)) {
-      return undefined
-    }
-    const written = partOf(theirs, version)
-    const lost = written === null || !isDescribed(state) ? [] : undeclaredIn(findingsBetween(written, state))
+    const spent = this.spent(text, version)
+    const lost = [...this.lostFrom(text), ...spent === undefined ? [] : returnedIn(written, state, spent)]
     return lost.length === 0 ? undefined : `state: ${lost.map(({ message }) => message).join(" ")} This release ` +
       "applies the commands after the last snapshot again, so what they stored in such a field is not kept aside"
+  }
+
+  /** The state under a text, if it can be compared with that of this release. */
+  private stateIn(text: string): string | null {
+    const { state, version = 1 } = this.machine
+    const theirs = Either.getOrUndefined(Either.try(() => parse(text))) // a long declaration is sent as its hash
+    if (theirs === undefined || !isDescribed(state)) return null
+    // a migration converts the state of the machine that had these fields
+    const isMigrated =
+      (this.known.own.migrations.at(-1)?.[0] ?? 0) > (theirs.migrations.at(-1)?.[0] ?? theirs.minVersion)
+    return isMigrated ? null : partOf(theirs, version) ?? null
+  }
+
+  lostFrom(text: string): ReadonlyArray<Difference> {
+    return cached(this.losses, text, () => {
+      const written = text === this.text ? null : this.stateIn(text)
+      return written === null ? [] : undeclaredIn(findingsBetween(written, this.machine.state))
+    })
+  }
+
+  lostSince(text: string): ReadonlyArray<Difference> {
+    const { isInitialFixed, version = 1 } = this.machine
+    if (this.isSigned || isInitialFixed === true || this.lostFrom(text).length === 0) return []
+    return this.known.isOlder(version, this.stateIn(text)!) ? this.lostFrom(text) : [] // it has the lost fields
+  }
+
+  /** Notes the fields that this release lacks, among those of the releases from the one that wrote the snapshot on. */
+  private noteDropping(snapshot: Logged["snapshot"]): void {
+    const first = snapshot === undefined ? 0 : this.known.indexOf(this.images.get(snapshot.data) ?? this.text)
+    const lost = first < 0 ? [] : this.texts.slice(first).flatMap((text) => this.lostSince(text))
+    this.dropping = [...new Map(lost.map((one) => [one.path, one])).values()]
+    if (lost.length > 0) this.converted(0)
   }
 
   private converted(index: number): void {
@@ -226,6 +265,7 @@ export class SchemaReader<S, C, R> implements Layout {
     }
     if (log.last === 0 || snapshot !== undefined) initial.reset()
     if (snapshot === undefined && !initial.isFixed) this.unsaved = { reason: "Entries", index: 1 }
+    if (log.last > 0) this.noteDropping(snapshot)
     const foreign = lastForeign(durable)
     if (isBehind({ applied: Math.max(log.floor, snapshot?.index ?? 0), durable })) {
       this.kept.warn(this.replayWarning(this.previous))
@@ -268,7 +308,47 @@ export class SchemaReader<S, C, R> implements Layout {
       if (this.known.history.length === 0) this.learn([text])
       return image
     }
-    return written === null ? read(whole) : this.state(read, whole, written, version, isInitial)
+    if (written === null) return read(whole)
+    const image = this.state(read, whole, written, version, isInitial)
+    if (!isInitial) this.guardReturned(read, text, written, version)
+    return image
+  }
+
+  /**
+   * The codec of the state without the removals that have run before a release of this text wrote it. `undefined` if
+   * there are none.
+   */
+  private spent(text: string, version: number): Codec<S> | undefined {
+    const { known } = this
+    const hasRun = this.previous !== undefined && known.indexOf(this.text) >= 0
+    const before = known.history.slice(0, Math.max(0, known.indexOf(text)))
+    return withoutRemovals(
+      machineAt(this.machine, version).state,
+      (path) => hasRun || before.some((one) => removedIn(partOf(one, version)).includes(path))
+    )
+  }
+
+  /**
+   * A field may return after its removal, and the earlier declaration does not name its new values. A node that goes back
+   * refuses them. Any other release may remove the field on purpose again, so it keeps the state aside.
+   */
+  private guardReturned(read: ReadState<R>, text: string, written: string, version: number): void {
+    const { state } = machineAt(this.machine, version)
+    const spent = this.spent(text, version)
+    const lost = spent === undefined ? [] : returnedIn(written, state, spent)
+    if (spent === undefined || lost.length === 0) return
+    if (Either.isRight(Either.try(() => read(readerOf("state", written, spent, false))))) return // it has no values
+    const own = this.known.indexOf(this.text)
+    if (own >= 0 && own < this.known.indexOf(text)) {
+      const reason = `state: ${lost.map(({ message }) => message).join(" ").replace(/\.$/, "")}`
+      throw new CodecError({ reason, offset: -1 })
+    }
+    this.keepAside(read, written, version, [...undeclaredIn(findingsBetween(written, state)), ...lost])
+  }
+
+  private keepAside(read: ReadState<R>, written: string, version: number, lost: ReadonlyArray<Difference>): void {
+    const { revision, state: bytes } = read(bytesUnder(written, machineAt(this.machine, version).state)).state
+    this.kept.add({ revision, description: written, bytes }, lost)
   }
 
   readonly imageOf = (images: PagedImages, reference: Reference): ImageOf<S, R> =>
@@ -300,9 +380,7 @@ export class SchemaReader<S, C, R> implements Layout {
       throw new CodecError({ reason: `state: ${unsafe.replace(/\.$/, "")}`, offset: -1 })
     }
     const keepAside = () => {
-      if (isInitial) return // no command has stored its values
-      const { revision, state: bytes } = read(bytesUnder(written, state)).state
-      this.kept.add({ revision, description: written, bytes }, lost)
+      if (!isInitial) this.keepAside(read, written, version, lost) // no command has stored the initial values
     }
     if (Either.isRight(found)) {
       // a command may have stored the value that is the default

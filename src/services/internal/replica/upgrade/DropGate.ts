@@ -1,0 +1,62 @@
+/**
+ * Keeps a node out of its cluster while its release lacks a field of the state, does not declare that, and a member may
+ * still have the field. That member would keep writing it, and the states would differ when the field returns.
+ *
+ * Until its first snapshot without the field, the node ignores all messages unless every voter is known to lack the field
+ * too, and stops at a message of a member that has it. It has then neither voted nor replaced its snapshot, so it can
+ * start again with a release that has the field.
+ *
+ * @internal
+ */
+import type { NodeId } from "../../../../core/NodeId.js"
+import type { Vocabulary } from "../../../../core/Protocol.js"
+import { NodeHalted } from "../../../../node/NodeError.js"
+import { schemasIn } from "../divergence/messages.js"
+import type { Host } from "../host.js"
+import { namesOf, stillInUse } from "./edits.js"
+import type { Layout } from "./layout.js"
+
+export class DropGate<P extends Vocabulary> {
+  constructor(
+    private readonly node: NodeId,
+    private readonly layout: Pick<Layout, "dropping" | "lostFrom">,
+    private readonly host: Pick<Host<P>, "crashNode" | "links" | "members" | "protocolState">
+  ) {}
+
+  /** Whether the node must ignore a message of this sender. */
+  refuses(from: NodeId): boolean {
+    if (this.layout.dropping.length === 0 || from === this.node) return false
+    if (this.host.protocolState() === undefined) return true
+    const lost = this.lostAt(from) ?? []
+    if (lost.length === 0) return this.awaited().length > 0
+    if (this.host.members().some(({ node }) => node === from)) {
+      const halted = new NodeHalted({ detail: stillInUse(from, lost) })
+      halted.stack = "" // no code is at fault
+      this.host.crashNode(halted)
+    }
+    return true
+  }
+
+  /** Why the node takes no part yet. */
+  get problem(): string | undefined {
+    const { dropping } = this.layout
+    const awaited = dropping.length === 0 ? [] : this.awaited()
+    if (awaited.length === 0) return undefined
+    return `this release lacks ${namesOf(dropping)} in its state, so the node waits for ${awaited.join(", ")} to ` +
+      `start with such a release too. ${dropping.map(({ message }) => message).join(" ")}`
+  }
+
+  /** The voters that have a field which this node lacks, or have not declared their Schemas. */
+  private awaited(): ReadonlyArray<NodeId> {
+    return this.host.members()
+      .filter(({ node, role }) => node !== this.node && role !== "learner" && this.lostAt(node)?.length !== 0)
+      .map(({ node }) => node)
+  }
+
+  private lostAt(node: NodeId) {
+    const links = this.host.links()
+    if (links?.peer === undefined) return [] // this network has no declarations
+    const declaration = links.peer(node)?.declaration
+    return declaration === undefined ? undefined : this.layout.lostFrom(schemasIn(declaration))
+  }
+}
