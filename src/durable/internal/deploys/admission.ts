@@ -323,5 +323,5 @@ export const recordSurvival = ({ formats, store, types }: Environment): Effect.E
       const last = starts.at(-1)
       return last?.isAlone === true && type.hasChain(last.formats)
         ? Effect.void
-        : store.coordinate([rowOfStart(type, last, true)], [])
+        : Effect.asVoid(store.coordinate([rowOfStart(type, last, true)], []))
     }), { discard: true })
