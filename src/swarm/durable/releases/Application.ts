@@ -2,7 +2,7 @@
 import * as Effect from "effect/Effect"
 import * as Actor from "../../../actor/Actor.js"
 import type * as DurableActor from "../../../durable/DurableActor.js"
-import type { Stage } from "../Setting.js"
+import { day, type Stage } from "../Setting.js"
 import { Account, type Step } from "./Account.js"
 import { type Event, type Message, programOf } from "./program.js"
 import { type Field, mapRows, oldestOf, type Release, rowsOf, rowWith, type State } from "./Release.js"
@@ -16,6 +16,7 @@ export interface Operation {
   readonly memo: string | undefined
   /** The release that has made its message, and those that have run its job. */
   readonly writers: Array<Release>
+  /** The time of its work, or until its reminder is due. No run lasts for a day. */
   readonly millis: number
   /** The step that has stored its message. */
   parent?: readonly [Account, Step]
@@ -75,7 +76,8 @@ export class Application {
     const memo = !isPlain && tag === "Do" && release.memos.length > 0 && draws.chance(0.5)
       ? one(release.memos)
       : undefined
-    const millis = tempo * (kind === "reminder" ? draws.between(1, 25) : kind === "job" ? draws.between(0, 12) : 1)
+    const soon = tempo * (kind === "reminder" ? draws.between(1, 25) : kind === "job" ? draws.between(0, 12) : 1)
+    const millis = kind === "reminder" && draws.chance(0.3) ? day : soon
     const id = this.operations.length
     const operation = { id, account, kind, tag, memo, writers: [release], millis, converted: 0 }
     this.operations.push(operation)

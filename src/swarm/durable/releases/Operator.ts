@@ -5,7 +5,7 @@ import * as Stream from "effect/Stream"
 import * as DurableActor from "../../../durable/DurableActor.js"
 import * as DurableActors from "../../../durable/DurableActors.js"
 import type { Cluster } from "../Cluster.js"
-import type { Stage } from "../Setting.js"
+import { day, type Stage } from "../Setting.js"
 import { type Account, chainOf } from "./Account.js"
 import { type Application, knows, type Operation } from "./Application.js"
 import type { Fleet } from "./Fleet.js"
@@ -50,7 +50,7 @@ export class Operator {
       for (const { json, key, kind } of yield* all(DurableActors.waitingMessages)) {
         const operation = operations[(JSON.parse(json!) as { readonly operation: number }).operation]!
         if (knows(release, operation) && isCalm) return `${json} is listed as waiting, and the hosts can read it`
-        if (knows(release, operation) || fleet.deadLetterUnknownAfter !== undefined) continue
+        if (knows(release, operation) || fleet.deadLetterUnknownAfter !== undefined && operation.millis < day) continue
         tell(`the operator discards the ${kind} ${json}`)
         operation.fate = "discarded"
         if (yield* DurableActors.discard(key)) count("a waiting message is discarded")
@@ -85,26 +85,32 @@ export class Operator {
       }), { discard: true })
   }
 
-  /** Names a stored message that was neither handled, nor discarded, nor made a dead letter for a reason. */
+  /** Names a stored message that was neither handled, nor is due later, nor was discarded, nor made a dead letter for a reason. */
   unsettled(account: Account): Effect.Effect<string | undefined> {
     const { application: { executions, operations }, stage: { count, violation } } = this
-    return this.at(Effect.map(all(DurableActors.deadLetters), (letters) => {
-      const chain = chainOf(account.floor)
-      const taken = executions.filter(({ isWrite, step }) => isWrite && chain.includes(step)).map((one) =>
-        one.operation
-      )
-      const wrong = taken.find((one, i) => one.fate === "refused" || one.kind !== "confirm" && taken.indexOf(one) < i)
-      if (wrong !== undefined) violation("a message takes effect at most once, and not if it is refused", `${wrong.id}`)
-      const missing = operations.filter((one) =>
-        one.account === account && one.parent && chainOf(one.parent[0].floor).includes(one.parent[1]) &&
-        one.fate !== "discarded" && !taken.includes(one)
-      )
-      const dead = letters.filter(({ id, type }) => id === account.id && type === account.type)
-      const lost = missing.find((one) => !this.mayDie(one)) ?? missing[dead.length]
-      if (lost === undefined && dead.length > 0) count("an unknown message is a dead letter")
-      return lost &&
-        `the ${lost.kind} ${lost.id} for ${account} is missing. Dead letters: ${dead.map(({ cause }) => cause)}`
-    }))
+    return this.at(
+      Effect.zipWith(all(DurableActors.deadLetters), all(DurableActors.reminders), (letters, reminders) => {
+        const chain = chainOf(account.floor)
+        const taken = executions.filter(({ isWrite, step }) => isWrite && chain.includes(step)).map((one) =>
+          one.operation
+        )
+        const wrong = taken.find((one, i) => one.fate === "refused" || one.kind !== "confirm" && taken.indexOf(one) < i)
+        if (wrong !== undefined) {
+          violation("a message takes effect at most once, and not if it is refused", `${wrong.id}`)
+        }
+        const missing = operations.filter((one) =>
+          one.account === account && one.parent && chainOf(one.parent[0].floor).includes(one.parent[1]) &&
+          one.fate !== "discarded" && !taken.includes(one) && !(one.millis === day && reminders.some(({ name }) =>
+            name === `${one.id}`
+          ))
+        )
+        const dead = letters.filter(({ id, type }) => id === account.id && type === account.type)
+        const lost = missing.find((one) => !this.mayDie(one)) ?? missing[dead.length]
+        if (lost === undefined && dead.length > 0) count("an unknown message is a dead letter")
+        return lost &&
+          `the ${lost.kind} ${lost.id} for ${account} is missing. Dead letters: ${dead.map(({ cause }) => cause)}`
+      })
+    )
   }
 
   private mayDie(operation: Operation): boolean {

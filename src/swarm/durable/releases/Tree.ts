@@ -35,16 +35,26 @@ export type Edit = keyof typeof verdicts
 
 export const edits = Object.keys(verdicts) as ReadonlyArray<Edit> // the table has no other keys
 
-const frequent: ReadonlyArray<Edit> = ["an optional field", "a field with a default", "a version", "a new message"]
+/** Each run prefers one of these groups, so that edits of one kind meet. */
+const themes: ReadonlyArray<ReadonlyArray<Edit>> = [
+  ["an optional field", "a field with a default"],
+  ["a field with a default", "a declared rename", "an undeclared removal", "a declared removal"],
+  ["a version", "an optional field", "a new message"],
+  ["a new message", "a new field of a message", "a new job", "a new event", "a new type"]
+]
 
 export class Tree {
   readonly root: Release
   readonly parents = new Map<Release, Release>()
   /** The fields that have two names, or share one. None gets a further one. */
   private readonly ambiguous = new Set<number>()
+  private readonly theme: ReadonlyArray<Edit>
+  private readonly places: ReadonlyArray<Field["place"]>
   private serial = 0
 
   constructor(private readonly stage: Stage) {
+    this.theme = stage.draws.pick(themes)
+    this.places = stage.draws.pick([places, ["lines"]])
     const fields = places.map((place) => ({ ...this.field(stage.draws.pick(["required", "default"])), place }))
     this.root = {
       name: "r0",
@@ -74,7 +84,7 @@ export class Tree {
   /** Returns a new child of a release. It draws another edit if the wanted one does not apply. */
   grow(parent: Release, wanted?: Edit): Release {
     const { count, draws, tell, violation } = this.stage
-    const edit = wanted ?? draws.pick(draws.chance(0.3) ? frequent : edits)
+    const edit = wanted ?? draws.pick(draws.chance(0.5) ? this.theme : edits)
     const change = this.apply(parent, edit)
     if (change === undefined) return this.grow(parent)
     const child = { ...parent, ...change, name: `r${this.parents.size + 1}` }
@@ -89,7 +99,7 @@ export class Tree {
 
   private field(presence: Field["presence"]): Field {
     const [{ draws }, id] = [this.stage, ++this.serial]
-    return { id, place: draws.pick(places), name: `f${id}`, kind: draws.pick(["int", "text"]), presence, usual: 1 }
+    return { id, place: draws.pick(this.places), name: `f${id}`, kind: draws.pick(["int", "text"]), presence, usual: 1 }
   }
 
   private apply(release: Release, edit: Edit): Change {
