@@ -85,7 +85,8 @@ export class Account {
     return undefined
   }
 
-  write(release: Release, before: State, after: State): Step {
+  /** `rebuilt` names the row that is no copy of the earlier one. */
+  write(release: Release, before: State, after: State, rebuilt: string | undefined): Step {
     const [previous, old, rows] = [this.stepOf(before), rowsOf(before), rowsOf(after)]
     const found = this.migrated(previous, release)
     const aside = [...found.aside]
@@ -94,11 +95,18 @@ export class Account {
     ).filter(({ value }) => value !== undefined)
     for (const entry of found.entries) {
       const { field, isLoose, row } = entry
-      if (fieldOf(release, field.id) || release.removed.includes(pathOf(field))) continue
-      const isChanged = field.place === "lines" &&
-        (!rows.has(row) || fieldsAt(release, row).some(({ name }) => old.get(row)![name] !== rows.get(row)![name]))
-      if (isChanged && !isLoose && !drops(release, field)) aside.push(entry)
-      if (rows.has(row)) entries.push(isChanged || drops(release, field) ? loose(entry) : entry)
+      if (fieldOf(release, field.id)) continue
+      // a removal spares the values that a later release has stored
+      if (
+        release.removed.includes(pathOf(field)) &&
+        release.ancestors.some((one) => one === previous.release && fieldOf(one, field.id))
+      ) continue
+      const isChanged = () => fieldsAt(release, row).some(({ name }) => old.get(row)![name] !== rows.get(row)![name])
+      const isAside = field.place === "lines"
+        ? row === rebuilt || !rows.has(row)
+        : row === "inner" && row === rebuilt && isChanged()
+      if (isAside && !isLoose && !drops(release, field)) aside.push(entry)
+      if (rows.has(row)) entries.push(isAside || drops(release, field) ? loose(entry) : entry)
     }
     const step = { previous, release, rows: [...rows.keys()], aside, entries, converted: 0 }
     this.steps.push(step)

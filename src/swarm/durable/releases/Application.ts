@@ -118,8 +118,9 @@ export class Application {
     // the manual lets a host keep a migration to itself if the state has not changed
     const isMigrated = (account.stepOf(state).release ?? release).version < release.version
     const isRead = kind === "read" || kind === "confirm" && isMigrated
-    const next = isRead ? state : kind === "confirm" ? { ...state } : this.change(release, state, number)
-    const step = isRead ? account.stepOf(state) : account.write(release, state, next)
+    const rebuilt = kind !== "confirm" && draws.chance(0.5) ? draws.pick([...rowsOf(state).keys()]) : undefined
+    const next = isRead ? state : kind === "confirm" ? { ...state } : this.change(release, state, number, rebuilt)
+    const step = isRead ? account.stepOf(state) : account.write(release, state, next, rebuilt)
     if (!this.isCanary) account.expose(release)
     const event = next.last === number ? { _tag: draws.pick(release.events), step: number } : undefined
     if (event !== undefined) self.publish(event)
@@ -140,17 +141,20 @@ export class Application {
     return Actor.reply(number, next)
   }
 
-  /** Builds the whole state anew, with other values in one row. It may add, remove and reorder rows. */
-  private change(release: Release, state: State, number: number): State {
+  /** Copies the state with other values in one row, which it may build anew. It may add, remove and reorder rows. */
+  private change(release: Release, state: State, number: number, rebuilt: string | undefined): State {
     const { draws } = this.stage
     const valueOf = ({ kind }: Field) => {
       const [value, isOdd] = [100 + number, draws.chance(this.oddness)]
       if (typeof kind !== "string") return isOdd ? kind.at(-1) : "plain"
       return kind === "text" ? `${value}` : kind === "number" && isOdd ? value + 0.5 : value
     }
-    const target = draws.pick([...rowsOf(state).keys()])
+    const target = rebuilt ?? draws.pick([...rowsOf(state).keys()])
     const written = (name: string) => rowWith(release, name, (field) => draws.chance(0.7) ? valueOf(field) : undefined)
-    const next = mapRows({ ...state, last: number }, (row, name) => name === target ? written(name) : row)
+    const next = mapRows(
+      { ...state, last: number },
+      (row, name) => name === target ? { ...name !== rebuilt && row, ...written(name) } : row
+    )
     const some = <A>(all: ReadonlyArray<A>) => draws.shuffled(all).slice(all.length > 2 ? 1 : 0)
     switch (draws.between(0, 5)) {
       case 0:

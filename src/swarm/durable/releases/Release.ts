@@ -17,6 +17,7 @@ export interface Field {
 /** All types of a release have the same Schemas. */
 export interface Release {
   readonly name: string
+  readonly ancestors: ReadonlyArray<Release>
   readonly version: number
   /** The release from which this version has come. Each version has only one. */
   readonly previous: Release | undefined

@@ -58,6 +58,7 @@ export class Tree {
     const fields = places.map((place) => ({ ...this.field(stage.draws.pick(["required", "default"])), place }))
     this.root = {
       name: "r0",
+      ancestors: [],
       version: 1,
       previous: undefined,
       hasMigration: false,
@@ -87,7 +88,7 @@ export class Tree {
     const edit = wanted ?? draws.pick(draws.chance(0.5) ? this.theme : edits)
     const change = this.apply(parent, edit)
     if (change === undefined) return this.grow(parent)
-    const child = { ...parent, ...change, name: `r${this.parents.size + 1}` }
+    const child = { ...parent, ...change, name: `r${this.parents.size + 1}`, ancestors: [parent, ...parent.ancestors] }
     this.parents.set(child, parent)
     count(`edit: ${edit}`)
     const verdict = this.verdict(parent, child)
@@ -171,10 +172,9 @@ export class Tree {
 
   /** Adds an optional field of another branch, with another type. */
   private twin(release: Release): Change {
-    const hadIt = (one: Release | undefined, id: number): boolean =>
-      one !== undefined && (fieldOf(one, id) !== undefined || hadIt(this.parents.get(one), id))
+    const hadIt = (id: number) => [release, ...release.ancestors].some((one) => fieldOf(one, id))
     const other = [...this.parents.keys()].flatMap(({ fields }) => fields)
-      .find(({ id, presence }) => presence === "optional" && !this.ambiguous.has(id) && !hadIt(release, id))
+      .find(({ id, presence }) => presence === "optional" && !this.ambiguous.has(id) && !hadIt(id))
     if (other === undefined) return undefined
     const twin: Field = { ...other, id: ++this.serial, kind: other.kind === "text" ? "int" : "text" }
     this.ambiguous.add(other.id).add(twin.id)
