@@ -30,7 +30,7 @@ const slow = ReplicatedStateMachine.machine("slow", {
 })
 
 const options = { node: "a", nodes: ["a"] }
-const length = 100
+const length = 200
 
 it.scopedLive.each(
   [
