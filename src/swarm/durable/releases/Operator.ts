@@ -88,8 +88,17 @@ export class Operator {
   /** Names a stored message that was neither handled, nor is due later, nor was discarded, nor made a dead letter for a reason. */
   unsettled(account: Account): Effect.Effect<string | undefined> {
     const { application: { executions, operations }, stage: { count, violation } } = this
+    // a long job may have been running at three kills. It must then take effect when it is sent again
+    const resent = Effect.tap(
+      all(DurableActors.deadLetters),
+      (letters) =>
+        Effect.forEach(
+          letters.filter(({ cause }) => cause.includes("quarantined")),
+          ({ key }) => Effect.ignore(DurableActors.resend(key))
+        )
+    )
     return this.at(
-      Effect.zipWith(all(DurableActors.deadLetters), all(DurableActors.reminders), (letters, reminders) => {
+      Effect.zipWith(resent, all(DurableActors.reminders), (letters, reminders) => {
         const chain = chainOf(account.floor)
         const taken = executions.filter(({ isWrite, step }) => isWrite && chain.includes(step)).map((one) =>
           one.operation
