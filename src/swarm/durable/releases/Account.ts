@@ -86,7 +86,14 @@ export class Account {
   }
 
   /** `rebuilt` names the row that is no copy of the earlier one. */
-  write(release: Release, before: State, after: State, rebuilt: string | undefined): Step {
+  write(
+    release: Release,
+    before: State,
+    after: State,
+    rebuilt: string | undefined,
+    started: ReadonlyArray<Release>
+  ): Step {
+    const later = started.slice(started.indexOf(release)).filter((one) => !release.ancestors.includes(one))
     const [previous, old, rows] = [this.stepOf(before), rowsOf(before), rowsOf(after)]
     const found = this.migrated(previous, release)
     const aside = [...found.aside]
@@ -96,9 +103,9 @@ export class Account {
     for (const entry of found.entries) {
       const { field, isLoose, row } = entry
       if (fieldOf(release, field.id)) continue
-      // a removal spares the values that a later release has stored
+      // a removal spares a field that a later release has
       if (
-        release.removed.includes(pathOf(field)) &&
+        release.removed.includes(pathOf(field)) && !later.some((one) => fieldOf(one, field.id)) &&
         release.ancestors.some((one) => one === previous.release && fieldOf(one, field.id))
       ) continue
       const isChanged = () => fieldsAt(release, row).some(({ name }) => old.get(row)![name] !== rows.get(row)![name])

@@ -55,6 +55,9 @@ export class Application {
   /** How often a handler writes a value that a narrower type refuses. */
   private readonly oddness: number
 
+  /** The release of each start of a host. */
+  readonly started: Array<Release> = []
+
   constructor(private readonly stage: Stage, private readonly onStep: (node: string) => void) {
     this.oddness = stage.draws.pick([0, 0.1, 0.5])
   }
@@ -120,7 +123,7 @@ export class Application {
     const isRead = kind === "read" || kind === "confirm" && isMigrated
     const rebuilt = kind !== "confirm" && draws.chance(0.5) ? draws.pick([...rowsOf(state).keys()]) : undefined
     const next = isRead ? state : kind === "confirm" ? { ...state } : this.change(release, state, number, rebuilt)
-    const step = isRead ? account.stepOf(state) : account.write(release, state, next, rebuilt)
+    const step = isRead ? account.stepOf(state) : account.write(release, state, next, rebuilt, this.started)
     if (!this.isCanary) account.expose(release)
     const event = next.last === number ? { _tag: draws.pick(release.events), step: number } : undefined
     if (event !== undefined) self.publish(event)

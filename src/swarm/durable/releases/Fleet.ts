@@ -64,6 +64,7 @@ export class Fleet {
     const earlier = [...this.starts]
     this.latest.set(process.name, start)
     if (start.isHost) this.starts.push(start)
+    if (start.isHost) application.started.push(release)
     tell(`${process.name} has ${release.name}`)
     const end = (refusal?: Error) => {
       start.outcome = refusal === undefined ? "ready" : "refused"
