@@ -127,3 +127,24 @@ story("nothing is stored in the earlier version after the verdict", function*(st
   yield* node.run(change(both, "ann", (_, self) => self.remind("pay", { after: "1 day" }, new Pay({ amount: 0 }))))
   expect((yield* node.run(all(DurableActors.reminders))).map(({ version }) => version)).toEqual([2])
 })
+
+let isHidden = false
+const hiding = (store) => ({
+  ...store,
+  get: (keys) =>
+    Effect.map(
+      store.get(keys),
+      (values) => values.map((value, i) => isHidden && keys[i].key.startsWith("release/") ? undefined : value)
+    )
+})
+
+story("a host reads the release of another one again if its row was missing", function*(stage) {
+  const other = cart({ n: Int }, { n: 0 }, { name: "Other" })
+  isHidden = true
+  const node = yield* stage.host("a", [both])
+  yield* stage.host("b", [both, other])
+  yield* Effect.sleep(3_000)
+  isHidden = false
+  yield* node.run(Stream.runHead(DurableActors.migrate(both)))
+  expect(yield* node.run(Effect.delay(DurableActors.migrationStatus(both), 10_000))).toMatchObject({ isFinished: true })
+}, { wrap: hiding })

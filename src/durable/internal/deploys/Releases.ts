@@ -89,7 +89,8 @@ export class Releases {
     for (const name of running.keys()) {
       if (this.known.has(name)) continue
       this.known.set(name, undefined)
-      reads.insist({ isOpen: true }, this.fetch(name), () => {})
+      // the next view looks again for a row that is missing
+      reads.insist({ isOpen: true }, this.fetch(name), (found) => found === undefined && this.known.delete(name))
     }
     const isLast = this.running.size > 0 && running.size === 0
     this.running = running

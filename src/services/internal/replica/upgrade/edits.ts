@@ -65,7 +65,7 @@ export const stillInUse = (node: NodeId, lost: ReadonlyArray<Difference>): strin
   `dropped: start this node with the release of ${node}, or with one that has the fields of both. ` +
   lost.map(({ message }) => message).join(" ")
 
-/** Returns the codec without those of its removals for which `isSpent` holds, or `undefined` if there are none. */
+/** Returns a codec that no longer declares the removals that `isSpent` selects. Returns `undefined` if it selects none. */
 export const withoutRemovals = <S>(state: Codec<S>, isSpent: (path: string) => boolean): Codec<S> | undefined => {
   const edits = editsOf(state)
   return edits?.removed?.some(isSpent) === true

@@ -315,8 +315,8 @@ export class SchemaReader<S, C, R> implements Layout {
   }
 
   /**
-   * The codec of the state without the removals that have run before a release of this text wrote it. `undefined` if
-   * there are none.
+   * A removal is spent if it had already run when the release of this text wrote the state. Returns the codec of the state
+   * without the spent removals, or `undefined` if no removal is spent.
    */
   private spent(text: string, version: number): Codec<S> | undefined {
     const { known } = this
