@@ -46,6 +46,7 @@ import { shrink } from "./internal/shrink.js"
 import type { Setup } from "./internal/Simulator.js"
 import { story, summary } from "./internal/story.js"
 import type { Entry } from "./internal/Transcript.js"
+import { warn, Warnings } from "./internal/Warnings.js"
 import { NonDeterminism } from "./SimulationError.js"
 
 /**
@@ -110,7 +111,8 @@ const setupOf = (options: RunOptions, choice: Choice): Setup => ({
 })
 
 /**
- * Runs a program once and returns a report. It never fails: the failure of the program is in `exit`.
+ * Runs a program once and returns a report. It never fails: the failure of the program is in `exit`, and so is a
+ * failed assertion in the background.
  *
  * @example
  * ```ts
@@ -127,7 +129,18 @@ const setupOf = (options: RunOptions, choice: Choice): Setup => ({
 export const run = <A, E>(
   program: Effect.Effect<A, E, Scope.Scope>,
   options: RunOptions = {}
-): Effect.Effect<Report<A, E>> => Effect.suspend(() => perform(program, setupOf(options, choiceOf(options))))
+): Effect.Effect<Report<A, E>> =>
+  Effect.suspend(() => {
+    try {
+      warnOfIgnored(valid("check", options, "ignore"), ["seed", "trace"])
+    } catch (error) { // released programs may pass such options
+      warn(`Deterministic.run has an invalid option: ${String(error)}`)
+    }
+    return once(program, options)
+  })
+
+const once = <A, E>(program: Effect.Effect<A, E, Scope.Scope>, options: RunOptions, warnings?: Warnings) =>
+  perform(program, { ...setupOf(options, choiceOf(options)), warnings })
 
 /**
  * @since 0.1.0
@@ -220,20 +233,26 @@ export const check = <A, E>(
   searching(Effect.gen(function*() {
     const { from = 1, onFailure = printSeed, seeds = 100 } = valid("check", options, "ignore")
     warnOfIgnored(options)
+    const warnings = new Warnings()
     for (let seed = from; seed < from + seeds; seed++) {
-      const { exit, hash, turns } = yield* run(program, { ...options, seed })
+      const { exit, hash, turns } = yield* once(program, { ...options, seed }, warnings)
       const runs = seed - from + 1
       if (Exit.isFailure(exit)) {
-        onFailure(seed, exit.cause)
+        try {
+          onFailure(seed, exit.cause)
+        } catch (error) {
+          warn(`onFailure has thrown: ${String(error)}`)
+        }
         return yield* counterexample(program, { ...options, seed }, runs, { failure: exit.cause, hash, turns })
       }
       if (runs % doubled !== 1) continue
-      const again = yield* run(program, { ...options, seed })
+      const again = yield* once(program, { ...options, seed })
       const failure = Exit.isFailure(again.exit) ? again.exit.cause : undefined
       if (again.hash !== hash || failure !== undefined) {
         return yield* new NonDeterminism({ seed, hashes: [hash, again.hash], failure })
       }
     }
+    yield* warnings.conclude
     return seeds
   }))
 

@@ -35,13 +35,18 @@
 import * as Cause from "effect/Cause"
 import * as Duration from "effect/Duration"
 import * as Effect from "effect/Effect"
+import * as Either from "effect/Either"
 import * as Exit from "effect/Exit"
+import * as Option from "effect/Option"
 import type * as Scope from "effect/Scope"
+import * as Sides from "../../edition/Sides.js"
+import { defectsOf, isAssertion } from "./internal/Failures.js"
 import * as Globals from "./internal/Globals.js"
 import * as Clusters from "./internal/nodes/cluster.js"
 import type { Cluster, EventuallyOptions, Options } from "./internal/nodes/types.js"
-import { valid } from "./internal/nodes/validation.js"
+import { isPendingEffect, valid } from "./internal/nodes/validation.js"
 import { Simulator } from "./internal/Simulator.js"
+import { summary } from "./internal/story.js"
 import { NoProgress } from "./SimulationError.js"
 
 /** @since 0.3.0 */
@@ -77,10 +82,24 @@ export const make = (options: Options = {}): Effect.Effect<Cluster, never, Scope
       : Effect.dieMessage("nodes need the deterministic runtime: run the program with it.sim or Deterministic.run")
   })
 
+/** Returns why a result is no success. Throws if it is still to be computed. */
+const failureIn = (result: unknown): Cause.Cause<unknown> | undefined => {
+  if (result instanceof Promise) {
+    throw new RangeError("eventually: the result is a promise: wait for it with Effect.promise")
+  }
+  if (Exit.isExit(result)) return Exit.isFailure(result) ? result.cause : failureIn(result.value)
+  if (isPendingEffect(result)) throw new RangeError("eventually: the result is an Effect: use flatMap instead of map")
+  if (Option.isOption(result) && Option.isNone(result)) {
+    return Cause.fail("the result was None; to wait for that, map it with Option.isNone")
+  }
+  if (Either.isEither(result) && Either.isLeft(result)) return Cause.fail(Sides.left(result))
+  return result === false ? Cause.fail("the result was false") : undefined
+}
+
 /**
- * Repeats an effect until it succeeds with a value other than `false`, and returns that value. Failures and defects,
- * such as those of `expect`, lead to another attempt. Fails with `NoProgress` at the limit, and interrupts an attempt
- * that is still running. Dies if the value is a promise.
+ * Repeats an effect until it succeeds, and returns its value. Failures and defects, such as those of `expect`, lead to
+ * another attempt. So do the values `false`, `None`, a `Left` and a failed `Exit`. Fails with `NoProgress` at the limit,
+ * and interrupts an attempt that is still running. Dies if the value is a promise, or an Effect that has not run.
  *
  * @since 0.3.0
  * @category assertions
@@ -95,12 +114,17 @@ export const eventually = <A, E, R>(
     let attempts = 0
     let last: Cause.Cause<unknown> | undefined
     const attempt: Effect.Effect<A, never, R> = Effect.flatMap(Effect.exit(effect), (exit) => {
-      if (Exit.isSuccess(exit) && exit.value instanceof Promise) {
-        return Effect.die(new RangeError("eventually: the result is a promise: wait for it with Effect.promise"))
-      }
-      if (Exit.isSuccess(exit) && exit.value !== false) return Effect.succeed(exit.value)
+      const failure = failureIn(exit)
+      if (failure === undefined) return exit as Exit.Exit<A> // it is a success
       attempts++
-      last = Exit.isFailure(exit) ? exit.cause : Cause.fail("the result was false")
+      last = failure
+      const simulation = Globals.current()
+      if (simulation instanceof Simulator) {
+        simulation.failures.receive(failure, true)
+        if (!defectsOf(failure).every(isAssertion)) {
+          simulation.warn(`eventually has retried a defect: ${summary(failure)}`)
+        }
+      }
       return Effect.delay(attempt, Math.max(1, Duration.toMillis(interval)))
     })
     const detached = Effect.disconnect(Effect.interruptible(attempt))

@@ -27,6 +27,10 @@ export class Deadlock extends Data.TaggedError("Deadlock")<{
 const kinds: ReadonlyArray<readonly [RegExp, string]> = [
   [/^(FS|FileHandle|CloseReq)/, "a real file, which it may have changed: use the Storage of a node, or one in memory"],
   [/^(TCP|UDP|Connect|GetAddrInfo)/, "a real socket: use the Network of a node, or one in memory"],
+  [
+    /^ZLIB$|REQUEST$/,
+    "asynchronous compression or cryptography, which cannot end during a run: use the synchronous form"
+  ],
   [/^Timeout$/, "a real timer, which cannot fire during a run: do not keep `setTimeout` in a variable from before it"]
 ]
 
@@ -38,7 +42,7 @@ const describe = (resource: string): string => {
 /**
  * The program used something outside the simulation, such as real I/O or a promise from before the run. Such results
  * arrive at no virtual time, so a seed could not reproduce them. Provide the program with layers that stay in memory.
- * The simulation detects such I/O, and does not prevent it.
+ * The files and sockets of Synod's own layers are refused. Other I/O is detected, and not prevented.
  *
  * @since 0.1.0
  * @category errors

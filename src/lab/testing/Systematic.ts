@@ -44,6 +44,7 @@ import { valid } from "./internal/nodes/validation.js"
 import { perform, searching } from "./internal/perform.js"
 import { lines, summary } from "./internal/story.js"
 import type { Entry } from "./internal/Transcript.js"
+import { warn, Warnings } from "./internal/Warnings.js"
 import { NonDeterminism } from "./SimulationError.js"
 
 /**
@@ -68,7 +69,7 @@ export interface Options {
  * @category models
  */
 export interface Coverage {
-  /** Whether every order was run. Otherwise a bound has ended the search. */
+  /** Whether every order was run. Otherwise a bound has ended the search, or a link has a delay. */
   readonly isComplete: boolean
   /** All schedules with up to this number of delays were run. */
   readonly delays: number
@@ -107,11 +108,13 @@ export class FailingOrder extends Data.TaggedError("FailingOrder")<{
   }
 }
 
-const coverageOf = (counts: Omit<Coverage, "summary">): Coverage => {
+const coverageOf = (counts: Omit<Coverage, "summary">, hasSlowLink: boolean): Coverage => {
   const { delays, deliveries, isComplete, orders, runs } = counts
   const what = `${counted(orders, "order")} of up to ${counted(deliveries, "delivery", "deliveries")}`
   const extent = isComplete
     ? "these are all"
+    : hasSlowLink ?
+    "incomplete, because the delay of a link hides orders: remove it, or use it.sim"
     : `incomplete, but all with up to ${counted(delays, "delay")} are among them`
   return { ...counts, summary: `${what} in ${counted(runs, "run")}; ${extent}` }
 }
@@ -128,20 +131,23 @@ export const explore = <A, E>(
   options: Options = {}
 ): Effect.Effect<Coverage, FailingOrder | NonDeterminism> => {
   const { maxDelays = Number.POSITIVE_INFINITY, maxRuns = 10_000, maxTurns } = options
-  const run = (delays: ReadonlyArray<Turn>, isTold: boolean) => {
+  const run = (delays: ReadonlyArray<Turn>, isTold: boolean, warnings?: Warnings) => {
     const order = new Deliveries(delays)
-    const setup = { seed: 1, choice: Choice.benign, order, stallMillis: 0, maxTurns, isTold }
+    const setup = { seed: 1, choice: Choice.benign, order, stallMillis: 0, maxTurns, isTold, warnings }
     return Effect.map(perform(program, setup), (report) => ({ ...report, order }))
   }
   const search = Effect.gen(function*() {
     valid("explore", options)
     const orders = new Set<string>()
     const schedules: Array<ReadonlyArray<Turn>> = [[]]
+    const warnings = new Warnings()
     let deliveries = 0
+    let hasSlowLink = false
     /** The fewest delays of a schedule that a bound has excluded. */
     let excluded = Number.POSITIVE_INFINITY
     for (const [i, delays] of schedules.entries()) {
-      const { exit, hash, order } = yield* run(delays, false)
+      const { exit, hash, order } = yield* run(delays, false, warnings)
+      hasSlowLink ||= order.hasSlowLink
       const failure = Exit.isFailure(exit) && !order.isAbandoned ? exit.cause : undefined
       if (order.mismatch !== undefined) return yield* new NonDeterminism({ seed: 1, hashes: order.mismatch, failure })
       if (failure !== undefined) {
@@ -157,9 +163,16 @@ export const explore = <A, E>(
         else excluded = Math.min(excluded, delays.length + 1)
       }
     }
-    const isComplete = excluded === Number.POSITIVE_INFINITY
-    const delays = isComplete ? schedules.at(-1)!.length : excluded - 1
-    return coverageOf({ isComplete, delays, orders: orders.size, deliveries, runs: schedules.length })
+    const isBounded = excluded < Number.POSITIVE_INFINITY
+    const isComplete = !isBounded && !hasSlowLink
+    const delays = isBounded ? excluded - 1 : schedules.at(-1)!.length
+    const coverage = coverageOf(
+      { isComplete, delays, orders: orders.size, deliveries, runs: schedules.length },
+      hasSlowLink
+    )
+    if (!isComplete) warn(`${coverage.summary}${isBounded ? ". Raise `maxRuns` or `maxDelays`" : ""}`)
+    yield* warnings.conclude
+    return coverage
   })
   return Effect.acquireUseRelease(
     Effect.sync(observeActors),

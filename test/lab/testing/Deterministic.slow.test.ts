@@ -196,7 +196,7 @@ describe("the deterministic runtime", () => {
       const reads = Effect.promise(() => readFile(fileURLToPath(import.meta.url)))
       expect(failureOf((yield* Deterministic.run(reads)).exit)).toMatchObject({
         _tag: "Escape",
-        resources: ["FSReqPromise"]
+        resources: [expect.stringMatching(/^FSReq/)]
       })
       // a timeout in virtual time does not hide the escape
       const bounded = Effect.timeoutOption(reads, "1 second")

@@ -43,6 +43,7 @@ export class Deliveries implements Order, Search {
   /** The hashes before a delayed turn, if this run differs from the one in which the turn was found. */
   mismatch: readonly [string, string] | undefined
   isAbandoned = false
+  hasSlowLink = false
   private stage!: Stage
   private turns = 0
   private lastWake = 0

@@ -8,8 +8,11 @@
 import type * as Cause from "effect/Cause"
 import type * as Fiber from "effect/Fiber"
 import * as MutableRef from "effect/MutableRef"
+import { createHook } from "node:async_hooks"
 import { syncBuiltinESMExports } from "node:module"
 import { promiseHooks } from "node:v8"
+import { sockets } from "../../../network/internal/tcp/sockets.js"
+import { nodeFileSystem } from "../../../storage/internal/FileSystem.js"
 import { fiberIds, generator, globalScope, hashes } from "./effectGlobals.js"
 import { replaceTimers } from "./nodeTimers.js"
 import type { Cancellable } from "./Timers.js"
@@ -31,12 +34,17 @@ export interface World {
   /** Returns a microtask that belongs to the process that creates it. */
   readonly own: (run: () => void) => () => void
   /** Called when a promise is created, and before and after its reactions. */
-  readonly onPromise: (promise: object) => void
+  readonly onPromise: (promise: Promise<unknown>, parent: object | undefined) => void
   readonly onReaction: (promise: object | undefined) => void
   /** Called when a fiber fails, or logs a cause with a message. */
   readonly onCause: (fiber: Fiber.RuntimeFiber<unknown, unknown>, cause: Cause.Cause<unknown>, message: unknown) => void
-  /** Called when microtasks may be waiting. */
-  readonly stir: () => void
+  /** Called when a cause arises or arrives in a fiber, which may still handle it. */
+  readonly onRaise: (cause: Cause.Cause<unknown>) => void
+  readonly onSettled: (promise: Promise<unknown>) => void
+  /** Called for each resource of `node:async_hooks`. */
+  readonly onResource: (type: string, resource: object) => void
+  /** Makes the run fail, because it is about to use a real resource. It throws. */
+  readonly refuse: (resource: string) => never
 }
 
 /** The original `queueMicrotask`, which does not notify the simulation. */
@@ -260,16 +268,23 @@ const hashed = (real: (key: object) => boolean) => (key: object): boolean => {
   return real.call(hashes, key)
 }
 
+const refused = (resource: string) => (real: Callback): Callback => (...args) =>
+  world === undefined ? real(...args) : world.refuse(resource)
+
 const replaceAll = (): ReadonlyArray<() => void> => {
   const { crypto, performance, queueMicrotask } = globalThis
   const stopHooks = promiseHooks.createHook({
-    init: (promise) => world?.onPromise(promise),
+    init: (promise, parent) => world?.onPromise(promise, parent),
     before: (promise) => world?.onReaction(promise),
     after: () => world?.onReaction(undefined),
-    settled: () => world?.stir()
+    settled: (promise) => world?.onSettled(promise)
   })
+  const resources = createHook({ init: (_id, type, _trigger, resource) => world?.onResource(type, resource) }).enable()
   return [
     () => stopHooks(),
+    () => resources.disable(),
+    replace(sockets, "listen", refused("TCPServerWrap")),
+    ...["mkdir", "open"].map((name) => replace(nodeFileSystem, name, refused("FSReqPromise"))),
     replace(Date, "now", millis(Date, "now")),
     replace(globalThis, "Date", dates),
     replace(Date.prototype, "constructor", () => Date),

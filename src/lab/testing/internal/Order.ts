@@ -33,6 +33,8 @@ export interface Order {
 
 /** The further functions of an order that chooses among deliveries. */
 export interface Search {
+  /** Whether a message has waited for a timer. The search cannot vary its order. */
+  hasSlowLink: boolean
   /** Called before the run. */
   readonly attach: (stage: Stage) => void
   /** Called between two turns. Returns whether the run should be abandoned. */

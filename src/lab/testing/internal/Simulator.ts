@@ -15,6 +15,7 @@ import * as Inspectable from "effect/Inspectable"
 import * as Logger from "effect/Logger"
 import type * as Scope from "effect/Scope"
 import { Dispatcher, eventLoop, type Turns } from "../../../actor/Dispatcher.js"
+import { actorOf } from "../../../actor/internal/actorFiber.js"
 import { Ring } from "../../../actor/internal/Ring.js"
 import type { Choice } from "../../../core/Choice.js"
 import * as Prng from "../../../core/Prng.js"
@@ -22,14 +23,18 @@ import * as Clocks from "../../../edition/Clocks.js"
 import * as Fibers from "../../../edition/Fibers.js"
 import { Deadlock, Escape, type SimulationError, TurnLimit } from "../SimulationError.js"
 import { Coordinators, isIndirect } from "./Coordinators.js"
+import { defectsOf, errorsOf, Failures, isAssertion } from "./Failures.js"
 import * as Globals from "./Globals.js"
+import { Jobs } from "./Jobs.js"
 import type { Order, Search, Stage, Task } from "./Order.js"
 import { currentProcess, type MachineClock, Process } from "./Process.js"
 import { collectRejections } from "./rejections.js"
 import { Roster } from "./Roster.js"
 import { type Driver, isYield, refIn, start, watchFibers } from "./scheduling.js"
+import { explanation } from "./story.js"
 import { type Cancellable, Timers } from "./Timers.js"
 import { type Entry, Transcript } from "./Transcript.js"
+import type { Warnings } from "./Warnings.js"
 
 export interface Setup {
   /** The seed for the random numbers of the program. */
@@ -42,6 +47,7 @@ export interface Setup {
   readonly maxTurns: number | undefined
   /** Whether to record a trace. */
   readonly isTold: boolean
+  readonly warnings?: Warnings | undefined
 }
 
 /**
@@ -83,11 +89,13 @@ const maxTurnsOfNodes = 5_000_000
 /** After this number of rounds of microtasks in a row, a loop is probably endless. */
 const maxRounds = 100_000
 
-/** The key under which a promise knows the process that created it. */
+const maxDoubts = 100
+
+/** The key under which a promise knows the process that created it, or else its run. */
 const creator = Symbol("process")
 
 interface Owned {
-  [creator]?: Process
+  [creator]?: Process | Globals.World
 }
 
 /** The simulator of a program with any result. */
@@ -102,12 +110,21 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   readonly timers = new Timers()
   /** The fibers whose failure goes to a caller. Effect logs it as unhandled even so. */
   readonly awaited = new WeakSet<object>()
+  readonly failures = new Failures()
+  readonly warnings: Warnings | undefined
   turns = 0
   /** A program that never spins can raise it, so that a crowded instant does not skip to a distant timer. */
   patience = patience
   private readonly ready = new Ring<Task>()
   private readonly fibers = new Roster()
   private readonly coordinators = new Coordinators()
+  private readonly jobs = new Jobs()
+  private readonly refused = new Set<string>()
+  /** The unsettled promises for which fibers have begun to wait, with that time. */
+  private readonly promises = new Map<Promise<unknown>, number>()
+  private hasPromises = false
+  /** They are printed after the run, because output needs the real event loop. */
+  private readonly doubts = new Set<string>()
   private readonly prng: Prng.Prng
   private readonly hashes: Prng.Prng
   private readonly fractions: Prng.Prng
@@ -148,12 +165,14 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     this.fractions = Prng.make(setup.seed, "fractions")
     this.stalls = setup.choice.fork("stalls")
     this.maxTurns = setup.maxTurns ?? maxTurns
+    this.warnings = setup.warnings
     this.search = setup.order.search
     this.search?.attach(this)
   }
 
   /** Starts immediately. The caller must provide a separate turn of the event loop. */
   start(program: Effect.Effect<A, E, Scope.Scope>): void {
+    watchFibers()
     Globals.enter(this)
     const fiber = start(this, this.inside(program), this.prng.next(), this.logger)
     fiber.addObserver((exit) => {
@@ -260,7 +279,6 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
 
   /** Returns the choices of a new cluster. */
   addCluster(): Choice {
-    watchFibers()
     this.maxTurns = this.setup.maxTurns ?? maxTurnsOfNodes
     return this.setup.choice.fork("nodes").fork(`${this.clusters++}`)
   }
@@ -268,6 +286,20 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   /** Ends the run with a defect. */
   fail(defect: unknown): void {
     this.defect ??= Cause.die(defect)
+  }
+
+  readonly warn = (text: string): void => {
+    if (this.doubts.size < maxDoubts) this.doubts.add(text)
+  }
+
+  /** Warns if a fiber of the test runs the code of a process. */
+  noticeCaller(process: Process | undefined): void {
+    if (process === undefined || this.process !== undefined || this.warnings === undefined) return
+    const fiber = Fibers.current()
+    if (fiber === undefined || fiber !== this.admitted) return
+    this.warn(
+      `the test calls a node outside of \`run\`: a kill or a pause of ${process.name} does not affect that call`
+    )
   }
 
   /** Makes a defect the result of a run that would pass. Nobody may have joined the fiber that had it. */
@@ -302,7 +334,10 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   }
 
   turnsOf(process: Process | undefined): Turns {
-    const settings = turns(this.setup.choice, (run) => this.schedule({ run, fiber: undefined, process }))
+    const settings = turns(this.setup.choice, (run) => {
+      this.noticeCaller(process)
+      this.schedule({ run, fiber: undefined, process })
+    })
     // a search takes the ready actors from the dispatcher, so only a timer can tell that all of them have run
     return this.search === undefined ? settings : { ...settings, later: (turn) => void this.after(0, turn, turn) }
   }
@@ -372,32 +407,58 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   readonly hash = (): number => this.hashes.next() >> 2
   readonly after = (millis: number, run: () => void, origin: unknown): Cancellable =>
     this.process?.after(millis, run, origin) ?? this.timers.after(millis, run)
-  readonly stir = (): void => {
+  readonly onSettled = (promise: Promise<unknown>): void => {
     this.stirs = true
+    this.promises.delete(promise)
+  }
+  readonly onResource = (type: string, resource: object): void => this.jobs.add(type, resource)
+  readonly refuse = (resource: string): never => {
+    this.refused.add(resource)
+    throw new Escape({ resources: [resource], wokenBy: undefined })
   }
   readonly own = (run: () => void): () => void => {
     const { process } = this
     this.stirs = true
-    return process === undefined ? run : () => {
+    return () => {
       try {
-        process.enter(run)
+        if (process === undefined) run()
+        else process.enter(run)
       } catch (defect) {
-        this.exit ??= Exit.die(defect)
+        if (this.exit?._tag !== "Failure") this.exit = Exit.die(defect)
       }
     }
   }
-  readonly onPromise = (promise: Owned): void => {
-    this.stirs = true
-    if (this.process !== undefined) promise[creator] = this.process
+  readonly onPromise = (promise: Promise<unknown> & Owned, parent: object | undefined): void => {
+    this.stirs = this.hasPromises = true
+    promise[creator] = this.process ?? this
+    if (this.warnings === undefined || parent === undefined || Fibers.current() === undefined) return
+    this.promises.set(promise, this.timers.now)
   }
   readonly onReaction = (promise: Owned | undefined): void => {
     this.stirs = true
-    this.switchTo(promise?.[creator])
+    const owner = promise?.[creator]
+    this.switchTo(owner instanceof Process ? owner : undefined)
     this.reacting = this.process ?? this.reacting
   }
+  readonly onRaise = (cause: Cause.Cause<unknown>): void => this.failures.receive(cause)
   readonly onCause: Globals.World["onCause"] = (fiber, cause, message) => {
     const process = Fibers.refOf(fiber, currentProcess) ?? this.process
-    if (process === undefined || !Cause.isDie(cause)) return
+    const isDie = Cause.isDie(cause)
+    if (message === undefined ? !Cause.isInterruptedOnly(cause) : isDie && message !== unhandled) {
+      const actor = actorOf(fiber)
+      const isFinal = actor !== undefined || message !== undefined
+      const source = message !== undefined
+        ? `a defect was logged as "${textOf(message)}"`
+        : isFinal
+        ? "an actor has crashed"
+        : "a fiber has failed, and nobody has joined it"
+      // a node judges its own defects
+      const isPrinted = this.warnings !== undefined && (process === undefined || !isDie)
+      for (const error of errorsOf(cause)) {
+        this.failures.add({ error, source, millis: this.timers.now, isFinal }, isPrinted)
+      }
+    }
+    if (process === undefined || !isDie) return
     if (message === undefined) process.onDefect(cause, "a fiber has died", fiber)
     else process.onDefect(cause, `it has logged "${textOf(message)}"`)
   }
@@ -494,7 +555,7 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
       ...paused.map(({ name }) => `node ${name} is paused, and nothing resumes it`),
       ...this.fibers.waiting()
     ]
-    const resources = opened(this.held).filter((name) => !harmless.has(name))
+    const resources = this.resources().filter((name) => !harmless.has(name))
     Globals.enter(undefined)
     const decide = () => {
       const { timers, wokenBy } = this
@@ -506,12 +567,16 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
     this.afterRejections(() => setTimeout(decide, grace))
   }
 
+  private resources(): ReadonlyArray<string> {
+    return [...new Set([...opened(this.held), ...this.jobs.pending(), ...this.refused])]
+  }
+
   private escape(): void {
     this.wokenBy ??= new Error("woken by").stack
   }
 
   private end(exit: Exit.Exit<A, E | SimulationError>): void {
-    const all = opened(this.held)
+    const all = this.resources()
     const resources = all.filter((name) => !harmless.has(name))
     Globals.enter(undefined)
     if (this.clusters > 0 && all.includes("Timeout") && Exit.isFailure(exit) && !Cause.isEmpty(exit.cause)) {
@@ -525,20 +590,41 @@ export class Simulator<A, E> implements Driver, Globals.World, Stage {
   }
 
   private afterRejections(next: () => void): void {
-    if (this.clusters === 0) return next()
+    if (this.clusters === 0 && !this.hasPromises) return next()
     collectRejections((reason, promise: Owned) => {
       const process = promise[creator]
-      if (process?.host !== this) return false
+      if (process === this && defectsOf(Cause.die(reason)).some(isAssertion)) {
+        this.fail(reason)
+        return true
+      }
+      if (!(process instanceof Process) || process.host !== this) return false
       process.onDefect(Cause.die(reason), "a promise was rejected before this time, and has no handler")
       return true
     }, next)
+  }
+
+  /** Looks at what the result of the program does not show. */
+  private judge(result: Cause.Cause<unknown>): void {
+    const { failures, setup: { seed }, warnings } = this
+    for (const check of this.lastChecks) check()
+    failures.receive(result, true)
+    const [first] = failures.assertions.values()
+    if (first !== undefined) {
+      const message = `at ${first.millis} ms: ${first.source}: ${explanation(Cause.die(first.error))}`
+      this.fail(Object.assign(new Error(message, { cause: first.error }), { name: "FailedAssertion" }))
+    }
+    for (const { error, source } of [...failures.others.values()].slice(0, maxDoubts)) {
+      this.warn(`${source}: ${explanation(Cause.die(error))}`)
+    }
+    for (const text of this.doubts) warnings?.add(seed, text)
+    for (const [promise, since] of this.promises) if (since < this.timers.now) warnings?.follow(seed, promise)
   }
 
   private finish(exit: Exit.Exit<A, E | SimulationError>): void {
     if (this.isOver) return
     const cause = Exit.isFailure(exit) ? exit.cause : Cause.empty
     // a search gives up a run with an empty cause, and its test had no chance to see what it expects
-    if (Exit.isSuccess(exit) || !Cause.isEmpty(cause)) { for (const check of this.lastChecks) check() }
+    if (Exit.isSuccess(exit) || !Cause.isEmpty(cause)) this.judge(cause)
     this.abandon()
     this.onEnd(this.defect === undefined ? exit : Exit.failCause(Cause.sequential(this.defect, cause)))
   }

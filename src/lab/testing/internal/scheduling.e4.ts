@@ -22,6 +22,7 @@ import * as Globals from "./Globals.js"
 
 type AnyFiber = Fiber.Fiber<unknown, unknown>
 type Method = (this: AnyFiber, ...args: ReadonlyArray<unknown>) => unknown
+type Raise = (this: Exit.Failure<unknown, unknown>, fiber: AnyFiber) => unknown
 
 export interface Driver {
   readonly shouldYield: (fiber: AnyFiber) => number | false
@@ -105,6 +106,11 @@ export const watchFibers = (): void => {
       }
       return scheduler instanceof Control ? scheduler.driver.runFiber(this, run) : run()
     })
+  Globals.replace<Raise>(Object.getPrototypeOf(Exit.fail(0)), "~effect/Effect/evaluate", (real) =>
+    function(fiber) {
+      Globals.current()?.onRaise(this.cause)
+      return real.call(this, fiber)
+    })
   Globals.replace<Method>(prototype, "yieldNow", (real) =>
     function(...args) {
       yielding = this // oxlint-disable-line typescript/no-this-alias
@@ -124,7 +130,6 @@ export const start = <A, E>(
   seed: number,
   logger: Logger.Logger<unknown, void>
 ): Fiber.Fiber<A, E> => {
-  watchFibers()
   const control = new Control(driver)
   const settings = Context.make(Supervisor.Supervisor, control).pipe(
     Context.add(Logger.CurrentLoggers, new Set([logger, defects])),

@@ -65,7 +65,7 @@ const prototype = Object.getPrototypeOf(Effect.runFork(Effect.void)) as object /
 let areFibersWatched = false
 
 /**
- * Tells the current simulation of each fiber that dies or logs a defect. A supervisor or a logger would miss the fibers
+ * Tells the current simulation of each fiber that fails or logs a defect. A supervisor or a logger would miss the fibers
  * of `Effect.runFork`, and depend on the log level. The hooks stay, because each change discards optimised code.
  */
 export const watchFibers = (): void => {
@@ -79,7 +79,11 @@ export const watchFibers = (): void => {
   // Effect replaces the defect of a finalizer by the interruption that has started it
   Globals.replace<Unwind>(prototype, "Failure", (real) =>
     function(exit) {
-      if (this.isInterrupted()) Globals.current()?.onCause(this, exit.cause, undefined)
+      const world = Globals.current()
+      if (world !== undefined) {
+        if (this.isInterrupted() && Cause.isDie(exit.cause)) world.onCause(this, exit.cause, undefined)
+        else world.onRaise(exit.cause)
+      }
       return real.call(this, exit)
     })
   Globals.replace<Log>(prototype, "log", (real) =>

@@ -21,7 +21,10 @@ interface Member {
   readonly lines: WeakMap<Member, Line>
 }
 
-export const makeMemory = (options: MemoryOptions): Effect.Effect<NetworkService> =>
+/** Returns the reason to drop an encoded message. */
+type Limit = (from: NodeId, to: NodeId, bytes: number) => DropReason | undefined
+
+export const makeMemory = (options: MemoryOptions, limit?: Limit): Effect.Effect<NetworkService> =>
   Effect.map(Ledger.make, (ledger) => {
     const channels = new Map<string, Map<NodeId, Member>>()
     const deliveries = new Deliveries(ledger, options.capacity ?? 65_536, options.schedule)
@@ -37,14 +40,6 @@ export const makeMemory = (options: MemoryOptions): Effect.Effect<NetworkService
       return line
     }
 
-    const copyOf = (message: unknown, { options: { codec } }: Inbox, line: Line, to: Inbox): unknown => {
-      const bytes = Codec.encodeSync(codec, message)
-      ledger.bytesSent += bytes.length
-      const copy = line.read(to, bytes)
-      ledger.bytesReceived += bytes.length
-      return copy
-    }
-
     /** Returns the reason if this node dropped the message. */
     const send = (self: Member, to: NodeId, message: unknown): DropReason | undefined => {
       const { inbox: { isOpen, options: { node } }, members } = self
@@ -57,7 +52,15 @@ export const makeMemory = (options: MemoryOptions): Effect.Effect<NetworkService
       let arriving = message
       if (options.serialise === true || line.isForeign) {
         try {
-          arriving = copyOf(message, self.inbox, line, member.inbox)
+          const bytes = Codec.encodeSync(self.inbox.options.codec, message)
+          const reason = limit?.(node, to, bytes.length)
+          if (reason !== undefined) {
+            ledger.drop(reason)
+            return reason
+          }
+          ledger.bytesSent += bytes.length
+          arriving = line.read(member.inbox, bytes)
+          ledger.bytesReceived += bytes.length
         } catch (error) {
           if (error instanceof Incompatible) return void ledger.incompatible(node, line.channel, error.message)
           ledger.refuse(node, "unencodable", String(error))

@@ -24,7 +24,7 @@ const pooledBytes = flushBytes + copyBytes
 /** A buffer that grew beyond this size is not used again. */
 const maxGrownBytes = 4 * 1024 * 1024
 /** With this number of bytes waiting, the connection is busy. A message that is sent then waits behind them. */
-const busyBytes = 1024 * 1024
+export const busyAbove = (maxBufferedBytes: number): number => Math.min(1024 * 1024, maxBufferedBytes / 4)
 
 export class Outbound {
   private writer = new Writer(pooledBytes)
@@ -98,7 +98,7 @@ export class Outbound {
   isBusy(onDrain: () => void): boolean {
     const { drains, limits, socket, writer } = this
     const waiting = writer.length + socket.writableLength
-    if (!this.isOpen || waiting <= Math.min(busyBytes, limits.maxBufferedBytes / 4)) return false
+    if (!this.isOpen || waiting <= busyAbove(limits.maxBufferedBytes)) return false
     if (drains.size === 0) {
       this.leave()
       // "drain" is not emitted if the limit is below that of the socket

@@ -27,7 +27,7 @@ import { inboundSession } from "./inbound.js"
 import { endsOf, sockets } from "./sockets.js"
 import type { Host, Wire } from "./wire.js"
 
-const defaultLimits: TcpLimits = {
+export const defaultLimits: TcpLimits = {
   maxFrameBytes: 16 * 1024 * 1024,
   maxBufferedBytes: 32 * 1024 * 1024,
   maxReadBytesPerTurn: 1024 * 1024,

@@ -2,7 +2,7 @@
 import * as Cause from "effect/Cause"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { PageLost } from "../../../../core/Pages.js"
-import * as Causes from "../../../../edition/Causes.js"
+import { defectsOf, isAssertion } from "../Failures.js"
 import type { Simulation } from "../Simulator.js"
 import { chainOf, explanation } from "../story.js"
 import type { Options } from "./types.js"
@@ -20,12 +20,6 @@ interface Suspect {
 }
 
 const isObject = (value: unknown): value is object => typeof value === "object" && value !== null
-
-const defectsOf = (cause: Cause.Cause<unknown>): ReadonlyArray<unknown> =>
-  Array.from(Cause.defects(cause)).flatMap((defect) => {
-    const wrapped = Causes.ofRejection(defect)
-    return wrapped !== undefined && Cause.isDie(wrapped) ? defectsOf(wrapped) : [Cause.originalError(defect)]
-  })
 
 /** The errors of a broken disk, and those with which a replica answers them. */
 const tagsOfStorage = new Set<unknown>([
@@ -102,7 +96,7 @@ export class Defects {
       judged.add(defect)
     }
     try {
-      if (options.allowsDefect?.(defect, node) === true) return
+      if (!isAssertion(defect) && options.allowsDefect?.(defect, node) === true) return
     } catch (thrown) {
       return simulation.fail(thrown)
     }

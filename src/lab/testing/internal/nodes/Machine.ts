@@ -68,6 +68,7 @@ export class Machine {
   damage: Damage | undefined
   /** The faults that the test has set. The nemesis restores them after its own. */
   byHand: { skew: Skew; disk: DiskFaults.Faults } = { skew: {}, disk: {} }
+  private startedAt = 0
   private hasDiskFaults = false
   private isDiskFailing = false
   private readonly clock: MachineClock
@@ -130,6 +131,7 @@ export class Machine {
   private start(): void {
     const { simulation, wires } = this.surroundings
     this.starts++
+    this.startedAt = this.now
     this.defects.isDiskFaulty = this.isDiskFailing || this.damage !== undefined
     const process = this.disk.user = simulation.spawn(this.name, this.clock)
     const own = Context.make(Network, wires.networkOf(process)).pipe(
@@ -210,6 +212,16 @@ export class Machine {
     if (this.present === undefined) return this.relabel("killed")
     this.end("killed")
     this.report("kill", "is killed")
+  }
+
+  /** Called when the test ends. A node that has just restarted had no time to build its layer. */
+  close(): void {
+    if (this.status === "starting" && (this.starts === 1 || this.now - this.startedAt >= 1_000)) {
+      this.surroundings.simulation.warn(
+        `a layer was not built when the test ended: wait for node ${this.name} with \`run\``
+      )
+    }
+    this.kill()
   }
 
   /** Changes the status of a node that is down to that of the last command. */

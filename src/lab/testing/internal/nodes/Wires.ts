@@ -15,6 +15,7 @@ import { messageText } from "../messageText.js"
 import type { Process } from "../Process.js"
 import type { Simulation } from "../Simulator.js"
 import type { Timer } from "../Timers.js"
+import type { Buffers } from "./Buffers.js"
 import type { LinkFaults } from "./types.js"
 
 /** The links from each sender to each receiver. */
@@ -37,8 +38,22 @@ class Receiver<M> {
   isOpen = true
   private isPaused = false
   private waiting: Array<() => void> = []
+  /** The bytes of each sender that are on their way to it. */
+  private readonly unread = new Map<NodeId, number>()
 
-  constructor(readonly process: Process, readonly options: JoinOptions<M>) {}
+  constructor(readonly process: Process, readonly options: JoinOptions<M>, private readonly buffers: Buffers) {}
+
+  /** Takes room in the buffer of a sender. A negative number gives it back. */
+  occupy(from: NodeId, bytes: number): void {
+    if (!this.isOpen) return
+    this.unread.set(from, (this.unread.get(from) ?? 0) + bytes)
+    this.buffers.of(from, this.options.node).add(bytes)
+  }
+
+  close(): void {
+    for (const [from, bytes] of this.unread) this.occupy(from, -bytes)
+    this.isOpen = false
+  }
 
   /** Runs `deliver` in the process, after all earlier messages, when the endpoint is not paused. */
   offer(deliver: () => void): void {
@@ -76,6 +91,7 @@ export class Wires {
   constructor(
     private readonly simulation: Simulation,
     private readonly hub: NetworkService,
+    private readonly buffers: Buffers,
     choice: Choice,
     private readonly healthy: LinkFaults
   ) {
@@ -134,6 +150,7 @@ export class Wires {
     const { lastDue } = link
     const millis = link.dueAt(this.links, timers.now) - timers.now
     if (search !== undefined && millis === 0) return arrive()
+    if (search !== undefined) search.hasSlowLink = true
     if (!this.isSlow(link)) return void timers.after(millis, arrive)
     const backlog = this.backlogs.get(link) ?? { after: lastDue, timers: new Set() }
     const timer = timers.after(millis, () => {
@@ -160,9 +177,9 @@ export class Wires {
           if (options.node !== process.name) {
             return Effect.dieMessage(`node ${process.name} joins the network as ${options.node}: use the same name`)
           }
-          const receiver = new Receiver(process, options)
+          const receiver = new Receiver(process, options, this.buffers)
           const close: Effect.Effect<void> = Effect.sync(() => {
-            receiver.isOpen = false
+            receiver.close()
             own.delete(close)
             Effect.runSync(Scope.close(scope, Exit.void))
           })
@@ -176,18 +193,28 @@ export class Wires {
             () => close
           ).pipe(Effect.map((endpoint) => this.endpointOf(endpoint, receiver)))
         }))
-    return { ...this.hub, join }
+    return { ...this.hub, join, maxMessageBytes: this.buffers.maxFrameBytes }
   }
 
   private endpointOf<M>(endpoint: Endpoint<M>, { pause, process, resume }: Receiver<M>): Endpoint<M> {
     const { node } = endpoint
+    const wakers = new WeakMap<() => void, () => void>()
     return {
       ...endpoint,
       // the timers of the hub belong to no node
       send: (to, message) => {
+        this.simulation.noticeCaller(process)
         const send = () => this.simulation.within(undefined, () => endpoint.send(to, message))
         if (process.state === "paused") process.enter(send)
         else process.emit(send)
+      },
+      isBusy: (to, onDrain) => {
+        const { drains, isBusy } = this.buffers.of(node, to)
+        if (!isBusy) return false
+        const wake = wakers.get(onDrain) ?? (() => void this.simulation.timers.after(0, () => process.enter(onDrain)))
+        wakers.set(onDrain, wake)
+        drains.add(wake)
+        return true
       },
       reachable: (to) => !this.links.isCut(node, to) && endpoint.reachable(to),
       pause,
@@ -203,7 +230,9 @@ export class Wires {
     const text = () => `${messageText(message)} on ${channel}`
     const sent = simulation.note(from, "send", () => `to ${to}: ${text()}`)
     const lose = () => void simulation.note(to, "loss", () => `from ${from}: ${text()}`, sent)
+    const bytes = this.buffers.lastBytes
     const deliver = () => {
+      receiver.occupy(from, -bytes)
       simulation.note(to, "receive", () => `from ${from}: ${text()}`, sent)
       try {
         receive(from, message)
@@ -214,11 +243,18 @@ export class Wires {
     }
     const link = links.link(from, to)
     const cuts = this.cuts.get(link)
-    const arrive = () => this.cuts.get(link) !== cuts || !receiver.isOpen ? lose() : receiver.offer(deliver)
+    const arrive = () => {
+      if (this.cuts.get(link) === cuts && receiver.isOpen) return receiver.offer(deliver)
+      receiver.occupy(from, -bytes)
+      lose()
+    }
     const { search } = simulation
     const onTime = search === undefined ? arrive : () => search.transmit(`${from} -> ${to}`, text(), arrive)
     if (from === to) return search === undefined ? void timers.after(0, arrive) : onTime()
     if (links.isCut(from, to) || link.isLost(links)) return lose()
-    for (let n = link.copies(links); n > 0; n--) this.delay(link, onTime)
+    for (let n = link.copies(links); n > 0; n--) {
+      receiver.occupy(from, bytes)
+      this.delay(link, onTime)
+    }
   }
 }

@@ -8,14 +8,16 @@ import type * as Runtime from "effect/Runtime"
 import type * as Scope from "effect/Scope"
 import * as NodeId from "../../../../core/NodeId.js"
 import * as Fibers from "../../../../edition/Fibers.js"
-import * as Network from "../../../../network/Network.js"
+import { makeMemory } from "../../../../network/internal/memory/memory.js"
+import { Network } from "../../../../network/Network.js"
 import type { Simulation } from "../Simulator.js"
+import { Buffers } from "./Buffers.js"
 import { Defects } from "./Defects.js"
 import { Disk, type DiskOptions } from "./Disk.js"
 import { Machine, type Program, type Surroundings } from "./Machine.js"
 import { type Disturb, nemesis } from "./nemesis.js"
 import type { Cluster, Direction, Event, Group, LinkFaults, Node } from "./types.js"
-import { valid } from "./validation.js"
+import { isPendingEffect, valid } from "./validation.js"
 import { type Disturbance, Wires } from "./Wires.js"
 
 /** The interfaces declare the services of a layer, and the node provides the rest. So a machine needs no types. */
@@ -86,19 +88,23 @@ const disturber = ({ report, wires }: Surroundings): Disturb => (from, to, fault
   }
 }
 
+const runIfEffect = (result: unknown): void => void (isPendingEffect(result) && Effect.runFork(result))
+
 export const make = (simulation: Simulation, options: DiskOptions): Effect.Effect<Cluster, never, Scope.Scope> =>
   Effect.gen(function*() {
     const { states: _private, ...given } = options
     const { onEvent } = valid("Nodes.make", given)
     const links = { ...simulation.search === undefined && latency, ...given.links }
     const choice = simulation.addCluster()
-    const hub = yield* Layer.build(Network.layerMemory({ serialise: true, schedule: (deliver) => deliver() }))
-    const wires = new Wires(simulation, Context.get(hub, Network.Network), choice, links)
+    const buffers = new Buffers(given.network, simulation.warn)
+    const memory = makeMemory({ serialise: true, schedule: (deliver) => deliver() }, buffers.refusal)
+    const hub = Context.get(yield* Layer.build(Layer.effect(Network, memory)), Network)
+    const wires = new Wires(simulation, hub, buffers, choice, links)
     const report = (event: Event): void => {
       if (!surroundings.isOpen) return
       simulation.note(event.node, event.kind, () => event.text)
       try {
-        if (onEvent !== undefined) simulation.within(undefined, () => onEvent(event))
+        if (onEvent !== undefined) simulation.within(undefined, () => runIfEffect(onEvent(event)))
       } catch (defect) { // the caller may be a fiber that nobody joins
         simulation.fail(defect)
       }
@@ -120,7 +126,7 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
     yield* Effect.addFinalizer(() =>
       Effect.sync(() => {
         surroundings.isOpen = false
-        for (const machine of machines.values()) machine.kill()
+        for (const machine of machines.values()) machine.close()
       })
     )
     return {
@@ -167,7 +173,7 @@ export const make = (simulation: Simulation, options: DiskOptions): Effect.Effec
             nodes === undefined
               ? [...machines.values()]
               : membersOf(machines, typeof nodes === "function" ? nodes() : nodes)
-          return nemesis(options, targets, choice.fork("nemesis").fork(`${nemeses++}`), disturb)
+          return nemesis(options, targets, choice.fork("nemesis").fork(`${nemeses++}`), disturb, simulation.warnings)
         }),
       choice: choice.fork("test")
     }

@@ -8,6 +8,7 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { Choice } from "../../../../core/Choice.js"
 import type { NodeId } from "../../../../core/NodeId.js"
+import type { Warnings } from "../Warnings.js"
 import type { Machine } from "./Machine.js"
 import type { Fault, NemesisOptions } from "./types.js"
 import type { Disturbance } from "./Wires.js"
@@ -172,11 +173,18 @@ export const nemesis = (
   options: NemesisOptions,
   machinesOf: () => ReadonlyArray<Machine>,
   source: Choice,
-  disturb: Disturb
+  disturb: Disturb,
+  warnings: Warnings | undefined
 ): Effect.Effect<ReadonlyArray<Fault>> =>
   Effect.scoped(Effect.gen(function*() {
     const { duration, faults, interval, maxDrift, maxLostDisks, maxSkew } = settingsOf(options)
     const drawn: Array<Fault> = []
+    const count = (fault: string, hasHappened: boolean) =>
+      warnings?.unless(
+        hasHappened,
+        `the nemesis caused no ${fault} in any seed: raise \`duration\` or \`seeds\`, or lower \`interval\``
+      )
+    for (const fault of options.faults ?? ["fault"]) count(fault, false)
     const active = new Map<() => void, Episode>()
     const busy = new Set<Machine>()
     yield* Effect.addFinalizer(() => Effect.sync(() => active.forEach((_, end) => end())))
@@ -200,6 +208,7 @@ export const nemesis = (
         episode.end()
       }
       drawn.push(fault)
+      count(options.faults === undefined ? "fault" : fault, true)
       active.set(end, episode)
       if (isOfOne) busy.add(victim)
       return Effect.forkScoped(Effect.map(episode.course ?? Effect.sleep(millis), end))

@@ -30,13 +30,19 @@ export interface Options {
   readonly links?: LinkFaults | undefined
   /** The limits of each disk. */
   readonly disks?: Omit<MemoryDisk.Options, "sync"> | undefined
+  /**
+   * The limits of each link. They have the meaning and the defaults of the `limits` of `Network.layerTcp`.
+   *
+   * @since 0.4.0
+   */
+  readonly network?: { readonly maxFrameBytes?: number; readonly maxBufferedBytes?: number } | undefined
   /** The longest duration of a sync in milliseconds. A kill in this time can lose the write. Defaults to 3. */
   readonly maxSyncMillis?: number | undefined
   /** Called synchronously for each event, before the node or the test continues. If it throws, the run fails. */
   readonly onEvent?: ((event: Event) => void) | undefined
   /**
    * Called for each defect inside a node that does not reach the caller of `run`. The run fails unless this returns
-   * true. By default no defect is allowed.
+   * true. By default no defect is allowed. A failed assertion is never allowed.
    */
   readonly allowsDefect?: ((defect: unknown, node: NodeId) => boolean) | undefined
 }

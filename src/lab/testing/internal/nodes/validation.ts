@@ -1,5 +1,6 @@
 /** Checks the arguments of tests. Test runners do not check types, and an option that is ignored is a missing fault. */
 import * as Duration from "effect/Duration"
+import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
@@ -86,6 +87,7 @@ const schemas = {
       maxQueuedBytes: optional(integer(1)),
       maxCheckpointBytes: optional(integer(1))
     })),
+    network: optional(Struct({ maxFrameBytes: optional(integer(1)), maxBufferedBytes: optional(integer(1)) })),
     maxSyncMillis: optional(integer(0)),
     onEvent: optional(callback),
     allowsDefect: optional(callback)
@@ -132,11 +134,15 @@ export const valid = <A>(
   throw new RangeError([call, path.join("."), message].filter(Boolean).join(": "))
 }
 
+/** Whether a value is an Effect that nobody has run. A Ref, a Fiber or an Option can be an Effect too, but is a result. */
+export const isPendingEffect = (value: unknown): value is Effect.Effect<unknown, unknown> =>
+  Effect.isEffect(value) && Reflect.get(value, "toJSON") === Reflect.get(Effect.sync(() => {}), "toJSON")
+
 /** Names the options of `check` that have no effect. Released programs may pass them, so they are not refused. */
-export const warnOfIgnored = (options: { readonly strategy?: string }): void => {
+export const warnOfIgnored = (options: { readonly strategy?: string }, own: ReadonlyArray<string> = []): void => {
   const { strategy = "random" } = options
   const unused = strategy === "pct" ? "preemption" : "depth"
-  const used = Object.keys(schemas.check.fields).filter((name) => name !== unused)
+  const used = [...own, ...Object.keys(schemas.check.fields)].filter((name) => name !== unused)
   const known = new Set([...used, "timeout", "page"]) // a program may pass the options of `it.sim`
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || known.has(name)) continue
