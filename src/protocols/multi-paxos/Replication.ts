@@ -192,23 +192,24 @@ export const onAccepted = <S, C, R>(
   const { durable: { log, promised }, role } = state
   const peer = role._tag === "Leader" ? role.progress.find(([id]) => id === from)?.[1] : undefined
   if (role._tag !== "Leader" || peer === undefined || message.ballot !== promised) return state
-  const match = Math.max(peer.match, Math.min(message.match, log.last))
+  const reported = Math.min(message.match, log.last)
+  const match = Math.max(peer.match, reported)
   const position = Math.max(peer.position, Math.min(message.position, role.reads.last))
   // a peer that restarted may have more on its disk than it knows to match, so it may report less than `match`: only
-  // its current report answers a probe or an image
+  // its current report answers a probe or an image, and frees its window
   const isInstalling = peer.mode === "image" && message.match < log.floor
   const isAnswer = peer.mode === "probe" || (peer.mode === "image" && !isInstalling)
-  if (match === peer.match && position === peer.position && !isAnswer) return state
   let { inflight, inflightBytes } = peer
   let freed = 0
-  while (freed < inflight.length && inflight[freed]!.last <= match) inflightBytes -= inflight[freed++]!.bytes
+  while (freed < inflight.length && inflight[freed]!.last <= reported) inflightBytes -= inflight[freed++]!.bytes
+  if (match === peer.match && position === peer.position && !isAnswer && freed === 0) return state
   if (freed > 0) inflight = inflight.slice(freed)
   const isStuck = peer.mode === "probe" && message.match < peer.next
   const next = isStuck || isInstalling
     ? peer.next
     : peer.mode === "replicate"
-    ? Math.max(peer.next, match + 1)
-    : Math.min(message.match, log.last) + 1
+    ? Math.max(peer.next, reported + 1)
+    : reported + 1
   const after: Progress = {
     mode: isInstalling ? "image" : isStuck ? "probe" : "replicate",
     match,
@@ -290,7 +291,8 @@ export const onMissing = <S, C, R>(
   const { durable: { promised }, role } = state
   const peer = role._tag === "Leader" ? role.progress.find(([id]) => id === from)?.[1] : undefined
   if (role._tag !== "Leader" || peer === undefined || message.ballot !== promised) return state
-  const isStale = peer.mode === "probe" ? message.prevIndex !== peer.next - 1 : message.prevIndex < peer.match
+  // the answer to the last Accept always counts, because a peer that restarted gets entries below `match` again
+  const isStale = message.prevIndex !== peer.next - 1 && (peer.mode === "probe" || message.prevIndex < peer.match)
   if (isStale || peer.mode === "silent" || peer.mode === "image") return state
   const draft = copy(state)
   const next = Math.min(message.match, message.prevIndex - 1) + 1

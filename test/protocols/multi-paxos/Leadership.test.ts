@@ -56,3 +56,16 @@ describe("a new leader of Multi-Paxos", () => {
     expect(nodes.of("c").decided).toBe(nodes.of("a").decided)
   })
 })
+
+describe("a follower of Multi-Paxos that restarts with more entries than a window holds", () => {
+  it.each([false, true])("learns again that they are decided; a window is lost: %s", (isLost) => {
+    const nodes = new Cluster(Config.make({ machine, maxInflight: 2, maxEntriesPerMessage: 1 })).go(2, "abc")
+    for (let i = 0; i < 10; i++) nodes.ask("a", entry)
+    nodes.boot("c")
+    nodes.loses = (message) => isLost && message._tag === "Accept" && [1, 2].includes(message.prevIndex)
+    nodes.go(1, "abc")
+    nodes.loses = () => false
+    nodes.go(2, "abc")
+    expect(nodes.of("c").decided).toBe(nodes.of("a").decided)
+  })
+})
