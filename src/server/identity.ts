@@ -194,10 +194,13 @@ export class Identity {
         return Effect.map(Effect.orDie(network.join(options)), (endpoint) => this.endpoint = endpoint)
       })
       const declare = Effect.zipRight(ScopedRef.set(joined, Effect.void), ScopedRef.set(joined, join))
-      const save = (change: Partial<StoredIdentity>) =>
+      const save = (change: Partial<StoredIdentity>, isRetry = false): Effect.Effect<unknown> =>
         Effect.suspend(() => folder.writeIdentity({ ...this.stored, ...change })).pipe(
           Effect.map(() => this.stored = { ...this.stored, ...change }),
-          Effect.catchAll((error) => Effect.logError(`${id}: ${error.message}`))
+          Effect.catchAll((error) => {
+            const report = Effect.zipRight(Effect.logError(`${id}: ${error.message}; it keeps trying`), declare)
+            return Effect.zipRight(isRetry ? Effect.void : report, Effect.delay(save(change, true), lookMillis))
+          })
         )
       yield* declare
       const next = Effect.flatMap(Queue.take(this.changes), (change) => Effect.zipRight(save(change), declare))
@@ -282,7 +285,8 @@ export const make = (
     }
     const stored = found ?? { isBlank: true }
     if (found === undefined) yield* config.folder.writeIdentity(stored)
-    const identity = new Identity(config, stored, yield* Queue.unbounded<Partial<StoredIdentity>>())
+    // each write has all changes that have taken effect, and a welcome is repeated
+    const identity = new Identity(config, stored, yield* Queue.sliding<Partial<StoredIdentity>>(16))
     yield* identity.declare(network)
     return identity
   })

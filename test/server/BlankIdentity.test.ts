@@ -6,7 +6,7 @@ import * as NodeId from "synod/core/NodeId"
 import * as Codec from "synod/network/Codec"
 import * as Network from "synod/network/Network"
 import { Identity } from "../../src/server/identity.js"
-import { settle } from "../virtualTime.js"
+import { adjust, settle } from "../virtualTime.js"
 
 it.scoped("a blank member that greets in vain hears the heartbeats of a restored cluster, and none of its data", () =>
   Effect.gen(function*() {
@@ -31,4 +31,19 @@ it.scoped("a blank member that greets in vain hears the heartbeats of a restored
     blank.send(NodeId.make("gone"), { _tag: "Hello" })
     yield* lead
     expect(heard).toEqual(["Heartbeat", "Beat"])
+  }).pipe(Effect.scoped, Effect.provide(Network.layerMemory())))
+
+it.scoped("a change of the identity is stored when the disk works again", () =>
+  Effect.gen(function*() {
+    const written: Array<object> = []
+    let failures = 3
+    const writeIdentity = (stored: object) =>
+      failures-- > 0 ? Effect.fail(new Error("the disk is full")) : Effect.sync(() => written.push(stored))
+    const backup = { sha256: "0".repeat(64), revision: 1, members: ["a"] }
+    const config = { id: "a", folder: { writeIdentity } } as never
+    const identity = new Identity(config, { backup }, yield* Queue.unbounded<object>())
+    yield* identity.declare(yield* Network.Network)
+    identity.skipped(7)
+    yield* Effect.repeatN(adjust("1 second"), 9)
+    expect(written).toEqual([{ backup: { ...backup, skippedTo: 7 } }])
   }).pipe(Effect.scoped, Effect.provide(Network.layerMemory())))
