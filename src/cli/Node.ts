@@ -23,7 +23,7 @@ const options = {
   data: text("data", "folder for the data of this member; it is created if needed"),
   join: Options.boolean("join").pipe(
     Options.withDescription(
-      "join a running cluster, whose members are in --peers; the member votes when it has caught up; no effect after the first start"
+      "join a running cluster, whose members are in --peers; with multi-paxos, also run synod admin add; the member votes when it has caught up; no effect after the first start"
     )
   ),
   algorithm: text("algorithm", `${algorithms.join(", ")}; defaults to ${algorithms[0]}`),

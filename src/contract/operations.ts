@@ -71,7 +71,7 @@ export const members = HttpApiGroup.make("members")
     HttpApiEndpoint.put("add", "/members/:node").setPath(newMemberPath).setUrlParams(Adding)
       .annotate(
         OpenApi.Description,
-        "Admits a node, which receives the log from then on. `synod node --join` does it by itself."
+        "Admits a node, which receives the log from then on. With Raft, `synod node --join` does it by itself."
       )
       .addSuccess(Added).addError(AdministrationRefused).addError(NotExecuted).addError(MaybeExecuted)
   )

@@ -202,8 +202,8 @@ export const complete = (
       yield* refuse(`${origin("store")}: pbft keeps its values in memory; raft and multi-paxos also on disk`)
     }
     const join = given.join === true || content.join === true
-    if (join && algorithm !== "raft") {
-      yield* refuse(`${origin("join")}: a cluster of ${algorithm} accepts no new members; raft does`)
+    if (join && algorithm === "pbft") {
+      yield* refuse(`${origin("join")}: a cluster of ${algorithm} accepts no new members; raft and multi-paxos do`)
     }
     if (join && Object.keys(peers).length === 1) {
       yield* refuse(`${origin("peers")} names only ${id}; name the members of the cluster to join`)

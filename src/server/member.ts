@@ -119,7 +119,7 @@ const consensus = (config: MemberConfig) => {
   const { electionTimeoutMillis: electionTimeout, heartbeatMillis: heartbeatInterval } = config
   const options = {
     node: config.id,
-    nodes: Object.keys(config.peers),
+    nodes: Object.keys(config.peers).filter((node) => !config.join || node !== config.id),
     cluster: config.cluster,
     timeout: config.timeoutMillis,
     snapshotEvery: config.snapshotEvery,
@@ -133,7 +133,6 @@ const consensus = (config: MemberConfig) => {
     case "raft":
       return Raft.layer({
         ...options,
-        nodes: options.nodes.filter((node) => !config.join || node !== config.id),
         joins: config.join && "by itself",
         electionTimeout,
         heartbeatInterval
@@ -141,6 +140,7 @@ const consensus = (config: MemberConfig) => {
     case "multi-paxos":
       return MultiPaxos.layer({
         ...options,
+        joins: config.join,
         beatInterval: heartbeatInterval,
         patience: Math.floor(electionTimeout / heartbeatInterval) - 1
       })
@@ -162,6 +162,6 @@ const network = (config: MemberConfig) =>
     node: config.id,
     listen: config.listen,
     peers: config.peers,
-    meetsStrangers: config.algorithm === "raft",
+    meetsStrangers: config.algorithm !== "pbft",
     addressFile: join(config.data, "addresses.json")
   })

@@ -24,7 +24,7 @@ const votersOf = ({ store }: Member) =>
     ({ members }) => members.filter(({ role }) => role === "voter").map(({ node }) => node).toSorted().join("")
   )
 
-describe("members that join one by one", () => {
+describe.each(["raft", "multi-paxos"])("members of %s that join one by one", (algorithm) => {
   it.scopedLive(
     "need the address of one member, and remain a cluster after the first members have left and after a restart",
     () =>
@@ -41,6 +41,7 @@ describe("members that join one by one", () => {
             const config = yield* complete(
               {
                 id,
+                algorithm,
                 listen: addresses.get(id),
                 peers: [...peers].map((peer) => `${peer}=${addresses.get(peer)}`).join(","),
                 http: "127.0.0.1:0",
@@ -67,6 +68,10 @@ describe("members that join one by one", () => {
         const told = [["d", "ad"], ["e", "be"], ["f", "df"]] as const
         for (const [id, peers] of told) {
           yield* start(id, peers)
+          if (algorithm === "multi-paxos") {
+            const change = { _tag: "AddLearner", id: NodeId.make(id), promote: true } as const
+            yield* eventually(Effect.as(memberOf("a").store.replica.changeMembership([change], { id }), true))
+          }
           yield* eventually(Effect.map(votersOf(memberOf(id)), (voters) => voters.includes(id)))
         }
         for (const id of "abc") {

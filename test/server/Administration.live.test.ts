@@ -24,6 +24,16 @@ for (const algorithm of ["raft", "multi-paxos"] as const) {
       for (const to of "bca") assert.strictEqual((yield* ask("POST", `${a}/leader?to=${to}`)).leader, to)
     }))
 
+  it.scopedLive(`${algorithm}: a removal can be undone`, () =>
+    Effect.gen(function*() {
+      const [a, , c] = yield* three(algorithm)
+      yield* ask("DELETE", `${a}/members/c`)
+      yield* ask("GET", `${a}/kv/k`)
+      assert.deepStrictEqual(yield* ask("PUT", `${a}/members/c`), { node: "c", existed: false })
+      yield* eventually(Effect.map(ask("POST", `${a}/leader?to=c`), ({ leader }) => leader === "c"))
+      yield* eventually(Effect.map(ask("GET", `${c}/status`), ({ problem }) => !problem))
+    }))
+
   it.scopedLive(`${algorithm}: a removed member says so everywhere, and removing it again changes nothing`, () => {
     const lines: Array<string> = []
     const logger = Logger.make(({ message }) => void lines.push(String(message)))

@@ -33,8 +33,7 @@ export const memberRoutes = ({ algorithm, removal, store: { replica } }: Options
     handlers
       .handle("add", ({ path: { node }, urlParams: { role, ...options } }) =>
         Effect.gen(function*() {
-          // `synod node --join` starts a new member of Raft only
-          if (algorithm !== "raft") return yield* refusal(new AdministrationRefused({ reason: "Unsupported" }))
+          if (algorithm === "pbft") return yield* refusal(new AdministrationRefused({ reason: "Unsupported" }))
           const existed = yield* isMember(replica, node)
           const promote = role !== "learner"
           // a voter would lose its vote until it is promoted again
