@@ -35,13 +35,21 @@ const rights = ["SELECT", "INSERT", "UPDATE", "DELETE"] as const
 /** Checks the server, makes the tables or brings them to this version, and checks the rights. */
 export const prepare = (sql: SqlClient.SqlClient, layout: Layout): Effect.Effect<void, Refusal | SqlError> =>
   Effect.gen(function*() {
-    const [server] = yield* sql.unsafe<{ readonly number: string; readonly version: string; readonly fsync: string }>(
+    const [server] = yield* sql.unsafe<
+      { readonly number: string; readonly version: string; readonly fsync: string; readonly local: boolean }
+    >(
       "SELECT current_setting('server_version_num') AS number, current_setting('server_version') AS version, " +
-        "current_setting('fsync') AS fsync"
+        "current_setting('fsync') AS fsync, " +
+        "current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') = 'local' AS local"
     )
     if (Number(server?.number) < oldest) {
       const detail = `the server has version ${server?.version}, and ${oldest / 10_000} is the oldest`
       return yield* new Refusal({ reason: "Version", detail })
+    }
+    if (server?.local === true) {
+      yield* Effect.logWarning(
+        "PostgreSQL has synchronous standbys, and synchronous_commit = local: a failover loses confirmed entries. Set it to on"
+      )
     }
     if (server?.fsync === "off") {
       yield* Effect.logWarning("PostgreSQL runs with fsync = off: a crash of its machine loses confirmed entries")

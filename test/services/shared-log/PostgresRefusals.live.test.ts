@@ -10,6 +10,7 @@ import * as PostgresLog from "synod/services/PostgresLog"
 import { SharedLog } from "synod/services/SharedLog"
 import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
+import { logged } from "../../network/logged.js"
 import { freePort } from "../../network/support.js"
 import { quiet } from "../support.js"
 import { client, password, postgres } from "./postgres.js"
@@ -124,3 +125,24 @@ describe.skipIf(!isInstalled)("PostgresLog refuses", () => {
       }))
   )
 })
+
+it.scopedLive.skipIf(!isInstalled)(
+  "PostgresLog warns if commits do not wait for the synchronous standbys",
+  () =>
+    Effect.gen(function*() {
+      const server = yield* Effect.acquireRelease(
+        Effect.promise(() => start()),
+        (one) => Effect.promise(async () => one.stop())
+      )
+      const sql = Context.get(yield* Layer.build(client(server)), PgClient)
+      yield* sql`ALTER SYSTEM SET synchronous_commit = local`
+      yield* sql`ALTER SYSTEM SET synchronous_standby_names = 'absent'`
+      yield* sql`SELECT pg_reload_conf()`
+      yield* Effect.repeat(sql`SELECT WHERE current_setting('synchronous_commit') = 'local'`, {
+        until: (rows) => rows.length > 0
+      })
+      const lines: Array<string> = []
+      yield* Effect.provide(Layer.build(postgres(server)), logged(lines))
+      expect(lines.join()).toContain("synchronous_commit = local")
+    })
+)

@@ -61,12 +61,18 @@ export const make = (
     }
     yield* Effect.forkScoped(Effect.gen(function*() {
       // a member that learns of the backup later was admitted by a leader, and may succeed it
-      for (;;) {
+      for (let isWarned = false;;) {
         if (isDone) return // `isDue` sets it
         const from = restore.revision()
         yield* Effect.sleep(from === undefined ? 50 * lookMillis : lookMillis)
         if (from === undefined || !isDue() || !isLeader()) continue
         const byClock = 1_000 * ((yield* Clock.currentTimeMillis) - epochMillis)
+        if (byClock <= from && !isWarned) {
+          isWarned = true
+          yield* Effect.logWarning(
+            "the clock of this leader is behind the backup, so fencing tokens may repeat. Set the clock, and restore again"
+          )
+        }
         order(controlBatch({ _tag: "Skip", from, to: byClock > from ? byClock : from + blindSkip }))
       }
     }))
