@@ -25,6 +25,7 @@
 import type * as Config from "effect/Config"
 import type { ConfigError } from "effect/ConfigError"
 import * as Context from "effect/Context"
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
@@ -33,7 +34,7 @@ import type * as Scope from "effect/Scope"
 import * as ActorSystem from "../actor/ActorSystem.js"
 import { configured } from "../network/internal/config.js"
 import { Network } from "../network/Network.js"
-import { RecoveryFailed } from "../node/NodeError.js"
+import { NodeHalted, RecoveryFailed } from "../node/NodeError.js"
 import { layerMemory, Storage } from "../storage/Storage.js"
 import * as Durations from "../time/Durations.js"
 import type { Settings } from "./internal/replica/algorithm.js"
@@ -44,10 +45,11 @@ import { SchemaReader } from "./internal/replica/upgrade/schemaReader.js"
 import { Entries } from "./internal/shared-log/entries.js"
 import { importInto } from "./internal/shared-log/import.js"
 import { logShelf, savingAfter } from "./internal/shared-log/keptStates.js"
-import { keepCampaigning } from "./internal/shared-log/leadership.js"
 import type { Contact } from "./internal/shared-log/link.js"
+import { keepName } from "./internal/shared-log/name.js"
 import { logNetwork } from "./internal/shared-log/network.js"
 import { findRunning } from "./internal/shared-log/peers.js"
+import { programsOf } from "./internal/shared-log/programs.js"
 import { logId, sharedLog } from "./internal/shared-log/replica.js"
 import { Schemas } from "./internal/shared-log/schemas.js"
 import type { Log } from "./internal/shared-log/types.js"
@@ -79,7 +81,7 @@ export interface Options extends Omit<ReplicaOptions, "checkpointBytes" | "clust
   /**
    * The application that the cluster belongs to, for example `billing`. The first node that names one writes it into
    * the log. From then on, a start with another name, or without one, is refused (`NameTaken`). Without it, two
-   * applications that choose the same cluster name share their data, and each start logs this.
+   * applications that choose the same cluster name share their data, and a start logs an error if it finds another package.
    */
   readonly application?: string | undefined
 }
@@ -113,12 +115,12 @@ export const layer = (options: Options): Layer.Layer<Consensus, LogError, Shared
       const context = yield* Effect.context<ActorSystem.ActorSystem | SharedLog>()
       const service = yield* SharedLog
       yield* checkOwner(service, settings, options.application)
-      yield* claim(service, settings)
+      const replaced = yield* claim(service, settings)
       return {
         algorithm: "shared-log",
         replicate: (machine) =>
           Effect.mapInputContext(
-            start(settings, machine),
+            start(settings, machine, replaced),
             (scope: Context.Context<Scope.Scope>) => Context.merge(context, scope)
           )
       }
@@ -165,7 +167,8 @@ const entryOverhead = 64
 
 const start = <S, C, R>(
   settings: LogSettings,
-  machine: Machine<S, C, R>
+  machine: Machine<S, C, R>,
+  replaced: Effect.Effect<NodeHalted>
 ): Effect.Effect<Replica<S, C, R>, StartError, ActorSystem.ActorSystem | Scope.Scope | SharedLog> =>
   Effect.gen(function*() {
     const written = new SchemaReader(machine)
@@ -190,7 +193,7 @@ const start = <S, C, R>(
       machine,
       (capacity) => ({ ...sharedLog(sizes, written, contact, capacity), shelf })
     ).pipe(
-      Effect.provideService(Network, logNetwork({ ...logs, commands }, entries, contact)),
+      Effect.provideService(Network, logNetwork({ ...logs, commands }, entries, contact, replaced)),
       Effect.provideService(Storage, Context.get(storage, Storage))
     )
   })
@@ -327,6 +330,19 @@ const checkOwner = (
       found = yield* owner
     }
     if (found === undefined) {
+      // a node may start while the engine accepts no writes
+      const programs = yield* Effect.orElseSucceed(
+        Effect.flatMap(open(nameOf(cluster, "programs")), programsOf),
+        () => []
+      )
+      if (programs.length > 1) {
+        return yield* Effect.logError(
+          `the programs ${programs.join(" and ")} share the data of the cluster ${
+            JSON.stringify(cluster)
+          } in ${engine}. ` +
+            "If they are one application, give them the same option `application`. Otherwise give each its own `cluster`"
+        )
+      }
       return yield* Effect.logInfo(
         `the cluster ${JSON.stringify(cluster)} in ${engine} belongs to no application: every program that uses ` +
           "this name shares its data. The option `application` keeps others out"
@@ -353,11 +369,11 @@ const checkOwner = (
 /** How long a node waits for its name. It is longer than the lease of any engine. */
 const claimMillis = 15_000
 
-/** Holds the name of the node while the Scope is open, so that two processes cannot have it. */
+/** Holds the name of the node while the Scope is open, and returns what ends when another process has taken it. */
 const claim = (
   { engine, open }: SharedLogService,
   { cluster, node, timeout }: Settings
-): Effect.Effect<void, LogError, Scope.Scope> =>
+): Effect.Effect<Effect.Effect<NodeHalted>, LogError, Scope.Scope> =>
   Effect.gen(function*() {
     const log = yield* persistently(open(nameOf(cluster, "", node)), timeout)
     const taken = new LogRefused({
@@ -369,6 +385,15 @@ const claim = (
     const first = yield* Effect.timeoutOption(log.campaign(node), claimMillis)
     // a campaign also waits for an engine that is away
     if (Option.isNone(first)) return yield* Effect.zipRight(log.head, taken)
-    // after a lost connection the name may have a new owner; both nodes are right then, and only people mix them up
-    yield* Effect.forkScoped(Effect.zipRight(first.value.lost, keepCampaigning(log, node, () => {})))
+    const replaced = yield* Deferred.make<NodeHalted>()
+    const detail =
+      `another process has taken the name ${JSON.stringify(node)} in the cluster ${JSON.stringify(cluster)} ` +
+      "while this one was paused or cut off. End this process, or start it with another name"
+    yield* keepName(log, node, first.value).pipe(
+      Effect.zipRight(Effect.logError(`${node} stops: ${detail}`)),
+      Effect.zipRight(Deferred.succeed(replaced, new NodeHalted({ detail }))),
+      Effect.interruptible,
+      Effect.forkScoped
+    )
+    return Deferred.await(replaced)
   })

@@ -12,6 +12,7 @@ import * as Sides from "../../../edition/Sides.js"
 import { encodeSync, Reader } from "../../../network/Codec.js"
 import { ownVersion } from "../../../network/internal/version.js"
 import type { Endpoint, JoinOptions, NetworkService } from "../../../network/Network.js"
+import type { NodeHalted } from "../../../node/NodeError.js"
 import type { LogError } from "../../SharedLogError.js"
 import type { Entries } from "./entries.js"
 import type { Contact, Received } from "./link.js"
@@ -47,7 +48,9 @@ const patientScope = (onEnd: () => void): Effect.Effect<Scope.Scope, never, Scop
 export const logNetwork = <S, C, R>(
   { commands, notes, openNotes }: Logs,
   entries: Entries<S, C, R>,
-  contact: Contact
+  contact: Contact,
+  /** Ends when the node must stop. */
+  halt: Effect.Effect<NodeHalted>
 ): NetworkService => ({
   join: <M>(options: JoinOptions<M>) => {
     // only the replica joins
@@ -78,6 +81,7 @@ export const logNetwork = <S, C, R>(
           (message) => receive(logId, message),
           (term) => peers.leads(term)
         )
+        yield* Effect.forkScoped(Effect.map(halt, (error) => receive(logId, { _tag: "Halt", error })))
         const endpoint: Endpoint<Received<C>> = {
           node,
           channel,
