@@ -68,6 +68,8 @@ export interface ReplicaOptions {
   readonly loadedStateBytes?: number | undefined
   /** @internal */
   readonly portions?: Portions | undefined
+  /** @internal */
+  readonly scrubMillis?: number | undefined
   /**
    * The number of executed commands that are kept for watchers. Up to twice as many may be kept. Defaults to 16,384.
    */
@@ -120,6 +122,7 @@ export const decide = (
     maxCommandBytes: options.maxCommandBytes ?? defaults.maxCommandBytes,
     maxStateBytes: options.maxStateBytes ?? defaults.maxStateBytes,
     portions: options.portions,
+    scrubMillis: options.scrubMillis,
     snapshotEvery: options.snapshotEvery ?? 4_096,
     checkpointBytes: options.checkpointBytes,
     pagedImageBytes: options.pagedImageBytes ?? 4_194_304,

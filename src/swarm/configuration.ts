@@ -42,6 +42,7 @@ export const drawOptions = (
   loadedStateBytes: allows("unloading") ? draws.pick([0, 1_024]) : undefined,
   watchCapacity: allows("short feeds") ? draws.size(1, 32) : undefined,
   portions: allows("small portions") ? drawPortions(draws) : undefined,
+  scrubMillis: tempo * draws.fork("scrubber").size(1, 100),
   restarts: { intensity: 1_000 }
 })
 

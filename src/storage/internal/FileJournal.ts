@@ -10,12 +10,20 @@ import * as Metric from "effect/Metric"
 import * as MetricBoundaries from "effect/MetricBoundaries"
 import { Buffer, constants } from "node:buffer"
 import * as Metrics from "../../edition/Metrics.js"
-import { type AppendError, StorageClosed, StorageFailed, StorageOverloaded, StorageTooLarge } from "../StorageError.js"
+import {
+  type AppendError,
+  StorageClosed,
+  StorageCorrupt,
+  StorageFailed,
+  StorageOverloaded,
+  StorageTooLarge
+} from "../StorageError.js"
 import { bounded, CheckpointRefused, writeCheckpoint } from "./Checkpoint.js"
 import { codeOf, type FileSystem, replaceFile, writeAll } from "./FileSystem.js"
 import {
   type FolderHeader,
   frameBytes,
+  getFolderHeader,
   markBytes,
   putFolderHeader,
   putFrame,
@@ -24,7 +32,16 @@ import {
   segmentHeaderBytes,
   viewOf
 } from "./Format.js"
-import { checkpointName, type Found, headerName, type Segment } from "./Recovery.js"
+import {
+  checkpointName,
+  type Found,
+  headerName,
+  readCheckpoint,
+  readIfThere,
+  scrubSegment,
+  type Segment
+} from "./Recovery.js"
+import { isLoss } from "./Salvage.js"
 import { type Active, closeActive, openActive, SegmentFiles } from "./Segments.js"
 import type { Frame, Limits, Stats } from "./types.js"
 
@@ -118,6 +135,8 @@ export class FileJournal {
   private replaced = 0
   private marks: Array<{ readonly sequence: number; readonly total: number }> = []
   private counts = { batches: 0, frames: 0, bytes: 0, checkpoints: 0 }
+  /** The last frame at the time when damage was found, until a checkpoint has replaced the files of that time. */
+  private damagedAt: number | undefined
 
   constructor(
     private readonly files: FileSystem,
@@ -176,6 +195,43 @@ export class FileJournal {
     const turn = this.checkpointing.then(() => this.replace(bounded(bytes, this.bounds.maxCheckpointBytes), upTo))
     this.checkpointing = turn.catch(() => undefined)
     return turn
+  }
+
+  async *scrub(): AsyncGenerator<number, void> {
+    try {
+      yield* this.readFiles()
+    } catch (error) {
+      if (!(error instanceof StorageCorrupt || isLoss(error))) throw error
+      this.damagedAt = this.last
+      // a segment without capacity takes no further frame and is not reused; the next one also renews the header
+      this.segments = this.segments.map((segment) => ({ ...segment, capacity: 0 }))
+      throw isLoss(error) ? new StorageCorrupt({ file: this.directory, offset: 0, detail: String(error) }) : error
+    }
+  }
+
+  private async *readFiles(): AsyncGenerator<number, void> {
+    const { directory, files, known: { salt }, upTo } = this
+    const refuse = (name: string) =>
+      new StorageCorrupt({ file: `${directory}/${name}`, offset: 0, detail: "it is not the file that was written" })
+    const header = await readIfThere(files, `${directory}/${headerName}`)
+    if ((header && getFolderHeader(header))?.salt !== salt) throw refuse(headerName)
+    yield await readCheckpoint(files, directory, salt).then((checkpoint) => {
+      if ((checkpoint?.upTo ?? 0) < upTo) throw refuse(checkpointName)
+      return checkpoint?.bytes.length ?? 0
+    })
+    const [segments, durable] = [this.segments.slice(), this.durable]
+    for (const [i, segment] of segments.entries()) {
+      const next = segments[i + 1]
+      try {
+        yield* scrubSegment(files, segment, { salt, isActive: !next, last: next ? next.first - 1 : durable })
+      } catch (error) {
+        if (this.segments.includes(segment)) throw error // otherwise a checkpoint has replaced it meanwhile
+      }
+    }
+  }
+
+  isRepairedBy(upTo: number): boolean {
+    return this.damagedAt !== undefined && upTo > this.damagedAt
   }
 
   size(): number {
@@ -407,7 +463,9 @@ export class FileJournal {
       let obsolete = 0
       while ((this.segments[obsolete + 1]?.first ?? Infinity) <= upTo + 1) obsolete++
       await this.segmentFiles.retire(this.segments.splice(0, obsolete))
+      if (this.isRepairedBy(upTo)) this.damagedAt = undefined
     } catch (error) {
+      this.damagedAt = undefined // the next search asks for another attempt
       if (error instanceof CheckpointRefused) throw error.cause
       this.fail("the checkpoint", `${this.directory}/${checkpointName}`, error)
       throw this.dead

@@ -15,6 +15,7 @@ import { openPack, type Pack, PackWriter } from "./Pack.js"
 import { bytesOf, contentOf, isUnfinishedPack, nameOf, packName, packNumber } from "./PageFormat.js"
 import { type Indexed, PageIndex } from "./PageIndex.js"
 import type { PageStore } from "./pageStore.js"
+import { isLoss, sliceBytes } from "./Salvage.js"
 
 interface Stored extends Indexed {
   pack: Pack
@@ -164,6 +165,22 @@ export class FilePages implements PageStore {
     const error = new PageLost(name, reason)
     if (this.dead === undefined) this.onDamage?.(error)
     return error
+  }
+
+  async *scrub(): AsyncGenerator<number, void> {
+    for (const pack of this.packs.slice()) {
+      try {
+        await (await openPack(this.files, pack.path)).pack.close()
+      } catch (error) {
+        if (!(error instanceof StorageCorrupt || isLoss(error))) throw error
+        if (this.packs.includes(pack)) throw this.lost("index", `${pack.path}: ${String(error)}`)
+      }
+      yield sliceBytes
+    }
+    for (const name of this.index.names()) {
+      await this.preload([name], 0)
+      if (this.index.find(name) !== undefined) yield this.read(name).length
+    }
   }
 
   unreadable(): StorageCorrupt | undefined {

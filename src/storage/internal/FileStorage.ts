@@ -34,7 +34,7 @@ import type { FileOptions, Journal, OpenOptions, StorageService } from "./types.
 export const statesName = "state"
 
 /** Whether a name in the folder of a journal has data. A new journal would take them for garbage. */
-const isData = (name: string): boolean =>
+export const isData = (name: string): boolean =>
   name === checkpointName || name === statesName || packNumber(name) !== undefined ||
   (name.startsWith("segment-") && name.endsWith(".log"))
 
@@ -197,6 +197,8 @@ export const makeFile = (options: FileOptions, files: FileSystem): StorageServic
               Effect.tryPromise({ try: () => journal.checkpoint(bytes, upTo), catch: (error) => error }),
               (error) => isCheckpointError(error) ? Effect.fail(error) : Effect.die(error)
             ),
+          scrub: () => journal.scrub(),
+          isRepairedBy: (upTo) => journal.isRepairedBy(upTo),
           size: () => journal.size(),
           stats: () => journal.stats()
         })

@@ -57,6 +57,10 @@ export class MemoryPages implements PageStore {
     return content !== undefined && nameOf(content) === name ? content : undefined
   }
 
+  async *scrub(): AsyncGenerator<number, void> {
+    for (const name of this.index.names()) yield this.read(name).length
+  }
+
   /** A memory disk has no files to keep. */
   readonly setAside = async (checksPages: boolean): Promise<ReadonlyArray<string>> => {
     for (const [name, { content }] of checksPages ? this.disk : []) {

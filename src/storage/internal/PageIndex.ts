@@ -44,6 +44,15 @@ export class PageIndex<E extends Indexed> {
     return this.entries.entries()
   }
 
+  /** Iterates over the present pages, unless they are deleted meanwhile. It ends although others are added. */
+  *names(): Generator<PageName> {
+    let left = this.size
+    for (const name of this.entries.keys()) {
+      if (left-- === 0) return
+      yield name
+    }
+  }
+
   /** Returns a page, also one that is about to be deleted. */
   find(name: PageName): E | undefined {
     return this.entries.get(name)

@@ -123,7 +123,7 @@ const tornEndOf = (buffer: Buffer, position: number, clean: number): number => {
 }
 
 /** Returns the checkpoint of a folder. Throws `StorageCorrupt` if it is damaged. */
-const readCheckpoint = async (files: FileSystem, directory: string, salt: number) => {
+export const readCheckpoint = async (files: FileSystem, directory: string, salt: number) => {
   const file = `${directory}/${checkpointName}`
   const stored = await readIfThere(files, file)
   if (stored === undefined) return undefined
@@ -159,6 +159,30 @@ const headerOf = (
     )
   }
   return header
+}
+
+/** Checks a segment of an open journal up to frame `last`, and yields the sizes of its slices. */
+export async function* scrubSegment(
+  files: FileSystem,
+  { index, path: file }: Segment,
+  { isActive, last, salt }: { readonly isActive: boolean; readonly last: number; readonly salt: number }
+): AsyncGenerator<number, void> {
+  const buffer = asBuffer(await files.readFile(file))
+  const refuse = (offset: number, detail: string) => new StorageCorrupt({ file, offset, detail })
+  const { first, isRecycled } = headerOf(buffer, salt, index, refuse)
+  let [position, paused] = [segmentHeaderBytes, 0]
+  for (let next = first; next <= last; next++) {
+    const frame = getFrame(buffer, position, salt)
+    if (frame?.sequence !== next) throw refuse(position, `frame ${next} is missing or damaged`)
+    position += frame.size
+    if (position - paused < pauseBytes) continue
+    yield position - paused
+    paused = position
+  }
+  if (!isActive && !isRecycled && tornEndOf(buffer, position, cleanEndOf(buffer, position, salt, last)) > position) {
+    throw refuse(position, "it has bytes after its last frame")
+  }
+  yield buffer.length - paused
 }
 
 export const recover = async (files: FileSystem, directory: string, known: FolderHeader): Promise<Found> => {

@@ -3,8 +3,20 @@ import * as Effect from "effect/Effect"
 import * as FiberRef from "effect/FiberRef"
 import type { Page, PageLost, PageName } from "../../core/Pages.js"
 import type { StorageClosed, StorageCorrupt, StorageFailed } from "../StorageError.js"
+import { codeOf } from "./FileSystem.js"
+
+/** Reads stored data in short slices while they are in use, and yields the bytes of each. Throws at the first damage. */
+export type Scrub = () => AsyncGenerator<number, void>
+
+/** The bytes of a slice. They take about a millisecond to check. */
+export const sliceBytes = 262_144
+
+/** Whether an error of a read says that the data are gone. */
+export const isLoss = (error: unknown): boolean => ["EIO", "ENOENT"].includes(codeOf(error))
 
 export interface Salvage {
+  /** Throws `PageLost`, as a read does. */
+  readonly scrub: Scrub
   /** Why a file could not be opened. Its pages are missing. */
   readonly unreadable: () => StorageCorrupt | undefined
   /** `listener` is called whenever a read finds a page missing or damaged, before the read throws. */

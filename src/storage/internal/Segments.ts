@@ -134,7 +134,7 @@ export class SegmentFiles {
         const aside = temporaryOf(`${this.directory}/retired-${segmentName(index).slice("segment-".length)}`)
         await this.files.rename(path, aside)
         kept.push(aside)
-      } else {
+      } else if (capacity > 0 || this.files.exists(path)) { // a damaged one may be missing
         await this.files.unlink(path)
       }
     }

@@ -63,6 +63,8 @@ export const faultyJournal = (
           yield* Effect.suspend(() => journal.healthy())
           yield* below.checkpoint(bytes, upTo)
         }),
+      scrub: below.scrub,
+      isRepairedBy: below.isRepairedBy,
       size: below.size,
       stats: () => ({ ...below.stats(), ...journal.sequences() })
     }

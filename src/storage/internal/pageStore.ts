@@ -6,6 +6,7 @@ import type { Pages, PagesError, PageStats } from "../Pages.js"
 import type { StorageCorrupt } from "../StorageError.js"
 import { StorageClosed, StorageFailed } from "../StorageError.js"
 import { pageOf } from "./PageFormat.js"
+import type { Scrub } from "./Salvage.js"
 
 /** What a store does with the content of pages. Promises fail with `PagesError` or `PageLost`. */
 export interface PageStore {
@@ -23,6 +24,7 @@ export interface PageStore {
   readonly retain: (roots: () => ReadonlyArray<PageName>) => Promise<void>
   readonly stats: () => PageStats
   /** See `Salvage`. */
+  readonly scrub: Scrub
   readonly unreadable?: () => StorageCorrupt | undefined
   onDamage: ((error: PageLost) => void) | undefined
   readonly setAside: (checksPages: boolean) => Promise<ReadonlyArray<string>>
@@ -78,6 +80,7 @@ export const pagesOf = (store: PageStore): Pages => {
       ),
     stats: () => store.stats(),
     salvage: {
+      scrub: () => store.scrub(),
       unreadable: () => store.unreadable?.(),
       onDamage: (listener) => {
         store.onDamage = listener

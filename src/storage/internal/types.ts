@@ -4,6 +4,7 @@ import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../core/NodeId.js"
 import type { Pages } from "../Pages.js"
 import type { AppendError, CheckpointError, OpenError } from "../StorageError.js"
+import type { Scrub } from "./Salvage.js"
 
 /**
  * Several records that survive a crash together or not at all.
@@ -97,6 +98,18 @@ export interface Journal {
    * storage has no files.
    */
   readonly folder?: string | undefined
+  /**
+   * Throws `StorageCorrupt` if the next open would. The checkpoint of a later frame then replaces all present files.
+   *
+   * @internal
+   */
+  readonly scrub?: Scrub | undefined
+  /**
+   * Whether a checkpoint up to this frame would replace damaged files.
+   *
+   * @internal
+   */
+  readonly isRepairedBy?: ((upTo: number) => boolean) | undefined
 }
 
 /**

@@ -229,6 +229,14 @@ describe.each(algorithms)("a damaged member of %s", (_, algorithm, nodes) => {
     600_000
   )
 
+  it.live("repairs a page that nobody reads", () =>
+    simulated(Effect.gen(function*() {
+      const cluster = yield* clusterOf((options) => algorithm({ ...options, scrubMillis: 1_000 }), nodes)
+      cluster.flip("a", cluster.shared()[0]!)
+      yield* Effect.timeout(cluster.reaches("a", "is repaired", isRepaired), 5_000)
+      yield* cluster.check("a")
+    })))
+
   it.live("says what it waits for, serves nothing meanwhile, and says when it is repaired", () =>
     simulated(Effect.gen(function*() {
       const cluster = yield* clusterOf(algorithm, nodes)

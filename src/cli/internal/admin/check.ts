@@ -7,13 +7,13 @@ import * as Either from "effect/Either"
 import { join } from "node:path"
 import { reasonOf } from "../../../input/systemErrors.js"
 import { journal, readIdentity } from "../../../services/internal/key-value/identityFile.js"
-import type { Inspected } from "../../../services/internal/key-value/inspection.js"
-import { inspect } from "../../../services/internal/key-value/inspection.js"
+import type { Inspected, Owner } from "../../../services/internal/key-value/inspection.js"
+import { inspect, inspectFiles } from "../../../services/internal/key-value/inspection.js"
 import { fileIn } from "../../../services/internal/replica/disk/lmdb/check.js"
-import { statesName } from "../../../storage/internal/FileStorage.js"
+import { isData, statesName } from "../../../storage/internal/FileStorage.js"
 import { nodeFileSystem, statOf } from "../../../storage/internal/FileSystem.js"
 import { getFolderHeader } from "../../../storage/internal/Format.js"
-import { readIfThere } from "../../../storage/internal/Recovery.js"
+import { indexOf, readIfThere } from "../../../storage/internal/Recovery.js"
 import { BadInput, CheckFailed } from "../../Errors.js"
 import { printJson, printLine } from "../../Output.js"
 import { refuseUnfinished } from "./folder.js"
@@ -34,35 +34,68 @@ export const check = (folder: string, json: boolean): Effect.Effect<void, BadInp
       return new CheckFailed({ message: `${folder} is damaged` })
     }
     yield* refuseUnfinished(folder)
-    if (!(yield* step(() => readdir(folder))).includes(journal)) {
-      return yield* refuse("is not a data folder of `synod node`")
+    /** Reads the folder of one journal, again if its member has changed it meanwhile. */
+    const read = <A>(name: string, inspect: (owner: Omit<Owner, "directory">) => Effect.Effect<A, string>) =>
+      Effect.gen(function*() {
+        const files = join(folder, name)
+        const bytes = yield* step(() => readIfThere(nodeFileSystem, join(files, "HEADER")))
+        const header = bytes && getFolderHeader(bytes)
+        if (header === undefined) return yield* failed(`${join(files, "HEADER")} is missing or damaged`)
+        const cluster = name === journal ? header.cluster.replace(/\/key-value$/, "") : header.cluster
+        const owner = { node: header.node, cluster }
+        /** The problem of the last attempt, during which the folder has changed. */
+        let earlier: string | undefined
+        /** Damage stays the same while a member writes. */
+        let repeats = 0
+        const look = Effect.gen(function*() {
+          const before = yield* step(() => fingerprint(files))
+          const found = yield* Effect.either(inspect({ ...owner, isRunning: earlier !== undefined }))
+          const isSettled = Either.isRight(found) || (found.left === earlier && ++repeats >= 2) ||
+            before === (yield* step(() => fingerprint(files)))
+          if (Either.isLeft(found)) earlier = found.left
+          return { found, isSettled }
+        })
+        const { found, isSettled } = yield* Effect.repeat(look, { until: (one) => one.isSettled, times: attempts - 1 })
+        if (!isSettled) yield* refuse("a running member keeps changing it; stop the member, or check a copy")
+        if (Either.isLeft(found)) return yield* failed(found.left, owner)
+        return { owner, found: found.right }
+      })
+    const names = yield* step(() => readdir(folder))
+    const journals = yield* step(() => otherJournals(folder, names))
+    if (journals.length === 0 && !names.includes(journal)) {
+      return yield* refuse("is not a data folder of `synod node` or of `Storage.layerFile`")
     }
-    const files = join(folder, journal)
-    const bytes = yield* step(() => readIfThere(nodeFileSystem, join(files, "HEADER")))
-    const header = bytes && getFolderHeader(bytes)
-    if (header === undefined) return yield* failed(`${join(files, "HEADER")} is missing or damaged`)
-    const owner = { node: header.node, cluster: header.cluster.replace(/\/key-value$/, "") }
-    yield* Effect.catchAll(readIdentity(folder), (error) => failed(error.message, owner))
-    /** The problem of the last attempt, during which the folder has changed. */
-    let earlier: string | undefined
-    /** Damage stays the same while a member writes. */
-    let repeats = 0
-    const look = Effect.gen(function*() {
-      const before = yield* step(() => fingerprint(files))
-      const found = yield* Effect.either(
-        inspect({ ...owner, directory: folder, isRunning: earlier !== undefined })
-      )
-      const isSettled = Either.isRight(found) || (found.left === earlier && ++repeats >= 2) ||
-        before === (yield* step(() => fingerprint(files)))
-      if (Either.isLeft(found)) earlier = found.left
-      return { found, isSettled }
-    })
-    const { found, isSettled } = yield* Effect.repeat(look, { until: (one) => one.isSettled, times: attempts - 1 })
-    if (!isSettled) yield* refuse("a running member keeps changing it; stop the member, or check a copy")
-    if (Either.isLeft(found)) return yield* failed(found.left, owner)
-    if (json) printJson({ folder, ...owner, isWhole: true, ...found.right })
-    else for (const line of describe(found.right, owner)) printLine(line)
+    const store = names.includes(journal)
+      ? yield* read(journal, (owner) =>
+        Effect.zipRight(
+          Effect.mapError(readIdentity(folder), ({ message }) => message),
+          inspect({ ...owner, directory: folder })
+        ))
+      : undefined
+    for (const name of journals) yield* read(name, (owner) => inspectFiles({ ...owner, directory: join(folder, name) }))
+    if (json) {
+      return printJson({
+        folder,
+        ...store?.owner,
+        isWhole: true,
+        ...store?.found,
+        ...journals.length > 0 && { journals }
+      })
+    }
+    if (store !== undefined) { for (const line of describe(store.found, store.owner)) printLine(line) }
+    for (const name of journals) printLine(`${join(folder, name)}: its files match their checksums`)
+    if (journals.length > 0) printLine("not checked: Schemas, missing packs and states, and engines other than DiskMap")
   })
+
+/** The folders of all journals except that of the store. A journal without a name is in the data folder itself. */
+const otherJournals = async (folder: string, names: ReadonlyArray<string>): Promise<ReadonlyArray<string>> => {
+  const found = names.some((name) => name === "HEADER" || indexOf(name) !== undefined) ? ["."] : []
+  for (const name of names.filter((name) => name.startsWith("journal-") && name !== journal).toSorted()) {
+    // a crash during the first start may have left no data
+    if ((await readdir(join(folder, name))).some((file) => file === "HEADER" || isData(file))) found.push(name)
+  }
+  return found
+}
 
 const describe = (
   { algorithm, content, entries, members, state }: Inspected,

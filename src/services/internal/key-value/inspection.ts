@@ -109,9 +109,28 @@ const inspectOn = (
     return { store: "memory", ...about, content }
   }))
 
+/** Checks the files in the folder of any journal against their checksums. That needs no Schema. */
+export const inspectFiles = ({ cluster, directory, isRunning = false, node }: Owner): Effect.Effect<void, string> =>
+  Effect.suspend(() => {
+    const { files, onDisk } = overlay(nodeFileSystem)
+    return Effect.gen(function*() {
+      const journal = yield* makeFile({ directory }, files).open({ node: NodeId.make(node), cluster })
+      const { scrub } = (yield* journal.pages!).salvage! // files have both
+      const root = `${directory}/${statesName}`
+      const states = yield* Effect.tryPromise({
+        try: async () => {
+          for await (const _ of scrub()) continue
+          return nodeFileSystem.exists(root) ? nodeFileSystem.readdir(root) : []
+        },
+        catch: (error) => error instanceof PageLost ? error : errorOf("the reading", directory, error)
+      })
+      for (const name of states) yield* stateOf(journal, { folder: Number(name), least: 0 }, isRunning)
+    }).pipe(Effect.scoped, Effect.mapError(({ message }) => onDisk(message)))
+  })
+
 const stateOf = (
   journal: Journal,
-  held: Held<unknown>,
+  held: Pick<Held<unknown>, "folder" | "least">,
   isRunning: boolean
 ): Effect.Effect<InspectedState, OpenError> => {
   const folder = journal.folder! // the storage has files

@@ -38,6 +38,7 @@ export interface Settings {
   /** The largest entry that the log of another engine accepts. */
   readonly largestEntry?: Limit | undefined
   readonly portions?: Portions | undefined
+  readonly scrubMillis?: number | undefined
   readonly checkpointBytes: number | undefined
   readonly watchCapacity: number
   readonly restarts: Node.NodeOptions<never>["restarts"]

@@ -19,6 +19,8 @@ export interface Disk<S> {
   readonly check: (state: S | undefined) => Effect.Effect<void, OpenError>
   /** Sets what is called when the state of the node finds damage, before the read or the command throws. */
   readonly onDamage: (listener: (damage: StateDamaged) => void) => void
+  /** A `Scrub` of the state of the node. A damaged state stays in use unless it can be replaced. */
+  readonly scrub: (isReplaceable: () => boolean) => AsyncGenerator<number, void>
   /** Returns why a state cannot be used, if that is known. */
   readonly damageOf: (state: S) => StateDamaged | undefined
   /** Closes a state and moves its folder away. Returns the new path, unless the state was missing. */

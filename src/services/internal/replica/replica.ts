@@ -43,7 +43,7 @@ import { liveMajorityOf } from "./liveMajority.js"
 import { tailReader } from "./logTail.js"
 import { clusterOf, nodeOptionsOf } from "./nodeOptions.js"
 import type { Repair } from "./repair/Repair.js"
-import { make as makeRepair, refusingJournal } from "./repair/Repair.js"
+import { make as makeRepair, refusingJournal, withScrubber } from "./repair/Repair.js"
 import { make as makeSkip } from "./revisionSkip.js"
 import { leave } from "./shutdown.js"
 import type { SnapshotKeeper } from "./snapshot/snapshots.js"
@@ -119,30 +119,30 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
     const keeper = yield* makeKeeper(machine, algorithm, capacity, host, { ...port, status, client, keeping })
     const liveMajority = liveMajorityOf(algorithm, host, status, now)
     const listeners = { divergence, feed, gate, keeper, liveMajority, readiness, repair, separation, skip }
-    const node = yield* Effect.provideService(
-      Node.make(nodeOptionsOf(settings, machine, algorithm, {
-        ...listeners,
-        onBatch: (state) => {
-          repair?.see()
-          if (repair?.isDamaged() !== true) client.reads.advanced(state.applied)
-          keeper.see(state)
-          readiness.see(state.applied, state.arrived?.snapshot.index, algorithm.waiting?.(state))
-          machine.disk?.see(state.machine.state)
-          const leadership = statusSource.relied(algorithm.leadership(state))
-          changes.see(leadership)
-          statusLog.see(leadership)
-          separation?.see(now())
-          capacity.see(client.counters.largestCommandBytes, (text) => statusLog.warn(text), keeper.measure)
-        },
-        onIncarnationEnd: () => {
-          keeper.forget()
-          repair?.forget()
-          changes.publish()
-        }
-      })),
-      Network,
-      declaredOnly(yield* Network, algorithm.layout, (text) => statusLog.alarm(text))
-    ).pipe(Effect.catchTag("StorageCorrupt", (error) => repair === undefined ? error : refusingJournal(error)))
+    const options = nodeOptionsOf(settings, machine, algorithm, {
+      ...listeners,
+      onBatch: (state) => {
+        repair?.see()
+        if (repair?.isDamaged() !== true) client.reads.advanced(state.applied)
+        keeper.see(state)
+        readiness.see(state.applied, state.arrived?.snapshot.index, algorithm.waiting?.(state))
+        machine.disk?.see(state.machine.state)
+        const leadership = statusSource.relied(algorithm.leadership(state))
+        changes.see(leadership)
+        statusLog.see(leadership)
+        separation?.see(now())
+        capacity.see(client.counters.largestCommandBytes, (text) => statusLog.warn(text), keeper.measure)
+      },
+      onIncarnationEnd: () => {
+        keeper.forget()
+        repair?.forget()
+        changes.publish()
+      }
+    })
+    const node = yield* Node.make(withScrubber(options, repair, settings.scrubMillis)).pipe(
+      Effect.provideService(Network, declaredOnly(yield* Network, algorithm.layout, (text) => statusLog.alarm(text))),
+      Effect.catchTag("StorageCorrupt", (error) => repair === undefined ? error : refusingJournal(error))
+    )
     host.runs(node, now())
     yield* repair?.started ?? machine.disk?.check(node.unsafeState()?.machine.state) ?? Effect.void
     feed.begin(node.unsafeState()?.machine.revision ?? 0)

@@ -1,6 +1,7 @@
 /** What an engine of states on disk provides, and the definition of a machine on it. */
 import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
+import type { Scrub } from "../../../../storage/internal/Salvage.js"
 import type { OpenError, StorageCorrupt, StorageFailed } from "../../../../storage/StorageError.js"
 import type { Shape } from "../shape.js"
 
@@ -46,6 +47,12 @@ export interface OpenState<out T> {
    * writes. Optional.
    */
   readonly onDamage?: ((listener: (damage: StorageCorrupt) => void) => void) | undefined
+  /**
+   * Throws `StorageCorrupt`, and leaves the state usable.
+   *
+   * @internal
+   */
+  readonly scrub?: Scrub | undefined
 }
 
 /**

@@ -185,6 +185,16 @@ export class DiskHost<T> implements Disk<Held<T>> {
     this.listener = listener
   }
 
+  async *scrub(isReplaceable: () => boolean): AsyncGenerator<number, void> {
+    const folder = this.current
+    try {
+      yield* this.opened.get(folder)?.ledger.state.scrub?.() ?? []
+    } catch (error) {
+      if (!(error instanceof StorageCorrupt && isReplaceable())) throw error
+      this.condemn(folder, error)
+    }
+  }
+
   /** Remembers that an open state is damaged. */
   private condemn(folder: number, error: StorageCorrupt): StateDamaged {
     const known = this.damaged.get(folder)

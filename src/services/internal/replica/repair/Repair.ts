@@ -8,7 +8,7 @@
  * Each stage follows from the files, so a crash at any point leads to the same repair again. PBFT fetches the state of
  * its checkpoint by its own transfer, which compares the signed digest, and needs no second restart.
  *
- * Non-goals: a damaged journal, and a state that differs although its checksums are right (`divergence/divergenceCheck.ts`).
+ * Non-goals: a journal that is damaged at the start, and a state that differs although its checksums are right (`divergence/divergenceCheck.ts`).
  * Source: Alagappan et al., "Protocol-aware recovery for consensus-based storage", FAST 2018.
  *
  * @internal
@@ -17,9 +17,12 @@ import * as Effect from "effect/Effect"
 import type * as Scope from "effect/Scope"
 import type { NodeId } from "../../../../core/NodeId.js"
 import { PageLost } from "../../../../core/Pages.js"
+import type { Vocabulary } from "../../../../core/Protocol.js"
 import type { Codec } from "../../../../network/Codec.js"
 import { NodeHalted, RecoveryFailed } from "../../../../node/NodeError.js"
+import type { NodeOptions } from "../../../../node/ProtocolNode.js"
 import type { Arrived } from "../../../../protocols/replication/Types.js"
+import type { Journal } from "../../../../storage/Storage.js"
 import type { OpenError } from "../../../../storage/StorageError.js"
 import { StorageCorrupt, StorageFailed } from "../../../../storage/StorageError.js"
 import type { RepairStatus } from "../../../ReplicaStatus.js"
@@ -35,6 +38,7 @@ import { adopted, mayAdopt, SnapshotFound } from "./adoption.js"
 import type { Damage, Guard } from "./Guard.js"
 import type { Refusal } from "./offers.js"
 import { Offers } from "./offers.js"
+import { scrubbing } from "./scrubber.js"
 
 /** The defect with which a repair restarts its node. A simulation knows from the tag that damage explains it. */
 class RepairRestart extends Error {
@@ -153,6 +157,26 @@ export class Repair<S, C, R, P extends Replicating<S, C, R>> {
       this.status = { ...this.status, setAside: [...this.status.setAside, ...paths] }
       if (paths.length > 0) statusLog.warn(`has set the damaged files aside: ${paths.join(", ")}`)
     })
+
+  /** Searches the files of a lifetime for damage. */
+  scrubbing(journal: Journal, scrubMillis: number | undefined): Effect.Effect<never> {
+    const { disk, statusLog } = this.port
+    return scrubbing([
+      {
+        scrub: journal.scrub,
+        onDamage: ({ message }) => {
+          statusLog.alarm(`${message}. Keep the node running: its next checkpoint replaces the journal`)
+          // that checkpoint needs a later frame, also in an idle cluster
+          this.host.request({ _tag: "OpenSession" }, () => {})
+        }
+      },
+      { scrub: this.algorithm.images?.pages?.salvage?.scrub },
+      {
+        scrub: disk && (() => disk.scrub(() => this.isPossible())),
+        onDamage: ({ message }) => statusLog.alarm(`${message}; ${alone}`)
+      }
+    ], { scrubMillis, isUnderRepair: this.isDamaged, warn: (text) => statusLog.warn(text) })
+  }
 
   /** Called once, when the node has started. Fails if its state is damaged and cannot be repaired. */
   readonly started: Effect.Effect<void, OpenError | RecoveryFailed> = Effect.suspend(
@@ -370,6 +394,21 @@ const refusalOf = (node: NodeId, damage: Damage): RecoveryFailed | StorageCorrup
   damage instanceof StorageCorrupt
     ? withAdvice(damage, alone)
     : new RecoveryFailed({ node, detail: `${damage.message}; ${alone}` })
+
+/** Gives each lifetime of a node a scrubber, which ends before the files close. */
+export const withScrubber = <P extends Vocabulary>(
+  options: NodeOptions<P>,
+  repair: Pick<Repair<never, never, never, never>, "scrubbing"> | undefined,
+  scrubMillis: number | undefined
+): NodeOptions<P> =>
+  repair === undefined ? options : {
+    ...options,
+    onOpen: (journal) =>
+      Effect.tap(
+        options.onOpen?.(journal) ?? Effect.void,
+        () => Effect.forkScoped(Effect.interruptible(repair.scrubbing(journal, scrubMillis)))
+      )
+  }
 
 /** Repairs a replica while the Scope is open. `undefined` if its algorithm cannot. */
 export const make = <S, C, R, P extends Replicating<S, C, R>>(

@@ -40,7 +40,7 @@ export const withLmdbFile = async <A>(
 }
 
 const kinds = ["entries", "notes"] as const
-const knownNames = new Set<string>([summaryName, ...kinds.flatMap((kind) => Object.values(treeNames[kind]))])
+export const knownNames = new Set<string>([summaryName, ...kinds.flatMap((kind) => Object.values(treeNames[kind]))])
 
 function* treesOf(file: LmdbFile, walk: Walk): Generator<void, ReadonlyMap<string, TreeRoot>> {
   const trees = yield* walk.trees()

@@ -145,11 +145,12 @@ export class Walk {
     }
   }
 
-  *rows(tree: TreeRoot, visit: Visitor): Generator<void> {
+  /** With `after`, it visits only the rows after that key. */
+  *rows(tree: TreeRoot, visit: Visitor, after?: Buffer): Generator<void> {
     const { depth, root, rows } = tree
     if (depth > maxDepth || (depth === 0) !== (root >= 2 ** 64)) this.file.refuse(0, "the root of a tree is damaged")
-    const found = depth === 0 ? 0 : yield* this.page(tree, root, depth, [undefined, undefined], visit)
-    if (found !== rows) this.file.refuse(0, `a tree has ${found} rows, and should have ${rows}`)
+    const found = depth === 0 ? 0 : yield* this.page(tree, root, depth, [undefined, undefined], visit, after)
+    if (after === undefined && found !== rows) this.file.refuse(0, `a tree has ${found} rows, and should have ${rows}`)
   }
 
   /** Reads the first `length` bytes of `count` pages, which begin with one header. */
@@ -173,7 +174,8 @@ export class Walk {
     number: number,
     depth: number,
     bounds: Bounds,
-    visit: Visitor
+    visit: Visitor,
+    after: Buffer | undefined
   ): Generator<void, number> {
     const { file } = this
     const offset = number * file.pageBytes
@@ -186,7 +188,8 @@ export class Walk {
     if (++this.steps % pagesInStep === 0) yield
     let rows = 0
     for (const [i, { child, flags, key, size, value }] of nodes.entries()) {
-      if (depth > 1) rows += yield* this.page(tree, child, depth - 1, [keys[i], keys[i + 1] ?? bounds[1]], visit)
+      if (after !== undefined && ((depth > 1 ? keys[i + 1] : key)?.compare(after) ?? 1) <= 0) continue
+      if (depth > 1) rows += yield* this.page(tree, child, depth - 1, [keys[i], keys[i + 1] ?? bounds[1]], visit, after)
       else visit(key, flags === longValue ? this.overflow(value, size) ?? refuse() : value, offset)
     }
     return depth > 1 ? rows : nodes.length

@@ -14,6 +14,7 @@ import type * as Scope from "effect/Scope"
 import { Buffer } from "node:buffer"
 import * as Fibers from "../../../../../edition/Fibers.js"
 import { Reader, Writer } from "../../../../../network/Codec.js"
+import { isLoss } from "../../../../../storage/internal/Salvage.js"
 import type { OpenError } from "../../../../../storage/StorageError.js"
 import { StorageFailed } from "../../../../../storage/StorageError.js"
 import { StateDamaged } from "../damage.js"
@@ -25,10 +26,12 @@ import type { Group } from "./backlog.js"
 import { Backlog, groupWeight, latestOf, unchanged } from "./backlog.js"
 import { fileIn } from "./check.js"
 import { Total } from "./checksums.js"
+import { noteChecked, noteClosed } from "./crashes.js"
 import { OtherDevice } from "./device.js"
 import { errorOf, failureOf } from "./errors.js"
 import type { Trees } from "./open.js"
 import { fileDevice, openTrees } from "./open.js"
+import { scrubFile, scrubRows } from "./scrub.js"
 import type { Source } from "./version.js"
 import { LmdbVersion } from "./version.js"
 
@@ -225,6 +228,29 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     }
   }
 
+  readonly scrub = () => this.scrubbing()
+
+  private async *scrubbing(): AsyncGenerator<number, void> {
+    const hasFile = this.device === fileDevice
+    const assertOpen = () => {
+      if (this.isClosed) throw new Error("the map is closed")
+    }
+    try {
+      if (hasFile) yield* scrubFile(this.file, () => (assertOpen(), this.version()))
+      assertOpen()
+      for (const bytes of scrubRows(this.trees)) {
+        yield bytes
+        assertOpen()
+      }
+      if (hasFile) await noteChecked(this.file)
+    } catch (error) {
+      if (this.isClosed) return
+      throw hasFile && isLoss(error)
+        ? new StateDamaged({ file: this.file, offset: 0, detail: String(error) })
+        : errorOf("the reading", this.file, error)
+    }
+  }
+
   readonly bytes = (): number => this.trees.bytes()
 
   readonly digest = (): string => this.inVersion((version) => version.digest())
@@ -278,6 +304,7 @@ export class LmdbMap implements Rows, Omit<OpenState<never>, "data"> {
     const closed = this.trees.root.close()
     if (!(this.failure instanceof StorageFailed)) await closed
     else closed.catch(() => undefined) // LMDB may wait for the disk forever
+    if (this.device === fileDevice && !(this.failure instanceof StateDamaged)) await noteClosed(this.file)
   }
 }
 

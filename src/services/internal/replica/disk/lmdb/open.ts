@@ -20,6 +20,7 @@ import {
   Total,
   treeNames
 } from "./checksums.js"
+import { hasCrashedTwice, noteChecked, noteOpen } from "./crashes.js"
 import type { Device, Root } from "./device.js"
 import { failureOf } from "./errors.js"
 import type { LmdbFile } from "./file.js"
@@ -99,7 +100,11 @@ export const fileDevice: Device = {
   groupWeight,
   pieceBytes: 262_144,
   open: openRoot,
-  check: (path, transaction) => withLmdbFile(path, (file) => checkAtStart(file, transaction)),
+  check: async (path, transaction) => {
+    const isSuspect = hasCrashedTwice(path)
+    await withLmdbFile(path, (file) => checkAtStart(file, transaction, isSuspect))
+    await (isSuspect ? noteChecked(path) : noteOpen(path))
+  },
   freeBytes
 }
 
@@ -127,10 +132,10 @@ export const openTrees = async (device: Device, path: string, onAdding: () => vo
   }
 }
 
-function* checkAtStart(file: LmdbFile, transaction: number): Generator<void> {
+function* checkAtStart(file: LmdbFile, transaction: number, isSuspect: boolean): Generator<void> {
   const head = file.heads.find((head) => head.transaction === transaction) ?? file.refuse(0, "its last commit is lost")
   const mayBeShort = file.size < (head.lastPage + 1) * file.pageBytes
-  yield* file.size <= wholeBytes || mayBeShort ? checkAll(file, head) : checkTop(file, head)
+  yield* file.size <= wholeBytes || mayBeShort || isSuspect ? checkAll(file, head) : checkTop(file, head)
 }
 
 const lacksChecksums = (trees: Trees, transaction: number): boolean => {
