@@ -4,7 +4,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Either from "effect/Either"
-import { join } from "node:path"
+import { basename, join } from "node:path"
 import { reasonOf } from "../../../input/systemErrors.js"
 import { journal, readIdentity } from "../../../services/internal/key-value/identityFile.js"
 import type { Inspected, Owner } from "../../../services/internal/key-value/inspection.js"
@@ -89,7 +89,8 @@ export const check = (folder: string, json: boolean): Effect.Effect<void, BadInp
 
 /** The folders of all journals except that of the store. A journal without a name is in the data folder itself. */
 const otherJournals = async (folder: string, names: ReadonlyArray<string>): Promise<ReadonlyArray<string>> => {
-  const found = names.some((name) => name === "HEADER" || indexOf(name) !== undefined) ? ["."] : []
+  const isJournal = names.some((name) => name === "HEADER" || indexOf(name) !== undefined)
+  const found = isJournal && basename(folder) !== journal ? ["."] : []
   for (const name of names.filter((name) => name.startsWith("journal-") && name !== journal).toSorted()) {
     // a crash during the first start may have left no data
     if ((await readdir(join(folder, name))).some((file) => file === "HEADER" || isData(file))) found.push(name)
