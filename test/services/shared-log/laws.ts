@@ -207,6 +207,12 @@ export const laws = (
         })
     )
 
+    law("a snapshot needs neither entries nor pieces", (a, b) =>
+      Effect.gen(function*() {
+        for (const position of [2, 700, 3]) yield* a.snapshot.save({ position, pieces: Stream.empty })
+        expect(yield* load(b)).toEqual({ position: 700, text: "" })
+      }))
+
     law("compaction removes what a snapshot covers, and nothing else", (a, b) =>
       Effect.gen(function*() {
         const { positions } = yield* a.append(["1", "2", "3", "4"].map(bytes))
