@@ -43,6 +43,7 @@ import type * as Scope from "effect/Scope"
 import type { Definition } from "./internal/replica/disk/engine.js"
 import type { Held } from "./internal/replica/disk/host.js"
 import { diskMachine } from "./internal/replica/disk/machine.js"
+import { warningOf } from "./internal/replica/values/Warnings.js"
 import {
   Consensus,
   type ConsensusService,
@@ -137,12 +138,18 @@ export const replicate = <T, C, const R, CI, RI, C0 = never, R0 = never, CI0 = n
   consensus: ConsensusService,
   name: string,
   definition: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
-): Effect.Effect<Replica<T, C, R>, StartError, Scope.Scope> =>
-  Effect.map(consensus.replicate(diskMachine(name, definition)), (replica): Replica<T, C, R> => ({
+): Effect.Effect<Replica<T, C, R>, StartError, Scope.Scope> => {
+  const machine = diskMachine(name, definition)
+  const dataOf = <A>(f: (data: T, revision: number) => A) => ({ data, ledger }: Held<T>, revision: number): A => {
+    const result = f(data, Math.max(revision, ledger.revision))
+    if (Object.is(result, data)) {
+      warningOf(machine)("it returns the data itself, which later commands change; return a copy", () => "read")
+    }
+    return result
+  }
+  return Effect.map(consensus.replicate(machine), (replica): Replica<T, C, R> => ({
     ...replica,
     read: (f, options) => replica.read(dataOf(f), options),
     unsafeRead: (f, onDone, level, timeoutMillis) => replica.unsafeRead(dataOf(f), onDone, level, timeoutMillis)
   }))
-
-const dataOf = <T, A>(f: (data: T, revision: number) => A) => (held: Held<T>, revision: number): A =>
-  f(held.data, Math.max(revision, held.ledger.revision))
+}

@@ -33,6 +33,8 @@ export class Walk {
   shared: unknown = nothing
   /** Receives only the fields that the Schema lacks. Unlike a listener for all warnings, it lets no filter run. */
   onExcess: Warn | undefined = undefined
+  /** Receives each changed part, in the form that is kept. */
+  onPart: ((part: unknown) => void) | undefined = undefined
   private readonly keys: Array<unknown> = []
 
   constructor(
@@ -64,6 +66,7 @@ export class Walk {
     this.keys.push(key)
     const conformed = conform(value, before, this)
     this.keys.pop()
+    this.onPart?.(conformed)
     return conformed
   }
 

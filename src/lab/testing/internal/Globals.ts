@@ -12,6 +12,7 @@ import { createHook } from "node:async_hooks"
 import { syncBuiltinESMExports } from "node:module"
 import { promiseHooks } from "node:v8"
 import { sockets } from "../../../network/internal/tcp/sockets.js"
+import { mutations } from "../../../services/internal/replica/values/mutations.js"
 import { nodeFileSystem } from "../../../storage/internal/FileSystem.js"
 import { fiberIds, generator, globalScope, hashes } from "./effectGlobals.js"
 import { replaceTimers } from "./nodeTimers.js"
@@ -62,6 +63,7 @@ export const enter = (next: World | undefined): void => {
   MutableRef.set(fiberIds, next === undefined ? outside.fiberId : firstFiberId)
   globalScope().roots = next === undefined ? outside.roots : new Set()
   numbered.clear()
+  mutations.areRefused = next !== undefined
   world = next
 }
 

@@ -10,9 +10,11 @@
  */
 import { conform, isChecked, misfitIn } from "../../../../codec/conformance/conformance.js"
 import { type Conform, Misfit, nothing, Walk } from "../../../../codec/conformance/Walk.js"
+import { derivations, originalOf } from "../../../../codec/derivations.js"
 import { NodeHalted } from "../../../../node/NodeError.js"
 import { type OtherState, withoutEncoding } from "../batch.js"
 import type { Machine } from "../machine.js"
+import { Guards, mutations } from "./mutations.js"
 import { warningOf } from "./Warnings.js"
 
 /** The first version of the network protocol whose replicas check their batches. */
@@ -33,6 +35,8 @@ export const sequenceAfter = (last: number, isChecked: boolean): number => {
 export const needsCheck = <S, C, R>({ disk, result, state }: Machine<S, C, R>): boolean =>
   disk === undefined && [isChecked(state), isChecked(result)].includes(true) // also prepares both codecs
 
+const guardsOf = new WeakMap<object, Guards>()
+
 type Applying<S, C, R> = Pick<Machine<S, C, R>, "apply" | "applyAll" | "name">
 
 /**
@@ -42,6 +46,11 @@ type Applying<S, C, R> = Pick<Machine<S, C, R>, "apply" | "applyAll" | "name">
 export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState): Applying<S, C, R> => {
   const { apply, applyAll, name, result, state } = machine
   const warn = warningOf(machine)
+  const guards = guardsOf.get(machine) ?? new Guards(warn)
+  guardsOf.set(machine, guards)
+  // the value of a codec that was written by hand may have caches
+  const isData = derivations.has(originalOf(state))
+  if (isData && mutations.areRefused) guards.next()?.(machine.initial)
   const stateOf = (after: S, before: S, revision: number | undefined): S => {
     const conformed = ownStateOf(after, before, revision)
     if (other?._tag !== "Narrower") return conformed
@@ -51,9 +60,13 @@ export const checking = <S, C, R>(machine: Machine<S, C, R>, other?: OtherState)
     return conformed
   }
   const ownStateOf = (after: S, before: S, revision: number | undefined): S => {
+    const walk = new Walk("state", warn)
+    walk.onPart = guards.next()
     try {
       // `initial` has not been checked
-      return conform(state, after, revision === 1 ? nothing : before, new Walk("state", warn))
+      const conformed = conform(state, after, revision === 1 ? nothing : before, walk)
+      if (isData) walk.onPart?.(conformed)
+      return conformed
     } catch (error) {
       // the repair of a state that an unchecked command has left may take several commands
       if (error instanceof Misfit && isRepair(after, before, revision)) return after
