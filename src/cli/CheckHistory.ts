@@ -251,6 +251,9 @@ const reasonOf = (
         "only for these"
     case "quiescence":
       return "nothing was read after the last update"
+    case "order":
+      return `line ${result.earlier} has an earlier time than the entry before it; the verdict depends on the order ` +
+        "of the entries, so sort them by time, or remove the times if the order is right"
     case "empty":
       return "the file has no entries, so it is no evidence"
   }

@@ -160,7 +160,7 @@ describe.sequential("the exit status of synod check-history", () => {
       `{"type":"ok","process":2,"value":null,"time":2}`
     ])
     const { note, verdict } = await judge(path, "--format", "synod", "--model", "register")
-    assert.strictEqual(verdict, "inconsistent")
+    assert.strictEqual(verdict, "unknown")
     assert.match(note, /^line 3 has an earlier time than the entry before it; .* sort them by time/)
   })
 

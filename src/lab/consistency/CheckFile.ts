@@ -7,7 +7,7 @@ import { check, levels } from "./Consistency.js"
 import type { Result as Eventual } from "./Eventual.js"
 import type { Event, History } from "./History.js"
 import { type Format, type Imported, ImportError, type Input, parseWithin } from "./Import.js"
-import { excerpt } from "./importers/Source.js"
+import { collect, excerpt } from "./importers/Source.js"
 import { Exhausted } from "./internal/dataflow.js"
 import { isolationLevels } from "./internal/isolation.js"
 import { Inexact, parseJson } from "./internal/json.js"
@@ -149,6 +149,18 @@ export const checkFile = (text: string, options: CheckFileOptions): FileResult |
     const result = judged.verdict === "inconsistent" ? { ...judged, ...placeOf(judged, imported) } : judged
     if (operations.some(({ outcome }) => outcome === "ok")) {
       const earlier = needsTime(options) ? imported.earlier ?? earlierLine(imported) : undefined
+      if (
+        earlier !== undefined && result.verdict !== "unknown" && verdictByTime(imported, options) !== result.verdict
+      ) {
+        return {
+          verdict: "unknown",
+          operations: result.operations,
+          steps: result.steps,
+          reason: "order",
+          over: result.over,
+          earlier
+        }
+      }
       const { unread } = imported
       return { ...result, ...(earlier === undefined ? {} : { earlier }), ...(unread === undefined ? {} : { unread }) }
     }
@@ -171,6 +183,22 @@ const earlierLine = ({ history: { events }, lines }: Imported): number | undefin
     return false
   })
   return at < 0 ? undefined : lines[at]
+}
+
+/** Judges the entries in the order of their times. */
+const verdictByTime = (imported: Imported, options: CheckFileOptions): FileResult["verdict"] => {
+  const { history: { events }, initial, lines, times } = imported
+  let latest = -Infinity
+  const timed = events.map((event, at) => ({
+    event,
+    line: lines[at]!,
+    time: latest = times?.[at] ?? event.time ?? latest
+  }))
+  const sorted = collect<Input>(initial, (emit) => {
+    for (const { event, line } of timed.toSorted((a, b) => a.time - b.time)) emit(line, event)
+  })
+  const result = sorted instanceof ImportError ? sorted : judge(sorted, options)
+  return result instanceof ImportError ? "unknown" : result.verdict
 }
 
 const judge = (imported: Imported, options: CheckFileOptions): FileResult | ImportError => {

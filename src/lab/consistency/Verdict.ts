@@ -107,12 +107,13 @@ export interface Violation {
  * - `operation`: an operation is not a read, a write or a successful swap.
  * - `quiescence`: nothing was read after the last update.
  * - `empty`: the file has no entries.
+ * - `order`: the order of the entries and their times give different verdicts.
  * - `steps`, `memory`, `interrupted`: a budget was exceeded.
  *
  * @since 0.1.0
  * @category models
  */
-export type Reason = "values" | "operation" | "quiescence" | "empty" | "steps" | "memory" | "interrupted"
+export type Reason = "values" | "operation" | "quiescence" | "empty" | "order" | "steps" | "memory" | "interrupted"
 
 /**
  * The verdict with its evidence. Operations (or transactions) are named by their ids.

@@ -15,7 +15,8 @@ describe("times in a history", () => {
     checkFile(entries.join("\n"), { format: "synod", model: "register", consistency })
 
   it("reports the first time that goes back, if the order of the entries is real time", () => {
-    expect(check([...write, ...read])).toMatchObject({ verdict: "inconsistent", earlier: 3 })
+    expect(check([...write, ...read])).toMatchObject({ verdict: "unknown", reason: "order", earlier: 3 })
+    expect(check([read[0]!, write[0]!, write[1]!, read[1]!])).toMatchObject({ verdict: "consistent", earlier: 4 })
     expect(check([...read, ...write])).toMatchObject({ verdict: "consistent" })
     expect(check([...read, ...write])).not.toHaveProperty("earlier")
     expect(check([...write, ...read], "sequential")).not.toHaveProperty("earlier")

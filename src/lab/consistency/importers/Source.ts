@@ -60,6 +60,8 @@ export interface Imported<I extends Input = Input> {
   readonly transactions?: Transactions
   /** Number of entries that do not belong to clients. Absent if all entries belong to clients. */
   readonly ignored?: number
+  /** @internal With `earlier`: the `:time` or the `:index` of each event. */
+  readonly times?: ReadonlyArray<number>
   /** The first line whose `:time` or `:index` goes back, in a format whose events have no times. */
   readonly earlier?: number
   /** The first field of an invocation that the format does not have. */

@@ -26,6 +26,7 @@ export const parseEdn = <I extends Input>(
 ): Imported<I> | ImportError => {
   let ignored = 0
   let earlier: number | undefined
+  const times: Array<number> = []
   const latest = { time: -Infinity, index: -Infinity }
   const imported = collect<I>(format.initial, (emit) => {
     const open = new OpenInputs<I>()
@@ -42,6 +43,7 @@ export const parseEdn = <I extends Input>(
         if (Number(given) < latest[field]) earlier ??= line
         latest[field] = Number(given)
       }
+      times.push(latest.time > -Infinity ? latest.time : latest.index)
       const { f, process, type } = entry
       if (type === "invoke") {
         const input = format.inputOf(f, map)
@@ -56,5 +58,5 @@ export const parseEdn = <I extends Input>(
     })
   }, poll)
   if (imported instanceof ImportError) return imported
-  return { ...imported, ...(ignored === 0 ? {} : { ignored }), ...(earlier === undefined ? {} : { earlier }) }
+  return { ...imported, ...(ignored === 0 ? {} : { ignored }), ...(earlier === undefined ? {} : { earlier, times }) }
 }
