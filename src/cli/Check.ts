@@ -16,7 +16,7 @@ import * as Command from "./internal/arguments/command.js"
 import * as Options from "./internal/arguments/inputs.js"
 import { bytes, choice, integer } from "./internal/arguments/options.js"
 import type { Unreached } from "./internal/check/branches.js"
-import { countsOf, people, traceText } from "./internal/check/report.js"
+import { countsOf, openOf, people, traceText } from "./internal/check/report.js"
 import type { Watch } from "./internal/check/search.js"
 import { explore, refusing } from "./internal/check/search.js"
 import type { Subject } from "./internal/check/subject.js"
@@ -76,6 +76,11 @@ const options = {
   coverage: Options.boolean("coverage").pipe(
     Options.withDescription(
       "show the kinds of steps that were taken, and what was never reached in the claims, or in a file of your own"
+    )
+  ),
+  strict: Options.boolean("strict").pipe(
+    Options.withDescription(
+      "also fail if a claim assumes more than the declared fairness, or if something never happened"
     )
   ),
   checkpoint: Options.text("checkpoint").pipe(
@@ -213,9 +218,7 @@ export const checkOf = (models: Models) =>
       if (Option.isSome(trace)) yield* writeText(trace.value, traceText(trace.value.file, subject, summary, report))
       if (given.json) printJson(summary)
       else people(summary, report, subject, unreached)
-      const open = report.properties.filter(({ verdict }) => verdict !== "holds").map(({ name, verdict }) =>
-        `${name}: ${verdict}`
-      )
+      const open = openOf(report, given.strict)
       const thrown = report.failure === undefined ? [] : [`${report.failure.place} threw: ${report.failure.reason}`]
       if (open.length + thrown.length > 0) return yield* new CheckFailed({ message: [...thrown, ...open].join(", ") })
     }))

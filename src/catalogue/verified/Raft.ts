@@ -10,7 +10,7 @@ import * as NodeIds from "../../core/NodeId.js"
 import { ofSystems } from "../../lab/model/Fairness.js"
 import * as NetworkModels from "../../lab/model/NetworkModel.js"
 import type { Row, Subject } from "../../lab/model/Pack.js"
-import type { System, Used } from "../../lab/model/SystemModel.js"
+import type { Envelope, System, Used } from "../../lab/model/SystemModel.js"
 import { make } from "../../lab/model/SystemModel.js"
 import type { TimeModel } from "../../lab/model/TimeModel.js"
 import { asynchronous, partiallySynchronous } from "../../lab/model/TimeModel.js"
@@ -65,6 +65,13 @@ interface Options {
 
 type Seen = Observer.Told<number>
 
+/**
+ * A leader ignores a repeated `Alive`, which then stays on its channel beyond the next heartbeat. If that one counted,
+ * every run with a stable leader would leave the boundary.
+ */
+const isLingering = ({ left, message }: Envelope<ProtocolTypes["message"]>): boolean =>
+  message._tag === "Alive" && left === 0
+
 const raft = (
   { count, durability = "atomic", faults, inFlight, isOrdered = false, limits, terms, time = asynchronous }: Options,
   mutant: string | undefined
@@ -94,7 +101,9 @@ const raft = (
       ? undefined
       : ({ network }) =>
         nodes.every((from) =>
-          nodes.every((to) => network.filter((one) => one.from === from && one.to === to).length <= inFlight)
+          nodes.every((to) =>
+            network.filter((one) => one.from === from && one.to === to && !isLingering(one)).length <= inFlight
+          )
         ),
     properties: []
   })

@@ -249,7 +249,7 @@ const reportOf = ({ statements }: Pack, row: Prepared, report: Report<unknown>):
   bound: row.bound,
   ...(report.neverHappened === undefined ? {} : { neverHappened: report.neverHappened }),
   failure: report.failure === undefined
-    ? report.properties.find(({ reason }) => reason !== undefined)?.reason
+    ? report.properties.find(({ reason, verdict }) => verdict === "violated" && reason !== undefined)?.reason
     : `${report.failure.place} threw: ${report.failure.reason}`,
   results: [...row.claims].map((name) => resultOf(row, name, statements[name]!.kind, report))
 })

@@ -80,8 +80,8 @@ const closure = (from: number, ways: ReadonlyArray<readonly [number, number]>, w
   return set
 }
 
-/** Whether each property is violated, found by trying all sets. */
-const violated = ({ beyond, edges, fairness, initial, p, q }: Example): Record<string, boolean> => {
+/** The verdict on each property, found by trying all sets. */
+const verdictsOf = ({ beyond, edges, fairness, initial, p, q }: Example): Record<string, string> => {
   const all = (1 << most) - 1
   const ways = edges.map(({ from, to }) => [from, to] as const)
   const begin = initial.reduce((set, place) => set | (1 << place), 0)
@@ -90,11 +90,14 @@ const violated = ({ beyond, edges, fairness, initial, p, q }: Example): Record<s
   const fair: Array<number> = []
   for (let set = 1; set <= all; set++) if ((set & ~reached) === 0 && isFairSet(edges, classes, set)) fair.push(set)
   const stays = (region: number) => fair.some((set) => (set & ~region) === 0)
+  const isCut = closure(begin, ways, all) !== reached
+  const verdict = (isViolated: boolean, isTested = fair.length > 0) =>
+    isViolated ? "violated" : isCut && !isTested ? "unknown" : "holds"
   return {
-    eventually: stays(closure(begin & ~p, ways, reached & ~p)),
-    leadsTo: stays(closure(reached & p & ~q, ways, reached & ~q)),
-    infinitelyOften: stays(reached & ~p),
-    eventuallyAlways: fair.some((set) => (set & ~p) !== 0)
+    eventually: verdict(stays(closure(begin & ~p, ways, reached & ~p)), (reached & p) !== 0),
+    leadsTo: verdict(stays(closure(reached & p & ~q, ways, reached & ~q)), (closure(p, ways, reached) & q) !== 0),
+    infinitelyOften: verdict(stays(reached & ~p)),
+    eventuallyAlways: verdict(fair.some((set) => (set & ~p) !== 0))
   }
 }
 
@@ -107,24 +110,24 @@ const claims = ({ p, q }: Example): ReadonlyArray<Property<Place>> => [
 
 describe("liveness agrees with a search over all sets of places", () => {
   it("for several properties at once, in one run or several, breadth and depth first, within a boundary", () => {
-    const seen = { holds: 0, violated: 0 }
+    const seen = { holds: 0, violated: 0, unknown: 0 }
     FastCheck.assert(
       FastCheck.property(anyExample, FastCheck.constantFrom("breadth" as const, "depth" as const), (example, order) => {
         const { beyond } = example
         const properties = claims(example)
         const model = { ...modelOf(example, properties), boundary: ({ at }: Place) => !has(beyond, at) }
-        const expected = violated(example)
+        const expected = verdictsOf(example)
         const exploration = start(model, { order })
         // a violation found by an incomplete search is also one of the complete search
         for (const maxStates of [2, 4]) {
           for (const { kind, verdict } of exploration.run({ maxStates }).properties) {
-            if (verdict === "violated") expect(expected[kind]).toBe(true)
+            if (verdict === "violated") expect(expected[kind]).toBe(verdict)
           }
         }
         for (const [index, found] of exploration.run().properties.entries()) {
           const { kind, verdict } = found
-          expect([kind, verdict]).toEqual([kind, expected[kind]! ? "violated" : "holds"])
-          seen[verdict as "holds" | "violated"]++
+          expect([kind, verdict]).toEqual([kind, expected[kind]])
+          seen[verdict]++
           if (verdict === "violated") expect(falseAlarm(example, properties[index]!, found)).toBeUndefined()
         }
       }),

@@ -167,12 +167,12 @@ describe("a verdict of the checker", () => {
 
   it("names a boundary and a symmetry as assumptions", () => {
     const assumed = (more, settings) => Checker.check(counter(Number, Number, more), settings).properties[0].assumptions
-    const never = { name: "never", kind: "eventually", holds: () => false }
-    expect(assumed({ boundary: ({ n }) => n < 3, properties: [never] })).toEqual([
+    const begun = { name: "begun", kind: "eventually", holds: () => true }
+    expect(assumed({ boundary: ({ n }) => n < 3, properties: [begun] })).toEqual([
       expect.stringMatching(/boundary/),
       expect.stringMatching(/fairness/)
     ])
-    expect(assumed({ symmetry: [["p", "q"]], properties: [{ ...never, kind: "always", holds: () => true }] }, {
+    expect(assumed({ symmetry: [["p", "q"]], properties: [{ ...begun, kind: "always" }] }, {
       symmetry: true
     })).toEqual([expect.stringMatching(/symmetry/)])
   })

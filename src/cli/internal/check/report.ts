@@ -1,5 +1,6 @@
 /** The report of `synod check`: for people, and as a file of traces. */
 import type { Coverage, Report } from "../../../lab/checker/Checker.js"
+import { declared } from "../../../lab/checker/internal/space/premises.js"
 import * as Format from "../../../lab/explorer/Format.js"
 import { toText } from "../../../lab/explorer/Text.js"
 import type { Trace } from "../../../lab/explorer/Trace.js"
@@ -90,6 +91,15 @@ export const countsOf = (report: Report<unknown>, unreached: ReadonlyArray<Unrea
     collisionProbability: report.collisionProbability
   }
 }
+
+/** Returns the verdicts that make the command fail. */
+export const openOf = ({ neverHappened, properties }: Report<unknown>, isStrict: boolean): ReadonlyArray<string> => [
+  ...properties.flatMap(({ assumptions = [], name, verdict }) => {
+    if (verdict !== "holds") return `${name}: ${verdict}`
+    return isStrict && assumptions.some((one) => one !== declared) ? `${name}: has assumptions` : []
+  }),
+  ...isStrict && neverHappened !== undefined ? [neverLine(neverHappened)] : []
+]
 
 /** Returns what a search covered, as lines. */
 const coverageLines = (

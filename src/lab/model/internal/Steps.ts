@@ -207,6 +207,15 @@ const outcomes = <P extends Vocabulary>(
   }
 }
 
+const tooLate = (): never => {
+  throw new RangeError(
+    "a handler has used its outbox after it has returned, so the check misses that effect: set a timer instead"
+  )
+}
+
+/** Every effect of a `Recorder` passes one of these methods. */
+const closed = { push: tooLate, persist: tooLate }
+
 /** A node while it takes steps. */
 class NodeRun<P extends Vocabulary> {
   private readonly recorder: Recorder<P>
@@ -298,7 +307,10 @@ class NodeRun<P extends Vocabulary> {
     else if (effect._tag === "Reply") this.replies.push({ id: effect.id, reply: effect.reply })
   }
 
+  /** Ends the steps, and closes their outbox. */
   outcome(before: Local<P>): Outcome<P> {
+    Object.assign(this.recorder, closed)
+    Object.assign(this.recorder.now, closed)
     return {
       local: this.local,
       leaves: this.leaves,

@@ -1,8 +1,19 @@
 /** JavaScript drops surplus arguments. In a model, each of them is a condition that nobody would check. */
 
-/** Returns the arguments after the first `count`. An index is not one: `map` and `reduce` pass it to their callback. */
-export const surplusOf = <A>(args: ReadonlyArray<A>, count: number): ReadonlyArray<A> =>
-  typeof args[count] === "number" ? [] : args.slice(count)
+/** The index that follows the one of the last call. */
+let nextIndex = 0
+
+/**
+ * Returns the arguments after the first `count`. An index is not one: `map` and `reduce` pass it with their list.
+ * `Array.from` and the functions of Effect pass it alone, and count from 0.
+ */
+export const surplusOf = <A>(args: ReadonlyArray<A>, count: number): ReadonlyArray<A> => {
+  const [index, list] = args.slice(count)
+  if (typeof index === "number" && Array.isArray(list)) return []
+  if (index !== 0 && index !== nextIndex) return args.slice(count)
+  nextIndex = Number(index) + 1
+  return []
+}
 
 /** Returns the same function, which throws a `RangeError` for more arguments than it declares. */
 export const exactly = <F extends (...args: never) => unknown>(name: string, make: F): F => {

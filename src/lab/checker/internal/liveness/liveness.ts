@@ -83,6 +83,15 @@ export class Runs {
     }
   }
 
+  /** Whether some run fulfils a property that no run violates. A run that leaves the boundary before shows nothing. */
+  isTested<S, R>({ kind }: Liveness<S, R>, { marks: [first, second] }: AtomMarks): boolean {
+    const way: Way = { initial: this.search.initial, begins: undefined, inside: (state) => this.isOpen(state) }
+    if (kind !== "eventually" && kind !== "leadsTo") return this.within(way, []) !== undefined
+    const begins = kind === "leadsTo" ? (state: number) => first!.has(state) : undefined
+    const goal = second ?? first!
+    return reachable(this.view, { ...way, begins }, new Int32Array(this.view.size)).some((state) => goal.has(state))
+  }
+
   private within(way: Way, accepting: ReadonlyArray<(node: number) => boolean>): Run | undefined {
     return search(this.view, this.fairness, way, accepting)
   }

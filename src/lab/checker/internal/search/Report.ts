@@ -30,7 +30,8 @@ export interface Step<S> {
 }
 
 /**
- * The verdict on a property. `unknown` means that the check ended before the property was decided.
+ * The verdict on a property. `unknown` means that the check ended before the property was decided, or that no run
+ * inside the boundary has tested it.
  *
  * @since 0.1.0
  * @category models
@@ -46,7 +47,7 @@ export interface Verdict<S> {
    * its last state. Otherwise the last state equals the state at this index.
    */
   readonly loop: number | undefined
-  /** The error message, if the property counts as violated because it threw. */
+  /** The error message, if the property counts as violated because it threw. Or why no run has tested it. */
   readonly reason: string | undefined
   /**
    * What `holds` depends on, and the search has not shown. Each text continues "assuming that". Absent if there is

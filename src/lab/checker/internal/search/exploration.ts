@@ -236,8 +236,18 @@ export class Explored<S, R> implements Exploration<S> {
     if (found !== undefined) {
       return this.decided(property, this.pathOf(found.number, found.event), found.thrown?.message)
     }
-    const run = runs !== undefined && isLiveness(property) ? runs.against(property, claims.atoms[at]!) : undefined
-    if (run === undefined) return this.undecided(property, end)
+    if (runs === undefined || !isLiveness(property)) return this.undecided(property, end)
+    const run = runs.against(property, claims.atoms[at]!)
+    if (run === undefined) {
+      const verdict = this.undecided(property, end)
+      return end === "exhausted" && search.isCut && !runs.isTested(property, claims.atoms[at]!)
+        ? {
+          ...verdict,
+          verdict: "unknown",
+          reason: "no run tests it inside the boundary; widen the boundary, or let runs end inside it"
+        }
+        : verdict
+    }
     const trace = this.traceOf(along(space, search, this.isExact, run.start, run.edges))
     return { ...this.undecided(property, end), verdict: "violated", trace, loop: run.loop }
   }

@@ -72,6 +72,8 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
   private readonly compiled: ReadonlyArray<Compiled>
   /** The actions that were enabled in some state. */
   private readonly enabled = new Set<string>()
+  /** The actions that may have changed a state. */
+  private readonly effective = new Set<string>()
   /** How often the running action has listed its variables, other than for a copy. */
   private listings = 0
   private readonly members: Array<Member> = []
@@ -301,6 +303,9 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
         const name = names[i]!
         const slot = outcome[at++] = this.slotOf(`action ${action.name}`, name)
         const component = outcome[at++] = guarded(location, () => this.components[slot]!.intern(assignment[name]))
+        if (!(name in values) || !Object.is(this.components[slot]!.values[component], values[name])) {
+          this.effective.add(action.name)
+        }
         outcome[at++] = this.keys[slot]!.low(component)
         outcome[at++] = this.keys[slot]!.high(component)
       }
@@ -370,7 +375,10 @@ export class ActionSpace<V extends Values> implements Space, Parts, Readable<V, 
   }
 
   occurrences(): Occurrences {
-    return new Map(this.model.actions.map(({ name }) => [name, this.enabled.has(name)]))
+    return new Map([
+      ...this.model.actions.map(({ name }) => [name, this.enabled.has(name)] as const),
+      ...[...this.enabled].toSorted().map((name) => [`a change by ${name}`, this.effective.has(name)] as const)
+    ])
   }
 
   kinds(): Iterable<string> {

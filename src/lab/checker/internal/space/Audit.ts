@@ -124,7 +124,7 @@ export class Audit {
 
   /** With `orderSeenBy`, the order is part of each state. */
   constructor(readonly orderSeenBy?: string | undefined) {
-    this.encoder = new Encoder(orderSeenBy !== undefined)
+    this.encoder = new Encoder(orderSeenBy !== undefined, () => this.assumed.add("a state has NaN on purpose"))
   }
 
   site<A>(definition: Definition<A>): Site<A> {

@@ -27,7 +27,7 @@ import type { Judge, Questions } from "../search/SearchOptions.js"
 import { Marks } from "../tables/Columns.js"
 import { PairTable } from "../tables/PairTable.js"
 import type { Site } from "./Audit.js"
-import { knownOnly } from "./DeclaredReads.js"
+import { knownOnly, rehearse, watchedText } from "./DeclaredReads.js"
 import { Thrown, truthOf } from "./ModelError.js"
 import type { Purity } from "./Purity.js"
 import type { Readable, Reader } from "./Space.js"
@@ -250,6 +250,12 @@ export class Claims<S, R> implements Judge {
 
   private stepSite(at: number, ask: (step: Step<S>) => boolean, reader: Reader<S> | undefined): Site<Answer> {
     this.space.audit.stepClaim ??= this.placeOf(at)
+    // a claim may keep its events, so only a suspect one gets something else than a string
+    const isSuspect = [...String(ask).matchAll(/\bevent[)?]*\.(\w+)/g)].some(([, name]) =>
+      !Reflect.has(String.prototype, name!)
+    )
+    const onField = (name: string) =>
+      this.space.audit.assumed.add(`${this.placeOf(at)} reads ${name} of the string event on purpose`)
     const guard = knownOnly<Step<S>>("a step", ["before", "event", "after"], this.placeOf(at), this.space.audit)
     return this.sites[at] = this.space.audit.site({
       place: () => this.placeOf(at),
@@ -257,6 +263,7 @@ export class Claims<S, R> implements Judge {
       run: (args) =>
         this.askGuarded(at, reader, (view, isGuarded) => {
           const step = this.stepOf(args, view)
+          if (isGuarded && isSuspect) rehearse(() => ask({ ...step, event: watchedText(step.event, onField) }))
           return ask(isGuarded ? guard(step) : step)
         })
     })

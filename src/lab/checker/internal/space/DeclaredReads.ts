@@ -84,6 +84,16 @@ export const knownOnly = <A extends object>(
   return (value) => new Proxy(value, handler)
 }
 
+/** Returns an object that acts as a string, and reports each access to a field that strings do not have. */
+export const watchedText = (text: string, onField: (name: string) => void): string =>
+  new Proxy(Object(text), {
+    get: (boxed, name) => {
+      if (typeof name === "string" && name !== "toJSON" && !(name in boxed) && Number.isNaN(Number(name))) onField(name)
+      const member: unknown = Reflect.get(boxed, name)
+      return typeof member === "function" ? member.bind(text) : member
+    }
+  })
+
 export const envelopeFields = ["from", "to", "message", "left"]
 
 /** Calls a function with guarded arguments, and drops its result, so that no guard becomes part of a state. */

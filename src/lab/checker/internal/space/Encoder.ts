@@ -70,7 +70,7 @@ export class Encoder {
   private layouts = 0
   private digest = new Digest()
 
-  constructor(readonly keepsOrder: boolean) {}
+  constructor(readonly keepsOrder: boolean, private readonly onNaN?: () => void) {}
 
   /** The form of the last value. */
   get form(): number {
@@ -114,6 +114,7 @@ export class Encoder {
   }
 
   private readonly write = (value: unknown): string => {
+    if (Number.isNaN(value)) this.onNaN?.()
     if (typeof value !== "object" || value === null) return encode(value)
     const prototype: unknown = Object.getPrototypeOf(value)
     if (prototype === Array.prototype) return this.list(value as ReadonlyArray<unknown>)

@@ -6,7 +6,7 @@ import type { SystemModel } from "../../../model/SystemModel.js"
 /** What a claim is about: states and steps, the states in which runs stop, or whole runs. */
 export type Concern = "states" | "ends" | "runs"
 
-const declared = "runs have the declared fairness"
+export const declared = "runs have the declared fairness"
 
 export const premisesOfActions = (
   fairness: ReadonlyArray<FairActions> | undefined,
