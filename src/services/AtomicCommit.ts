@@ -74,6 +74,7 @@ export class Transient extends Data.TaggedError("Transient")<{ readonly reason: 
  * - `prepare` returns "Prepared" only when no crash can undo the promise. The participant then keeps it until the
  *   decision. `prepare` may be interrupted, and `abort` follows.
  * - `commit` and `abort` are idempotent, and succeed for unknown transactions.
+ * - `prepare` never follows `abort` for one transaction, also after crashes.
  * - Calls for one transaction never overlap. Calls for several transactions do.
  * - A defect counts as `VoteNo` in `prepare`, and as `Transient` elsewhere.
  *

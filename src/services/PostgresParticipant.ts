@@ -38,6 +38,7 @@ import * as Effect from "effect/Effect"
 import * as Stream from "effect/Stream"
 import type { Participant, TxId } from "./AtomicCommit.js"
 import { VoteNo } from "./AtomicCommit.js"
+import { ownerKey } from "./internal/commit/owner.js"
 import { Branches } from "./internal/commit/postgres/branches.js"
 import { make as branchNames, maxBytes } from "./internal/commit/postgres/branchNames.js"
 import type { Access } from "./internal/commit/postgres/connections.js"
@@ -120,11 +121,16 @@ export const make = <P>(
     return participant(access, settings.role, options)
   })
 
-const participant = <P>(access: Access, role: string, { id, owner, work }: Options<P>): Participant<P> => {
+const participant = <P>(
+  access: Access,
+  role: string,
+  { id, owner, work }: Options<P>
+): Participant<P> & { readonly [ownerKey]: string } => {
   const names = branchNames(owner, id)
   const branches = new Branches(access, names)
   return {
     id,
+    [ownerKey]: owner,
     prepare: (tx, payload) => {
       const name = names.of(tx)
       return Buffer.byteLength(name) > maxBytes

@@ -40,7 +40,7 @@ import type { Storage } from "../storage/Storage.js"
 import type { Participant, TxId } from "./AtomicCommit.js"
 import { Transient, VoteNo } from "./AtomicCommit.js"
 import { direct } from "./internal/commit/direct.js"
-import { asking, replicate } from "./internal/commit/replicatedStore.js"
+import { asking, conclude, replicate } from "./internal/commit/replicatedStore.js"
 import { operationsCodec, recordCodec, storeCodec } from "./internal/commit/storeCodec.js"
 import type { Consensus, StartError } from "./ReplicatedStateMachine.js"
 
@@ -194,7 +194,7 @@ export const makeReplicated = (
           Effect.flatMap(outcome(tx), (status) => {
             if (status === "Pending") return Effect.void
             // a coordinator remembers a commit until this store has carried it out
-            return status === "Committed" ? store.commit(tx) : store.abort(tx)
+            return conclude(log, tx, status === "Committed" ? "commit" : "abort")
           }).pipe(Effect.ignore)
         const look = (before: ReadonlyArray<TxId>): Effect.Effect<never> =>
           Effect.flatMap(Effect.delay(held, patience), (now) =>

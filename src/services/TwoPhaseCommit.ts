@@ -47,6 +47,8 @@ import { make as decisionLog } from "./internal/commit/decisionLog.js"
 import type { CommitNode, Settings } from "./internal/commit/node.js"
 import { start } from "./internal/commit/node.js"
 import { join } from "./internal/commit/onePhase.js"
+import { settleOrphans } from "./internal/commit/orphans.js"
+import { checkOwners } from "./internal/commit/owner.js"
 import { start as startPaxosCommit } from "./internal/commit/paxosCommitNode.js"
 import { make } from "./internal/commit/service.js"
 import type { Consensus, StartError } from "./ReplicatedStateMachine.js"
@@ -261,9 +263,13 @@ export const run = Effect.serviceFunctionEffect(TwoPhaseCommit, (commit) => comm
 const serve = (
   node: CommitNode
 ): Effect.Effect<TwoPhaseCommitService, NetworkJoinError, Network | Scope.Scope> =>
-  Effect.flatMap(join(node), (elsewhere) => {
-    const service = make(node, elsewhere)
-    return Effect.as(Effect.forkScoped(node.participants.attend(service.outcome)), service)
+  Effect.gen(function*() {
+    yield* checkOwners(node.settings)
+    const service = make(node, yield* join(node))
+    yield* Effect.addFinalizer(() => node.participants.warnOfLocks)
+    yield* Effect.forkScoped(node.participants.attend(service.outcome, node.settle === undefined))
+    yield* Effect.forkScoped(settleOrphans(node, service.outcome))
+    return service
   })
 
 const decide = (options: Options): Settings => {

@@ -9,6 +9,7 @@ import type { Millis } from "../../core/Protocol.js"
 import type { Ballot } from "./Ballot.js"
 import { isBelow, isSame } from "./Ballot.js"
 import type { Instances, Roster } from "./Durable.js"
+import { isBelowFloor } from "./Durable.js"
 import type { Config, Message, Open, Out, State } from "./Words.js"
 import { acceptorsOf, isFull, persist } from "./Words.js"
 
@@ -49,6 +50,15 @@ const opened = (config: Config, state: State, transaction: string, roster: Roste
 }
 
 /**
+ * Whether this acceptor may have forgotten an abort of the transaction. It then helps no commit. It still helps an abort,
+ * for which a participant may wait: nobody waits for a commit that was forgotten.
+ *
+ * @internal
+ */
+export const mayHaveForgotten = ({ durable }: State, transaction: string, open: Open): boolean =>
+  open.yes.size === 0 && isBelowFloor(durable, transaction)
+
+/**
  * Handles the yes that a participant proposes in round 0. What is accepted is written when all votes have arrived or a
  * leader asks, because no other node is told before.
  *
@@ -64,6 +74,11 @@ export const onYes = (
   const open = opened(config, state, transaction, roster)
   if (open?.roster.participants.includes(from) !== true) return state
   if (instancesOf(state, transaction, open).promised.round > 0) return state
+  if (mayHaveForgotten(state, transaction, open)) {
+    if (state.open.has(transaction)) return state
+    wait(config, state, transaction, roster, config.leadTimeout, out)
+    return { ...state, open: state.open.set(transaction, open) }
+  }
   const isNew = !open.yes.has(from)
   const heard = isNew ? { ...open, yes: new Set(open.yes).add(from) } : open
   const next = isNew ? { ...state, open: state.open.set(transaction, heard) } : state
@@ -106,6 +121,8 @@ export const onBallot = (
     out.send(from, { _tag: "Outbid", transaction, ballot: before.promised })
     return state
   }
+  const isCommit = message._tag === "Propose" && message.decision === "commit"
+  if (isCommit && mayHaveForgotten(state, transaction, open)) return state
   const isAccepted = before.accepted !== undefined && isSame(before.accepted.ballot, ballot)
   const isNew = message._tag === "Propose" ? !isAccepted : !isSame(before.promised, ballot)
   const accepted = message._tag === "Propose" ? { ballot, decision: message.decision } : before.accepted

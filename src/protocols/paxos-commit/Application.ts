@@ -6,10 +6,12 @@
  */
 import type { NodeId } from "../../core/NodeId.js"
 import type { RequestId } from "../../core/Protocol.js"
+import { isForeign } from "../two-phase-commit/internal/epochs.js"
+import { parse } from "../two-phase-commit/TxId.js"
 import type { Status } from "../two-phase-commit/Types.js"
-import { outcome } from "./Durable.js"
+import { isBelowFloor, outcome } from "./Durable.js"
 import { decisionOf } from "./Leader.js"
-import { isWaiting } from "./Participant.js"
+import { isWaiting, learn } from "./Participant.js"
 import type { Config, Inquiry, Message, Out, Reply, Request, State } from "./Words.js"
 import { acceptorsOf, persist } from "./Words.js"
 
@@ -30,22 +32,38 @@ export const onDone = (state: State, id: RequestId, transaction: string, out: Ou
 }
 
 /**
+ * Whether this node has no record of a transaction that it may nevertheless have promised.
+ *
+ * @internal
+ */
+export const isOrphan = (state: State, transaction: string): boolean => {
+  const { durable, self } = state
+  const parts = parse(transaction)
+  if (parts === undefined || isWaiting(state, transaction) || outcome(durable, transaction) !== undefined) return false
+  return isBelowFloor(durable, transaction) || isForeign(self, durable.base ?? 0, parts)
+}
+
+/**
  * Sends the application the decisions on the transactions that its stores hold prepared after a restart. Those that
- * this node has not promised can only be aborts, because it never voted yes on them.
+ * this node has never promised are refused, on disk first, so that no later lifetime prepares them again.
  *
  * @internal
  */
 export const onRecovered = (
-  state: State,
+  config: Config,
+  before: State,
   id: RequestId,
   { transactions }: Request & { readonly _tag: "Recovered" },
   out: Out
 ): State => {
-  const { heuristics, prepared } = state.durable
+  const { heuristics, prepared } = before.durable
+  let state = before
   for (const transaction of transactions) {
     const resolved = heuristics.get(transaction)?.resolved
     if (resolved === undefined && prepared.has(transaction)) continue
-    out.emit({ _tag: "Decided", transaction, decision: resolved ?? outcome(state.durable, transaction) ?? "abort" })
+    const decision = resolved ?? outcome(state.durable, transaction)
+    if (decision !== undefined) out.emit({ _tag: "Decided", transaction, decision })
+    else if (!isOrphan(state, transaction)) state = learn(config, state, transaction, "abort", out)
   }
   out.reply(id, { _tag: "Noted" })
   return state
@@ -82,6 +100,8 @@ export const onResolve = (
 
 const statusOf = (state: State, transaction: string): Status => {
   const decision = decisionOf(state, transaction)
+  // a late message can start a forgotten commit again, which then ends as an abort without any effect
+  if (decision === "abort" && isBelowFloor(state.durable, transaction)) return "forgotten"
   if (decision !== undefined) return decision === "commit" ? "committed" : "aborted"
   return state.open.has(transaction) || isWaiting(state, transaction) ? "pending" : "forgotten"
 }

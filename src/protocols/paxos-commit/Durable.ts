@@ -8,6 +8,9 @@ import type { NodeId } from "../../core/NodeId.js"
 import { PersistentMap } from "../../core/PersistentMap.js"
 import type { Millis } from "../../core/Protocol.js"
 import type { Decision, Heuristic } from "../two-phase-commit/Durable.js"
+import { rangeOf } from "../two-phase-commit/internal/epochs.js"
+import type { Parts, Position } from "../two-phase-commit/TxId.js"
+import { isBefore, parse } from "../two-phase-commit/TxId.js"
 import type { Ballot } from "./Ballot.js"
 
 /**
@@ -56,6 +59,7 @@ export interface Proposal {
  * - `Outcome`: the transaction is decided. `isOver`: no participant will ask about it any more.
  * - `Owed`: the application must carry out a commit. `Done`: it has.
  * - `Heuristic`: a person decided in this participant's place. `Repaired`: a person has repaired a wrong decision.
+ * - `Began`: a new disk counts its epochs from `base`. `Floor`: a former disk knew this transaction.
  *
  * @since 0.1.0
  * @category models
@@ -70,7 +74,8 @@ export type Record =
     readonly isOver: boolean
   }
   | { readonly _tag: "Owed"; readonly transaction: string; readonly coordinator: NodeId }
-  | { readonly _tag: "Done" | "Repaired"; readonly transaction: string }
+  | { readonly _tag: "Began"; readonly base: number }
+  | { readonly _tag: "Done" | "Repaired" | "Floor"; readonly transaction: string }
   | { readonly _tag: "Heuristic"; readonly transaction: string; readonly decision: Decision }
 
 /**
@@ -92,6 +97,18 @@ export interface Durable {
   readonly older: PersistentMap<Decision>
   readonly owed: PersistentMap<NodeId>
   readonly heuristics: PersistentMap<Heuristic>
+  /**
+   * The last forgotten transaction of each coordinator and disk. Only names that are a `TxId` have an order.
+   *
+   * @since 0.4.0
+   */
+  readonly floors?: ReadonlyMap<string, Position> | undefined
+  /**
+   * The epoch before the first one of this disk. Defaults to 0.
+   *
+   * @since 0.4.0
+   */
+  readonly base?: number | undefined
 }
 
 /**
@@ -110,8 +127,7 @@ export const empty: Durable = {
 }
 
 /**
- * Minimum number of decisions that a node remembers. A message that is delayed for longer than this number of
- * transactions would be taken for one of a new transaction.
+ * Minimum number of decisions that a node remembers. Of earlier ones it keeps only `floors`.
  *
  * @since 0.1.0
  * @category constants
@@ -127,6 +143,29 @@ export const remembered = 65_536
 export const outcome = ({ older, owed, recent }: Durable, transaction: string): Decision | undefined =>
   recent.get(transaction) ?? older.get(transaction) ?? (owed.has(transaction) ? "commit" : undefined)
 
+const sourceOf = ({ coordinator, epoch }: Parts): string => `${coordinator}:${rangeOf(epoch)}`
+
+/**
+ * Whether this node may have known a transaction, and forgotten it.
+ *
+ * @internal
+ */
+export const isBelowFloor = ({ floors }: Pick<Durable, "floors">, transaction: string): boolean => {
+  const parts = floors && parse(transaction)
+  const floor = parts && floors?.get(sourceOf(parts))
+  return parts !== undefined && floor !== undefined && !isBefore(floor, parts)
+}
+
+const forget = (durable: Durable, transactions: Iterable<string>): Durable => {
+  const floors = new Map(durable.floors)
+  for (const transaction of transactions) {
+    const parts = parse(transaction)
+    if (parts === undefined || isBelowFloor({ floors }, transaction)) continue
+    floors.set(sourceOf(parts), { epoch: parts.epoch, sequence: parts.sequence })
+  }
+  return { ...durable, floors }
+}
+
 /**
  * Applies a record of the journal to the durable state.
  *
@@ -134,8 +173,11 @@ export const outcome = ({ older, owed, recent }: Durable, transaction: string): 
  * @category folding
  */
 export const fold = (durable: Durable, record: Record): Durable => {
+  if (record._tag === "Began") return { ...durable, base: record.base }
   const { transaction } = record
   switch (record._tag) {
+    case "Floor":
+      return forget(durable, [transaction])
     case "Prepared":
       return { ...durable, prepared: durable.prepared.set(transaction, record.roster) }
     case "Accepted":
@@ -145,7 +187,7 @@ export const fold = (durable: Durable, record: Record): Durable => {
       const isFull = recent.size >= remembered
       const heuristic = heuristics.get(transaction)
       return {
-        ...durable,
+        ...isFull ? forget(durable, Array.from(older, ([name]) => name)) : durable,
         prepared: prepared.delete(transaction),
         instances: record.isOver ? instances.delete(transaction) : instances,
         recent: (isFull ? PersistentMap.empty<Decision>() : recent).set(transaction, record.decision),

@@ -6,7 +6,7 @@
 import type { NodeId } from "../../core/NodeId.js"
 import type { Outbox, RequestId } from "../../core/Protocol.js"
 import type { Decision } from "../two-phase-commit/Durable.js"
-import { instancesOf, outbid, wait } from "./Acceptor.js"
+import { instancesOf, mayHaveForgotten, outbid, wait } from "./Acceptor.js"
 import type { Ballot } from "./Ballot.js"
 import { isBelow, isSame } from "./Ballot.js"
 import type { Roster } from "./Durable.js"
@@ -225,6 +225,8 @@ export const onAccepted = (
 ): State => {
   const open = state.open.get(transaction)
   if (open?.lead?._tag !== "Proposing" || !isSame(open.lead.ballot, ballot)) return state
+  // it may have led this ballot before, and the message may be about that proposal
+  if (open.lead.decision === "commit" && mayHaveForgotten(state, transaction, open)) return state
   const accepted = new Set(open.lead.accepted).add(from)
   if (accepted.size <= config.f) return change(state, transaction, { ...open, lead: { ...open.lead, accepted } })
   const { decision } = open.lead

@@ -8,7 +8,7 @@ import type { Outbox, RequestId } from "../../core/Protocol.js"
 import type { Decision } from "../two-phase-commit/Durable.js"
 import type { Refusal } from "../two-phase-commit/Types.js"
 import type { Roster } from "./Durable.js"
-import { outcome } from "./Durable.js"
+import { isBelowFloor, outcome } from "./Durable.js"
 import type { Config, Message, Out, Reply, State, Words } from "./Words.js"
 import { acceptorsOf, isFull, persist } from "./Words.js"
 
@@ -29,6 +29,7 @@ export const onPrepare = <W>(
   const before = asked.get(transaction)
   const known = outcome(durable, transaction)
   if (known === "commit" || durable.prepared.has(transaction) || before?.roster !== undefined) return state
+  if (known === undefined && isBelowFloor(durable, transaction)) return state // it may have voted
   if (before?.isWilling === true) return voteYes(config, state, transaction, roster, out)
   if (known === "abort" || isFull(config, state)) {
     const refused = known === "abort" ? state : refuse(config, state, transaction, out)

@@ -4,8 +4,8 @@
  * Guarantee: AC1 to AC4 under crashes, restarts, losses and repetitions, if disks keep what was written. AC5 while f +
  * 1 of the 2f + 1 acceptors are up and messages arrive in time. With f = 0 it is two-phase commit with presumed abort,
  * and blocks in the same cases.
- * Model: asynchronous, crash-recovery. Any node may coordinate, participate and accept. No message is delayed for
- * longer than `Durable.remembered` transactions.
+ * Model: asynchronous, crash-recovery. Any node may coordinate, participate and accept. Unless the names are of type
+ * `TxId`, no message is delayed for longer than `Durable.remembered` transactions.
  * Message flow: Prepare, repeated for participants that do not vote -> each participant writes its yes, and proposes it
  * to all acceptors in round 0 of its own instance of Paxos -> each acceptor writes when it has every yes, and tells the
  * coordinator -> f + 1 acceptors are the commit: Decision -> Ack -> the acceptors may forget. If this takes too long,
@@ -112,7 +112,7 @@ export const protocol = <W = never>(options: Partial<Config> = {}): Protocol<Wor
         case "Done":
           return Application.onDone(state, id, request.transaction, out)
         case "Recovered":
-          return Application.onRecovered(state, id, request, out)
+          return Application.onRecovered(config, state, id, request, out)
         case "Resolve":
           return Application.onResolve(state, id, request, out)
       }

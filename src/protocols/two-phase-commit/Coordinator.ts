@@ -10,13 +10,14 @@
 import type { NodeId } from "../../core/NodeId.js"
 import type { Outbox, RequestId } from "../../core/Protocol.js"
 import { set, without } from "./Durable.js"
+import { isSameDisk } from "./internal/epochs.js"
 import { changed, persist } from "./internal/state.js"
 import type { TxId } from "./TxId.js"
 import { firstAlone, isBefore, parse, partsOf } from "./TxId.js"
 import type { AbortReason, Culprit, Message, Reply, Request, Round, Rules, State, Status, Words } from "./Types.js"
 
 /**
- * Returns what this node knows about a transaction that it coordinates, or `undefined` if it was never started.
+ * Returns what this node knows about a transaction that it coordinates, or `undefined` if this disk never started it.
  *
  * @internal
  */
@@ -26,6 +27,7 @@ export const statusOf = ({ begun, durable, epoch, rounds }: State, transaction: 
   if (parts.sequence >= firstAlone) return "forgotten"
   if (isBefore({ epoch, sequence: begun }, parts)) return undefined
   if (durable.commits.has(transaction) || durable.ended.includes(transaction)) return "committed"
+  if (!isSameDisk(parts.epoch, epoch)) return undefined
   return durable.forgotten !== undefined && !isBefore(durable.forgotten, parts) ? "forgotten" : "aborted"
 }
 

@@ -6,6 +6,7 @@
  */
 import { set, without } from "../../core/internal/versioned.js"
 import type { NodeId } from "../../core/NodeId.js"
+import { isSameDisk } from "./internal/epochs.js"
 import type { Position, TxId } from "./TxId.js"
 import { isBefore, partsOf } from "./TxId.js"
 
@@ -175,7 +176,7 @@ const raise = (durable: Durable, coordinator: NodeId, floor: Position): Durable 
 export const isBelowFloor = ({ floors }: Durable, transaction: TxId): boolean => {
   const parts = partsOf(transaction)
   const floor = floors.get(parts.coordinator)
-  return floor !== undefined && isBefore(parts, floor)
+  return floor !== undefined && isBefore(parts, floor) && isSameDisk(parts.epoch, floor.epoch)
 }
 
 /** @internal */

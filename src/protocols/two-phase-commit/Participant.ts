@@ -4,7 +4,8 @@
  * A participant in doubt asks the coordinator, and later also the other participants. A participant that has promised
  * nothing refuses for good and durably, which causes an abort. It may refuse only transactions on which it cannot have
  * voted in a former lifetime, because a read-only vote leaves no record. These are the transactions that began after
- * their coordinator had heard of the present lifetime, and all transactions in the first lifetime.
+ * their coordinator had heard of the present lifetime, and all transactions in epoch 1. A disk that may have replaced
+ * another one begins at a later epoch.
  *
  * @since 0.1.0
  */
@@ -13,6 +14,7 @@ import type { NodeId } from "../../core/NodeId.js"
 import type { Outbox, RequestId } from "../../core/Protocol.js"
 import type { Decision, Peer } from "./Durable.js"
 import { isBelowFloor, set, without } from "./Durable.js"
+import { isForeign, isSameDisk } from "./internal/epochs.js"
 import { changed, persist } from "./internal/state.js"
 import type { TxId } from "./TxId.js"
 import { coordinatorOf, isBefore, parse, partsOf } from "./TxId.js"
@@ -25,6 +27,19 @@ type Of<Tag extends string> = { readonly _tag: Tag }
 const floorStep = 16
 
 const includes = (peers: ReadonlyArray<Peer>, node: NodeId): boolean => peers.some((one) => one.node === node)
+
+/**
+ * Whether this node has no record of a transaction that it may nevertheless have promised: it has forgotten the outcome,
+ * or another disk took part.
+ *
+ * @internal
+ */
+export const isOrphan = ({ asked, durable, epoch, self }: State, transaction: TxId): boolean => {
+  if ([asked, durable.prepared, durable.outcomes, durable.heuristics].some((all) => all.has(transaction))) return false
+  const parts = partsOf(transaction)
+  const floor = durable.floors.get(parts.coordinator) ?? parts
+  return isForeign(self, epoch, parts) || isBefore(parts, floor) || !isSameDisk(parts.epoch, floor.epoch)
+}
 
 /**
  * Creates the handlers of the participant.
@@ -198,18 +213,21 @@ class Participant<W> {
     )
   }
 
-  /** Transactions that the stores have prepared and this node has not promised were never voted on. */
-  onRecovered(state: State<W>, id: RequestId, transactions: ReadonlyArray<TxId>, out: Out<W>): State<W> {
+  /**
+   * Refuses what the stores hold and this node has never promised. The refusal is on disk before a store hears of it, so
+   * no later lifetime prepares the transaction again.
+   */
+  onRecovered(before: State<W>, id: RequestId, transactions: ReadonlyArray<TxId>, out: Out<W>): State<W> {
     out.reply(id, { _tag: "Noted" })
-    for (const transaction of transactions) {
-      const heuristic = state.durable.heuristics.get(transaction)
-      if (heuristic !== undefined) out.emit({ _tag: "Decided", transaction, decision: heuristic.resolved })
-      else if (!state.durable.prepared.has(transaction)) {
-        const decision = state.durable.outcomes.get(transaction) ?? "abort"
-        out.emit({ _tag: "Decided", transaction, decision })
+    return transactions.reduce((state, transaction) => {
+      const { heuristics, outcomes, prepared } = state.durable
+      const decision = heuristics.get(transaction)?.resolved ?? outcomes.get(transaction)
+      if (decision === undefined) {
+        return prepared.has(transaction) || isOrphan(state, transaction) ? state : refuse(state, transaction, out, true)
       }
-    }
-    return state
+      out.emit({ _tag: "Decided", transaction, decision })
+      return state
+    }, before)
   }
 
   onResolve(state: State<W>, id: RequestId, request: Request<W> & Of<"Resolve">, out: Out<W>): State<W> {
@@ -245,19 +263,24 @@ const raise = <W>(
   out: Out<W>
 ): State<W> => {
   const floor = state.durable.floors.get(coordinator) ?? { epoch: to.epoch, sequence: 0 }
-  if (floor.epoch === to.epoch ? to.sequence < floor.sequence + step : to.epoch < floor.epoch) return state
-  let { asked } = state
-  state.asked.forEach(({ isReadOnly }, transaction) => {
-    if (!isReadOnly) return
+  const isEarly = floor.epoch === to.epoch ? to.sequence < floor.sequence + step : to.epoch < floor.epoch
+  if (isEarly && isSameDisk(floor.epoch, to.epoch)) return state
+  return [...state.asked].reduce((state, [transaction, { isReadOnly }]) => {
     const parts = partsOf(transaction)
-    if (parts.coordinator === coordinator && isBefore(parts, to)) asked = without(asked, transaction)
-  })
-  return changed(persist(state, { _tag: "Floor", coordinator, floor: to }, out), { asked })
+    if (parts.coordinator !== coordinator || !isBefore(parts, to)) return state
+    // its vote no longer counts, and without a record a crash would make it an orphan
+    return isReadOnly ? changed(state, { asked: without(state.asked, transaction) }) : refuse(state, transaction, out)
+  }, persist(state, { _tag: "Floor", coordinator, floor: to }, out))
 }
 
 /** Refuses a transaction for good, also for questions that were sent long ago and arrive later. */
-const refuse = <W>(state: State<W>, transaction: TxId, out: Out<W>): State<W> => {
+const refuse = <W>(
+  state: State<W>,
+  transaction: TxId,
+  out: Out<W>,
+  isHeld = state.asked.has(transaction)
+): State<W> => {
   const refused = persist(state, { _tag: "Outcome", transaction, decision: "abort" }, out)
-  if (state.asked.has(transaction)) out.emit({ _tag: "Decided", transaction, decision: "abort" })
+  if (isHeld) out.emit({ _tag: "Decided", transaction, decision: "abort" })
   return changed(refused, { asked: without(state.asked, transaction) })
 }

@@ -3,7 +3,8 @@
  * results.
  *
  * Promises, locks and waiting requests are in the log, so they survive the node that made them. `hosts` has this node
- * for each transaction. Only this node may take back something on which it has not voted.
+ * for each transaction. From version 2 on, an abort counts only in the name of this node, and a node's former processes
+ * can neither prepare nor abort. A node that knows the outcome aborts in the name of the host.
  *
  * @since 0.1.0
  */
@@ -26,6 +27,12 @@ export interface State {
   readonly store: Words["state"]
   /** The node of each transaction that holds locks or waits for them. */
   readonly hosts: ReadonlyMap<TxId, NodeId>
+  /**
+   * The latest process of each node.
+   *
+   * @since 0.4.0
+   */
+  readonly processes?: ReadonlyMap<NodeId, number> | undefined
 }
 
 /**
@@ -35,6 +42,12 @@ export interface State {
 export interface Command {
   readonly by: NodeId
   readonly request: Exclude<Request, { readonly _tag: "Held" }>
+  /**
+   * A number that grows with each process of the node. Only replicas that know version 2 can read it. Defaults to 0.
+   *
+   * @since 0.4.0
+   */
+  readonly process?: number | undefined
 }
 
 /**
@@ -72,19 +85,30 @@ const isOpen = ({ store, waiting }: Words["state"], transaction: TxId): boolean 
  * @since 0.1.0
  * @category semantics
  */
-export const apply = (state: State, { by, request }: Command): readonly [State, Result] => {
-  const revision = state.revision + 1
+export const apply = (before: State, { by, process = 0, request }: Command, version = 1): readonly [State, Result] => {
+  const revision = before.revision + 1
   const id = idOf(revision)
+  const latest = before.processes?.get(by) ?? 0
+  const state = version >= 2 && process > latest
+    ? { ...before, processes: new Map(before.processes).set(by, process) }
+    : before
+  const answer = (
+    reply: Reply
+  ): readonly [State, Result] => [{ ...state, revision }, { revision, replies: [[id, reply]] }]
   const host = "transaction" in request ? state.hosts.get(request.transaction) ?? by : by
-  if (request._tag === "Prepare" && host !== by) {
-    const reason = `the store already takes part in this transaction at ${host}`
-    return [{ ...state, revision }, { revision, replies: [[id, { _tag: "Refused", reason }]] }]
+  const isAbort = request._tag === "Decide" && request.decision === "abort"
+  if (process < latest && (isAbort || request._tag === "Prepare")) {
+    return answer({ _tag: "Refused", reason: `a later process of ${by} has opened the store` })
   }
+  if (request._tag === "Prepare" && host !== by) {
+    return answer({ _tag: "Refused", reason: `the store already takes part in this transaction at ${host}` })
+  }
+  if (version >= 2 && isAbort && host !== by) return answer({ _tag: "Done" })
   const out = new Recorder<Words>(() => 0)
   const store = protocol.onRequest!(state.store, id, request, out)
   const hosts = "transaction" in request ? [...state.hosts, [request.transaction, host] as const] : [...state.hosts]
   return [
-    { revision, store, hosts: new Map(hosts.filter(([transaction]) => isOpen(store, transaction))) },
+    { ...state, revision, store, hosts: new Map(hosts.filter(([transaction]) => isOpen(store, transaction))) },
     { revision, replies: out.effects.flatMap((one) => one._tag === "Reply" ? [[one.id, one.reply] as const] : []) }
   ]
 }

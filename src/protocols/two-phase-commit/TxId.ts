@@ -11,7 +11,7 @@ declare const TxIdBrand: unique symbol
 
 /**
  * `coordinator:epoch:sequence`, at most 289 characters. The epoch grows durably by one with each start of the
- * coordinator, and the sequence grows within it.
+ * coordinator, and the sequence grows within it. The services begin a new disk at a random epoch.
  *
  * @since 0.1.0
  * @category models

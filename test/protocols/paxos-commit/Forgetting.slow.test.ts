@@ -9,7 +9,7 @@ import type { Message, Reply, State, Words } from "synod/protocols/paxos-commit/
 
 const nodes = ["a", "b", "c", "d", "e"].map(NodeId.make)
 const [a, b, c, d, e] = nodes as [NodeId.NodeId, NodeId.NodeId, NodeId.NodeId, NodeId.NodeId, NodeId.NodeId]
-const transaction = "t"
+const transaction = "a:1:1"
 
 /**
  * Five nodes, of which a, b and c accept what a coordinates. Messages arrive immediately, unless their receiver is
@@ -48,6 +48,11 @@ class World {
 
   fire(id: NodeId.NodeId, name: "vote" | "lead"): void {
     this.step(id, (out) => this.node.onTimer!(this.states.get(id)!, [name, transaction], out))
+  }
+
+  hear(to: NodeId.NodeId, from: NodeId.NodeId, message: Message): void {
+    this.flight.push({ from, to, message })
+    this.deliver()
   }
 
   /** Delivers all messages, or only as long as the next one satisfies a condition. */
@@ -90,6 +95,37 @@ describe("Paxos Commit does not forget too early", () => {
     world.deliver()
     expect([d, e].map((id) => Durable.outcome(world.states.get(id)!.durable, transaction))).toEqual(["abort", "abort"])
     expect(nodes.map((id) => world.states.get(id)!.open.size)).toEqual([0, 0, 0, 0, 0])
+  })
+
+  it("a late yes does not commit an abort that the acceptors have forgotten", () => {
+    const world = new World()
+    for (const id of [d, e]) world.request(id, { _tag: "Vote", transaction, yes: true })
+    world.request(a, { _tag: "Begin", transaction, participants: [d, e] })
+    world.deliver(({ _tag }) => _tag === "Prepare")
+    world.away.add(e)
+    world.deliver()
+    world.fire(a, "lead")
+    world.deliver()
+    for (const id of [a, b, c]) world.age(id)
+    world.away.clear()
+    world.fire(e, "vote")
+    const roster = { coordinator: a, participants: [d, e] }
+    for (const id of [a, b, c]) world.hear(id, d, { _tag: "Yes", transaction, roster })
+    world.fire(a, "lead")
+    world.deliver()
+    expect(world.told).toEqual(["d: abort", "e: abort"])
+  })
+
+  it("a participant neither prepares nor aborts a commit that it has forgotten", () => {
+    const world = new World()
+    world.request(d, { _tag: "Vote", transaction, yes: true })
+    world.request(a, { _tag: "Begin", transaction, participants: [d] })
+    world.deliver()
+    world.request(d, { _tag: "Done", transaction })
+    world.age(d)
+    world.hear(d, a, { _tag: "Prepare", transaction, participants: [d] })
+    world.request(d, { _tag: "Recovered", transactions: [transaction] })
+    expect([world.told, world.states.get(d)!.asked.size]).toEqual([["d: commit"], 0])
   })
 
   it("a commit is kept until the store has executed it, for any number of later transactions", () => {

@@ -163,6 +163,17 @@ describe("a participant", () => {
     expect(node.restarted().prepare(tx(1)).events).toEqual([])
   })
 
+  it("writes a refusal before its stores abort what a crash has left, and then votes no", () => {
+    const node = new Node(b).ask({ _tag: "Recovered", transactions: [tx(1)] })
+    expect(node.said.at(-1)).toMatchObject({ gated: true, event: { decision: "abort" } })
+    expect(node.restarted().prepare(tx(1)).sent).toEqual([[a, "no"]])
+  })
+
+  it("presumes no abort for what it may have committed and forgotten, or for another cluster", () => {
+    const transactions = [tx(1), tx(1, 1, stranger), tx(1, 70_000_001, b)]
+    expect(new Node(b).prepare(tx(50), 50).ask({ _tag: "Recovered", transactions }).events).toEqual([])
+  })
+
   describe("that a peer asks", () => {
     const ask = (node: Node, life: number) => node.hear(c, { _tag: "Inquire", transaction: tx(1), life })
 

@@ -12,7 +12,6 @@ import * as TwoPhaseCommit from "synod/services/TwoPhaseCommit"
 import { it, Nodes } from "synod/testing"
 import { expect } from "vitest"
 import { hostOf } from "../../../src/services/internal/commit/node.js"
-import { Participants } from "../../../src/services/internal/commit/participants.js"
 
 class Store extends Context.Tag("Store")<Store, TransactionalStore.TransactionalStore>() {}
 
@@ -165,27 +164,6 @@ for (const isPaxos of [false, true]) {
 }
 
 it.sim(
-  "law: the presumed abort of a commit that a restarted actor has finished and forgotten reaches no store",
-  { seeds: 1, reduceFor: 0 },
-  Effect.scoped(Effect.gen(function*() {
-    const tx = TxId.make(NodeId.make("a"), 1, 1)
-    const aborted: Array<string> = []
-    const store: Other = { ...reader, recover: Stream.make(tx), abort: () => Effect.sync(() => void aborted.push(tx)) }
-    const participants = new Participants(
-      [store],
-      { vote: () => {}, done: (_, onHeard) => onHeard(), recover: () => Effect.void },
-      yield* FiberSet.makeRuntime<never, void, never>()
-    )
-    yield* Effect.zipRight(participants.recovered, participants.resume)
-    for (const decision of ["commit", "abort"] as const) {
-      participants.decide(tx, decision)
-      yield* Effect.sleep(10)
-    }
-    expect(aborted).toEqual([])
-  }))
-)
-
-it.sim(
   "law: with Paxos Commit, a restarted coordinator learns that all participants have committed",
   { seeds: 1, reduceFor: 0 },
   Effect.gen(function*() {
@@ -266,29 +244,6 @@ for (const isPaxos of [false, true]) {
       yield* b.restart()
       expect((yield* a.run(write))._tag).toBe("Committed")
     })
-  )
-}
-
-for (const [answer, votes] of [["Prepared", ["yes", "no"]], ["ReadOnly", ["read-only", "read-only"]]] as const) {
-  it.sim(
-    `law: an actor that asks again before it hears of a lost ${votes[0]} vote gets a ${votes[1]} vote`,
-    { seeds: 1, reduceFor: 0 },
-    Effect.scoped(Effect.gen(function*() {
-      const tx = TxId.make(NodeId.make("a"), 1, 1)
-      const cast: Array<string> = []
-      const participants = new Participants(
-        [{ ...reader, prepare: () => Effect.succeed(answer) }],
-        { vote: (_, vote) => void cast.push(vote), done: () => {}, recover: () => Effect.void },
-        yield* FiberSet.makeRuntime<never, void, never>()
-      )
-      for (let life = 0; life < 2; life++) {
-        yield* participants.resume
-        participants.prepare(tx, [{ participant: "reader", payload: { value: [] } }])
-        yield* Effect.sleep(10)
-      }
-      participants.decide(tx, "abort")
-      expect(cast).toEqual(votes)
-    }))
   )
 }
 

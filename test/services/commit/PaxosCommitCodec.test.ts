@@ -36,7 +36,9 @@ const records: ReadonlyArray<Durable.Record> = [
   { _tag: "Owed", transaction, coordinator: a },
   { _tag: "Outcome", transaction, decision: "commit", isOver: false },
   { _tag: "Done", transaction },
-  { _tag: "Repaired", transaction }
+  { _tag: "Repaired", transaction },
+  { _tag: "Began", base: 999_999_990_000_000 },
+  { _tag: "Floor", transaction }
 ]
 
 describe("the codec of Paxos Commit", () => {
@@ -50,6 +52,7 @@ describe("the codec of Paxos Commit", () => {
       durable = Durable.fold(durable, record)
       const read = decodeSync(durableCodec, encodeSync(durableCodec, durable))
       expect(JSON.stringify(read)).toBe(JSON.stringify(durable))
+      expect(read.floors).toEqual(durable.floors)
     }
   })
 })

@@ -149,6 +149,8 @@ describe("a coordinator that does not return", () => {
   it.scoped("blocks no participant if one that has not voted is reachable, because it then refuses to vote yes", () =>
     Effect.gen(function*() {
       const { a, c, p, q } = yield* three
+      // the coordinator learns the epochs, by which c knows that no former disk has voted
+      yield* going(a.commit.run([enlist(at("b"), {}), enlist(at("c"), {})], { await: "allAcked" }))
       yield* Effect.fork(a.commit.run([enlist(at("b"), {}), enlist(at("c"), { after: 60_000 })]))
       yield* going(Effect.sleep(100))
       yield* going(a.stop)

@@ -2,6 +2,7 @@
 import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import * as Random from "effect/Random"
 import { join } from "node:path"
 import * as NodeId from "synod/core/NodeId"
 import * as Network from "synod/network/Network"
@@ -45,7 +46,7 @@ export const member = ({ directory, layer, ports }: Cluster, node: Name, wrap = 
       participants: [shared(store, TransactionalStore.payload)],
       prepareTimeout: 400,
       retryInterval: 40
-    }).pipe(Layer.provide(Layer.succeedContext(under)), Layer.build)
+    }).pipe(Layer.provide(Layer.succeedContext(under)), Layer.build, Effect.withRandom(Random.make(node)))
     return { commit: Context.get(built, TwoPhaseCommit.TwoPhaseCommit), store }
   })
 

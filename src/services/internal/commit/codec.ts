@@ -3,6 +3,7 @@
  *
  * @internal
  */
+import type { Layout } from "../../../codec/combinators.js"
 import {
   blob,
   boolean,
@@ -39,6 +40,35 @@ export const decision = oneOf<Decision>("decision", ["commit", "abort"])
 export const status = oneOf<Status>("status", ["pending", "committed", "aborted", "forgotten"])
 export const heuristic = struct<Heuristic>({ resolved: decision, decision: optional(decision) })
 
+/**
+ * Adds optional fields to a released layout, which stays as it was while they are absent. Otherwise they come first,
+ * after a `mark` with which no released value begins.
+ */
+export const extended = <A, B>(
+  released: Layout<A>,
+  mark: ReadonlyArray<number>,
+  added: Layout<B>,
+  isPresent: (value: B) => boolean
+): Layout<A & B> => ({
+  encode: (value, writer) => {
+    if (isPresent(value)) {
+      for (const byte of mark) writer.u8(byte)
+      added.encode(value, writer)
+    }
+    released.encode(value, writer)
+  },
+  decode: (reader) => {
+    // the added fields are optional
+    if (mark.some((byte, i) => reader.bytes[reader.offset + i] !== byte)) return released.decode(reader) as A & B
+    for (const _ of mark) reader.u8()
+    const fields = added.decode(reader)
+    return { ...released.decode(reader), ...fields }
+  }
+})
+
+/** The mark before a list of transactions: one item with an empty id. */
+export const noTransactions = [1, 0]
+
 export const refusal = struct<Refusal>({
   participant: optional(string),
   detail: optional(string),
@@ -54,7 +84,7 @@ export const part = convert(pair(string, blob), ([name, bytes]): Part => {
 })
 
 const vote = oneOf<Vote>("vote", ["yes", "no", "read-only"])
-const position = struct<Position>({ epoch: varint, sequence: varint })
+export const position = struct<Position>({ epoch: varint, sequence: varint })
 const peers = list(struct<Peer>({ node: nodeId, life: varint }))
 
 /** The messages between nodes. A payload that was not encoded cannot be sent. */

@@ -6,6 +6,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as FiberSet from "effect/FiberSet"
+import * as Random from "effect/Random"
 import type * as Scope from "effect/Scope"
 import type { ActorSystem } from "../../../actor/ActorSystem.js"
 import type { NodeId } from "../../../core/NodeId.js"
@@ -14,6 +15,9 @@ import type { Network } from "../../../network/Network.js"
 import type { ProtocolNode } from "../../../node/ProtocolNode.js"
 import * as Node from "../../../node/ProtocolNode.js"
 import type { Decision, Heuristic } from "../../../protocols/two-phase-commit/Durable.js"
+import { epochsPerDisk, ranges } from "../../../protocols/two-phase-commit/internal/epochs.js"
+import { recovering } from "../../../protocols/two-phase-commit/internal/recovery.js"
+import { isOrphan } from "../../../protocols/two-phase-commit/Participant.js"
 import { protocol } from "../../../protocols/two-phase-commit/TwoPhaseCommit.js"
 import type { Position, TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
@@ -101,6 +105,8 @@ export interface CommitNode extends Endpoint<Question, Reply> {
   readonly events: Listeners<TxEvent>
   /** `undefined` during a restart. */
   readonly state: () => View | undefined
+  /** Whether the node may have promised a transaction of which it has no record. */
+  readonly isOrphan: (tx: TxId) => boolean
   /** Ends a transaction of an earlier lifetime of this node, if the node itself cannot know its outcome. */
   readonly settle?: (tx: TxId, participants: ReadonlyArray<NodeId>) => Effect.Effect<Decision, Missed>
   readonly crash: (defect: unknown) => Effect.Effect<void>
@@ -135,12 +141,10 @@ export const hostOf = <R, A extends { readonly _tag: string }>(
     fork(Effect.map(insist(endpoint, request), onHeard))
   }
   const host: Host = {
-    vote: (transaction, vote, refusal, onHeard) =>
+    vote: (transaction, vote, refusal, onCounted) =>
       endpoint.unsafeAsk(answer(transaction, vote, refusal), (reply) => {
-        if (typeof reply !== "string") onHeard(reply._tag === "Noted")
-        else if (reply === "overloaded") fork(Effect.map(pause, () => host.vote(transaction, vote, refusal, onHeard)))
-        // it is unknown whether the promise is on disk, and the restarted node will say it
-        else insistently({ _tag: "Recovered", transactions: [transaction] }, () => onHeard(true))
+        if (reply === "overloaded") fork(Effect.map(pause, () => host.vote(transaction, vote, refusal, onCounted)))
+        else if (typeof reply !== "string" && reply._tag === "Noted") onCounted()
       }),
     recover: (transactions) => insist(endpoint, { _tag: "Recovered", transactions }),
     done: (transaction, onHeard) => {
@@ -159,6 +163,12 @@ type Told =
 /** The interval between two checks of a node that restarts. */
 export const pause: Effect.Effect<void> = Effect.sleep(10)
 
+/** Draws the epoch from which a new disk counts. The option `seed` would repeat that of a lost disk. */
+export const drawBase: Effect.Effect<number> = Effect.map(
+  Random.next,
+  (share) => (1 + Math.floor(share * (ranges - 1))) * epochsPerDisk
+)
+
 /** Starts the node. Before it sends anything, its participants have reported what they hold. */
 export const start = (
   settings: Settings,
@@ -175,7 +185,7 @@ export const start = (
       (transaction, vote, refusal) => ({ _tag: "Vote", transaction, vote, refusal })
     )
     const participants = new Participants(settings.participants, host, fork)
-    const recovered = yield* participants.recovered
+    yield* participants.recover
 
     const propose = ({ decision, participants, transaction }: Event<Work> & { readonly _tag: "Proposed" }): void => {
       if (decider === undefined) return
@@ -195,14 +205,14 @@ export const start = (
       )
     }
 
+    const plain = protocol<Work>({ ...settings.config, decision: decider === undefined ? "own" : "log" })
     const node = yield* Node.make<Words<Work>>({
-      protocol: protocol<Work>({ ...settings.config, decision: decider === undefined ? "own" : "log" }),
+      protocol: recovering(plain, participants, yield* drawBase),
       node: settings.node,
       nodes: settings.nodes,
       cluster: `${settings.cluster}/two-phase-commit`,
       channel: "two-phase-commit",
       codecs: { message: messageCodec, record: recordCodec, durable: durableCodec },
-      onOpen: () => participants.resume,
       onEvent: (event) => {
         const told = tellable(event)
         if (told !== undefined) events.tell(told)
@@ -220,8 +230,19 @@ export const start = (
     fork(open(node.unsafeState()?.epoch ?? 0))
     yield* Effect.addFinalizer(() => Effect.sync(() => events.end()))
     yield* Effect.forkScoped(Effect.zipRight(node.await, Effect.sync(() => events.end())))
-    yield* participants.report(recovered)
-    return { settings, decider, participants, events, state: node.unsafeState, ...endpoint, crash: node.crash }
+    return {
+      settings,
+      decider,
+      participants,
+      events,
+      state: node.unsafeState,
+      isOrphan: (tx) => {
+        const state = node.unsafeState()
+        return state !== undefined && isOrphan(state, tx)
+      },
+      ...endpoint,
+      crash: node.crash
+    }
   })
 
 /** Returns the position before which this coordinator has no undecided transaction. */

@@ -3,7 +3,8 @@
  * call that needs a fiber has its own, and calls for one transaction never overlap.
  *
  * This file knows no protocol. `Host` is what the node does with the answers. A promise survives a crash of the
- * protocol's actor, and is found again in the stores after a crash of the process.
+ * protocol's actor, and is found again in the stores after a crash of the process. Only the node decides an abort,
+ * and writes it down first. So `prepare` never follows `abort`.
  *
  * @internal
  */
@@ -30,8 +31,8 @@ import { layoutOf } from "./payloads.js"
  * answer, and then confirm it.
  */
 export interface Host {
-  /** `false` means that nothing was promised, and no decision will be asked for. */
-  readonly vote: (tx: TxId, vote: Vote, refusal: Refusal | undefined, onHeard: (isPromised: boolean) => void) => void
+  /** A vote that a crash loses is not repeated or confirmed. The next start of the actor settles its branch. */
+  readonly vote: (tx: TxId, vote: Vote, refusal: Refusal | undefined, onCounted: () => void) => void
   readonly done: (tx: TxId, onHeard: () => void) => void
   /** Makes the node repeat its decisions. It aborts the transactions that it has not promised. */
   readonly recover: (transactions: ReadonlyArray<TxId>) => Effect.Effect<unknown>
@@ -48,13 +49,11 @@ type Running = ReturnType<Fork>
 /** A transaction at this node. */
 class Branch {
   ballot: Ballot | undefined
-  /** Whether the node has received its vote, or has heard that a store holds it. */
-  isReported = false
-  /** Whether a restarted actor has asked for a vote. It keeps the transaction in memory until it gets one. */
-  isAskedAgain = false
   decision: Decision | undefined
   /** How often the node has told the decision. */
   timesTold = 0
+  /** Whether all participants have carried out the decision. */
+  isDone = false
   /** The participants that have not answered, and how to stop them. */
   readonly preparing = new Map<string, Running | undefined>()
 
@@ -65,8 +64,8 @@ class Branch {
 /** The delay until the next attempt while a store does not answer: 50 ms, doubling up to 5 s. */
 const patience = Schedule.union(Schedule.exponential(50), Schedule.spaced(5_000))
 
-/** The number of branches that a node remembers from its restarts. */
-const maxInherited = 65_536
+/** The failed calls before the first warning, and between later ones: about a second, and five minutes. */
+const [quietFailures, failuresPerWarning] = [5, 60]
 
 const stop = (running: Running) => Effect.zipRight(Effect.sync(() => Fibers.interrupt(running)), Fibers.exitOf(running))
 
@@ -78,8 +77,6 @@ const refusalOf = (cause: Cause.Cause<unknown>): VoteNo => {
 /** @internal */
 export class Participants {
   private readonly branches = new TransientMap<TxId, Branch>()
-  /** The branches that a lifetime of the actor began with, also after their end. The actor may have no record of them. */
-  private readonly inherited = new Map<TxId, Branch>()
   private readonly known: ReadonlyMap<string, Participant<unknown>>
   /** The codecs of participants that other nodes may enlist. */
   readonly codecs: ReadonlyMap<string, SharedParticipant["payload"]>
@@ -106,19 +103,44 @@ export class Participants {
     return this.branches.get(tx)?.participants ?? []
   }
 
-  /** Lets participants that several nodes host complete transactions that others have left. */
-  attend(outcome: TwoPhaseCommitService["outcome"]): Effect.Effect<void> {
-    return Effect.forEach(this.known.values(), (one) => one.attend?.(outcome) ?? Effect.void, {
+  has(tx: TxId): boolean {
+    return this.branches.get(tx) !== undefined
+  }
+
+  undecided(): ReadonlyArray<TxId> {
+    return [...this.branches.keys()].filter((tx) => this.branches.get(tx)?.decision === undefined)
+  }
+
+  /**
+   * Lets participants that several nodes host complete transactions that others have left. Unless `isForgottenFinal`, a
+   * transaction that nobody knows may still get its votes. Then only the node that prepared it can end it.
+   */
+  attend(outcome: TwoPhaseCommitService["outcome"], isForgottenFinal: boolean): Effect.Effect<void> {
+    const final = (one: Participant<unknown>): typeof outcome => (tx) =>
+      Effect.flatMap(
+        outcome(tx),
+        (status) =>
+          status !== "Forgotten" || isForgottenFinal
+            ? Effect.succeed(status)
+            : Effect.as(this.adopt(one, tx), "Pending" as const)
+      )
+    return Effect.forEach(this.known.values(), (one) => one.attend?.(final(one)) ?? Effect.void, {
       concurrency: "unbounded",
       discard: true
     })
   }
 
-  /**
-   * Returns the transactions that the stores have prepared before this process started. Call it before answering
-   * requests.
-   */
-  readonly recovered: Effect.Effect<ReadonlyArray<TxId>> = Effect.suspend(() =>
+  /** Lets the node settle a branch that a late call of this node has prepared. */
+  private adopt({ id, recover }: Participant<unknown>, tx: TxId): Effect.Effect<void> {
+    return Effect.ignore(Stream.runForEach(recover, (held) => {
+      if (held !== tx || this.has(tx)) return Effect.void
+      this.branches.set(tx, new Branch([id]))
+      return this.host.recover([tx])
+    }))
+  }
+
+  /** Finds the branches that the stores have prepared before this process started. It runs before the node starts. */
+  readonly recover: Effect.Effect<void> = Effect.suspend(() =>
     Effect.forEach(
       this.known.values(),
       (participant) =>
@@ -130,42 +152,20 @@ export class Participants {
           })).pipe(Effect.retry(patience), Effect.orDie),
       { discard: true }
     )
-  ).pipe(Effect.map(() => [...this.branches.keys()]))
+  )
 
-  /** Tells the node of transactions that the stores hold. */
-  report(transactions: ReadonlyArray<TxId>): Effect.Effect<void> {
-    if (transactions.length === 0) return Effect.void
-    const branches = transactions.flatMap((tx) => this.branches.get(tx) ?? [])
-    return Effect.map(this.host.recover(transactions), () => branches.forEach((one) => one.isReported = true))
-  }
-
-  /** Runs before each lifetime of the actor. The last one may have stored an abort, and crashed before it could tell. */
-  readonly resume: Effect.Effect<void> = Effect.sync(() => {
-    const waiting: Array<TxId> = []
-    for (const tx of Array.from(this.branches.keys())) {
-      const branch = this.branches.get(tx)
-      if (branch === undefined) continue
-      this.inherited.set(tx, branch)
-      if (this.inherited.size > maxInherited) this.inherited.delete(this.inherited.keys().next().value!)
-      if (branch.decision !== undefined) continue
-      if (branch.isReported) waiting.push(tx)
-      else if (branch.ballot === undefined && branch.preparing.size > 0) this.decide(tx, "abort")
-    }
-    if (waiting.length > 0) this.fork(this.report(waiting))
+  /** Runs when the node stops. */
+  readonly warnOfLocks: Effect.Effect<void> = Effect.suspend(() => {
+    const left = [...this.branches.keys()].filter((tx) => this.branches.get(tx)?.isDone === false)
+    return left.length === 0 ? Effect.void : Effect.logWarning(
+      `The node stops before its participants have ended ${left.length} of their transactions, such as ${left[0]}. ` +
+        `These may keep their locks until the next start. To wait for the participants, use await: "allAcked".`
+    )
   })
 
-  /**
-   * Asks all participants at once. A branch votes yes only once, even if a restarted actor asks again: a vote that was lost
-   * aborts the branch, so a second one would promise work that the stores give up.
-   */
+  /** Asks all participants at once. */
   prepare(tx: TxId, work: Work): void {
-    const present = this.branches.get(tx)
-    if (present !== undefined) return this.answerAgain(tx, present)
-    const former = this.inherited.get(tx)
-    if (former?.decision === "abort" && former.ballot?.vote !== "read-only") {
-      // the abort may still reach a store, or have released the promise of another node in a replicated one
-      return this.answerAgain(tx, former)
-    }
+    if (this.has(tx)) return
     const branch = new Branch(work.map(({ participant }) => participant))
     this.branches.set(tx, branch)
     for (const { participant } of work) branch.preparing.set(participant, undefined)
@@ -175,25 +175,13 @@ export class Participants {
     }
   }
 
-  /** Answers a restarted actor. An undecided branch waits, because its first vote may still arrive. */
-  private answerAgain(tx: TxId, branch: Branch): void {
-    if (branch.ballot?.vote === "read-only") this.host.vote(tx, "read-only", undefined, () => {})
-    else if (branch.decision === "abort") {
-      const refusal = branch.ballot?.refusal ?? { detail: "a restart of the node aborted its part" }
-      this.host.vote(tx, "no", refusal, () => {})
-    } else branch.isAskedAgain = true
-  }
-
   /** For an unknown transaction every store is informed. Stores that do not know it ignore this. */
   decide(tx: TxId, decision: Decision): void {
-    // the branch has ended, and this abort may only be presumed: another node may have a promise in a replicated store
-    if (decision === "abort" && this.inherited.has(tx) && this.branches.get(tx) === undefined) return
     const branch = this.branches.get(tx) ?? new Branch([...this.known.keys()])
     branch.timesTold++
     if (branch.decision !== undefined) return
     this.branches.set(tx, branch)
     branch.decision = decision
-    if (branch.isAskedAgain) this.answerAgain(tx, branch)
     const { participants } = branch
     let left = participants.length
     if (left === 0) this.end(tx, branch)
@@ -220,11 +208,8 @@ export class Participants {
       branch.ballot = { vote: branch.participants.length === 0 ? "read-only" : "yes" }
     }
     const { refusal, vote } = branch.ballot
-    this.host.vote(tx, vote, refusal, (isPromised) => {
-      branch.isReported = true
-      if (branch.decision !== undefined) return
-      if (vote === "read-only") this.branches.delete(tx)
-      else if (!isPromised) this.decide(tx, "abort")
+    this.host.vote(tx, vote, refusal, () => {
+      if (vote === "read-only" && branch.decision === undefined) this.branches.delete(tx)
     })
   }
 
@@ -267,17 +252,22 @@ export class Participants {
     const once = () => decision === "commit" ? participant.commit(tx) : participant.abort(tx)
     this.run(once, (exit) => {
       if (Exit.isSuccess(exit)) return onTold()
-      this.fork(
-        Effect.logDebug(`${decision} of ${tx} at ${id} failed, and is repeated`, exit.cause).pipe(
-          Effect.zipRight(Effect.orDie(Effect.retry(Effect.delay(Effect.sandbox(Effect.suspend(once)), 50), patience))),
-          Effect.map(onTold)
-        )
+      let failures = 1
+      const again = Effect.tapError(
+        Effect.sandbox(Effect.suspend(once)),
+        (cause) =>
+          ++failures % failuresPerWarning !== quietFailures ? Effect.void : Effect.logWarning(
+            `The ${decision} of ${tx} at ${id} has failed ${failures} times: ${String(Cause.squash(cause))}. ` +
+              "It is repeated, and keeps its locks until the participant works again."
+          )
       )
+      this.fork(Effect.map(Effect.orDie(Effect.retry(Effect.delay(again, 50), patience)), onTold))
     })
   }
 
   private end(tx: TxId, branch: Branch): void {
     const { decision, participants, timesTold } = branch
+    branch.isDone = true
     const forget = (): void => {
       // a restarted actor ignores a `done` that comes before it has learned the decision again
       if (branch.timesTold > timesTold) return this.end(tx, branch)

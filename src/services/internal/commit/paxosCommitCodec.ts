@@ -4,13 +4,25 @@
  * @internal
  */
 import type { Layout } from "../../../codec/combinators.js"
-import { boolean, convert, list, nodeId, optional, pair, struct, union, varint } from "../../../codec/combinators.js"
+import {
+  boolean,
+  convert,
+  list,
+  map,
+  nodeId,
+  optional,
+  pair,
+  string,
+  struct,
+  union,
+  varint
+} from "../../../codec/combinators.js"
 import { PersistentMap } from "../../../core/PersistentMap.js"
 import type { Ballot } from "../../../protocols/paxos-commit/Ballot.js"
 import type { Durable, Instances, Proposal, Record, Roster } from "../../../protocols/paxos-commit/Durable.js"
 import type { Message } from "../../../protocols/paxos-commit/Words.js"
 import type { Work } from "./codec.js"
-import { decision, heuristic, part, refusal, status, transaction } from "./codec.js"
+import { decision, extended, heuristic, noTransactions, part, position, refusal, status, transaction } from "./codec.js"
 
 const nodes = list(nodeId)
 const roster = struct<Roster>({ coordinator: nodeId, participants: nodes, voteTimeout: optional(varint) })
@@ -43,18 +55,25 @@ export const recordCodec = union<Record>("record", {
   Owed: [3, { transaction, coordinator: nodeId }],
   Done: [4, { transaction }],
   Repaired: [5, { transaction }],
-  Heuristic: [6, { transaction, decision }]
+  Heuristic: [6, { transaction, decision }],
+  Began: [7, { base: varint }],
+  Floor: [8, { transaction }]
 })
 
 const byTransaction = <A>(value: Layout<A>): Layout<PersistentMap<A>> =>
   convert(list(pair<string, A>(transaction, value)), (pairs) => PersistentMap.from(pairs), (all) => [...all])
 
 /** The content of a checkpoint. */
-export const durableCodec = struct<Durable>({
-  prepared: byTransaction(roster),
-  instances: byTransaction(instances),
-  recent: byTransaction(decision),
-  older: byTransaction(decision),
-  owed: byTransaction(nodeId),
-  heuristics: byTransaction(heuristic)
-})
+export const durableCodec: Layout<Durable> = extended(
+  struct<Durable>({
+    prepared: byTransaction(roster),
+    instances: byTransaction(instances),
+    recent: byTransaction(decision),
+    older: byTransaction(decision),
+    owed: byTransaction(nodeId),
+    heuristics: byTransaction(heuristic)
+  }),
+  noTransactions,
+  struct<Pick<Durable, "base" | "floors">>({ base: optional(varint), floors: optional(map(string, position)) }),
+  ({ base, floors }) => base !== undefined || floors !== undefined
+)

@@ -14,10 +14,13 @@ import type { Protocol } from "../../../core/Protocol.js"
 import type { Network } from "../../../network/Network.js"
 import type { ProtocolNode } from "../../../node/ProtocolNode.js"
 import * as Node from "../../../node/ProtocolNode.js"
+import { isOrphan } from "../../../protocols/paxos-commit/Application.js"
 import { outcome } from "../../../protocols/paxos-commit/Durable.js"
 import { protocol } from "../../../protocols/paxos-commit/PaxosCommit.js"
 import type { Config, Event, Reply, Request, Words } from "../../../protocols/paxos-commit/Words.js"
+import { persist } from "../../../protocols/paxos-commit/Words.js"
 import type { Remembering } from "../../../protocols/replication/Origin.js"
+import { own as ownRequest } from "../../../protocols/two-phase-commit/Application.js"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
 import * as TxIds from "../../../protocols/two-phase-commit/TxId.js"
 import type { Reply as Answer } from "../../../protocols/two-phase-commit/Types.js"
@@ -28,7 +31,7 @@ import { Listeners } from "../replica/listeners.js"
 import { withOrigin } from "../replica/origin.js"
 import type { Work } from "./codec.js"
 import type { CommitNode, Endpoint, Question, Settings, View } from "./node.js"
-import { ask, endpointOf, hostOf } from "./node.js"
+import { ask, drawBase, endpointOf, hostOf } from "./node.js"
 import { Participants } from "./participants.js"
 import { durableCodec, messageCodec, recordCodec } from "./paxosCommitCodec.js"
 
@@ -67,12 +70,12 @@ export const start = (
       (transaction, vote, refusal) => ({ _tag: "Answer", transaction, yes: vote !== "no", refusal })
     )
     const participants = new Participants(settings.participants, host, fork)
-    const recovered = yield* participants.recovered
+    yield* participants.recover
 
     const { config } = settings
     const hosted = {
       name: `paxos commit with f = ${f}`, // together with the nodes, f determines the acceptors
-      protocol: protocolOf({
+      protocol: protocolOf(participants, yield* drawBase, {
         f,
         carriesOut: true,
         ...(config.maxTransactions === undefined ? {} : { maxTransactions: config.maxTransactions }),
@@ -88,7 +91,7 @@ export const start = (
       nodes: settings.nodes,
       cluster: `${settings.cluster}/paxos-commit`,
       channel: "paxos-commit",
-      onOpen: () => Effect.zipRight(participants.resume, resumeCommits),
+      onOpen: () => resumeCommits,
       onEvent: (event) => {
         const told = tellable(event)
         if (told !== undefined) events.tell(told)
@@ -101,13 +104,16 @@ export const start = (
     own.node = node
     yield* Effect.addFinalizer(() => Effect.sync(() => events.end()))
     yield* Effect.forkScoped(Effect.zipRight(node.await, Effect.sync(() => events.end())))
-    yield* participants.report(recovered)
     return {
       settings,
       decider: undefined,
       participants,
       events,
       state: () => viewOf(node),
+      isOrphan: (tx) => {
+        const state = node.unsafeState()
+        return state !== undefined && isOrphan(state, tx)
+      },
       unsafeAsk: (question, onReply) =>
         forCallers.unsafeAsk(asked(question), (reply) => onReply(typeof reply === "string" ? reply : answered(reply))),
       settle: (transaction, participants) =>
@@ -120,13 +126,24 @@ export const start = (
   })
 
 /**
+ * A start settles what the stores hold, by the rules of `two-phase-commit/internal/recovery`.
+ *
  * `Settle` also opens a commit again that this node knows only as a participant. The node then repeats the decision, as
  * a restarted acceptor does, and `Ended` follows when all have carried it out.
  */
-const protocolOf = (config: Partial<Config>): Protocol<Words<Work>> => {
+const protocolOf = (stores: Participants, base: number, config: Partial<Config>): Protocol<Words<Work>> => {
   const plain = protocol<Work>(config)
   return {
     ...plain,
+    start: (self, durable, out) => {
+      const transactions = stores.undecided()
+      let state = plain.start(self, durable, out)
+      if (durable.base === undefined && durable.prepared.size + durable.instances.size + durable.recent.size === 0) {
+        state = persist(state, { _tag: "Began", base }, out)
+        for (const transaction of transactions) state = persist(state, { _tag: "Floor", transaction }, out)
+      }
+      return plain.onRequest!(state, ownRequest, { _tag: "Recovered", transactions }, out)
+    },
     onRequest: (before, id, request, out) => {
       const state = plain.onRequest!(before, id, request, out)
       if (request._tag !== "Settle") return state
@@ -147,7 +164,7 @@ const viewOf = (node: ProtocolNode<Remembering<Words<Work>>>): View | undefined 
   const state = node.unsafeState()
   if (state === undefined) return undefined
   return {
-    epoch: node.unsafeIncarnation(),
+    epoch: (state.durable.base ?? 0) + node.unsafeIncarnation(),
     isOpen: true,
     committing: new Set(),
     get durable() {

@@ -26,10 +26,11 @@ import { combine } from "../../../network/Codec.js"
 import type { Command, Result, State } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import { apply, idOf, initial } from "../../../protocols/two-phase-commit/ReplicatedStore.js"
 import type { Reply, Request } from "../../../protocols/two-phase-commit/StoreNode.js"
+import type { Decision, TxId } from "../../AtomicCommit.js"
 import { Transient } from "../../AtomicCommit.js"
 import type { Replica, StartError } from "../../ReplicatedStateMachine.js"
 import { Consensus, machine } from "../../ReplicatedStateMachine.js"
-import { decision, transaction } from "./codec.js"
+import { decision, extended, noTransactions, transaction } from "./codec.js"
 import { operationsCodec, storeCodec } from "./storeCodec.js"
 
 const request = union<Command["request"]>("request", {
@@ -48,8 +49,13 @@ const reply = union<Reply>("reply", {
 
 const requestId = convert(varint, idOf, (id) => id)
 
-/** @internal */
-export const command = struct<Command>({ by: nodeId, request })
+/** No node has an empty name. @internal */
+export const command: Codec<Command> = extended(
+  struct<Command>({ by: nodeId, request }),
+  [0],
+  struct<Pick<Command, "process">>({ process: optional(varint) }),
+  ({ process }) => process !== undefined
+)
 
 /** @internal */
 export const result = struct<Result>({ revision: varint, replies: list(pair(requestId, reply)) })
@@ -58,10 +64,19 @@ const waitingCodec = list(
   pair(requestId, refine(request, (one) => one._tag !== "Decide", "a decision waits for nobody"))
 )
 
-const parts = combine<State, readonly [number, State["store"]["store"], State["store"]["waiting"], State["hosts"]]>(
-  [varint, storeCodec, waitingCodec, map(transaction, nodeId)],
-  ({ hosts, revision, store: { store, waiting } }) => [revision, store, waiting, hosts],
-  (revision, store, waiting, hosts) => ({ revision, store: { store, waiting }, hosts })
+type Nodes = Pick<State, "hosts" | "processes">
+
+const nodesCodec = extended(
+  struct<Nodes>({ hosts: map(transaction, nodeId) }),
+  noTransactions,
+  struct<Pick<State, "processes">>({ processes: optional(map(nodeId, varint)) }),
+  ({ processes }) => processes !== undefined
+)
+
+const parts = combine<State, readonly [number, State["store"]["store"], State["store"]["waiting"], Nodes]>(
+  [varint, storeCodec, waitingCodec, nodesCodec],
+  ({ revision, store: { store, waiting }, ...nodes }) => [revision, store, waiting, nodes],
+  (revision, store, waiting, nodes) => ({ revision, store: { store, waiting }, ...nodes })
 )
 
 /**
@@ -97,6 +112,7 @@ export const replicate = (name: string): Effect.Effect<Log, StartError, Consensu
           state,
           initial,
           isInitialFixed: true,
+          version: 2,
           apply,
           growth,
           isGrowthVague: true
@@ -104,19 +120,56 @@ export const replicate = (name: string): Effect.Effect<Log, StartError, Consensu
       )
   )
 
-/**
- * Makes a request to the store by a command. A request that must wait for a lock is answered in the result of a later
- * command.
- */
-export const asking = (log: Log, by: NodeId) => (request: Request): Effect.Effect<Reply, Transient> => {
-  if (request._tag === "Held") {
-    return log.read(({ hosts }) => [...hosts].filter(([, host]) => host === by).map(([transaction]) => transaction))
-      .pipe(Effect.mapBoth({
-        onFailure: transient,
-        onSuccess: (transactions): Reply => ({ _tag: "Transactions", transactions })
-      }))
+/** Returns the function by which this process makes requests to the store. */
+export const asking = (log: Log, by: NodeId): (request: Request) => Effect.Effect<Reply, Transient> => {
+  /** The revision of one of its commands, so a later process has a higher one. */
+  let own: number | undefined
+  const numbered = Effect.flatMap(
+    log.status,
+    ({ version = 1 }) =>
+      version < 2 ?
+        Effect.succeed(undefined) :
+        Effect.mapBoth(log.propose({ by, request: { _tag: "Read", keys: [] } }), {
+          onFailure: transient,
+          onSuccess: ({ revision }): number | undefined => own ??= revision
+        })
+  )
+  return (request) => {
+    if (request._tag === "Held") return heldBy(log, by)
+    if (request._tag === "Read" || request._tag === "Write") return execute(log, { by, request })
+    return (own === undefined ? numbered : Effect.succeed<number | undefined>(own)).pipe(
+      Effect.flatMap((process) => execute(log, { by, process, request })),
+      Effect.tap((reply) => {
+        if (request._tag !== "Decide" || reply._tag !== "Refused") return Effect.void
+        own = undefined // this process still runs, so it takes a new number
+        return Effect.fail(new Transient({ reason: reply.reason }))
+      })
+    )
   }
-  return Effect.flatMap(Effect.mapError(log.propose({ by, request }), transient), ({ replies, revision }) => {
+}
+
+const heldBy = (log: Log, by: NodeId): Effect.Effect<Reply, Transient> =>
+  Effect.mapBoth(
+    log.read(({ hosts }) => [...hosts].filter(([, host]) => host === by).map(([transaction]) => transaction)),
+    {
+      onFailure: transient,
+      onSuccess: (transactions): Reply => ({ _tag: "Transactions", transactions })
+    }
+  )
+
+/** Tries once to carry out the known outcome of a transaction, in the name of its host. */
+export const conclude = (log: Log, transaction: TxId, decision: Decision): Effect.Effect<void> =>
+  log.read(({ hosts, processes }): Command | undefined => {
+    const by = hosts.get(transaction)
+    return by && { by, process: processes?.get(by), request: { _tag: "Decide", transaction, decision } }
+  }, { level: "stale" }).pipe(
+    Effect.flatMap((command) => command === undefined ? Effect.void : log.propose(command)),
+    Effect.ignore
+  )
+
+/** A request that must wait for a lock is answered in the result of a later command. */
+const execute = (log: Log, command: Command): Effect.Effect<Reply, Transient> =>
+  Effect.flatMap(Effect.mapError(log.propose(command), transient), ({ replies, revision }) => {
     const id = idOf(revision)
     const replyIn = (replies: Result["replies"]) => Option.fromNullable(replies.find(([to]) => to === id)?.[1])
     return Option.match(replyIn(replies), {
@@ -133,6 +186,5 @@ export const asking = (log: Log, by: NodeId) => (request: Request): Effect.Effec
         )
     })
   })
-}
 
 const transient = (cause: Error): Transient => new Transient({ reason: cause.message, cause })

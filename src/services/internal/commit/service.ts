@@ -9,12 +9,14 @@
  */
 import * as Effect from "effect/Effect"
 import type { TxId } from "../../../protocols/two-phase-commit/TxId.js"
-import type { Status } from "../../../protocols/two-phase-commit/Types.js"
-import type { Enlisted, HeuristicOutcome, InDoubtTx, TwoPhaseCommitService } from "../../AtomicCommit.js"
+import { firstAlone, partsOf } from "../../../protocols/two-phase-commit/TxId.js"
+import type { Reply, Status } from "../../../protocols/two-phase-commit/Types.js"
+import type { Decision, Enlisted, HeuristicOutcome, InDoubtTx, TwoPhaseCommitService } from "../../AtomicCommit.js"
 import { CoordinatorUnavailable, TxAborted } from "../../AtomicCommit.js"
 import type { CommitNode } from "./node.js"
 import { insist } from "./node.js"
 import type { Elsewhere } from "./onePhase.js"
+import { orphansOf } from "./orphans.js"
 import { Runs } from "./transactions.js"
 
 /**
@@ -47,9 +49,12 @@ export const make = (node: CommitNode, elsewhere: Elsewhere): TwoPhaseCommitServ
         )
       }),
     outcome: (tx) => outcomeOf(node, tx),
-    inDoubt: Effect.sync(() => inDoubtAt(node)),
+    inDoubt: Effect.sync(() => [
+      ...inDoubtAt(node),
+      ...orphansOf(node).map((tx) => ({ tx, participants: node.participants.of(tx), peers: [] }))
+    ]),
     resolve: (tx, decision) =>
-      Effect.flatMap(insist(node, { _tag: "Resolve", transaction: tx, decision }), (reply) =>
+      Effect.flatMap(resolve(node, tx, decision), (reply) =>
         reply._tag === "Resolved"
           ? Effect.succeed<HeuristicOutcome>({
             tx,
@@ -63,9 +68,17 @@ export const make = (node: CommitNode, elsewhere: Elsewhere): TwoPhaseCommitServ
   }
 }
 
+const resolve = (node: CommitNode, tx: TxId, decision: Decision): Effect.Effect<Reply> =>
+  Effect.map(insist(node, { _tag: "Resolve", transaction: tx, decision }), (reply): Reply => {
+    if (reply._tag === "Resolved" || !orphansOf(node).includes(tx)) return reply
+    node.participants.decide(tx, decision)
+    return { _tag: "Resolved", resolved: decision, decision: undefined }
+  })
+
 const outcomeOf = (node: CommitNode, tx: TxId): ReturnType<TwoPhaseCommitService["outcome"]> =>
   Effect.flatMap(statusOf(node, tx), (status) => {
-    if (node.decider === undefined || status !== "aborted") return Effect.succeed(said[status])
+    const isPresumed = status === "aborted" || (status === "forgotten" && partsOf(tx).sequence < firstAlone)
+    if (node.decider === undefined || !isPresumed) return Effect.succeed(said[status])
     // a restarted coordinator may not have heard of it yet, and a log may have forgotten it
     return node.decider.propose({ transaction: tx, decision: "abort", participants: [] }).pipe(
       Effect.timeoutFail({ duration: askTimeout, onTimeout: unavailable("NoQuorum") }),

@@ -240,6 +240,6 @@ const reappeared = (name: string, command: Command): string =>
   `PostgreSQL had the ended transaction ${name} prepared again, as after a failover. It was ended with ${command} as before. The server may have lost other transactions.`
 
 const forgotten = (name: string): string =>
-  `PostgreSQL has the prepared transaction ${name}, whose outcome this node does not know. It keeps its locks. Look at the other participants, and end it with COMMIT PREPARED or ROLLBACK PREPARED. Do this before the node restarts, which may roll it back.`
+  `PostgreSQL has the prepared transaction ${name}, whose outcome this node does not know. It keeps its locks. Look at the other participants, and end it with COMMIT PREPARED or ROLLBACK PREPARED.`
 
 const transient = (cause: SqlError): Transient => new Transient({ reason: reasonOf(cause), cause })
