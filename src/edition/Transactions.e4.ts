@@ -25,7 +25,7 @@ export interface Transaction {
 }
 
 /** Without `executeBatch`, the statements of a batch pass the guard one by one. */
-const wrap = (inner: Connection, guard: Guard): Connection => {
+export const wrap = (inner: Connection, guard: Guard): Connection => {
   // a `PgClient` expects this field, and sends `queryTextValues` to it
   const { connection } = inner as { readonly connection?: PgConnection }
   const queryTextValues: PgConnection["queryTextValues"] = (text, ...rest) =>

@@ -28,7 +28,7 @@ export interface Transaction {
   readonly outcome: Effect.Effect<boolean>
 }
 
-const wrap = (inner: Connection, guard: Guard): Connection => ({
+export const wrap = (inner: Connection, guard: Guard): Connection => ({
   execute: (text, ...rest) => guard(text, (sent) => inner.execute(sent, ...rest)),
   executeRaw: (text, ...rest) => guard(text, (sent) => inner.executeRaw(sent, ...rest)),
   executeValues: (text, ...rest) => guard(text, (sent) => inner.executeValues(sent, ...rest)),

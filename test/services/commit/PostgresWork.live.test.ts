@@ -4,6 +4,7 @@ import * as Statement from "@effect/sql/Statement"
 import { afterAll, beforeAll, describe, expect, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import * as Fiber from "effect/Fiber"
+import * as Logger from "effect/Logger"
 import * as Schedule from "effect/Schedule"
 import * as Stream from "effect/Stream"
 import * as Choice from "synod/core/Choice"
@@ -13,6 +14,7 @@ import type { Server } from "../../../benchmarks/suites/commit/postgres.js"
 import { binaries, start } from "../../../benchmarks/suites/commit/postgres.js"
 import { clientOf } from "../../network/postgresClient.js"
 import { quiet } from "../support.js"
+import { ground, start as startNode } from "./support.js"
 
 const txOf = (number: number) => `a:1:${number}` as TxId
 const tx = txOf(1)
@@ -76,6 +78,44 @@ describe.skipIf(binaries() === undefined)("the work of a participant in PostgreS
           writes === 0 ? [texts, "ReadOnly", 0] : failure < 0 ? [texts, "Prepared", writes] : [texts, "no: Post", 0]
         )
       }
+    }))
+
+  it.scopedLive("law: statements through sql.reserve end with the branch", () =>
+    Effect.gen(function*() {
+      const { make, sql, take } = yield* fresh({ max: 2 })
+      const participant = yield* make
+      const write = Effect.scoped(Effect.flatMap(sql.reserve, (connection) => connection.executeRaw(insert, [])))
+      for (const [end, rows] of [[participant.abort, 0], [participant.commit, 1]] as const) {
+        yield* Effect.zipRight(participant.prepare(tx, write), end(tx))
+        expect(yield* take).toBe(rows)
+      }
+      expect(yield* Effect.zipRight(write, take)).toBe(1)
+    }))
+
+  it.scopedLive("law: a connection whose settings the work has changed is not used again", () =>
+    Effect.gen(function*() {
+      const { make, sql } = yield* fresh()
+      const participant = yield* make
+      const backend = Effect.map(sql`SELECT pg_backend_pid() AS pid`, ([row]) => row!["pid"])
+      for (
+        const text of ["SELECT set_config('a.b', 'x', false)", "RESET work_mem", "SELECT set_config('a.b', 'x', true)"]
+      ) {
+        const before = yield* backend
+        expect(yield* participant.prepare(tx, sql.unsafe(text))).toBe("Prepared")
+        yield* participant.commit(tx)
+        expect((yield* backend) === before, text).toBe(text.includes("true"))
+      }
+    }))
+
+  it.scopedLive("law: of two nodes with one owner, one warns", () =>
+    Effect.gen(function*() {
+      const { make } = yield* fresh()
+      const lines: Array<string> = []
+      const logger = Logger.add(Logger.make(({ message }) => void lines.push(String(message))))
+      for (const node of ["a", "b"]) {
+        yield* Effect.provide(startNode(yield* ground, { node, nodes: [node], participants: [yield* make] }), logger)
+      }
+      expect(lines).toEqual([expect.stringContaining("has the owner a, and runs at the node b")])
     }))
 
   it.scopedLive("an inner transaction that fails undoes its own writes and no others, or the vote is no", () =>

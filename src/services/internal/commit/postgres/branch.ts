@@ -7,6 +7,7 @@ import type { Connection } from "@effect/sql/SqlConnection"
 import type { SqlError } from "@effect/sql/SqlError"
 import * as Cause from "effect/Cause"
 import * as Effect from "effect/Effect"
+import type * as Scope from "effect/Scope"
 import { execute, executeAll } from "../../../../edition/Postgres.js"
 import { cancellable } from "../../../../edition/Transactions.js"
 import type { Row } from "../../../../postgres/sessions.js"
@@ -88,7 +89,7 @@ const runWork = (
   branch: Branch,
   connection: Connection,
   restore: <A, E>(effect: Effect.Effect<A, E>) => Effect.Effect<A, E>
-): Effect.Effect<string | undefined, unknown> => {
+): Effect.Effect<string | undefined, unknown, Scope.Scope> => {
   let isStandby = false
   const worked = Effect.flatMap(executeAll(connection, begin(branch.name)), (rows) => {
     const [begun] = rows.flat()
@@ -98,7 +99,12 @@ const runWork = (
     const work = new Work(access.sql, own, String(begun?.["database"]))
     const concluded = (): Effect.Effect<string, SqlError | VoteNo> =>
       isStandby ? new VoteNo({ reason: "the server is a standby" }) : restore(conclude(own, begun, branch.role))
-    return Effect.flatMap(work.run(restore(branch.work), branch.outcome), (answer) =>
+    // a rollback undoes the settings, but a preparation keeps them
+    const ran = Effect.tap(
+      work.run(restore(branch.work), branch.outcome),
+      () => work.hasChangedSession ? Effect.addFinalizer(() => terminateSelf(connection)) : Effect.void
+    )
+    return Effect.flatMap(ran, (answer) =>
       answer === "ReadOnly"
         ? Effect.flatMap(hasWritten(connection, begun, work), (has) => has ? concluded() : Effect.succeed(undefined))
         : concluded())

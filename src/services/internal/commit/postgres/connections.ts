@@ -33,6 +33,7 @@ import {
   waitsForStandby
 } from "../../../../postgres/sql.js"
 import type { TxId } from "../../../AtomicCommit.js"
+import { redirectReserve } from "./work.js"
 
 const timeoutMillis = 10_000
 
@@ -260,6 +261,9 @@ class Spare {
 const known = new WeakMap<SqlClient, Access>()
 
 export const accessOf = (sql: SqlClient): Access => {
-  if (!known.has(sql)) known.set(sql, new Access(sql))
+  if (!known.has(sql)) {
+    redirectReserve(sql)
+    known.set(sql, new Access(sql))
+  }
   return known.get(sql)!
 }

@@ -10,10 +10,12 @@
 import type { SqlClient } from "@effect/sql/SqlClient"
 import type { Connection } from "@effect/sql/SqlConnection"
 import type { SqlError } from "@effect/sql/SqlError"
+import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
+import * as Option from "effect/Option"
 import { execute, sqlError } from "../../../../edition/Postgres.js"
 import { Savepoints } from "../../../../edition/Savepoints.js"
-import { within } from "../../../../edition/Transactions.js"
+import { type Guard, within, wrap } from "../../../../edition/Transactions.js"
 import { reasonOf } from "../../../../postgres/sql.js"
 import { VoteNo } from "../../../AtomicCommit.js"
 import type { Command } from "./commands.js"
@@ -44,7 +46,35 @@ const writes = /^(INSERT|UPDATE|DELETE|MERGE) /
 const controls = /^(SET|RESET|SHOW|LOCK|BEGIN|START|SAVEPOINT|RELEASE|ROLLBACK) /
 const setsSession = /^SET (?!LOCAL |TRANSACTION |CONSTRAINTS )/
 
+/** These cannot be made local, and only the role is restored. A call of `set_config` counts unless it plainly ends with `true`. */
+const resets = /^RESET (?!ROLE |SESSION AUTHORIZATION )/
+const configures = /\bset_config\s*\((?!'role'|[^()]*,\s*true\s*\))/i
+
+/** The work to which a fiber belongs. */
+class Current extends Context.Tag("synod/PostgresParticipant/Work")<
+  Current,
+  { readonly client: SqlClient; readonly connection: Connection }
+>() {}
+
+/**
+ * Makes `reserve` return the connection of the branch within its work, because statements on another one would commit by
+ * themselves. The client has no hook for this, so its field is replaced.
+ */
+export const redirectReserve = (client: SqlClient): void => {
+  const { reserve } = client
+  Reflect.set(
+    client,
+    "reserve",
+    Effect.flatMap(
+      Effect.serviceOption(Current),
+      (work) => Option.isSome(work) && work.value.client === client ? Effect.succeed(work.value.connection) : reserve
+    )
+  )
+}
+
 export class Work {
+  /** Whether a statement may have changed a setting for the next user of the connection. */
+  hasChangedSession = false
   /** Why the branch must not be prepared, also if the work catches the error. */
   private refusal: string | undefined
   private hasWritten = false
@@ -70,14 +100,15 @@ export class Work {
 
   /** `outcome` waits for the end of the branch, and returns whether it has committed. */
   run<A, E>(work: Effect.Effect<A, E>, outcome: Effect.Effect<boolean>): Effect.Effect<A, E | VoteNo> {
+    const guard: Guard = (text, send) => this.guard(text, send)
     return within({
       client: this.client,
       connection: this.connection,
       database: [`SELECT ${database}`, this.reached],
       outcome,
-      guard: (text, send) => this.guard(text, send),
+      guard,
       refuse: (reason, cause) => this.refusal ??= cause === undefined ? reason : `${reason} (${reasonOf(cause)})`
-    }, work).pipe(
+    }, Effect.provideService(work, Current, { client: this.client, connection: wrap(this.connection, guard) })).pipe(
       Effect.tap(() => {
         const reason = this.refusal ?? (this.isOverlapped && this.mayHaveWritten ? overlapped : undefined)
         return reason === undefined ? Effect.void : new VoteNo({ reason })
@@ -96,6 +127,7 @@ export class Work {
       )
       if (ending !== undefined) this.refusal ??= endsItself(ending)
       if (this.refusal !== undefined) return Effect.fail(sqlError(this.refusal))
+      this.hasChangedSession ||= configures.test(text) || commands.some(({ words }) => resets.test(words))
       const checks = Effect.zipRight(this.checkWrites(), this.checkSavepoints(commands[0]))
       return Effect.map(Effect.zipRight(checks, send(local(text, commands))), (result) => {
         this.hasWritten ||= commands.some(({ words }) => writes.test(words))
