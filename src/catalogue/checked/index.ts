@@ -9,6 +9,7 @@ import { electionEntries } from "./Elections.js"
 import { exclusionEntries } from "./ExclusionEntries.js"
 import { failureDetectorEntry } from "./FailureDetector.js"
 import { actorSessionEntry } from "./internal/ActorSession.js"
+import { commitStoresEntry } from "./internal/CommitStores.js"
 import { durableActorsEntry } from "./internal/DurableActors.js"
 import { lockEntry } from "./Lock.js"
 import { lockHandOverEntry } from "./LockHandOver.js"
@@ -47,6 +48,7 @@ export const models: ReadonlyArray<Entry> = [
   lockLeaseEntry,
   lockHandOverEntry,
   twoPhaseCommitEntry,
+  commitStoresEntry,
   paxosCommitEntry,
   pbftEntry,
   pbftViewsEntry,

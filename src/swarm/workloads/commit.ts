@@ -130,12 +130,15 @@ class Bank {
     return Effect.gen(this, function*() {
       const { run, transfers } = this
       const stores = draws.shuffled(this.stores).slice(0, draws.between(1, 3))
+      // a slip of the caller, which must abort: one store at two nodes
+      const hosts = [...draws.shuffled(run.members())]
+      if (stores.includes(replicated) && hosts.length > 1 && draws.chance(0.2)) stores.push(replicated)
       const transfer: Transfer = { key: `transfer ${transfers.length}`, stores }
       transfers.push(transfer)
       const own = yield* Stores
       const amount = draws.between(1, 9)
       const work = stores.map((id, i) => {
-        const node = NodeId.make(id === replicated ? draws.pick(run.members()) : id)
+        const node = NodeId.make(id === replicated ? hosts.pop()! : id)
         const remote = { node, id, payload: TransactionalStore.payload, isOnePhase: draws.chance(0.5) }
         return TwoPhaseCommit.enlist(node === coordinator ? own.find((store) => store.id === id)! : remote, [
           { _tag: "Add", key: transfer.key, amount: 1 },
@@ -235,8 +238,10 @@ class Bank {
     const counts = stores.map((id) => contents.get(id)!.get(key)!)
     const found = `${key} (${tx}, ${outcome}) was applied ${counts.join(", ")} times in ${stores.join(", ")}`
     const isApplied = counts[0] === 1
-    if (counts.some((count) => count !== Number(isApplied))) this.run.violation("commits are atomic", found)
-    else if (outcome === undefined) void (isApplied && this.run.count(events.orphan))
+    const lacksPart = isApplied && new Set(stores).size < stores.length
+    if (lacksPart || counts.some((count) => count !== Number(isApplied))) {
+      this.run.violation("commits are atomic", found)
+    } else if (outcome === undefined) void (isApplied && this.run.count(events.orphan))
     else if (isApplied !== (outcome === "Committed")) this.run.violation("the outcome is true", found)
     return isApplied
   }
