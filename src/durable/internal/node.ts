@@ -232,8 +232,8 @@ class Parts implements Node, Listener {
   /** Hands the partitions over, and waits for the calls of this node, both within a deadline. */
   stop(isHost: boolean): Effect.Effect<void> {
     return Effect.gen(this, function*() {
-      const { caller, hosting, env: { driver, settings, tasks, waits } } = this
-      if (this.isStarted) {
+      const { caller, env: { driver, settings, tasks } } = this
+      if (this.isStarted && !tasks.isStopped) {
         if (isHost) driver.request({ _tag: "Leave" })
         driver.hurry()
         const orderly = Effect.zipRight(isHost ? this.left.await : Effect.void, caller.idle)
@@ -241,7 +241,21 @@ class Parts implements Node, Listener {
         const race = tasks.run(Effect.race(orderly, Durations.sleep(settings.handoverTimeout + stopMillis)))
         yield* Fibers.exitOf(race!)
       }
-      caller.problem = new Refused({ reason: "Unreachable", detail: "the node has stopped" })
+      yield* this.end("the node has stopped")
+    })
+  }
+
+  /** Stops without a handover. The other process with this name has the same row of members, and takes over. */
+  readonly onDisplaced = (detail: string): void => {
+    const { tasks } = this.env
+    const ending = tasks.run(this.end(detail))
+    if (ending !== undefined) tasks.abandon(ending)
+  }
+
+  private end(detail: string): Effect.Effect<void> {
+    return Effect.gen(this, function*() {
+      const { caller, hosting, env: { settings, tasks, waits } } = this
+      caller.problem = new Refused({ reason: "Unreachable", detail })
       caller.expire()
       for (const partition of hosting.partitions.keys()) hosting.close(partition)
       this.env.scheduler.stop()
@@ -328,6 +342,7 @@ export const make = (
       node: store.node,
       channel: "durable-actors",
       codec: peerMessage.codec,
+      onDisplaced: parts.onDisplaced,
       receive: (from, message) => parts.isStarted && !tasks.isStopped && driver.receive(from, message)
     })
     yield* Effect.addFinalizer(() => parts.stop(isHost))

@@ -78,6 +78,13 @@ export interface JoinOptions<M> {
    * @since 0.3.0
    */
   readonly waitsFor?: ((node: NodeId) => boolean) | undefined
+  /**
+   * Called once if this node has left the network for good, because another running process has its name. It must not
+   * throw.
+   *
+   * @internal
+   */
+  readonly onDisplaced?: ((detail: string) => void) | undefined
 }
 
 /**

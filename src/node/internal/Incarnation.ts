@@ -22,7 +22,7 @@ import type { Frame, Journal } from "../../storage/Storage.js"
 import { Storage } from "../../storage/Storage.js"
 import type { AppendError, CheckpointError, OpenError } from "../../storage/StorageError.js"
 import * as Durations from "../../time/Durations.js"
-import type { RecoveryFailed } from "../NodeError.js"
+import { NodeHalted, type RecoveryFailed } from "../NodeError.js"
 import { Driver } from "./Driver.js"
 import * as Fragments from "./Fragments.js"
 import type { NodeOptions } from "./NodeOptions.js"
@@ -131,6 +131,7 @@ export const open = <P extends Vocabulary>(
       node: options.node,
       channel: options.channel,
       codec: options.codecs.message,
+      onDisplaced: (detail) => void unsafeTell(self.ref, new Crash(new NodeHalted({ detail }))),
       receive: (from, message) => {
         if (options.aside?.(from, message) !== true) incarnation.deliver(new Deliver<P>(from, message))
       }

@@ -123,6 +123,10 @@ export class Remote implements PeerHost, RemoteNodes {
     this.peers.get(node)?.request({ _tag: "Lose" })
   }
 
+  loseAll(): void {
+    for (const node of this.peers.keys()) this.lose(node)
+  }
+
   receive(from: NodeId, envelope: Outgoing): void {
     this.neighbour(from)?.receive(envelope)
     this.onFrame?.()
@@ -241,6 +245,7 @@ const prepare = (
       codec,
       receive: (from, envelope) => remote?.receive(from, envelope),
       waitsFor: (other) => remote?.hasSession(other) === true,
+      onDisplaced: () => remote?.loseAll(),
       onDrop: (_, { parcel }, reason) => {
         if (parcel === undefined) return
         parcel.isDropped = true

@@ -27,6 +27,7 @@ export const makeBrokered = (
   addressOf: (node: NodeId) => string
 ): Effect.Effect<NetworkService, never, Scope.Scope> => {
   const wire: Wire<never> = {
+    hasAddresses: false,
     listen: (host, onLink) =>
       Effect.sync(() => {
         host.port = anywhere.port

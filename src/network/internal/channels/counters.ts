@@ -52,12 +52,19 @@ export class Ledger {
     this.warn(peer, "incompatible", detail, `${peer} ${detail}`)
   }
 
+  /** Logs a problem that has dropped nothing. */
+  warnOnce(peer: string, text: string): void {
+    this.log(`${peer} ${text}`, text, { peer })
+  }
+
   private warn(peer: string, reason: DropReason, detail: string, key: string): void {
+    this.log(key, `${reason}${detail && ` (${detail})`}`, { peer, reason })
+  }
+
+  private log(key: string, text: string, annotations: Record<string, string>): void {
     if (this.logged.has(key) || this.logged.size >= maxLogged) return
     this.logged.add(key)
-    Runtime.runFork(this.runtime)(
-      Effect.logWarning(`network: ${reason}${detail && ` (${detail})`}`).pipe(Effect.annotateLogs({ peer, reason }))
-    )
+    Runtime.runFork(this.runtime)(Effect.logWarning(`network: ${text}`).pipe(Effect.annotateLogs(annotations)))
   }
 
   snapshot(): NetworkStats {

@@ -36,6 +36,10 @@ export class AddressBook {
     return this.configured.has(peer)
   }
 
+  configuredPeers(): Iterable<NodeId> {
+    return this.configured.keys()
+  }
+
   configure(peer: NodeId, address: Address): void {
     this.configured.set(peer, [address])
     if (this.learned.delete(peer)) this.onChange()

@@ -120,7 +120,7 @@ const open = (
   onClose: (wasEstablished: boolean) => void
 ): Link => {
   const { contacts, inboxes, ledger, limits, options, outbound, peerSchemas } = host
-  const { hello, onFrame } = Handshake.dial({ ...options, port: host.port }, peer)
+  const { hello, onFrame } = Handshake.dial({ ...options, port: host.port, process: host.process }, peer)
   let isConnected = false
   const socket = host.connect(host, peer, address, () => {
     isConnected = true
@@ -138,14 +138,16 @@ const open = (
     isClosing: () => host.isClosing || (outbound.has(peer) && outbound.get(peer) !== writer),
     patienceMillis: (of) => contacts.patienceMillis(of),
     step: onFrame,
-    onEstablished: ({ version }) => {
+    onEstablished: ({ process, version }) => {
       onEstablished()
       writer.version = version
+      writer.process = process
       peerSchemas.meet(peer, version)
       outbound.set(peer, writer)
       for (const [channel, { options: { codec } }] of inboxes) writer.introduce(channel, declarationOf(codec))
       contacts.reached(peer)
-      return () => {
+      return (data, start, end) => {
+        if (host.twins.hear(peer, data.subarray(start, end))) return true
         ledger.refuse(peer, "malformed", "a listener does not send frames")
         return false
       }

@@ -13,6 +13,8 @@
  * Synod 0.1.0 uses version 3 and refuses a HELLO with any other version. So every HELLO contains 3, and a later
  * release marks the end of its nonce with its own version, as a TLS 1.3 server does (RFC 8446, 4.1.3). The macs cover
  * the nonces. For Synod 0.1.0 a marked nonce is a nonce like any other.
+ *
+ * A nonce begins with the id of its process, and 16 random bytes follow. Up to Synod 0.3.0 all these bytes are random.
  */
 import { Buffer } from "node:buffer"
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto"
@@ -31,9 +33,21 @@ const macBytes = 32
 /** The last bytes of a marked nonce, before the version in two bytes. */
 const mark = Buffer.from("synod+")
 
+const processBytes = 8
+const timeDigits = 11
+
+/** The id of a process in hexadecimal: the time of its start, then digits that no seed of `Random` repeats. */
+export const makeProcess = (timeOfDay: number): string =>
+  (Math.floor(Math.max(0, timeOfDay)).toString(16).padStart(timeDigits, "0") + randomBytes(3).toString("hex"))
+    .slice(0, 2 * processBytes)
+
+export const startOf = (process: string): string =>
+  new Date(Number.parseInt(process.slice(0, timeDigits), 16)).toISOString()
+
 /** `version` is a parameter for tests. */
-export const makeNonce = (version = ownVersion): Uint8Array => {
+export const makeNonce = (version = ownVersion, process = ""): Uint8Array => {
   const nonce = randomBytes(nonceBytes)
+  nonce.write(process, "hex")
   if (version === firstVersion) return nonce
   mark.copy(nonce, nonceBytes - mark.length - 2)
   nonce.writeUInt16BE(version, nonceBytes - 2)
@@ -44,6 +58,11 @@ const versionOf = (nonce: Uint8Array): number => {
   const end = Buffer.from(nonce).subarray(nonceBytes - mark.length - 2)
   return mark.equals(end.subarray(0, mark.length)) ? end.readUInt16BE(mark.length) : firstVersion
 }
+
+const senderOf = (nonce: Uint8Array): Pick<Established, "process" | "version"> => ({
+  version: versionOf(nonce),
+  process: Buffer.from(nonce).toString("hex", 0, processBytes)
+})
 
 const enum Kind {
   Hello = 1,
@@ -61,6 +80,7 @@ export interface Identity {
   readonly node: NodeId
   /** The port for connections back to this node. `undefined` if it does not listen. */
   readonly port?: number
+  readonly process?: string
 }
 
 /** The other side of a connection after the handshake. */
@@ -68,6 +88,7 @@ export interface Established {
   readonly peer: NodeId
   /** The version of the peer. */
   readonly version: number
+  readonly process: string
   /** For a dialler: the port on which it listens, or 0. */
   readonly port: number
 }
@@ -100,7 +121,7 @@ const refusal = (reason: Refusal, peer: string, answer: boolean): Step => ({
 })
 
 /** The side of the dialler. `nonce` is a parameter for tests. */
-export const dial = (self: Identity, to: NodeId, nonce = makeNonce()) => {
+export const dial = (self: Identity, to: NodeId, nonce = makeNonce(ownVersion, self.process)) => {
   const writer = new Writer()
   writer.u8(Kind.Hello)
   writer.u32(magic)
@@ -123,7 +144,7 @@ export const dial = (self: Identity, to: NodeId, nonce = makeNonce()) => {
       return refusal("wrong-secret", to, false)
     }
     const proof = Buffer.concat([Uint8Array.of(Kind.Proof), mac(self.secret, "dialler", hello, bytes)])
-    return { _tag: "Done", reply: proof, peer: to, version: versionOf(challenge.subarray(1)), port: 0 }
+    return { _tag: "Done", reply: proof, peer: to, ...senderOf(challenge.subarray(1)), port: 0 }
   }
   return { hello, onFrame }
 }
@@ -132,7 +153,7 @@ export const dial = (self: Identity, to: NodeId, nonce = makeNonce()) => {
 export const accept = (
   self: Identity,
   isPeer: (node: NodeId) => boolean,
-  nonce = makeNonce()
+  nonce = makeNonce(ownVersion, self.process)
 ) => {
   let awaiting: Established & { readonly proof: Uint8Array } | undefined
 
@@ -144,7 +165,7 @@ export const accept = (
     const from = reader.string()
     const to = reader.string()
     const port = reader.u16()
-    const version = versionOf(reader.raw(nonceBytes))
+    const sender = senderOf(reader.raw(nonceBytes))
     const signed = reader.offset
     if (reader.remaining !== macBytes || !isNodeId(from)) return refusal("malformed", "unknown", true)
     if (cluster !== self.cluster) return refusal("wrong-cluster", "unknown", true)
@@ -154,7 +175,7 @@ export const accept = (
     }
     const challenge = Buffer.concat([Uint8Array.of(Kind.Challenge), nonce])
     const reply = Buffer.concat([challenge, mac(self.secret, "listener", bytes, challenge)])
-    awaiting = { peer: from, version, port, proof: mac(self.secret, "dialler", bytes, reply) }
+    awaiting = { peer: from, ...sender, port, proof: mac(self.secret, "dialler", bytes, reply) }
     return { _tag: "Continue", reply }
   }
 
@@ -162,10 +183,10 @@ export const accept = (
     onFrame: (bytes: Uint8Array): Step => {
       if (awaiting === undefined) return onHello(bytes)
       if (bytes[0] !== Kind.Proof) return refusal("malformed", awaiting.peer, false)
-      const { peer, port, proof, version } = awaiting
+      const { proof, ...other } = awaiting
       return isMac(proof, bytes.subarray(1))
-        ? { _tag: "Done", reply: undefined, peer, version, port }
-        : refusal("wrong-secret", peer, false)
+        ? { _tag: "Done", reply: undefined, ...other }
+        : refusal("wrong-secret", other.peer, false)
     }
   }
 }

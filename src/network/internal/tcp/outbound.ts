@@ -40,8 +40,9 @@ export class Outbound {
   private isEager = true
   private isOpen = true
   private readonly drains = new Set<() => void>()
-  /** The version of the peer, from the handshake. */
+  /** The version and the process of the peer, from the handshake. */
   version = firstVersion
+  process = ""
 
   constructor(
     private readonly socket: Link,

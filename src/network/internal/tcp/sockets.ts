@@ -103,4 +103,4 @@ const listen = (
     })
   })
 
-export const sockets: Wire<NetworkListenError> = { listen, connect }
+export const sockets: Wire<NetworkListenError> = { hasAddresses: true, listen, connect }

@@ -2,12 +2,15 @@
  * The network of one node over connections: a listener for the frames of its peers, and for each peer a fiber that
  * keeps one connection open. The connections are those of a `Wire`: TCP sockets, or links through a message server.
  */
+import * as Deferred from "effect/Deferred"
 import * as Effect from "effect/Effect"
 import * as FiberMap from "effect/FiberMap"
 import * as Queue from "effect/Queue"
 import type * as Scope from "effect/Scope"
 import * as Stream from "effect/Stream"
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
+import { timeOfDay } from "../../../edition/Clocks.js"
+import { makeStopwatch } from "../../../time/Durations.js"
 import { NetworkJoinError, NetworkListenError } from "../../NetworkError.js"
 import type { Address, TcpLimits, TcpOptions, TlsOptions } from "../../TcpOptions.js"
 import * as Ledger from "../channels/counters.js"
@@ -25,6 +28,7 @@ import { keepDialled } from "./dialer.js"
 import * as Handshake from "./handshake.js"
 import { inboundSession } from "./inbound.js"
 import { endsOf, sockets } from "./sockets.js"
+import { Twins } from "./twins.js"
 import type { Host, Wire } from "./wire.js"
 
 export const defaultLimits: TcpLimits = {
@@ -66,8 +70,9 @@ export const makeLinked = <E>(
     const inboxes = new Map<string, Inbox>()
     const toDial = yield* Queue.unbounded<NodeId>() // the address book limits it
     const changes = yield* Queue.sliding<void>(1)
-    const uninformed: Omit<Host, "contacts"> = {
+    const uninformed: Omit<Host, "contacts" | "twins"> = {
       options,
+      process: Handshake.makeProcess(timeOfDay(yield* Effect.clock)),
       connect: wire.connect,
       limits: { ...defaultLimits, ...options.limits },
       ledger,
@@ -90,10 +95,16 @@ export const makeLinked = <E>(
       },
       isClosing: false
     }
-    const host: Host = Object.assign(uninformed, { contacts: new Contacts(uninformed) })
+    const lost = yield* Deferred.make<string>()
+    const onLost = (detail: string): void => void Deferred.unsafeDone(lost, Effect.succeed(detail))
+    const twins = new Twins(uninformed, wire.hasAddresses, yield* makeStopwatch, onLost)
+    const host: Host = Object.assign(uninformed, { contacts: new Contacts(uninformed), twins })
     host.peerSchemas.meet(options.node, ownVersion)
-    yield* Effect.acquireRelease(wire.listen(host, (link) => serve(host, link)), (stop) => close(host, stop))
+    const listening = wire.listen(host, (link) => serve(host, link))
+    const stopListening = yield* Effect.acquireRelease(listening, (stop) => close(host, stop))
     const dials = yield* FiberMap.make<NodeId>()
+    const disconnect = Effect.zipRight(FiberMap.clear(dials), close(host, stopListening))
+    yield* Effect.forkScoped(Effect.flatMap(Deferred.await(lost), (detail) => giveWay(host, detail, disconnect)))
     // ends connections to an earlier address
     const dial = (peer: NodeId) => FiberMap.run(dials, peer, keepDialled(host, peer))
     const meet = ([peer, address]: readonly [string, Address]) => {
@@ -133,6 +144,16 @@ export const makeLinked = <E>(
       stats: Effect.sync(() => ledger.snapshot()),
       maxMessageBytes: host.limits.maxFrameBytes
     }
+  })
+
+/** Leaves the network to another process with this name. A goodbye would seem to come from that one. */
+const giveWay = (host: Host, detail: string, disconnect: Effect.Effect<void>): Effect.Effect<void> =>
+  Effect.gen(function*() {
+    host.isClosing = true
+    yield* Effect.logError(`network: ${detail}`)
+    yield* disconnect
+    host.displacement = detail
+    for (const { options } of Array.from(host.inboxes.values())) options.onDisplaced?.(detail)
   })
 
 /**
@@ -179,6 +200,8 @@ const serve = (host: Host, socket: Link): void => {
   const { book, contacts, inbound, ledger, limits, options, sockets, peerSchemas } = host
   sockets.add(socket)
   let peer: NodeId | undefined
+  const identity = { ...options, process: host.process }
+  const lookForTwin = host.twins.accept(socket)
   converse(socket, {
     limits,
     ledger,
@@ -186,11 +209,12 @@ const serve = (host: Host, socket: Link): void => {
     isPaused: host.isPaused,
     isClosing: () => host.isClosing,
     patienceMillis: (of) => contacts.patienceMillis(of),
-    step: Handshake.accept(options, (node) => options.meetsStrangers === true || book.isConfigured(node)).onFrame,
+    step: Handshake.accept(identity, (node) => options.meetsStrangers === true || book.isConfigured(node)).onFrame,
     onEstablished: (other) => {
       const { peer: from, port, version } = other
       peer = from
       host.greeting.delete(endsOf(socket))
+      lookForTwin(other)
       // a peer that dials again has lost its old connection, and frames of both could arrive in the wrong order
       inbound.get(from)?.destroy()
       inbound.set(from, socket)
@@ -225,6 +249,10 @@ const join = <M>(host: Host, joining: JoinOptions<M>): Effect.Effect<Endpoint<M>
     const declaration = declarationOf(joining.codec)
     peerSchemas.hear(node, channel, declaration)
     for (const writer of outbound.values()) writer.introduce(channel, declaration)
+    if (host.displacement !== undefined) {
+      inbox.isOpen = false
+      joining.onDisplaced?.(host.displacement)
+    }
     return Effect.succeed(inbox)
   })
   const resumeAll = (): void => {

@@ -10,12 +10,18 @@ import type { Deliveries, Inbox } from "../channels/inbox.js"
 import type { PeerSchemas } from "../channels/peerSchemas.js"
 import type { Link } from "./connection.js"
 import type { Contacts, Peers } from "./contacts.js"
+import type { Twins } from "./twins.js"
 
 /** The state that the listener, the connections and the endpoints of one node share. */
 export interface Host extends Peers {
   readonly connect: Wire<never>["connect"]
   readonly ledger: Ledger.Ledger
   readonly contacts: Contacts
+  readonly twins: Twins
+  /** Distinguishes this network from others with the same node name. */
+  readonly process: string
+  /** Why this node has left the network to another process with its name. */
+  displacement?: string
   /** The functions to call immediately when a peer dials this node. */
   readonly awaited: Map<NodeId, () => void>
   /** The present certificates. */
@@ -29,11 +35,13 @@ export interface Host extends Peers {
   /** Incoming connections before the end of their handshake, the oldest first. */
   readonly greeting: Map<string, Link>
   readonly isPaused: () => boolean
-  /** Set when the Scope closes. Connections that end afterwards are not reported. */
+  /** Set when the Scope closes, or the node is displaced. Connections that end afterwards are not reported. */
   isClosing: boolean
 }
 
 export interface Wire<E> {
+  /** Whether an address leads to only one process. */
+  readonly hasAddresses: boolean
   /**
    * Starts to accept connections, and sets `host.port`. Succeeds with a function that stops accepting and then calls
    * `done`.

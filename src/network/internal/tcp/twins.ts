@@ -1,0 +1,78 @@
+/**
+ * Runs `twinRules` on the connections of a node. A report is the only frame that a listener sends, besides heartbeats.
+ * Synod 0.3.0 and earlier never get one: they seem to be a new process in each handshake.
+ */
+import * as Schema from "effect/Schema"
+import { Buffer } from "node:buffer"
+import type { NodeId } from "../../../core/NodeId.js"
+import type { Link } from "./connection.js"
+import { frame } from "./frame.js"
+import { type Established, startOf } from "./handshake.js"
+import { areTwins, Verdict, type Visit, Witness } from "./twinRules.js"
+import type { Host } from "./wire.js"
+
+const Description = Schema.String.pipe(Schema.pattern(/^[ -~]{1,200}$/))
+
+const Report = Schema.parseJson(Schema.Struct({
+  process: Schema.String.pipe(Schema.pattern(/^[0-9a-f]{16}$/)),
+  reach: Schema.Literal("you", "twin", "neither"),
+  you: Description,
+  twin: Description
+}))
+
+const decode = Schema.decodeUnknownOption(Report)
+
+export class Twins {
+  private readonly witness = new Witness()
+  private readonly verdict: Verdict
+  private readonly visits = new WeakMap<Link, Visit & { readonly description: string }>()
+
+  /** Without `hasAddresses`, both twins answer a peer that dials their name. */
+  constructor(
+    private readonly host: Omit<Host, "contacts" | "twins">,
+    private readonly hasAddresses: boolean,
+    private readonly now: () => number,
+    private readonly onLost: (detail: string) => void
+  ) {
+    this.verdict = new Verdict(host.process)
+  }
+
+  /** Returns a function for the end of the handshake. Call it before the connection replaces an earlier one. */
+  accept(socket: Link): (other: Established) => void {
+    const { book, inbound, ledger, outbound } = this.host
+    const end = this.witness.begin()
+    return ({ peer, port, process }) => {
+      const place = this.hasAddresses ? `at ${socket.remoteAddress} port ${port}, ` : ""
+      const visit = { ...end(peer, process), description: `${place}started ${startOf(process)}` }
+      this.visits.set(socket, visit)
+      const held = inbound.get(peer)
+      const twin = held && this.visits.get(held)
+      if (twin === undefined || !areTwins(visit, twin)) return
+      ledger.warnOnce(peer, `two running processes have the name ${peer}. Give each process its own name`)
+      const reached = this.hasAddresses && book.isConfigured(peer) ? outbound.get(peer)?.process : undefined
+      const report: typeof Report.Type = {
+        process: twin.process,
+        reach: reached === process ? "you" : reached === twin.process ? "twin" : "neither",
+        you: visit.description,
+        twin: twin.description
+      }
+      socket.write(frame(Buffer.from(JSON.stringify(report))))
+    }
+  }
+
+  /** Handles a frame of a peer that this node has dialled. Returns false if it is no report. */
+  hear(from: NodeId, bytes: Uint8Array): boolean {
+    const report = decode(Buffer.from(bytes).toString())
+    if (report._tag === "None") return false
+    const { book, inbound, options, outbound } = this.host
+    const { process, reach, twin, you } = report.value
+    const peers = new Set([...book.configuredPeers(), ...inbound.keys(), ...outbound.keys()])
+    if (this.verdict.hear(from, process, reach, peers.size, this.now())) {
+      this.onLost(
+        `two running processes have the name ${options.node}. This one (${you}) stops, and the other (${twin}) ` +
+          "continues. Give each process its own name, or end the other one before you start this one again"
+      )
+    }
+    return true
+  }
+}

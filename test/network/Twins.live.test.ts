@@ -1,0 +1,138 @@
+/** Two running processes with one node name, on real connections. */
+import { describe, expect, it } from "@effect/vitest"
+import * as Context from "effect/Context"
+import * as Effect from "effect/Effect"
+import * as Layer from "effect/Layer"
+import * as Schema from "effect/Schema"
+import { spawnSync } from "node:child_process"
+import { binaries, start } from "../../benchmarks/suites/commit/postgres.js"
+import type { NodeId } from "../../src/core/NodeId.js"
+import { makeMemory } from "../../src/durable/internal/stores/memory.js"
+import { Actor, ActorRef, ActorStore, ActorSystem, DurableActor, DurableActors } from "../../src/index.js"
+import * as NatsNetwork from "../../src/network/NatsNetwork.js"
+import * as Network from "../../src/network/Network.js"
+import * as PostgresNetwork from "../../src/network/PostgresNetwork.js"
+import { logged } from "./logged.js"
+import { natsServer } from "./natsServer.js"
+import { postgresClient } from "./postgresClient.js"
+import { a, at, b, c, freePort, serviceOf, tcp, text } from "./support.js"
+
+const eventually = (condition: () => boolean) => Effect.repeat(Effect.sleep("20 millis"), { until: condition })
+
+const launch = <E>(node: NodeId, layer: Layer.Layer<Network.Network, E>) =>
+  Effect.gen(function*() {
+    const [lines, got, told]: [Array<string>, Array<string>, Array<string>] = [[], [], []]
+    yield* Effect.sleep("5 millis") // each process has another time of start
+    const network = yield* Effect.provide(serviceOf(layer), logged(lines))
+    const onDisplaced = (detail: string) => void told.push(detail)
+    const endpoint = yield* network.join({ node, codec: text, receive: (_, said) => got.push(said), onDisplaced })
+    return { network, endpoint, lines, got, told, onDisplaced }
+  })
+
+type Process = Effect.Effect.Success<ReturnType<typeof launch<never>>>
+
+const expectOutcome = (peer: Process, winner: Process, loser: Process) =>
+  Effect.gen(function*() {
+    yield* eventually(() => loser.told.length + winner.told.length > 0)
+    expect(loser.lines.filter((line) => /^error/i.test(line))).toEqual([expect.stringContaining("have the name a")])
+    yield* eventually(() => {
+      loser.endpoint.send(b, "loser")
+      winner.endpoint.send(b, "winner")
+      peer.endpoint.send(a, "peer")
+      return peer.got.length > 30 && winner.got.length > 30
+    })
+    expect([winner.told, loser.got, loser.told.length]).toEqual([[], [], 1])
+    expect(peer.got).not.toContain("loser")
+    expect(peer.lines.filter((line) => line.includes("have the name a"))).toHaveLength(1)
+    expect((yield* loser.network.stats).connections).toBe(0)
+  })
+
+const laterContinues = <E>(layerOf: (node: NodeId) => Layer.Layer<Network.Network, E>) =>
+  Effect.gen(function*() {
+    const peer = yield* launch(b, layerOf(b))
+    const earlier = yield* launch(a, layerOf(a))
+    yield* expectOutcome(peer, yield* launch(a, layerOf(a)), earlier)
+  })
+
+const brokered = { cluster: "test", secret: "secret", peers: [a, b] }
+
+class Add extends Actor.Request("Add", { success: Schema.Int }) {}
+const Counter = DurableActor.make("Counter", { messages: [Add], state: Schema.Int, initial: () => 0 })
+  .on({ Add: (count) => Actor.reply(count + 1, count + 1) })
+const Idle = Actor.make("Idle", { messages: [Add], initial: () => 0 }).on({ Add: () => Actor.reply(0, 0) })
+
+describe.concurrent("of two processes with one name", () => {
+  it.scopedLive("the one at the configured address continues, and the other names both addresses", () =>
+    Effect.gen(function*() {
+      const [ports, other] = [{ a: yield* freePort, b: yield* freePort, c: yield* freePort }, yield* freePort]
+      const peer = yield* launch(b, tcp(b, ports))
+      yield* launch(c, tcp(c, ports))
+      const earlier = yield* launch(a, tcp(a, ports))
+      const later = yield* launch(a, tcp(a, { ...ports, a: other }))
+      yield* expectOutcome(peer, earlier, later)
+      expect(later.told[0]).toMatch(new RegExp(`port ${other}.* stops.*port ${ports.a}.* continues`))
+      const { network, onDisplaced, told } = later
+      yield* network.join({ node: a, channel: "late", codec: text, receive: () => {}, onDisplaced })
+      expect(told).toHaveLength(2)
+    }))
+
+  it.scopedLive("the later one continues if no address is configured", () =>
+    Effect.flatMap(
+      freePort,
+      (port) =>
+        laterContinues((node) => tcp(node, { b: port }, { listen: at(node === b ? port : 0), meetsStrangers: true }))
+    ))
+
+  it.scopedLive.skipIf(spawnSync("nats-server", ["-v"]).status !== 0)(
+    "the later one continues on NATS",
+    () =>
+      Effect.flatMap(
+        natsServer(),
+        ({ url }) => laterContinues((node) => NatsNetwork.layer({ ...brokered, node, servers: url }))
+      )
+  )
+
+  it.scopedLive.skipIf(binaries() === undefined)("the later one continues on PostgreSQL", () =>
+    Effect.gen(function*() {
+      const server = yield* Effect.acquireRelease(Effect.promise(() => start()), (one) => Effect.sync(() => one.stop()))
+      yield* laterContinues((node) =>
+        Layer.provide(PostgresNetwork.layer({ ...brokered, node }), postgresClient(server))
+      )
+    }))
+
+  it.scopedLive("the one that stops ends its sessions", () =>
+    Effect.gen(function*() {
+      const ports = { a: yield* freePort, b: yield* freePort }
+      const systemOf = (node: NodeId, port: number) =>
+        ActorSystem.layer({ node, nodes: [a, b], lostAfter: "1 hour" }).pipe(
+          Layer.provide(tcp(node, { b: ports.b }, { listen: at(port), meetsStrangers: true })),
+          Layer.build,
+          Effect.map(Context.get(ActorSystem.ActorSystem))
+        )
+      const { address } = yield* (yield* systemOf(b, ports.b)).spawn(Idle)
+      const earlier = yield* systemOf(a, ports.a)
+      const ref = earlier.refAt<Add>(address)
+      yield* Effect.eventually(Effect.delay(ActorRef.ask(ref, new Add()), "50 millis"))
+      yield* launch(a, tcp(a, { ...ports, a: 0 }))
+      expect((yield* earlier.await(ref)).reason._tag).toBe("NodeLost")
+    }))
+
+  it.scopedLive("the host that stops refuses calls with the cause, and the other serves its durable actors", () =>
+    Effect.gen(function*() {
+      const ports = { a: yield* freePort, b: yield* freePort }
+      const peer = yield* launch(b, tcp(b, ports))
+      const store = yield* makeMemory({ node: a, network: peer.network, partitions: 2 })
+      const hostOn = ({ network }: Process) =>
+        Layer.build(
+          Layer.provide(DurableActors.layer([Counter]), Layer.succeed(ActorStore.ActorStore, { ...store, network }))
+        )
+      const add = Effect.flatMap(DurableActor.ref(Counter, "x"), (ref) => DurableActor.ask(ref, new Add()))
+      const loser = yield* launch(a, tcp(a, { ...ports, a: 0 }))
+      const stopping = yield* hostOn(loser)
+      expect(yield* Effect.provide(add, stopping)).toBe(1)
+      const continuing = yield* hostOn(yield* launch(a, tcp(a, ports)))
+      yield* eventually(() => loser.told.length > 0)
+      expect(yield* Effect.provide(add, continuing)).toBe(2)
+      expect((yield* Effect.flip(Effect.provide(add, stopping))).message).toContain("have the name a")
+    }))
+})
