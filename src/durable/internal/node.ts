@@ -32,7 +32,7 @@ import { Ticker } from "./runtime/Ticker.js"
 import { TimeOfDay } from "./runtime/TimeOfDay.js"
 import { Waits } from "./runtime/Waits.js"
 import { Formats } from "./schemas/Formats.js"
-import { limitedBy, type Settings } from "./settings.js"
+import { equalLimitsOf, limitedBy, type Settings } from "./settings.js"
 import { ActorStore } from "./stores/types.js"
 
 /**
@@ -343,6 +343,7 @@ export const make = (
       channel: "durable-actors",
       codec: peerMessage.codec,
       onDisplaced: parts.onDisplaced,
+      equalLimits: isHost ? equalLimitsOf(options) : {},
       receive: (from, message) => parts.isStarted && !tasks.isStopped && driver.receive(from, message)
     })
     yield* Effect.addFinalizer(() => parts.stop(isHost))

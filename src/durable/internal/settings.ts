@@ -100,6 +100,21 @@ export const settingsOf = (options: Options): Settings => {
   return settings
 }
 
+const equalLimits = [
+  "keyLifetime",
+  "lostAfter",
+  "stepTimeout",
+  "deadLetterUnknownAfter",
+  "mailboxCapacity",
+  "outboxCapacity",
+  "maxStepBytes",
+  "maxJobAttempts"
+] as const
+
+/** The limits that must not change when an actor moves to another host. */
+export const equalLimitsOf = (settings: Settings): Record<string, number> =>
+  Object.fromEntries(equalLimits.map((name) => [`${name} of durable actors`, settings[name]]))
+
 /** Lowers the size of a step to what the store and the network can carry. */
 export const limitedBy = (settings: Settings, { maxCommitBytes, network }: ActorStoreService): Settings => {
   const most = Math.min(maxCommitBytes, network.maxMessageBytes ?? Infinity) - 512

@@ -85,6 +85,12 @@ export interface JoinOptions<M> {
    * @internal
    */
   readonly onDisplaced?: ((detail: string) => void) | undefined
+  /**
+   * Options that must be equal at all nodes of this channel. A network between processes warns of a difference.
+   *
+   * @internal
+   */
+  readonly equalLimits?: { readonly [option: string]: number } | undefined
 }
 
 /**

@@ -4,6 +4,7 @@
  */
 import { isNodeId, type NodeId } from "../../../core/NodeId.js"
 import type { Address, TcpLimits, TcpOptions } from "../../TcpOptions.js"
+import type { Ledger } from "../channels/counters.js"
 import type { Inbox } from "../channels/inbox.js"
 import type { Identified } from "../types.js"
 import type { AddressBook } from "./addressBook.js"
@@ -17,7 +18,10 @@ const unknownPatienceMillis = 15_000
 /** A node's own address, and its peers with their addresses and connections. */
 export interface Peers {
   readonly options: TcpOptions & Identified
+  /** Distinguishes this network from others with the same node name. */
+  readonly process: string
   readonly limits: TcpLimits
+  readonly ledger: Ledger
   /** The port of the listener. 0 until it listens. */
   port: number
   readonly book: AddressBook
@@ -76,11 +80,32 @@ export class Contacts {
       if (other !== peer && address !== undefined) nodes.push([other, address])
     }
     this.tell(peer, nodes)
+    for (const channel of this.host.inboxes.keys()) this.tellLimits(peer, channel)
+  }
+
+  /** Of two nodes, at least the one that has joined the channel first compares the limits. */
+  tellLimits(peer: NodeId, channel: string): void {
+    const own = this.limitsOf(channel).map(([option, value]) => [option, String(value)] as const)
+    if (own.length > 0) this.tell(peer, [], { limits: { channel, values: Object.fromEntries(own) } })
+  }
+
+  private limitsOf(channel: string): ReadonlyArray<readonly [string, number]> {
+    const own = this.host.inboxes.get(channel)?.options.equalLimits
+    return own === undefined ? [] : Object.entries({ ...own, maxFrameBytes: this.host.limits.maxFrameBytes })
+  }
+
+  private compare(peer: NodeId, { channel, values }: NonNullable<ControlMessage["limits"]>): void {
+    const { ledger, options: { node } } = this.host
+    for (const [option, own] of this.limitsOf(channel)) {
+      const other = Number(values[option] ?? own)
+      if (other === own) continue
+      ledger.warnOnce(peer, `${option} is ${own} at ${node} and ${other} at ${peer}. Give all nodes the same value`)
+    }
   }
 
   /** Tells the connected peers that this node closes its network. */
   leave(): void {
-    for (const peer of this.host.outbound.keys()) this.tell(peer, [], true)
+    for (const peer of this.host.outbound.keys()) this.tell(peer, [], { isLeaving: true })
   }
 
   hasLeft(peer: NodeId): boolean {
@@ -98,21 +123,22 @@ export class Contacts {
     for (const other of this.rhythms.keys()) if (other !== peer) this.tell(other, [[peer, address]])
   }
 
-  private tell(peer: NodeId, nodes: ReadonlyArray<readonly [NodeId, Address]>, isLeaving?: true): void {
+  private tell(peer: NodeId, nodes: ReadonlyArray<readonly [NodeId, Address]>, more?: Partial<ControlMessage>): void {
     const { limits, options, outbound } = this.host
     const writer = outbound.get(peer)
     if (writer === undefined) return
     const beatMillis = limits.silenceTimeoutMillis / beats
     const addresses = forPeer(nodes, options.node, writer.remoteHost)
-    writer.send(controlChannel, controlCodec, { beatMillis, nodes: addresses, ...(isLeaving && { isLeaving }) })
+    writer.send(controlChannel, controlCodec, { beatMillis, nodes: addresses, ...more })
   }
 
-  hear(from: NodeId, { beatMillis, isLeaving, nodes }: ControlMessage): void {
+  hear(from: NodeId, { beatMillis, isLeaving, limits, nodes }: ControlMessage): void {
     const { book, inbound, options } = this.host
     const host = inbound.get(from)?.remoteAddress
     if (host === undefined) return // the connection has ended in the meantime
     this.rhythms.set(from, beatMillis)
     if (isLeaving === true) this.departed.add(from)
+    if (limits !== undefined) this.compare(from, limits)
     for (const [node, told] of Object.entries(nodes)) {
       if (!isNodeId(node) || node === options.node) continue
       const address = fromPeer(told, host, node === from)

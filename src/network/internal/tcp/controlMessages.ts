@@ -27,7 +27,12 @@ const ControlMessage = Schema.parseJson(Schema.Struct({
   /** Contains the sender's own address. */
   nodes: Schema.Record({ key: Schema.String, value: PeerAddress }),
   /** The sender closes its network. */
-  isLeaving: Schema.optional(Schema.Boolean)
+  isLeaving: Schema.optional(Schema.Boolean),
+  /** The sender's `equalLimits` on a channel. They are text, because JSON has no infinity. */
+  limits: Schema.optional(Schema.Struct({
+    channel: Schema.String,
+    values: Schema.Record({ key: Schema.String, value: Schema.String })
+  }))
 }))
 export type ControlMessage = typeof ControlMessage.Type
 

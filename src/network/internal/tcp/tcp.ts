@@ -249,6 +249,7 @@ const join = <M>(host: Host, joining: JoinOptions<M>): Effect.Effect<Endpoint<M>
     const declaration = declarationOf(joining.codec)
     peerSchemas.hear(node, channel, declaration)
     for (const writer of outbound.values()) writer.introduce(channel, declaration)
+    for (const peer of outbound.keys()) host.contacts.tellLimits(peer, channel)
     if (host.displacement !== undefined) {
       inbox.isOpen = false
       joining.onDisplaced?.(host.displacement)

@@ -6,10 +6,10 @@ import * as Schema from "effect/Schema"
 import { Buffer } from "node:buffer"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Link } from "./connection.js"
+import type { Peers } from "./contacts.js"
 import { frame } from "./frame.js"
 import { type Established, startOf } from "./handshake.js"
 import { areTwins, Verdict, type Visit, Witness } from "./twinRules.js"
-import type { Host } from "./wire.js"
 
 const Description = Schema.String.pipe(Schema.pattern(/^[ -~]{1,200}$/))
 
@@ -29,7 +29,7 @@ export class Twins {
 
   /** Without `hasAddresses`, both twins answer a peer that dials their name. */
   constructor(
-    private readonly host: Omit<Host, "contacts" | "twins">,
+    private readonly host: Peers,
     private readonly hasAddresses: boolean,
     private readonly now: () => number,
     private readonly onLost: (detail: string) => void

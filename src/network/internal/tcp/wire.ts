@@ -5,7 +5,6 @@
 import type * as Effect from "effect/Effect"
 import type { NodeId } from "../../../core/NodeId.js"
 import type { Address, TlsOptions } from "../../TcpOptions.js"
-import type * as Ledger from "../channels/counters.js"
 import type { Deliveries, Inbox } from "../channels/inbox.js"
 import type { PeerSchemas } from "../channels/peerSchemas.js"
 import type { Link } from "./connection.js"
@@ -15,11 +14,8 @@ import type { Twins } from "./twins.js"
 /** The state that the listener, the connections and the endpoints of one node share. */
 export interface Host extends Peers {
   readonly connect: Wire<never>["connect"]
-  readonly ledger: Ledger.Ledger
   readonly contacts: Contacts
   readonly twins: Twins
-  /** Distinguishes this network from others with the same node name. */
-  readonly process: string
   /** Why this node has left the network to another process with its name. */
   displacement?: string
   /** The functions to call immediately when a peer dials this node. */

@@ -30,7 +30,7 @@ import * as Durations from "../../../time/Durations.js"
 import type { Machine, Replica, StartError, Status } from "../../ReplicatedStateMachine.js"
 import type { Algorithm, Replicating, Settings } from "./algorithm.js"
 import type { Capacity } from "./client/Capacity.js"
-import { make as makeCapacity } from "./client/Capacity.js"
+import { comparingLimits, make as makeCapacity } from "./client/Capacity.js"
 import { Feed } from "./client/Feed.js"
 import { Alarm, clientOf, ticking } from "./client/proposals.js"
 import { oversee } from "./divergence/divergenceCheck.js"
@@ -69,7 +69,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
 ): Effect.Effect<Replica<S, C, R>, StartError, ActorSystem | Network | Storage | Scope.Scope> =>
   Effect.gen(function*() {
     const now = yield* Durations.makeStopwatch
-    const capacity = yield* makeCapacity(settings)
+    const [capacity, network] = [yield* makeCapacity(settings), yield* comparingLimits(settings)]
     const algorithm = algorithmOf(capacity)
     if (algorithm.isSelfChecking) yield* assertProvable(settings, machine, algorithm)
     const host = new Host<P>(algorithm)
@@ -140,7 +140,7 @@ export const replicate = <S, C, R, P extends Replicating<S, C, R>>(
       }
     })
     const node = yield* Node.make(withScrubber(options, repair, settings.scrubMillis)).pipe(
-      Effect.provideService(Network, declaredOnly(yield* Network, algorithm.layout, (text) => statusLog.alarm(text))),
+      Effect.provideService(Network, declaredOnly(network, algorithm.layout, (text) => statusLog.alarm(text))),
       Effect.catchTag("StorageCorrupt", (error) => repair === undefined ? error : refusingJournal(error))
     )
     host.runs(node, now())

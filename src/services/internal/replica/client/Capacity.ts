@@ -5,7 +5,7 @@
  * @internal
  */
 import * as Effect from "effect/Effect"
-import { Network } from "../../../../network/Network.js"
+import { Network, type NetworkService } from "../../../../network/Network.js"
 import { Storage } from "../../../../storage/Storage.js"
 import type { Sizes } from "../../../ReplicaStatus.js"
 import { Unavailable } from "../../../ReplicatedStateMachine.js"
@@ -86,4 +86,15 @@ export class Capacity {
 export const make = (wished: LimitOptions): Effect.Effect<Capacity, never, Network | Storage> =>
   Effect.gen(function*() {
     return new Capacity(limitsOf(wished, yield* Network, yield* Storage))
+  })
+
+/** The current network, which warns if another replica has other limits. */
+export const comparingLimits = (
+  { maxCommandBytes, maxStateBytes }: LimitOptions
+): Effect.Effect<NetworkService, never, Network | Storage> =>
+  Effect.gen(function*() {
+    const network = yield* Network
+    const { limits: disk } = yield* Storage
+    const equalLimits = { maxCommandBytes, maxStateBytes, ...(disk && { maxCheckpointBytes: disk.maxCheckpointBytes }) }
+    return { ...network, join: (options) => network.join({ ...options, equalLimits }) } satisfies NetworkService
   })
