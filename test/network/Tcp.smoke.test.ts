@@ -68,7 +68,8 @@ describe("law 53: layerTcp handshake", () => {
     }))
 
   it("a proof from one handshake is invalid in another", () => {
-    const dialler = Handshake.dial(identity, b)
+    const process = Handshake.makeProcess(0)
+    const dialler = Handshake.dial({ ...identity, process }, b)
     const first = Handshake.accept({ ...identity, node: b }, () => true)
     const second = Handshake.accept({ ...identity, node: b }, () => true)
     const challenge = first.onFrame(dialler.hello)
@@ -81,6 +82,7 @@ describe("law 53: layerTcp handshake", () => {
     assert.strictEqual(second.onFrame(proof.reply)._tag, "Refused")
     assert.deepStrictEqual(first.onFrame(proof.reply), {
       _tag: "Done",
+      process,
       reply: undefined,
       peer: a,
       version: ownVersion,

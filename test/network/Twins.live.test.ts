@@ -12,6 +12,7 @@ import { Actor, ActorRef, ActorStore, ActorSystem, DurableActor, DurableActors }
 import * as NatsNetwork from "../../src/network/NatsNetwork.js"
 import * as Network from "../../src/network/Network.js"
 import * as PostgresNetwork from "../../src/network/PostgresNetwork.js"
+import { makeCluster } from "../cli/cluster.js"
 import { logged } from "./logged.js"
 import { natsServer } from "./natsServer.js"
 import { postgresClient } from "./postgresClient.js"
@@ -98,6 +99,18 @@ describe.concurrent("of two processes with one name", () => {
       yield* laterContinues((node) =>
         Layer.provide(PostgresNetwork.layer({ ...brokered, node }), postgresClient(server))
       )
+    }))
+
+  it.scopedLive("the replica that stops says why, and the other serves", () =>
+    Effect.gen(function*() {
+      const { folder, start } = yield* makeCluster("abc")
+      const [first] = yield* Effect.all([start("a"), start("b"), start("c")], { concurrency: 3 })
+      yield* first.store.put("key", "before")
+      const twin = yield* start("a", { data: `${folder}/twin`, listen: `127.0.0.1:${yield* freePort}` })
+      yield* Effect.repeat(Effect.delay(twin.store.replica.status, "50 millis"), {
+        until: ({ problem }) => problem?.includes("have the name a") === true
+      })
+      yield* first.store.put("key", "after")
     }))
 
   it.scopedLive("the one that stops ends its sessions", () =>
