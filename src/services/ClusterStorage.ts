@@ -53,8 +53,8 @@ export interface Options {
   readonly prefix?: string | undefined
   /**
    * Maximum size of the stored messages in bytes. Each node has them in memory. Above half of it the requests that
-   * finished first are evicted, unless a workflow still needs them; a request with the same primary key is then handled
-   * again. If unfinished work fills it, new work fails with `PersistenceError`, and what finishes the accepted work may
+   * finished first are evicted, unless a workflow still needs them; a request with the same primary key then gets a
+   * defect. If unfinished work fills it, new work fails with `PersistenceError`, and what finishes the accepted work may
    * exceed it. Defaults to 64 MiB.
    */
   readonly maxBytes?: number | undefined

@@ -28,19 +28,65 @@ const history = (seed: number) =>
       : [command]
   })
 
+const tick = (minute: number): Command => ({ _tag: "Tick", minute })
+
 describe("the messages of a cluster", () => {
-  it("law: until the upgrade, commands, results and states have the bytes of release 0.2.0", () => {
+  // each hash was computed by the machine of its release
+  it.each([
+    [
+      "the upgrade",
+      "0.2.0",
+      (seed: number) => generate(seed, 400),
+      "ab6c741e0a621295fcbf7e2ad5c89fef375bd0f6a3e9faae1c1765c7407b16cb"
+    ],
+    ["the first tick", "0.3.0", history, "aca823ebbea0a1915f6bec7e00ee66aeda1ab4247874935a75343f58627dc919"]
+  ])("law: until %s, commands, results and states have the bytes of release %s", (_, __, commandsOf, expected) => {
     const hash = createHash("sha256")
     for (const seed of seeds) {
-      generate(seed, 400).reduce((before, command) => {
+      commandsOf(seed).reduce((before, command) => {
         const [state, result] = machine.apply(before, command)
         hash.update(encodeSync(machine.command, command)).update(encodeSync(machine.result, result))
         hash.update(encodeSync(machine.state, state))
         return state
       }, machine.initial)
     }
-    // computed by that release
-    expect(hash.digest("hex")).toBe("ab6c741e0a621295fcbf7e2ad5c89fef375bd0f6a3e9faae1c1765c7407b16cb")
+    expect(hash.digest("hex")).toBe(expected)
+  })
+
+  it("law: a primary key is accepted once until its entity is cleared, also through snapshots", () => {
+    let evicted = 0
+    for (const seed of seeds) {
+      const accepted = new Map<string, string>()
+      const start = after(machine.initial, [upgrade, tick(1)])
+      const end = history(seed).reduce((before, command, index) => {
+        const restored = index % 7 === 0 ? decodeSync(machine.state, encodeSync(machine.state, before)) : before
+        const [state, { _tag }] = machine.apply(restored, command)
+        for (const [key, address] of accepted) {
+          if (command._tag === "Clear" && address === command.address) accepted.delete(key)
+        }
+        if (command._tag !== "Save" || command.key === undefined || command.key.includes("deferred")) return state
+        expect(_tag === "Duplicate" || _tag === "Evicted", command.key).toBe(accepted.has(command.key))
+        if (_tag === "Done") accepted.set(command.key, command.address)
+        if (_tag === "Evicted") evicted++
+        return state
+      }, start)
+      expect(bytesOf(end)).toBe(bytesOf(after(start, history(seed))))
+    }
+    expect(evicted).toBeGreaterThan(10)
+  })
+
+  it("law: a key stays for an hour, and longer while there is room; new keys are refused meanwhile", () => {
+    const order = (number: number) => {
+      const id = String(number)
+      const request = { id, key: id, heldBy: undefined, shard: "", address: "a", envelope: "{}", deliverAt: undefined }
+      const reply = { id, reply: id, sequence: undefined, isSuspended: false, body: "", maxBytes }
+      return [{ _tag: "Save", ...request, maxBytes }, { _tag: "Reply", ...reply }] as const
+    }
+    const full = after(machine.initial, [upgrade, tick(1), ...Array.from({ length: 400 }, (_, i) => order(i)).flat()])
+    const resultsAt = (minute: number) =>
+      [0, 100, 400].map((number) => machine.apply(after(full, [tick(minute)]), order(number)[0])[1]._tag)
+    expect(resultsAt(61)).toEqual(["Evicted", "Evicted", "TooManyKeys"])
+    expect(resultsAt(62)).toEqual(["Done", "Evicted", "Done"])
   })
 
   it("law: no request is evicted while a workflow that needs it is open", () => {

@@ -235,7 +235,7 @@ describe("ClusterStorage: messages", () => {
         yield* a(respond(answer(request, number)))
       }
       expect(yield* a(save(yield* order(39)))).toMatchObject({ _tag: "Duplicate" })
-      expect(yield* a(save(yield* order(0)))).toEqual({ _tag: "Success" })
+      expect(yield* a(save(yield* order(0)))).toMatchObject({ _tag: "Duplicate" })
       const fill = Effect.forever(Effect.flatMap(question({ text }), save))
       expect(yield* Effect.flip(a(fill))).toMatchObject({
         _tag: "PersistenceError",

@@ -175,6 +175,30 @@ describe("ClusterStorage", () => {
     smallReserve()
   ])
 
+  story("law: a workflow that was evicted does not run again, and its caller learns why", () => {
+    let runs = 0
+    const tell = Effect.gen(function*() {
+      yield* Effect.all([Order.execute({ id: "1" }), churn])
+      yield* Order.execute({ id: "1" }, { discard: true })
+      expect(errorOf(yield* Effect.exit(Order.execute({ id: "1" })))).toMatch(/has finished, and does not run again/)
+      expect(runs).toBe(1)
+    })
+    return [Order.toLayer(() => Effect.sync(() => `${++runs}`.repeat(3_000))), tell, smallReserve()]
+  })
+
+  story("law: an early signal is refused, or reaches its workflow", () => [
+    Order.toLayer(() => Effect.as(DurableDeferred.await(Shipped), "shipped")),
+    Effect.gen(function*() {
+      const ids = Array.from({ length: 12 }, (_, id) => String(id))
+      const exits = yield* Effect.forEach(ids, (id) => Effect.delay(Effect.exit(ship(id)), 2_000))
+      expect(errorOf(exits.at(-1)!)).toMatch(/PersistenceError/)
+      yield* churn
+      for (const id of ids) if (Exit.isSuccess(exits[Number(id)]!)) expect(yield* Order.execute({ id })).toBe("shipped")
+      yield* ship("later")
+    }),
+    smallReserve()
+  ])
+
   story("keeps a signal that comes before its workflow", () => [
     Order.toLayer(() => Effect.as(DurableDeferred.await(Shipped), "shipped")),
     Effect.gen(function*() {

@@ -158,7 +158,8 @@ const messageCommand: Schema.Schema<Messages.Command> = Union(
   submit,
   TaggedStruct("Sweep", { place: Number, resultPlace: Number, revision: Number }),
   TaggedStruct("Part", { message: String, number: Number, text: String }),
-  TaggedStruct("Join", { count: Number, command: Union(submit, reply) })
+  TaggedStruct("Join", { count: Number, command: Union(submit, reply) }),
+  TaggedStruct("Tick", { minute: Number })
 )
 
 const messageResult: Schema.Schema<Messages.Result> = Union(
@@ -166,7 +167,10 @@ const messageResult: Schema.Schema<Messages.Result> = Union(
   TaggedStruct("Duplicate", { original: String, reply: UndefinedOr(String) }),
   TaggedStruct("Full", { bytes: Number }),
   TaggedStruct("Replied", {}),
-  TaggedStruct("Incomplete", {})
+  TaggedStruct("Incomplete", {}),
+  TaggedStruct("Evicted", {}),
+  TaggedStruct("TooManyKeys", {}),
+  TaggedStruct("TooManySignals", {})
 )
 
 const ids: Part<true> = persistentMap(present)
@@ -183,25 +187,35 @@ const span = Struct({ oldest: Number, newest: Number, bytes: Number })
 
 const firstState: StateCodec<Tables.FirstState> = stateCodec(1, fromSchema(Struct(firstHead)), firstMaps)
 
-const upgradedState: StateCodec<Tables.State> = stateCodec(
-  2,
-  fromSchema(
-    Struct({ ...firstHead, reserve: Number, recentSpan: span, resultSpan: span, earlySpan: span, partBytes: Number })
-  ),
-  {
-    ...firstMaps,
-    recent: persistentMap(text),
-    results: persistentMap(text),
-    early: persistentMap(text),
-    holds: persistentMap(ids),
-    holders: persistentMap(ids),
-    parts: persistentMap(fromSchema(Struct({ at: Number, text: String })))
-  }
+const secondHead = {
+  ...firstHead,
+  reserve: Number,
+  recentSpan: span,
+  resultSpan: span,
+  earlySpan: span,
+  partBytes: Number
+}
+const secondMaps = {
+  ...firstMaps,
+  recent: persistentMap(text),
+  results: persistentMap(text),
+  early: persistentMap(text),
+  holds: persistentMap(ids),
+  holders: persistentMap(ids),
+  parts: persistentMap(fromSchema(Struct({ at: Number, text: String })))
+}
+const secondState: StateCodec<Tables.SecondState> = stateCodec(2, fromSchema(Struct(secondHead)), secondMaps)
+
+const generations = Array(Struct({ number: Number, bytes: Number, minute: Number }))
+const thirdState: StateCodec<Tables.State> = stateCodec(
+  3,
+  fromSchema(Struct({ ...secondHead, minute: Number, generations })),
+  { ...secondMaps, buckets: persistentMap(text) }
 )
 
-const codecOf = ({ reserve }: Tables.State) => reserve > 0 ? upgradedState : firstState
+const codecOf = ({ minute, reserve }: Tables.State) => minute > 0 ? thirdState : reserve > 0 ? secondState : firstState
 
-/** Until the command `Upgrade` a state has the bytes and the digest of release 0.2.0. */
+/** A state has the bytes and the digest of release 0.2.0 until `Upgrade`, and those of 0.3.0 until the first `Tick`. */
 const messageState: Codec<Tables.State> = {
   encode: (state, writer) => codecOf(state).encode(state, writer),
   steps: (state, writer) => codecOf(state).steps(state, writer),
@@ -209,7 +223,7 @@ const messageState: Codec<Tables.State> = {
   decode: (reader) => {
     const layout = reader.u8()
     reader.offset--
-    return layout === 1 ? { ...Tables.initial, ...firstState.decode(reader) } : upgradedState.decode(reader)
+    return { ...Tables.initial, ...([firstState, secondState][layout - 1] ?? thirdState).decode(reader) }
   }
 }
 

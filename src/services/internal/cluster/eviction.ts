@@ -2,17 +2,19 @@
  * Which finished requests leave the storage of an Effect cluster, and when.
  *
  * Above half of `maxBytes` the request that finished first is evicted, unless an open workflow needs it. An evicted
- * request stays in the reserve until a sweep, because its sender may not have read the reply yet. A request of a workflow
- * keeps its primary key there. A full reserve drops its oldest requests, and their senders get a defect.
+ * request stays in the reserve until a sweep, because its sender may not have read the reply yet. A full reserve drops
+ * its oldest requests, and their senders get a defect. The primary key remains as a digest (`digests.ts`).
  *
- * The caller of a suspended workflow polls by repeating its request, so it would run the workflow again. Such a result
+ * A signal whose workflow has not started is never dropped. If there are too many of them, new ones are refused.
+ *
+ * The caller of a suspended workflow polls by repeating its request, so it needs the result later. Such a result
  * is never dropped before its sweep. If there are too many of them, new workflows are refused.
  *
  * @internal
  */
 import type { Queue, Request, Tables } from "./tables.js"
 import { sizeOf } from "./tables.js"
-import { isClock, isCronStart, isRun, isSignal, storedParentOf } from "./workflows.js"
+import { isClock, isCronStart, isRun, isSignal, runsOnce, storedParentOf } from "./workflows.js"
 
 /** The number of finished requests that a command examines while it has room. Each command finishes at most one. */
 const looksPerCommand = 8
@@ -40,10 +42,33 @@ const examine = (tables: Tables, id: string, request: Request): void => {
   if (isRun(request) && (wasResumed(request) || 2 * (tables.results.bytes + sizeOf(request)) <= resultBytes(tables))) {
     return tables.move(id, request, tables.results)
   }
-  const queue = isSignal(request) && tables.byKey(request.heldBy) === undefined ? tables.early : tables.recent
-  tables.move(id, request, queue, request.heldBy === undefined ? onlyReplies(request) : request)
+  const queue = isEarly(tables, request) ? tables.early : tables.recent
+  tables.move(id, request, queue, request.heldBy === undefined ? onlyReplies(tables, request) : request)
+  if (queue === tables.early && tables.remembers) return
   // the newest one stays, also if it alone exceeds the reserve
-  while (queue.bytes > tables.reserve && queue.ids.size > 1) tables.remove(queue.next()!)
+  while (queue.bytes > tables.reserve && queue.ids.size > 1) drop(tables, queue.next()!)
+}
+
+const drop = (tables: Tables, id: string): void => {
+  const request = tables.requests.get(id)!
+  if (runsOnce(request)) tables.digests.add(request.address, request.key!)
+  tables.remove(id)
+}
+
+/** Whether a request is a signal whose workflow has not started. */
+export const isEarly = (tables: Tables, request: Request): boolean =>
+  isSignal(request) && tables.byKey(request.heldBy) === undefined &&
+  !tables.digests.has(request.address, request.heldBy!)
+
+/**
+ * Whether the early signals leave no room for a request. Open workflows may exceed that room with their signals, so at
+ * twice its size only the workflows for which a signal waits can start.
+ */
+export const hasTooManySignals = (tables: Tables, request: Request, maxBytes: number): boolean => {
+  const room = tables.reserve + maxBytes / 4
+  return isRun(request)
+    ? tables.early.bytes > 2 * room && tables.addresses.get(request.address) === undefined
+    : tables.early.bytes > room && isEarly(tables, request)
 }
 
 const wasResumed = ({ at, since }: Request): boolean => since !== at
@@ -54,9 +79,13 @@ const resultBytes = ({ reserve }: Tables): number => 4 * reserve
 /** The size of the results above their space. For a new workflow it counts toward `maxBytes`. */
 export const excessResults = (tables: Tables): number => Math.max(0, tables.results.bytes - resultBytes(tables))
 
-const onlyReplies = (request: Request): Request => ({ ...request, key: undefined, envelope: "" })
+const onlyReplies = ({ remembers }: Tables, request: Request): Request => ({
+  ...request,
+  key: remembers ? request.key : undefined,
+  envelope: ""
+})
 
-/** Whether nothing but the replies of a request is left. */
+/** Whether the envelope of a request is gone. */
 export const isEvicted = ({ envelope }: Request): boolean => envelope === ""
 
 /** Removes evicted requests up to a place. */
@@ -64,7 +93,7 @@ export const sweep = (tables: Tables, queue: Queue, place: number): void => {
   for (let removed = 0; removed < removalsPerSweep; removed++) {
     const id = queue.next(place)
     if (id === undefined) return
-    tables.remove(id)
+    drop(tables, id)
   }
 }
 

@@ -28,7 +28,7 @@ import {
   withRemoteCalls,
   withResumptions
 } from "./departure.js"
-import type { Command, CommandOf, Origin, State, Waiting } from "./messages.js"
+import type { Command, CommandOf, Origin, Result, State, Waiting } from "./messages.js"
 import { waitingOf } from "./messages.js"
 import * as Proposals from "./proposals.js"
 import { AlreadyReplied, MissingRequests, withRefusals } from "./replies.js"
@@ -167,6 +167,46 @@ const readDelivery = ({ envelope, reply }: Waiting): Delivery => ({
 const fail = (message: string): Effect.Effect<never, PersistenceError> =>
   new PersistenceError({ cause: new Error(message) })
 
+const tooManyBytes = (bytes: number, maxBytes: number): string =>
+  `the messages have ${bytes} bytes, and the limit is ${maxBytes} (maxBytes of ClusterStorage)`
+
+const tooManyKeys = "the primary keys of the last hour fill their space in ClusterStorage. Send the request later, " +
+  "or raise maxStateBytes if it is below 512 MiB"
+
+const tooManySignals = ({ early, requests }: State): string => {
+  const [first] = early
+  return `${early.size} signals wait for workflows that have not started, such as ${
+    requests.get(first?.[1] ?? "")?.key
+  }. ` +
+    "Start those workflows, remove the signals with clearAddress, or raise maxBytes of ClusterStorage"
+}
+
+const savedOf = (
+  options: Parameters<Encoded["saveEnvelope"]>[0],
+  result: Result,
+  maxBytes: number,
+  missingRequests: MissingRequests
+): Effect.Effect<SaveResult.Encoded, PersistenceError> => {
+  switch (result._tag) {
+    case "Duplicate":
+      return Effect.succeed(SaveResultEncoded.Duplicate({
+        originalId: Snowflake(result.original),
+        lastReceivedReply: Option.map(Option.fromNullable(result.reply), readReply)
+      }))
+    case "Evicted":
+      return Effect.succeed(SaveResultEncoded.Duplicate({
+        originalId: Snowflake(options.envelope.requestId),
+        lastReceivedReply: Option.some(missingRequests.evicted(options.envelope.requestId, options.primaryKey))
+      }))
+    case "Full":
+      return fail(tooManyBytes(result.bytes, maxBytes))
+    case "TooManyKeys":
+      return fail(tooManyKeys)
+    default:
+      return Effect.succeed(SaveResultEncoded.Success())
+  }
+}
+
 /** An error would be the final result of a workflow, so the operations of a workflow wait. */
 const refail = <A, E>(operation: Effect.Effect<A, E>): Effect.Effect<A, PersistenceError> =>
   Effect.flatMap(Effect.serviceOption(Workflow), (instance) =>
@@ -234,21 +274,10 @@ const encodedOf = (
     saveEnvelope: (options) =>
       Effect.flatMap(
         Effect.flatMap(Effect.context<never>(), (services) => propose(() => commandOf(options, services, maxBytes))),
-        (result): Effect.Effect<SaveResult.Encoded, PersistenceError> => {
-          switch (result._tag) {
-            case "Duplicate":
-              return Effect.succeed(SaveResultEncoded.Duplicate({
-                originalId: Snowflake(result.original),
-                lastReceivedReply: Option.map(Option.fromNullable(result.reply), readReply)
-              }))
-            case "Full":
-              return fail(
-                `the messages have ${result.bytes} bytes, and the limit is ${maxBytes} (maxBytes of ClusterStorage)`
-              )
-            default:
-              return Effect.succeed(SaveResultEncoded.Success())
-          }
-        }
+        (result) =>
+          result._tag === "TooManySignals"
+            ? Effect.flatMap(read(tooManySignals), fail)
+            : savedOf(options, result, maxBytes, missingRequests)
       ),
     saveReply: (reply) =>
       Effect.flatMap(

@@ -6,14 +6,14 @@
  *
  * Until the command `Upgrade` the machine behaves as in release 0.2.0, and its state has the same bytes. The consensus
  * refuses that command while a member runs that release. It is a command and not a `version`, because over PBFT version
- * 1 stays in force.
+ * 1 stays in force. In the same way it behaves as in release 0.3.0 until the first `Tick`.
  *
  * @internal
  */
 import * as Eviction from "./eviction.js"
 import type { Control, Request, Sent, State } from "./tables.js"
 import { isFinished, sizeOf, Tables, totalBytes } from "./tables.js"
-import { isRun, isSignal, storedParentOf } from "./workflows.js"
+import { isRun, isSignal, runsOnce, storedParentOf } from "./workflows.js"
 
 export { initial, type State } from "./tables.js"
 
@@ -62,7 +62,7 @@ export type Command =
   | { readonly _tag: "Reset"; readonly id: string }
   /** Removes all requests of an entity. */
   | { readonly _tag: "Clear"; readonly address: string }
-  /** Puts the rules of this release in force, and sets the size of the reserve. */
+  /** Puts the rules of release 0.3.0 in force, and sets the size of the reserve. */
   | { readonly _tag: "Upgrade"; readonly reserve: number }
   | Submit
   /** Removes evicted requests and results up to a place in their queues, and abandoned parts up to a revision. */
@@ -71,12 +71,14 @@ export type Command =
   | { readonly _tag: "Part"; readonly message: string; readonly number: number; readonly text: string }
   /** Executes a command whose text is empty with the text of its parts. */
   | { readonly _tag: "Join"; readonly count: number; readonly command: Store }
+  /** A minute has passed since its sender saw the minute before. Minute 1 puts the rules of this release in force. */
+  | { readonly _tag: "Tick"; readonly minute: number }
 
 export type CommandOf<Tag extends Command["_tag"]> = Extract<Command, { readonly _tag: Tag }>
 
 /**
  * `Replied`: the request already has a final reply, or a chunk with this number. `Incomplete`: a sweep has removed parts
- * of the message.
+ * of the message. `Evicted`: a request with this primary key has finished, and its reply is gone.
  */
 export type Result =
   | { readonly _tag: "Done" }
@@ -84,6 +86,9 @@ export type Result =
   | { readonly _tag: "Full"; readonly bytes: number }
   | { readonly _tag: "Replied" }
   | { readonly _tag: "Incomplete" }
+  | { readonly _tag: "Evicted" }
+  | { readonly _tag: "TooManyKeys" }
+  | { readonly _tag: "TooManySignals" }
 
 export const apply = (state: State, command: Command): readonly [State, Result] => {
   const tables = new Tables(state)
@@ -136,6 +141,9 @@ const execute = (tables: Tables, command: Command): Result => {
       return done
     case "Join":
       return join(tables, command)
+    case "Tick":
+      if (tables.isUpgraded) tables.digests.tick(command.minute)
+      return done
   }
 }
 
@@ -176,6 +184,8 @@ const submit = (tables: Tables, content: Content, origin: Origin): Result => {
     isSuspended: false,
     place: undefined
   }
+  const refusal = tables.remembers ? refusalOf(tables, request, origin, maxBytes) : undefined
+  if (refusal !== undefined) return refusal
   const size = sizeOf(request)
   Eviction.makeRoom(tables, maxBytes, size)
   const bytes = tables.bytes + (isRun(request) ? Eviction.excessResults(tables) : 0)
@@ -185,6 +195,16 @@ const submit = (tables: Tables, content: Content, origin: Origin): Result => {
   Eviction.keepFor(tables, origin.parent, id)
   if (isRun(request)) Eviction.open(tables, request)
   return done
+}
+
+/** Refuses a request that has run already, or that the storage could not remember. */
+const refusalOf = (tables: Tables, request: Request, origin: Origin, maxBytes: number): Result | undefined => {
+  if (runsOnce(request)) {
+    if (tables.digests.has(request.address, request.key!)) return { _tag: "Evicted" }
+    if (tables.digests.isFull && allowanceOf(tables, request, origin) === 0) return { _tag: "TooManyKeys" }
+  }
+  const isRefused = Eviction.hasTooManySignals(tables, request, maxBytes) && !tables.isOpen(origin.parent)
+  return isRefused ? { _tag: "TooManySignals" } : undefined
 }
 
 /**
@@ -213,7 +233,7 @@ const margins = { request: 1.2, signal: 1.4, afterSignal: 1.6 }
 export const growth = (state: State, command: Command, stateBytes: number): number => {
   const before = totalBytes(state)
   const bytes = totalBytes(apply(state, command)[0]) - before
-  if (bytes <= 0 || command._tag === "Control") return Math.min(0, bytes)
+  if (bytes <= 0 || command._tag === "Control" || command._tag === "Clear") return Math.min(0, bytes)
   if (command._tag === "Reply") return command.body.length <= smallBytes ? 0 : bytes
   if (command._tag !== "Submit" || command.envelope.length > smallBytes) return bytes
   const tables = new Tables(state)
@@ -255,7 +275,8 @@ const reply = (tables: Tables, { body, id, isSuspended, maxBytes, reply, sequenc
     return done
   }
   if (isRun(request) && !isSuspended) Eviction.close(tables, request.key!)
-  tables.move(id, request, tables.finished, { ...request, replies, controls: none, isSuspended })
+  const queue = tables.remembers && Eviction.isEarly(tables, request) ? tables.early : tables.finished
+  tables.move(id, request, queue, { ...request, replies, controls: none, isSuspended })
   Eviction.makeRoom(tables, maxBytes)
   return done
 }
@@ -270,6 +291,7 @@ const reset = (tables: Tables, id: string): Result => {
 }
 
 const clear = (tables: Tables, address: string): Result => {
+  tables.digests.clear(address, tables.revision)
   for (const [id] of tables.addresses.get(address) ?? none) {
     const request = tables.requests.get(id)!
     tables.remove(id)

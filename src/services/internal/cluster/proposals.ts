@@ -9,6 +9,7 @@ import { Buffer } from "node:buffer"
 import * as Durations from "../../../time/Durations.js"
 import type { OutcomeUnknown, Replica } from "../../ReplicatedStateMachine.js"
 import { Unavailable } from "../../ReplicatedStateMachine.js"
+import { isYoung } from "./digests.js"
 import type { Command, Result, State, Store } from "./messages.js"
 import { messageOf, textOf, withText } from "./messages.js"
 import { isFull, isGivenUp, isTransient, isUnknown } from "./retry.js"
@@ -52,8 +53,13 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
     const reserve = Math.min(maxReserveBytes, Math.floor(stateBytes / 16))
 
     let isUpgraded = false
-    const upgrade = replica.propose({ _tag: "Upgrade", reserve }).pipe(
-      Effect.map(() => void (isUpgraded = true)),
+    let remembers = false
+    const upgrade = Effect.gen(function*() {
+      if (!isUpgraded) yield* replica.propose({ _tag: "Upgrade", reserve })
+      isUpgraded = true
+      yield* replica.propose({ _tag: "Tick", minute: 1 })
+      remembers = true
+    }).pipe(
       Effect.catchIf(isUnsupported, () => Effect.void)
     )
     const attempt = (command: Store): Proposal =>
@@ -62,7 +68,7 @@ export const make = (replica: Messages, wishedBytes: number): Effect.Effect<Prop
           isUpgraded
             ? Effect.catchIf(replica.propose(command), isTooLarge, () => inParts(replica, command, partBytes))
             : replica.propose(earlierFormOf(command))
-        return Effect.catchIf(isUpgraded ? propose() : Effect.flatMap(upgrade, propose), isFull, refuseHuge(command))
+        return Effect.catchIf(remembers ? propose() : Effect.flatMap(upgrade, propose), isFull, refuseHuge(command))
       })
     // The package repeats a reply with another id, which the machine takes for the reply of another run. The same
     // command is harmless.
@@ -121,15 +127,18 @@ const earlierFormOf = (command: Store): Command => {
   return { ...content, _tag: "Save", maxBytes: isOfWorkflow ? Number.MAX_SAFE_INTEGER : content.maxBytes }
 }
 
-/** Waits for one interval, and removes the evicted requests and the parts from before it. No command contains a time. */
+/** Waits for one interval, and removes the evicted requests and the parts from before it. It also ages the digests. */
 const sweep = (replica: Messages): Effect.Effect<void, Unavailable | OutcomeUnknown> =>
   Effect.gen(function*() {
     const local = { level: "stale" } as const
-    const [place, resultPlace, revision] = yield* replica.read(
-      (state) => [state.recentSpan.newest, state.resultSpan.newest, state.revision] as const,
+    const [place, resultPlace, revision, minute] = yield* replica.read(
+      (state) => [state.recentSpan.newest, state.resultSpan.newest, state.revision, state.minute] as const,
       local
     )
     yield* Durations.sleep(sweepMillis)
+    if (yield* replica.read((state) => state.minute === minute && isYoung(state.generations[0], minute), local)) {
+      yield* replica.propose({ _tag: "Tick", minute: minute + 1 })
+    }
     const isDue = ({ parts, recent, recentSpan, resultSpan, results }: State) =>
       (recent.size > 0 && recentSpan.oldest < place) || (results.size > 0 && resultSpan.oldest < resultPlace) ||
       Array.from(parts).some(([, { at }]) => at <= revision)

@@ -112,8 +112,19 @@ export class MissingRequests {
     return missing.filter((id) => now - this.since.get(id)! >= patienceMillis).map((requestId) => {
       const message = `ClusterStorage no longer has request ${requestId}: its entity was cleared, or its reply was ` +
         "evicted before it was read (maxBytes of ClusterStorage). It may have been handled"
-      const exit = { _tag: "Failure", cause: { _tag: "Die", defect: { name: "Error", message } } } as const
-      return { _tag: "WithExit", id: String(this.ids.unsafeNext()), requestId, exit }
+      return this.defect(requestId, message)
     })
+  }
+
+  /** The reply to the repetition of an evicted request. */
+  evicted(requestId: string, key: string | null): ReplyEncoded<AnyRpc> {
+    const message = `ClusterStorage no longer has the reply to ${key}. That request has finished, and does not run ` +
+      "again. A higher maxBytes keeps replies longer"
+    return this.defect(requestId, message)
+  }
+
+  private defect(requestId: string, message: string): ReplyEncoded<AnyRpc> {
+    const exit = { _tag: "Failure", cause: { _tag: "Die", defect: { name: "Error", message } } } as const
+    return { _tag: "WithExit", id: String(this.ids.unsafeNext()), requestId, exit }
   }
 }

@@ -16,6 +16,7 @@
 import { Buffer } from "node:buffer"
 import type { Draft } from "../../../core/PersistentMap.js"
 import { PersistentMap } from "../../../core/PersistentMap.js"
+import { digestBytes, Digests, type DigestState } from "./digests.js"
 
 /** `sequence` is the number of a chunk, or undefined for the final reply. `body` is the encoded reply. */
 export interface Reply {
@@ -87,12 +88,14 @@ export interface FirstState extends Span {
 }
 
 /**
- * - `reserve`: the maximum size of `recent`, and that of `early`. It is 0 until the command `Upgrade`, and until then
+ * The state of release 0.3.0.
+ *
+ * - `reserve`: the maximum size of `recent`. It is 0 until the command `Upgrade`, and until then
  *   the other fields are empty.
  * - `holds`: the requests that each open workflow needs. `holders` is its inverse.
  * - `parts`: those of the messages that are not complete yet, by message and number. They have `partBytes`.
  */
-export interface State extends FirstState {
+export interface SecondState extends FirstState {
   readonly reserve: number
   readonly recentSpan: Span
   readonly resultSpan: Span
@@ -105,6 +108,8 @@ export interface State extends FirstState {
   readonly parts: PersistentMap<Part>
   readonly partBytes: number
 }
+
+export interface State extends SecondState, DigestState {}
 
 const noSpan: Span = { oldest: 0, newest: 0, bytes: 0 }
 
@@ -126,7 +131,10 @@ export const initial: State = {
   holds: PersistentMap.empty(),
   holders: PersistentMap.empty(),
   parts: PersistentMap.empty(),
-  partBytes: 0
+  partBytes: 0,
+  minute: 0,
+  generations: [],
+  buckets: PersistentMap.empty()
 }
 
 export const isFinished = ({ place }: Request): boolean => place !== undefined
@@ -144,8 +152,8 @@ export const sizeOf = ({ address, controls, envelope, heldBy, key, replies }: Re
 }
 
 /** The size of the whole state. */
-export const totalBytes = ({ bytes, earlySpan, partBytes, recentSpan, resultSpan }: State): number =>
-  bytes + recentSpan.bytes + resultSpan.bytes + earlySpan.bytes + partBytes
+export const totalBytes = ({ bytes, earlySpan, generations, partBytes, recentSpan, resultSpan }: State): number =>
+  bytes + recentSpan.bytes + resultSpan.bytes + earlySpan.bytes + partBytes + digestBytes({ generations })
 
 /** Request ids in the order in which they entered. */
 export class Queue {
@@ -195,6 +203,7 @@ export class Tables {
   readonly recent: Queue
   readonly results: Queue
   readonly early: Queue
+  readonly digests: Digests
   private readonly unfinished: Draft<Ids>
   private readonly parts: Draft<Part>
   private partBytes: number
@@ -214,6 +223,7 @@ export class Tables {
     this.recent = new Queue(state.recentSpan, state.recent)
     this.results = new Queue(state.resultSpan, state.results)
     this.early = new Queue(state.earlySpan, state.early)
+    this.digests = new Digests(state, () => 2 * this.reserve)
   }
 
   finish(): State {
@@ -237,7 +247,10 @@ export class Tables {
       holds: this.holds.finish(),
       holders: this.holders.finish(),
       parts: this.parts.finish(),
-      partBytes: this.partBytes
+      partBytes: this.partBytes,
+      minute: this.digests.minute,
+      generations: this.digests.generations,
+      buckets: this.digests.buckets.finish()
     }
   }
 
@@ -248,6 +261,11 @@ export class Tables {
 
   get isUpgraded(): boolean {
     return this.reserve > 0
+  }
+
+  /** Whether the keys of evicted requests and all early signals are kept. Release 0.3.0 drops them. */
+  get remembers(): boolean {
+    return this.digests.minute > 0
   }
 
   byKey(key: string | undefined): Request | undefined {

@@ -53,6 +53,11 @@ export const isRun = ({ heldBy, key }: Keys): boolean => key !== undefined && ke
 export const isSignal = ({ heldBy, key }: Keys): boolean =>
   heldBy !== undefined && key?.startsWith(`${heldBy.slice(0, -"run/".length)}deferred/`) === true
 
+/** Whether a request has a primary key and runs code of the user. Signals, clocks and resumptions do not. */
+export const runsOnce = ({ heldBy, key }: Keys): boolean =>
+  key !== undefined &&
+  (!key.startsWith("Workflow/") || key === heldBy || key.startsWith(`${heldBy?.slice(0, -"run/".length)}activity/`))
+
 /** Whether a request is the timer of a `DurableClock`. */
 export const isClock = ({ key }: Keys): boolean => key?.startsWith(`${clockType}/`) === true
 

@@ -1,7 +1,7 @@
 /**
  * Persisted requests to entities. An actor, a durable actor and a stream answer them.
  *
- * Laws: an accepted request is handled, with its whole text. A key has one answer until it is evicted. A durable actor
+ * Laws: an accepted request is handled, with its whole text. A key has one answer, also after its eviction. A durable actor
  * counts each request once. A stream has no gap.
  */
 import { Persisted } from "@effect/cluster/ClusterSchema"
@@ -22,7 +22,7 @@ import type { Draws } from "../../Draws.js"
 import { injected } from "../../Watchdog.js"
 import type { Run } from "../../Workload.js"
 import { valuesOf } from "../clients.js"
-import { attempt, mayEvict } from "./calls.js"
+import { attempt } from "./calls.js"
 
 const payload = { name: Schema.String, text: Schema.String }
 const answered = { payload, success: Schema.String }
@@ -66,7 +66,7 @@ interface Sent {
   answer?: string
 }
 
-export const rareEvents = ["a request is handled again", "a key is repeated", "an evicted key", "a stream resumes"]
+export const rareEvents = ["a request is handled again", "a key is repeated", "a stream resumes"]
 
 export class Orders {
   private readonly sent = new Map<string, Sent>()
@@ -146,11 +146,10 @@ export class Orders {
     if (answer !== `${number} ${sent.text}` || number > sent.runs) violation("a handler gave the answer", sent.name)
     if (sent.answer !== undefined) count("cluster: a key is repeated")
     if ((sent.answer ??= answer) === answer) return
-    if (mayEvict(this.run)) count("cluster: an evicted key")
-    else {violation(
-        "a key has one answer",
-        `${sent.name} has those of the runs ${Number.parseInt(sent.answer)} and ${number}`
-      )}
+    violation(
+      "a key has one answer",
+      `${sent.name} has those of the runs ${Number.parseInt(sent.answer)} and ${number}`
+    )
   }
 
   /** Sends a new order, or repeats one. */

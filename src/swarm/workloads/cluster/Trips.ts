@@ -2,7 +2,7 @@
  * Workflows with activities, clocks, children and signals.
  *
  * Laws: an accepted workflow reaches its end. Each time it resumes, its finished steps give the same results, also if
- * the storage evicts meanwhile.
+ * the storage evicts meanwhile. A workflow that has ended does not run again.
  */
 import * as ClusterWorkflowEngine from "@effect/cluster/ClusterWorkflowEngine"
 import * as Activity from "@effect/workflow/Activity"
@@ -65,7 +65,7 @@ export class Trips {
           tell(`${id} reaches its ${step}`)
           const result = yield* steps[step]
           if (i < progress.results.length) count("cluster: a workflow repeats a step")
-          if ((progress.results[i] ??= result) !== result && progress.hasEnded !== true) {
+          if ((progress.results[i] ??= result) !== result) {
             violation(
               "a workflow keeps its results",
               `the ${step} of ${id} gave ${progress.results[i]}, then ${result}`
@@ -92,12 +92,13 @@ export class Trips {
     )
   }
 
-  /** Starts a workflow, or sends its signal. */
+  /** Starts a workflow, repeats one that has ended, or sends its signal. */
   readonly travel = (draws: Draws) => {
     const id = `trip ${draws.between(1, maxTrips)}`
     const progress = this.trips.get(id) ?? { steps: draws.shuffled(kinds).slice(draws.between(0, 2)), results: [] }
     this.trips.set(id, progress)
-    if (progress.isAccepted === true || draws.chance(0.15)) return this.approve(id, progress)
+    const isOpen = progress.isAccepted === true && progress.hasEnded !== true
+    if (isOpen || draws.chance(0.15)) return this.approve(id, progress)
     const call = Effect.flatMap(WorkflowEngine, (engine) => engine.execute(Trip, { ...executionOf(id), discard: true }))
     return attempt(this.run, id, Effect.map(call, () => progress.isAccepted = true))
   }

@@ -5,9 +5,9 @@ import * as Effect from "effect/Effect"
 import { hasProperty } from "effect/Predicate"
 import type { Run } from "../../Workload.js"
 
-export const rareEvents = ["a full storage", "a reply is evicted before it is read"]
+export const rareEvents = ["a full storage", "an evicted key", "a reply is evicted before it is read"]
 
-export const mayEvict = ({ allows }: Run): boolean => allows("evicted messages") || allows("quota")
+const mayEvict = ({ allows }: Run): boolean => allows("evicted messages") || allows("quota")
 
 const textOf = (error: unknown): string =>
   [
@@ -30,6 +30,7 @@ export const attempt = <R>(
         run.tell(`${name} fails: ${text}`)
         if (text.includes("the messages have")) run.count("cluster: a full storage")
         if (isShutdown || text.includes("PersistenceError") || isExpected?.(text) === true) return
+        if (mayEvict(run) && text.includes("does not run again")) return run.count("cluster: an evicted key")
         if (mayEvict(run) && text.includes("no longer has")) run.count("cluster: a reply is evicted before it is read")
         else run.violation("a stored request gets its answer", `${name}: ${text}`)
       })
