@@ -253,7 +253,7 @@ export const bugs = [
   {
     name: "write-replaces-a-claim",
     file: "src/server/http/server.ts",
-    at: "«guardClaims(guardResults(options.store))»",
+    at: "«guardResults(guardClaims(options.store))»",
     bug: "guardResults(options.store)",
     needs: ["http", "claims over HTTP", "neighbours", "no restore"]
   },

@@ -1,6 +1,8 @@
 /** The HTTP routes for many keys: lists, watches and transactions. */
 import { assert, describe, it } from "@effect/vitest"
 import * as Effect from "effect/Effect"
+import * as Net from "node:net"
+import { text as textOf } from "node:stream/consumers"
 import { quiet } from "../services/support.js"
 import { serveStore } from "./realStore.js"
 
@@ -130,3 +132,25 @@ describe("the routes for many keys", () => {
       assert.deepInclude(wrong.json(), { message: "ttl is a whole number of seconds from 1 to 31536000" })
     })))
 })
+
+it.scopedLive("law: pipelined requests take effect in their order", () =>
+  quiet(Effect.gen(function*() {
+    const { port } = yield* serveStore()
+    const request = (method: string, rest = "\r\n") => `${method} /kv/colour HTTP/1.1\r\nHost: x\r\n${rest}`
+    const round = request("PUT", "Content-Length: 4\r\n\r\nblue") + request("GET").repeat(2) + request("DELETE")
+    const socket = Net.connect(port, "127.0.0.1")
+    socket.write(round + request("GET") + round + request("GET", "Connection: close\r\n\r\n"))
+    const statuses = (yield* Effect.promise(() => textOf(socket))).match(/(?<=HTTP\/1.1 )\d+/g)
+    assert.strictEqual(statuses?.join(), "200,200,200,200,404,200,200,200,200,404")
+  })))
+
+it.scopedLive("law: a pipelined write that finds no room to wait is refused, and is not executed", () =>
+  quiet(Effect.gen(function*() {
+    const { port, store } = yield* serveStore({}, { maxInFlight: 2 })
+    const put = (key: number) =>
+      `PUT /kv/${key} HTTP/1.1\r\nHost: x\r\n${key === 5 ? "Connection: close\r\n" : ""}Content-Length: 1\r\n\r\nv`
+    const socket = Net.connect(port, "127.0.0.1")
+    socket.write([1, 2, 3, 4, 5].map(put).join(""))
+    const statuses = (yield* Effect.promise(() => textOf(socket))).match(/(?<=HTTP\/1.1 )\d+/g)
+    assert.deepEqual([statuses?.join(), (yield* store.list("")).count], ["200,200,200,503,503", 3])
+  })))

@@ -3,6 +3,7 @@ import { assert, describe, it, vi } from "@effect/vitest"
 import * as Effect from "effect/Effect"
 import { PersistentMap } from "synod/core/PersistentMap"
 import { CountingStore } from "synod/protocols/key-value/Entries"
+import { guardClaims } from "synod/server/routes/claimGuard"
 import { LockQueue } from "synod/server/routes/lockQueue"
 import { sole } from "synod/services/internal/replica/soleReplica"
 import * as KeyValue from "synod/services/KeyValue"
@@ -54,5 +55,61 @@ describe("the queue of a lock", () => {
       for (let i = 0; i < 500; i++) yield* claim(`${i % 100}`)
       assert.strictEqual(yield* reading(queue.look("a")), alone)
       assert.strictEqual(yield* reading(queue.turn("a", first.lease)), alone)
+    }))
+})
+
+describe("a member that lags", () => {
+  const lagging = Effect.gen(function*() {
+    const { claim, queue, store } = open()
+    yield* store.transact({})
+    const { replica } = store
+    const seen = yield* replica.read((data, revision) => [data, revision] as const)
+    const unsafeRead: typeof replica.unsafeRead = (f, onDone, level) =>
+      replica.unsafeRead(level === "stale" ? () => f(...seen) : f, onDone)
+    return { claim, queue, store: guardClaims(KeyValue.make({ ...replica, unsafeRead })) }
+  })
+  const never = [{ key: "other", target: "version", value: 9 }] as const
+
+  it.effect("law: does not replace a claim that it has not seen", () =>
+    Effect.gen(function*() {
+      const { claim, queue, store } = yield* lagging
+      const holder = yield* claim("a")
+      const put = { _tag: "Put", key: `a/${holder.lease}`, value: "mine" } as const
+      const writes: ReadonlyArray<Effect.Effect<unknown, unknown>> = [
+        store.put(put.key, "mine"),
+        store.compareAndSet(put.key, "", "mine"),
+        store.putBytes(put.key, { bytes: Uint8Array.of(255) }),
+        store.transact({ success: [put] }),
+        store.transact({ compare: never, failure: [put] }),
+        Effect.async<unknown, unknown>((resume) => store.replica.unsafePropose(put, resume))
+      ]
+      for (const write of writes) assert.include(String(yield* Effect.flip(write)), "is a claim")
+      assert.deepEqual(yield* queue.look("a"), [holder])
+    }))
+
+  it.effect("law: gives ordinary keys with such names the results of a plain store", () =>
+    Effect.gen(function*() {
+      const resultsAt = (store: KeyValue.KeyValueService) => {
+        const success = [{ _tag: "Put", key: "a/90", value: "z" }] as const
+        return Effect.all([
+          store.compareAndSet("a/90", "", "x"),
+          store.compareAndSet("a/90", null, "x"),
+          store.compareAndSet("a/90", null, "y"),
+          store.compareAndSet("a/90", "x", "y"),
+          store.transact({ compare: never, success, failure: [{ _tag: "Get", key: "a/90" }] }),
+          store.transact({ success }),
+          Effect.flatMap(store.leases.grant("1 minute"), ({ lease }) => {
+            const key = `a/${lease}`
+            return Effect.all([
+              store.putBytes(key, { bytes: Uint8Array.of(1), lease }),
+              store.put(key, "v"),
+              store.get(key)
+            ])
+          })
+        ])
+      }
+      const { store } = open()
+      yield* store.transact({})
+      assert.deepEqual(yield* resultsAt((yield* lagging).store), yield* resultsAt(store))
     }))
 })

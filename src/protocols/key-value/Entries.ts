@@ -99,6 +99,10 @@ export type Terms = Iterable<readonly [id: string, lease: Term]>
  * @category models
  */
 export abstract class EntryStore extends PersistentMap<string> {
+  /** @internal Whether the store has had a transaction or a lease. */
+  get counts(): boolean {
+    return true
+  }
   abstract entry(key: string): Entry | undefined
   /** Returns a lease, unless it has ended. */
   abstract lease(id: number): Term | undefined

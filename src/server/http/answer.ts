@@ -18,6 +18,8 @@ type OnOver = (hasLeft: boolean) => void
  * while it waited behind another one.
  */
 export class Answer<Request extends Http.IncomingMessage = Http.IncomingMessage> extends Http.ServerResponse<Request> {
+  /** Whether its request must wait for the responses before it on its connection. */
+  isInTurn = false
   private hasLeft: boolean | undefined
   private readonly waiting: Array<OnOver> = []
   /** Its share of `leaving`. */

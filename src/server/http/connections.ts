@@ -95,7 +95,7 @@ const waitOf = ({ answers, isGreeting, lastUse, tcp }: Connection): Wait | undef
   // an empty line renews the idle timeout of Node, and begins no request
   if (answers.length === 0) return { timeout: "nextRequest", progress: lastUse }
   // a response behind a watch would wait forever
-  const isQueued = answers.some(({ headersSent }, i) => i > 0 && headersSent)
+  const isQueued = answers.some(({ headersSent, isInTurn }, i) => i > 0 && (headersSent || isInTurn))
   return isQueued ? { timeout: "stall", progress: -lastUse } : undefined
 }
 
@@ -124,6 +124,10 @@ const longestIdle = (connections: Iterable<Connection>): Connection => {
 /** Identifies a connection. Its TCP socket and its TLS socket have the same ends. */
 const endsOf = ({ localAddress, remoteAddress, remotePort }: Net.Socket): string =>
   `${localAddress} ${remoteAddress} ${remotePort}`
+
+/** Only pipelined reads may run in parallel (RFC 9112, 9.3.2). */
+const isParallel = ({ isInTurn, req: { method } }: Answer): boolean =>
+  !isInTurn && (method === "GET" || method === "HEAD")
 
 /** Answers data that is no request, and closes the connection. */
 const refuse = (socket: Net.Socket, connection: Connection | undefined, code: string | undefined): void => {
@@ -202,6 +206,7 @@ export const createServer = (
     // the connection may have closed before its last request was read
     if (connection === undefined || !connections.has(connection)) return answer.over(false)
     const { answers } = connection
+    if (answers.length > 0) answer.isInTurn = !isParallel(answers.at(-1)!) || !isParallel(answer)
     answers.push(answer)
     answer.once("finish", () => answer.over(true))
     answer.whenOver(() => {

@@ -17,10 +17,14 @@ import type { Answer } from "./answer.js"
 /** How long streams may take for their last events. */
 const streamMillis = 1_000
 
+export type Serve = (request: Http.IncomingMessage, answer: Answer) => void
+
 /** The requests in flight, and the number of responses by method and status. */
 export class RequestGate {
   isDraining = false
   private inFlight = 0
+  /** The pipelined requests that wait for their turn. */
+  private queued = 0
   private readonly answered = new Map<string, { readonly method: string; readonly status: string; count: number }>()
   /** Called after the end of each response. */
   private onEnd: (() => void) | undefined
@@ -86,6 +90,20 @@ export class RequestGate {
       if (this.streams.size > 0) this.streams.delete(answer)
       this.onEnd?.()
     })
+  }
+
+  /** Serves a pipelined request when the responses before it have left. At most `maxInFlight` requests wait so. */
+  inTurn(answer: Answer, serve: Serve): void {
+    if (answer.socket !== null) return serve(answer.req, answer)
+    if (this.queued >= this.maxInFlight) {
+      this.count(answer.req.method ?? "", 503)
+      answer.writeHead(503, { "content-type": "application/json", "retry-after": "1" })
+      return void answer.end(JSON.stringify(bodyOf("Overloaded")))
+    }
+    this.queued++
+    answer.whenOver(() => this.queued--)
+    // Node passes the socket on before the last response has left the gate
+    answer.once("socket", () => queueMicrotask(answer.guard(() => serve(answer.req, answer))))
   }
 
   /** Notes that a response ends only at `closing`. */
@@ -168,13 +186,15 @@ const foreign = HttpServerResponse.unsafeJson({
   message: "requests from web pages of other sites are refused; nothing was executed"
 }, { status: 403 })
 
-const refusal = (reason: "Stopped" | "Overloaded"): HttpServerResponse.HttpServerResponse => {
+const bodyOf = (reason: "Stopped" | "Overloaded"): typeof NotExecuted.Encoded => {
   const message = reason === "Stopped"
     ? "this node is stopping; nothing was executed"
     : "too many requests are in flight; nothing was executed"
-  const body = { _tag: "Unavailable", executed: false, reason, message } satisfies typeof NotExecuted.Encoded
-  return HttpServerResponse.unsafeJson(body, {
+  return { _tag: "Unavailable", executed: false, reason, message }
+}
+
+const refusal = (reason: "Stopped" | "Overloaded"): HttpServerResponse.HttpServerResponse =>
+  HttpServerResponse.unsafeJson(bodyOf(reason), {
     status: 503,
     headers: reason === "Stopped" ? { connection: "close" } : { "retry-after": "1" }
   })
-}

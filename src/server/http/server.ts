@@ -39,7 +39,7 @@ import type { Certificates } from "../security/secrets.js"
 import type { Tokens } from "../security/tokens.js"
 import { createServer, maxDescriptors } from "./connections.js"
 import { comparisonOf, failure, maxComparisonBytes, notExecuted } from "./refusals.js"
-import { RequestGate } from "./requestGate.js"
+import { RequestGate, type Serve } from "./requestGate.js"
 import { exactly } from "./requestTarget.js"
 import { text } from "./requestText.js"
 
@@ -106,7 +106,7 @@ export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unb
       )
     )
     const may = mayOf(options.tokens, foreignClaims(options.store))
-    const store = guardClaims(guardResults(options.store))
+    const store = guardResults(guardClaims(options.store))
     const leases = leaseAccessOf(store, options.tokens, options.store.earlierMembers)
     const source = { replica: store.replica, gate, freshness: yield* Freshness.make(store.replica, gate.removed) }
     const executeBatch = executing(store, options.maxValueBytes, may)
@@ -132,6 +132,7 @@ export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unb
           behind(
             Direct.make(store, options.maxValueBytes, gate, executeBatch),
             server,
+            gate,
             options.tokens && refuseBy(options.tokens, gate, may)
           ),
           NodeHttpServer.layerContext
@@ -155,6 +156,7 @@ export const makeUnbound = (options: Omit<Options, "listen">): Effect.Effect<Unb
 const behind = (
   direct: Direct.Serve,
   server: ReturnType<typeof createServer>,
+  gate: RequestGate,
   isRefused: Refuse | undefined
 ) =>
   Layer.succeed(
@@ -164,10 +166,14 @@ const behind = (
       address: { _tag: "TcpAddress", hostname: "localhost", port: 0 },
       serve: (app, middleware) =>
         Effect.map(NodeHttpServer.makeHandler(app, middleware!), (handle) => {
-          server.on("request", (request, answer) => {
+          const serve: Serve = (request, answer) => {
             if (isRefused?.(request, answer) === true) return
             if (!direct(request, answer)) handle(request, answer)
-          })
+          }
+          server.on(
+            "request",
+            (request, answer) => answer.isInTurn ? gate.inTurn(answer, serve) : serve(request, answer)
+          )
         })
     })
   )

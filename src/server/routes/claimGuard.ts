@@ -1,65 +1,142 @@
 /**
  * Refuses a write to a key that is a claim, because it would take the lock from its holder. A client may delete a claim.
  *
- * A member checks its own copy of the store, so that other writes wait for nothing. If it has not seen the claim yet,
- * the write replaces the claim with an ordinary key, and the holder loses the lock.
+ * Only lease N can claim the key `name/N`. If that lease may exist, the write becomes a transaction that compares the
+ * lease of the key. So the log decides, also at a member that lags, and the write waits for nothing.
  */
 import * as Effect from "effect/Effect"
 import * as Exit from "effect/Exit"
-import { entryOf } from "../../protocols/key-value/Entries.js"
-import type { Store } from "../../protocols/key-value/KeyValue.js"
+import { type Entry, entryOf, EntryStore } from "../../protocols/key-value/Entries.js"
+import type { Command, Result, Store } from "../../protocols/key-value/KeyValue.js"
 import { claimType } from "../../services/internal/key-value/claimMarks.js"
-import type { KeyValueService, Transaction } from "../../services/KeyValue.js"
+import { firstKeyOf } from "../../services/internal/key-value/commandCodecs.js"
+import { type KeyValueService, make, type Transaction } from "../../services/KeyValue.js"
 import { Unavailable } from "../../services/ReplicatedStateMachine.js"
+
+type Write = Exclude<Command, { readonly _tag: "Delete" | "Lease" }>
+
+/** The number of a lease is a revision. Keys with far greater numbers, such as times, get no guard. */
+const maxLag = 1_048_576
 
 /** Returns the store for the routes that write ordinary keys. */
 export const guardClaims = (store: KeyValueService): KeyValueService => {
   const { replica } = store
 
-  /** Calls back synchronously unless this member knows a claim among the keys. So writes keep their order. */
-  const check = (keys: ReadonlyArray<string>, onDone: (outcome: Exit.Exit<void, Unavailable>) => void): void => {
-    const claimIn = (data: Store) => keys.find((key) => entryOf(data, key)?.contentType === claimType)
-    let isSuspect = false
-    replica.unsafeRead(claimIn, (found) => isSuspect = Exit.isSuccess(found) && found.value !== undefined, "stale")
-    if (!isSuspect) return onDone(Exit.void)
-    // the claim may have ended at another member
+  const suspects = (keys: ReadonlyArray<string>): ReadonlyArray<string> => {
+    let found: ReadonlyArray<string> = []
     replica.unsafeRead(
-      claimIn,
-      (found) => onDone(Exit.flatMap(found, (key) => key === undefined ? Exit.void : Exit.fail(claimed(key))))
+      (data, revision) => found = keys.filter((key) => mayBeClaim(data, revision, key)),
+      () => {},
+      "stale"
+    )
+    return found
+  }
+
+  const proposeWith = (keys: ReadonlyArray<string>): typeof replica.propose => (command, options) => {
+    const write = command as Write // only writes have suspects
+    const plain = () => replica.propose(write, options)
+    // a transaction has only one other branch, and the guard needs it
+    if (write._tag === "Transact" && write.failure?.some(({ _tag }) => _tag !== "Get") === true) {
+      const look = replica.read((data) => refusalOf(keys.map((key) => entryOf(data, key))), options)
+      return Effect.flatMap(look, (refusal) => refusal ?? plain())
+    }
+    return Effect.flatMap(
+      replica.propose(guardOf(write, keys), options),
+      (result) => outcomeOf(write, keys, result) ?? plain()
     )
   }
 
   const guarded = <A, E>(
     puts: ReadonlyArray<{ readonly key: string; readonly contentType?: string | undefined }>,
-    write: () => Effect.Effect<A, E>
+    write: (through: KeyValueService) => Effect.Effect<A, E>
   ): Effect.Effect<A, E | Unavailable> => {
     const numbered = puts.filter(({ key }) => isNumbered(key))
-    if (numbered.length === 0) return write()
+    if (numbered.length === 0) return write(store)
     if (numbered.some(({ contentType }) => contentType === claimType)) return Effect.fail(reserved)
-    const keys = numbered.map(({ key }) => key)
-    return Effect.flatMap(Effect.async<void, Unavailable>((resume) => check(keys, resume)), write)
+    return Effect.suspend(() => {
+      const keys = suspects(numbered.map(({ key }) => key))
+      return write(keys.length === 0 ? store : make({ ...replica, propose: proposeWith(keys) }))
+    })
+  }
+
+  const unsafePropose: typeof replica.unsafePropose = (command, onDone, timeoutMillis) => {
+    if ((command._tag !== "Put" && command._tag !== "CompareAndSet") || !isNumbered(command.key)) {
+      return replica.unsafePropose(command, onDone, timeoutMillis)
+    }
+    const keys = suspects([command.key])
+    if (keys.length === 0) return replica.unsafePropose(command, onDone, timeoutMillis)
+    replica.unsafePropose(guardOf(command, keys), (exit) => {
+      const outcome = Exit.isSuccess(exit) ? outcomeOf(command, keys, exit.value) : exit
+      if (outcome === undefined) replica.unsafePropose(command, onDone, timeoutMillis)
+      else onDone(outcome)
+    }, timeoutMillis)
   }
 
   return {
     ...store,
-    put: (key, ...rest) => guarded([{ key }], () => store.put(key, ...rest)),
-    compareAndSet: (key, ...rest) => guarded([{ key }], () => store.compareAndSet(key, ...rest)),
-    putBytes: (key, content, options) => guarded([{ ...content, key }], () => store.putBytes(key, content, options)),
-    transact: (transaction, options) => guarded(putsOf(transaction), () => store.transact(transaction, options)),
-    replica: {
-      ...replica,
-      unsafePropose: (command, onDone, timeoutMillis) =>
-        (command._tag === "Put" || command._tag === "CompareAndSet") && isNumbered(command.key)
-          ? check([command.key], (outcome) =>
-            Exit.isSuccess(outcome)
-              ? replica.unsafePropose(command, onDone, timeoutMillis)
-              : onDone(Exit.failCause(outcome.cause)))
-          : replica.unsafePropose(command, onDone, timeoutMillis)
-    }
+    put: (key, ...rest) => guarded([{ key }], ({ put }) => put(key, ...rest)),
+    compareAndSet: (key, ...rest) => guarded([{ key }], ({ compareAndSet }) => compareAndSet(key, ...rest)),
+    putBytes: (key, content, options) =>
+      guarded([{ ...content, key }], ({ putBytes }) => putBytes(key, content, options)),
+    transact: (transaction, options) => guarded(putsOf(transaction), ({ transact }) => transact(transaction, options)),
+    replica: { ...replica, unsafePropose }
   }
 }
 
 const isNumbered = (key: string): boolean => /\/[1-9]\d{0,15}$/.test(key)
+
+const leaseOf = (key: string): number => Number(key.slice(key.lastIndexOf("/") + 1))
+
+/** A store that does not count has no leases, and a transaction would make it count. */
+const mayBeClaim = (data: Store, revision: number, key: string): boolean => {
+  if (!(data instanceof EntryStore)) return false
+  const [entry, lease] = [data.entry(key), leaseOf(key)]
+  if (entry !== undefined) return entry.contentType === claimType
+  return lease > revision ? lease - revision <= maxLag && data.counts : data.lease(lease) !== undefined
+}
+
+const transactionOf = (write: Write): Transaction => {
+  if (write._tag === "Transact") return write
+  if (write._tag === "Put") return { success: [write] }
+  const { from, key, to } = write
+  return {
+    compare: [from === undefined ? { key, target: "version", value: 0 } : { key, target: "value", value: from }],
+    success: [{ _tag: "Put", key, value: to }]
+  }
+}
+
+/** Returns a command that executes a write unless one of the keys has the lease of its name. Then it reads them. */
+const guardOf = (write: Write, keys: ReadonlyArray<string>): Command => {
+  const { compare = [], failure = [], success } = transactionOf(write)
+  const guard: Transaction = {
+    compare: [...compare, ...keys.map((key) => ({ key, target: "lease", is: "!=", value: leaseOf(key) } as const))],
+    success,
+    failure: [...failure, ...keys.map((key) => ({ _tag: "Get", key } as const))]
+  }
+  return { _tag: "Transact", key: firstKeyOf(guard), ...guard }
+}
+
+/** Returns the outcome of a write from that of its guard, or undefined if an ordinary key has stopped it. */
+const outcomeOf = (
+  write: Write,
+  keys: ReadonlyArray<string>,
+  result: Result
+): Exit.Exit<Result, Unavailable> | undefined => {
+  const { transacted } = result
+  if (typeof transacted !== "object") return write._tag === "Transact" ? Exit.succeed(result) : undefined
+  if (transacted.succeeded) {
+    return Exit.succeed(write._tag === "CompareAndSet" ? { applied: true, previous: write.from } : result)
+  }
+  const entries = transacted.results.slice(-keys.length).map((one) => one._tag === "Get" ? one.entry : undefined)
+  if (entries.some((entry) => entry !== undefined && entry.lease === leaseOf(entry.key))) return refusalOf(entries)
+  const results = transacted.results.slice(0, -keys.length)
+  return Exit.succeed({ applied: false, previous: entries[0]?.value, transacted: { ...transacted, results } })
+}
+
+const refusalOf = (entries: ReadonlyArray<Entry | undefined>): Exit.Exit<never, Unavailable> | undefined => {
+  const claim = entries.find((entry) => entry?.contentType === claimType)
+  return claim && Exit.fail(claimed(claim.key))
+}
 
 const putsOf = ({ failure = [], success = [] }: Transaction) =>
   [...success, ...failure].filter((one) => one._tag === "Put")

@@ -154,6 +154,10 @@ export class DiskStore extends EntryStore {
     return this.lease(lease)?.keys ?? PersistentMap.empty()
   }
 
+  override get counts(): boolean {
+    return this.begun.get("") !== undefined
+  }
+
   /** Reads the keys of the lock that begin like a claim: with a digit, and not with 0. */
   *claimants(name: string): IterableIterator<number> {
     const prefix = claimPrefix(name)

@@ -37,15 +37,15 @@ export class Neighbours {
 
   constructor(private readonly run: Run, private readonly parties: Parties) {}
 
-  visit(origin: string, draws: Draws): Effect.Effect<void> {
+  visit(origin: string, other: string, draws: Draws): Effect.Effect<void> {
     this.run.used("neighbours")
     const name = `${prefix}ü ${++this.names}`
     return Effect.ignore(
       draws.pick<() => Effect.Effect<unknown, unknown>>([
         () => this.writeAhead(draws),
         () => this.writeAhead(draws),
-        () => this.useLease(name, origin, draws),
-        () => this.useLease(name, origin, draws),
+        () => this.useLease(name, origin, other, draws),
+        () => this.useLease(name, origin, other, draws),
         () => this.endClaim(name, origin)
       ])()
     )
@@ -75,7 +75,7 @@ export class Neighbours {
     )
   }
 
-  private useLease(name: string, origin: string, draws: Draws) {
+  private useLease(name: string, origin: string, other: string, draws: Draws) {
     const { parties: { others, owner }, run } = this
     return Effect.gen(this, function*() {
       const since = run.now()
@@ -91,13 +91,23 @@ export class Neighbours {
       const claim = this.send(Request.bodyUnsafeJson(Request.post(url), { lease }))
       const whileClaimed = (check: Effect.Effect<void>) =>
         Effect.flatMap(claim, ({ token }) => token === undefined ? Effect.void : check)
-      const overwrite = this.send(Request.bodyText(Request.put(`${origin}/kv/${encodeURIComponent(key)}`), "mine"))
+      const elsewhere = `${other}/kv/${encodeURIComponent(key)}`
+      const overwrite = this.send(Request.bodyText(Request.put(elsewhere), "mine"))
+      // a member guards claims once it has seen a lease
+      const hasSeenLease = Effect.filterOrFail(
+        this.send(Request.get(elsewhere)),
+        (answer) => "key" in answer,
+        () => "unread"
+      )
       yield* draws.pick<Effect.Effect<unknown, unknown>>([
         Effect.zipRight(
           owner.putBytes(key, { bytes, lease, contentType: "image/png" }),
           never(`the key ${key} holds a lock`, Effect.map(owner.locks.look(name), ({ holder }) => holder !== null))
         ),
-        whileClaimed(never(`${key} was overwritten`, Effect.map(overwrite, (answer) => !("executed" in answer)))),
+        Effect.zipRight(
+          hasSeenLease,
+          whileClaimed(never(`${key} was overwritten`, Effect.map(overwrite, (answer) => !("executed" in answer))))
+        ),
         Effect.all([
           claim,
           this.send(Request.post(`${url}/${lease}/keepalive`)),

@@ -116,7 +116,7 @@ export class Visitors {
     yield* callers(run, run.draws.between(2, 5) + (neighbours ? 2 : 0), (draws: Draws, caller) => {
       const [client, origin] = [caller % 2 === 0 ? one : other, this.way.originOf(draws.pick(run.members()))]
       if (claims && caller < 2) return claims.claim(client, draws)
-      if (neighbours && caller < 4) return neighbours.visit(origin, draws)
+      if (neighbours && caller < 4) return neighbours.visit(origin, this.way.originOf(draws.pick(run.members())), draws)
       if (run.allows("wrong requests") && draws.chance(0.4)) {
         return Effect.all(Array.from({ length: 4 }, () => keys.withSlip(plain, origin, draws)), { concurrency: 4 })
       }
