@@ -9,7 +9,10 @@ import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
 import * as ActorSystem from "synod/actor/ActorSystem"
 import { systemOf } from "synod/actor/internal/SystemImpl"
+import * as Mailbox from "synod/actor/Mailbox"
 import * as Supervision from "synod/actor/Supervision"
+import { logged } from "../network/logged.js"
+import { Dying, Keep, Split } from "./dying.fixture.mjs"
 import { local } from "./instances.js"
 import { onThread } from "./threadSupport.js"
 
@@ -93,4 +96,40 @@ it.scopedLive("an actor that crashes and resumes without end still answers", () 
     const { ref } = yield* onThread(Stubborn, { supervision: Supervision.resume })
     yield* ActorRef.tell(ref, new Crash())
     expect(yield* ActorRef.ask(ref, new List(), patient)).toEqual([])
+  }).pipe(local, quiet))
+
+it.scopedLive("law: the stash of a thread outlasts a restart, and warns above the capacity", () => {
+  const lines: Array<string> = []
+  return Effect.gen(function*() {
+    let isFirst = true
+    const Keeper = Actor.make("keeper", { messages: [Add, Crash, List], initial: (): ReadonlyArray<number> => [] }).on((
+      self
+    ) => ({
+      Add: (list, add) => isFirst ? Effect.as(Effect.orDie(self.stash(add)), list) : [...list, add.n],
+      List: (list) => Actor.reply(list, list),
+      Crash: () => {
+        isFirst = false
+        return Effect.zipRight(ActorRef.tell(self.ref, new Add({ n: 5, from: self.ref })), Effect.die("boom"))
+      }
+    }))
+    const { ref } = yield* onThread(Keeper, {
+      supervision: Supervision.restart(),
+      mailbox: Mailbox.bounded(2),
+      shutdown: "1 minute"
+    })
+    for (const n of [1, 2, 3, 4]) yield* ActorRef.tell(ref, new Add({ n, from: ref }))
+    yield* ActorRef.tell(ref, new Crash())
+    expect(yield* Effect.eventually(Effect.delay(ActorRef.ask(ref, new List(), patient), 5))).toEqual([1, 2, 3, 4, 5])
+    expect(lines.filter((line) => line.includes("stash"))).toHaveLength(1)
+  }).pipe(local, Effect.provide(logged(lines)))
+})
+
+it.scopedLive("law: each told message that dies with its thread is one dead letter", () =>
+  Effect.gen(function*() {
+    const tags: Array<string> = []
+    const ref = yield* ActorSystem.spawn(Dying, { shutdown: "1 minute" })
+    systemOf(ref).deadLetters.listen(({ message }) => tags.push((message as Plain)._tag))
+    yield* Effect.all([ActorRef.tell(ref, new Keep()), ActorRef.tell(ref, new Split()), ActorSystem.await(ref)])
+    // the thread may die before it has confirmed `Split`
+    expect(tags.filter((tag) => tag !== "Split")).toEqual(["Keep", "Part", "Part", "Die"])
   }).pipe(local, quiet))

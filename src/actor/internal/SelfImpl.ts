@@ -59,7 +59,7 @@ export class SelfImpl implements Self<Tagged> {
 
   stash(message: Tagged): Effect.Effect<void, StashFull> {
     return Effect.suspend(() =>
-      SlowPath.stash(this.cell, message)
+      this.unsafeStash(message)
         ? Effect.void
         : Effect.fail(new StashFull({ address: this.cell.address, capacity: this.cell.options.mailbox.capacity }))
     )

@@ -22,9 +22,13 @@ import { type SystemImpl, systemOf } from "../SystemImpl.js"
 import { type Assignment, type Close, type Command, link, ownAssignment, type Report } from "./control.js"
 import { builtIn, errorClassesOf, errorOf } from "./faults.js"
 import { type ThreadHandle, ThreadPlatform } from "./platform.js"
+import { Tally } from "./Tally.js"
 
 /** How long a start waits for the exports of a module. It is loaded already, unless its top level waits for this start. */
 const importMillis = 1_000
+
+const crowded =
+  "exceeds the capacity of its mailbox, and has no limit on a thread. Unstash sooner, or raise the capacity"
 
 const remotesBySystem = new WeakMap<SystemImpl, Map<string, Remote>>()
 
@@ -96,14 +100,17 @@ export class Thread {
       const remotes = remotesOf(system).set(node, remote)
       const disconnect = Effect.map(Scope.close(connection, Exit.void), () => void remotes.delete(node))
 
-      const { address, options: { drain, shutdownMillis } } = proxy
+      const { address, options: { drain, mailbox, shutdownMillis } } = proxy
+      const tally = new Tally(proxy.definition)
       const assignment: Assignment = {
         ...what,
         node,
         port,
         proxy: address,
         shutdownMillis,
-        drains: drain === "process"
+        drains: drain === "process",
+        capacity: mailbox.capacity,
+        counts: tally.counts
       }
       const worker = yield* Effect.onError(
         Effect.sync(() => platform.start(assignment)),
@@ -114,6 +121,7 @@ export class Thread {
       worker.on("error", (error) => thread.error ??= error)
       const exit = new Promise<number>((resolve) => worker.once("exit", resolve))
       void Promise.all([exit, new Promise((resolve) => port1.once("close", resolve))]).then(([code]) => {
+        for (const _tag of tally.tags()) system.deadLetter(proxy, { _tag }, "terminated")
         thread.onExit(what, code)
         remote.lose(node)
         onChange()
@@ -143,6 +151,8 @@ export class Thread {
       case "Forwarding":
         this.peer()?.arrivals.flush()
         return this.released.unsafeOpen()
+      case "Crowded":
+        return void fork(this.proxy.inherited, Effect.logWarning(`the stash of ${this.proxy.path} ${crowded}`))
       case "Enlist":
         return void fork(this.proxy.inherited, this.enlist(report.number, report.list))
       case "Delist":

@@ -9,6 +9,7 @@
  *       <- Ready | Failed                   on the port of the Worker, like the following
  *       <- Changed                          the actor crashed or stopped: send a Confirm
  *       <- DeadLetter
+ *       <- Crowded                          the stash has exceeded the capacity of the mailbox
  *       <- Enlist | Delist                  the actor registers or subscribes `self.ref`, which is the proxy
  *       -> Done
  *       <- Mark                             a watch has fired, and must not overtake the mailbox of the proxy
@@ -38,6 +39,10 @@ export interface Assignment {
   readonly shutdownMillis: number
   /** Whether the proxy handles its remaining messages after a stop. */
   readonly drains: boolean
+  /** The capacity of the proxy's mailbox. */
+  readonly capacity: number
+  /** The memory of a `Tally`. */
+  readonly counts: Int32Array
 }
 
 export const assignmentKey = "synod/ActorThread"
@@ -59,7 +64,7 @@ export type Report =
   | { readonly _tag: "Ready"; readonly address: Address; readonly exportsErrors: boolean }
   | { readonly _tag: "Failed"; readonly fault: Fault }
   | { readonly _tag: "Changed" }
-  | { readonly _tag: "Forwarding" }
+  | { readonly _tag: "Forwarding" | "Crowded" }
   | { readonly _tag: "Unhandled"; readonly message: Written }
   | { readonly _tag: "Enlist"; readonly number: number; readonly list: List }
   | { readonly _tag: "Delist" | "Mark"; readonly number: number }

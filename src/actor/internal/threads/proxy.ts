@@ -154,7 +154,10 @@ class Proxy {
   /** Crashes after the state was lost. So the actor cannot resume, and terminates instead. */
   private die(error: unknown): Effect.Effect<never> {
     const cause = Cause.die(error)
-    if (this.cell.options.supervision.decide(cause) === "resume") this.self.stop()
+    if (this.cell.options.supervision.decide(cause) === "resume") {
+      this.cell.halt = true
+      this.self.stop()
+    }
     return Effect.failCause(cause)
   }
 

@@ -25,11 +25,12 @@ import type { Directory } from "../remote/Directory.js"
 import { write } from "../remote/messageCodec.js"
 import { connect } from "../remote/Remote.js"
 import { systemBehind } from "../SystemImpl.js"
-import { ActorSystem, type Behavior, type Definition, type Tagged } from "../types.js"
+import { ActorSystem, type Behavior, type Definition, type Self, type Tagged } from "../types.js"
 import { type Assignment, type Close, Confirm, link, ownAssignment } from "./control.js"
 import type { Command, Report } from "./control.js"
 import { builtIn, errorClassesOf, errorOf, type Fault, faultOf } from "./faults.js"
 import { Gate } from "./Gate.js"
+import { Tally } from "./Tally.js"
 
 export type Served = Behavior<never, unknown, ActorSystem>
 
@@ -64,8 +65,9 @@ export const serveOn = (
     (cause) => Effect.sync(() => reportTo(parent)({ _tag: "Failed", fault: faultOf(cause, classes) }))
   )
 
-const serve = (parent: MessagePort, { drains, node, port, proxy, shutdownMillis }: Assignment, behavior: Served) =>
+const serve = (parent: MessagePort, assignment: Assignment, behavior: Served) =>
   Effect.gen(function*() {
+    const { counts, node, port, proxy, shutdownMillis } = assignment
     const report = reportTo(parent)
     const network = yield* Layer.build(layerWorkers({ node, peers: { [proxy.node]: port } }))
     // the proxy logs the crashes
@@ -81,7 +83,8 @@ const serve = (parent: MessagePort, { drains, node, port, proxy, shutdownMillis 
     const forwards = new Forwards(Effect.map(arrived, () => report({ _tag: "Forwarding" })))
     yield* Effect.addFinalizer(() => forwards.finish)
     yield* Effect.addFinalizer(() => system.close(undefined, undefined)) // before the connection closes
-    const actor = new Actor(behavior.definition, drains, report)
+    const actor = new Actor(behavior.definition, assignment, report)
+    const tally = new Tally(behavior.definition, counts)
     system.deadLetters.listen(({ message, reason, to }) => {
       const { _tag: tag } = message as Tagged // only messages become dead letters
       if (reason === "poison" && to.node === proxy.node && actor.blame(tag)) return
@@ -102,7 +105,7 @@ const serve = (parent: MessagePort, { drains, node, port, proxy, shutdownMillis 
       cell.more.enlist = commands.enlist
       cell.more.afterProxy = commands.mark
       cell.more.onForward = forwards.add
-      actor.gate = new Gate(cell)
+      actor.gate = new Gate(cell, tally, () => actor.close?.why === "restart")
       arrivals.onArrival = actor.gate.onArrival
       system.refs.add(textOf(proxy), cell)
     }).pipe(
@@ -178,6 +181,7 @@ class Actor {
   private crash: Fault | undefined = undefined
   private culprit: string | undefined = undefined
   private wantsStop = false
+  private isCrowded = false
 
   readonly supervision: Supervision.Supervision = {
     ...Supervision.resume,
@@ -212,6 +216,18 @@ class Actor {
     }
   }
 
+  private observeStash(self: Self<never>, capacity: number): void {
+    const stash = self.unsafeStash.bind(self)
+    const unsafeStash = (message: never): boolean => {
+      if (!stash(message)) return false
+      if (this.gate!.stashed() <= capacity || this.isCrowded) return true
+      this.isCrowded = true
+      this.report({ _tag: "Crowded" })
+      return true
+    }
+    Object.assign(self, { unsafeStash })
+  }
+
   private readonly confirm = (state: unknown) => {
     const { crash, culprit } = this
     this.crash = this.culprit = undefined
@@ -220,16 +236,24 @@ class Actor {
     return Effect.fail({ fault: crash, tag: culprit, isEarlier: this.gate!.report() })
   }
 
-  constructor(definition: Definition, drains: boolean, private readonly report: (report: Report) => void) {
+  constructor(
+    definition: Definition,
+    { capacity, drains }: Assignment,
+    private readonly report: (report: Report) => void
+  ) {
     const { afterBatch, handlers, messages, stopping } = definition
     this.definition = {
       ...definition,
       messages: [...messages, Confirm],
       handlers: (self) => {
+        this.observeStash(self, capacity)
         if (drains) Object.assign(self, { stop: this.stopLater })
         return { ...typeof handlers === "function" ? handlers(self) : handlers, "synod/Confirm": this.confirm }
       },
-      afterBatch: afterBatch && ((state) => this.gate!.isOpen ? afterBatch(state) : state),
+      afterBatch: (state) => {
+        this.gate!.handled()
+        return afterBatch !== undefined && this.gate!.isOpen ? afterBatch(state) : state
+      },
       stopping: stopping && ((state, reason) => {
         const why = this.close?.why ?? "stop"
         if (why === "restart") return Effect.void

@@ -2,7 +2,8 @@
  * An actor on a thread crashes while it has work, from outside and from itself.
  *
  * Laws: each task is handled once, those from outside in their order. No handler gets the state of a crashed instance,
- * unless the supervision resumes it. Only the asker of a task that crashes gets an error.
+ * unless the supervision resumes it. Only the asker of a task that crashes gets an error. If the thread
+ * dies, the told tasks that it has not handled are dead letters.
  */
 import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
@@ -10,6 +11,7 @@ import * as Actor from "../../../actor/Actor.js"
 import * as ActorRef from "../../../actor/ActorRef.js"
 import * as ActorSystem from "../../../actor/ActorSystem.js"
 import * as ActorThread from "../../../actor/ActorThread.js"
+import { systemOf } from "../../../actor/internal/SystemImpl.js"
 import * as Supervision from "../../../actor/Supervision.js"
 import { Threads } from "../../../lab/testing/internal/nodes/threads.js"
 import type { Draws } from "../../Draws.js"
@@ -63,6 +65,14 @@ class Shift {
     })
   }
 
+  /** Ends the thread and the actor. Returns the number of dead letters. */
+  private kill(ref: ActorRef.ActorRef<never>, threads: Threads) {
+    let letters = 0
+    const stopListening = systemOf(ref).deadLetters.listen(({ to }) => to.path === ref.address.path && letters++)
+    threads.running.forEach((kill) => kill(new Error(injected)))
+    return Effect.map(Effect.zipRight(ActorSystem.stop(ref), Effect.sleep(50)), () => (stopListening(), letters))
+  }
+
   perform(home: string) {
     const { draws, run } = this
     const behavior = Actor.make("shift", { messages: [Task, Query], initial: () => 0 }).on((self) => ({
@@ -94,7 +104,16 @@ class Shift {
           }
           if (draws.chance(0.5)) yield* Effect.sleep(draws.size(1, 8))
         }
-        for (let i = 0; i < 100 && this.open.size > 0; i++) yield* Effect.sleep(50)
+        if (draws.chance(0.25)) {
+          const letters = yield* this.kill(ref, threads)
+          if (letters < this.open.size && !wasPaused) {
+            run.violation("no silent loss", `${[...this.open]} have ${letters} dead letters`)
+          }
+          return
+        }
+        for (let i = 0; i < 100 && this.open.size > 0; i++) {
+          yield* Effect.sleep(50)
+        }
         if (this.open.size > 0 && !wasPaused) run.violation("a restart keeps the mailbox", `${[...this.open]} are lost`)
       }), (ref) => ActorSystem.stop(ref)).pipe(
         Effect.tap(() => Effect.sleep(run.isHealed() ? 0 : 4 * run.configuration.tempo))
