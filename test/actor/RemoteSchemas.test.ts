@@ -4,7 +4,9 @@ import * as Effect from "effect/Effect"
 import * as Schema from "effect/Schema"
 import * as Actor from "synod/actor/Actor"
 import * as ActorRef from "synod/actor/ActorRef"
+import * as ActorSystem from "synod/actor/ActorSystem"
 import * as Receptionist from "synod/actor/Receptionist"
+import * as Router from "synod/actor/Router"
 import * as FaultInjection from "synod/network/FaultInjection"
 import type * as Network from "synod/network/Network"
 import { logged } from "../network/logged.js"
@@ -112,6 +114,27 @@ describe("actors of nodes with changed classes", () => {
       yield* ActorRef.tell(found!, new old.Deposit({ amount: 1, cents: 2 }))
       expect(yield* ActorRef.ask(found!, new old.Balance({ currency: "EUR" }))).toEqual({ amount: 1, cents: 2 })
     }))
+
+  for (const strategy of ["round-robin", { hash: () => "" }] as const) {
+    it.scoped(`law: a router passes on the fields that its class lacks (${typeof strategy === "string" ? strategy : "hash"})`, () =>
+      Effect.gen(function*() {
+        const [here, there] = yield* pair(yield* memory({ serialise: true }))
+        const notes: Array<string | undefined> = []
+        const Notes = Actor.make("Notes", { messages: [young.Deposit, young.Balance], initial: () => 0 }).on({
+          Deposit: (_, { note }) => notes.push(note),
+          Balance: (amount, { note }) => Actor.reply({ amount, cents: 0 }, notes.push(note))
+        })
+        yield* there.receptionist.register(Receptionist.key("accounts", Notes), yield* there.spawn(Notes))
+        const group = Router.group(Receptionist.key("accounts", old.Account), { strategy })
+        const ref = yield* Effect.provideService(group, ActorSystem.ActorSystem, here)
+        const router = far<InstanceType<typeof young.Deposit | typeof young.Balance>>(ref, there)
+        yield* settle
+        const sent = Array.from({ length: 300 }, (_, number) => String(number))
+        for (const note of sent) yield* ActorRef.tell(router, new young.Deposit({ amount: 1, cents: 2, note }))
+        const balance = yield* ActorRef.ask(router, new young.Balance({ currency: "EUR", note: "asked" }))
+        expect([balance, notes]).toEqual([{ amount: 300, cents: 0 }, [...sent, "asked"]])
+      }))
+  }
 
   it.scoped("an incompatible message fails with the difference: for the asker, in the dead letters, and in the log", () => {
     const lines: Array<string> = []

@@ -10,6 +10,7 @@ import * as Mailbox from "synod/actor/Mailbox"
 import * as Receptionist from "synod/actor/Receptionist"
 import * as Router from "synod/actor/Router"
 import type { Self } from "synod/actor/Self"
+import { logged } from "../network/logged.js"
 import { failureOf, isDone, listen, local, pass, settle } from "./instances.js"
 
 const { ask, tell, unsafeTell } = ActorRef
@@ -172,6 +173,15 @@ describe("routers", () => {
         ["1", "2", "3", "4", "5"].map((id) => `${id} terminated`)
       )
     }).pipe(local))
+
+  it.effect("a router logs the first error of its `hash`", () => {
+    const lines: Array<string> = []
+    return Effect.gen(function*() {
+      const broken = yield* Router.pool(worker([]), { size: 2, strategy: { hash: () => JSON.parse("") } })
+      yield* Effect.all([tell(broken, job("1")), tell(broken, job("2")), settle])
+      expect(lines).toEqual([expect.stringMatching(/throws for Job.*SyntaxError/s)])
+    }).pipe(local, Effect.provide(logged(lines)))
+  })
 
   it("a pool without routees is rejected", () => {
     expect(() => Router.pool(worker([]), { size: 0, strategy: "random" })).toThrow(RangeError)

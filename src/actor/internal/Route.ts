@@ -7,6 +7,7 @@ import { escape } from "../../core/Names.js"
 import { hashLabel, make, mix } from "../../core/Prng.js"
 import type { Cell, Extras } from "./Cell.js"
 import { Ask } from "./Envelope.js"
+import { fork } from "./fiber.js"
 import { deadLetter, endAsk } from "./MailboxSlowPath.js"
 import { RemoteRef } from "./remote/RemoteRef.js"
 import type { ActorRef, Definition, Tagged, Verdict } from "./types.js"
@@ -48,7 +49,7 @@ export const openRoute = (
   const routees = (typeof refs === "function" ? refs : () => refs) as unknown as Routees
   const { route, ...entrance } = strategy === "broadcast"
     ? toAll(router, routees)
-    : toOne(router, choiceOf(strategy, routees, seed, typeof refs !== "function"))
+    : toOne(router, choiceOf(router, strategy, routees, seed, typeof refs !== "function"))
   router.more.route = route
   router.more.isRoutedByHash = typeof strategy === "object"
   Object.assign(router, entrance, { definition: { ...router.definition, messages } })
@@ -61,6 +62,7 @@ export const stopTogether = (pool: ActorRef<never>): void => {
 }
 
 const choiceOf = (
+  router: Cell,
   strategy: Exclude<Strategy<never>, "broadcast">,
   routees: Routees,
   seed: number,
@@ -70,11 +72,15 @@ const choiceOf = (
   if (strategy === "random") return atRandom(routees, seed)
   const choose = isFixed && routees().length > maxWeighed ? byIndex(routees()) : byWeight(routees)
   const hash = strategy.hash as (message: Tagged) => string // it accepts the messages of the routees
+  let isReported = false
   return (message, isFit) => {
     let key: number
     try {
       key = hashLabel(hash(message))
-    } catch {
+    } catch (error) {
+      const warning = `hash of the router ${router.path} throws for ${message._tag}. Such messages are dead letters`
+      if (!isReported) fork(router.inherited, Effect.logWarning(warning, error))
+      isReported = true
       return undefined // a dead letter, because the sender is not responsible for the error
     }
     return choose(key, isFit)

@@ -18,7 +18,16 @@ import { addressOf, type Location, reading } from "./addressCodec.js"
 import { Backlog, deliver, isFull } from "./Backlog.js"
 import type { Frame, Of, Trace } from "./frames.js"
 import { type Link, windows } from "./Link.js"
-import { type AnyClass, classOf, read, Sealed, type SenderSchema, type Written } from "./messageCodec.js"
+import {
+  type AnyClass,
+  classOf,
+  isForeign,
+  read,
+  Routed,
+  Sealed,
+  type SenderSchema,
+  type Written
+} from "./messageCodec.js"
 import { RemoteRef } from "./RemoteRef.js"
 import { threadToward } from "./threadNames.js"
 
@@ -72,7 +81,7 @@ export class Arrivals {
 
   /** Delivers an ask, or a message that was sent without credit. */
   deliver(cell: Cell, message: Tagged): void {
-    if (cell instanceof RemoteRef && (message instanceof Ask ? message.message : message) instanceof Sealed) {
+    if (cell instanceof RemoteRef && (message instanceof Ask ? message.message : message).constructor === Sealed) {
       return cell.transit === undefined ? deliver(cell, message) : cell.transit.deliver(cell, message)
     }
     const mayWait = (this.backlogs.size > 0 && this.backlogs.has(cell)) || (isFull(cell) && cell.status === READY)
@@ -202,7 +211,11 @@ export class Arrivals {
     const arrivals: Array<Arrival | Refusal> = []
     let decoded: Map<AnyClass | undefined, Tagged> | undefined
     const visit = (cell: Cell, ofRouter: AnyClass | undefined): void => {
-      // the classes of an actor on another node are unknown
+      // the classes of an actor on another node are unknown, and that of the router may lack a field
+      if (cell instanceof RemoteRef && isForeign(ofRouter, origin.senderSchema)) {
+        const message = this.decode(cell, Routed, written, origin, start, end)
+        return void arrivals.push(message instanceof Refusal ? message : { cell, message })
+      }
       const Class = cell instanceof RemoteRef ? ofRouter : classOf(cell.definition.messages, written._tag) ?? ofRouter
       const decode = () => decoded?.get(Class) ?? this.decode(cell, Class, written, origin, start, end)
       const { extras } = cell
@@ -242,8 +255,8 @@ export class Arrivals {
   ): Tagged | Refusal {
     const { host, node } = this.link
     try {
-      const message = Class === Sealed && senderSchema !== undefined
-        ? new Sealed(written._tag, written.bytes.slice(start, end), senderSchema.schema())
+      const message = (Class === Sealed || Class === Routed) && senderSchema !== undefined
+        ? new (Class as typeof Sealed)(written._tag, written.bytes.slice(start, end), senderSchema.schema())
         : read(Class === Sealed ? undefined : Class as AnyClass | undefined, written, senderSchema, start, end)
       if (host.system.isTraced) arrived(message, trace && Tracer.externalSpan({ ...trace, sampled: true }))
       this.onArrival?.(cell, message)

@@ -13,7 +13,7 @@ import { spanOf } from "../Tracing.js"
 import type { Tagged, Verdict } from "../types.js"
 import { locationOf } from "./addressCodec.js"
 import type { Link } from "./Link.js"
-import { codecFor, Sealed, write, type Written } from "./messageCodec.js"
+import { codecFor, Routed, Sealed, write, type Written } from "./messageCodec.js"
 import { type Addressee, type Obstacle, unencodable, unreachable } from "./Obstacle.js"
 
 const unbatched = 32
@@ -164,7 +164,7 @@ export class Tells {
     const { batch, link } = this
     if (batch?.to === to && batch.Class === message.constructor && batch.span === span) return this.add(batch, message)
     this.flush()
-    const mayWait = !(message instanceof Sealed)
+    const mayWait = message.constructor !== Sealed
     if (mayWait && link.isBusy) return false
     if (!link.isLinked || !link.isCurrent) {
       this.tell(to, message, span)
@@ -174,7 +174,9 @@ export class Tells {
     if (credit <= 0) return false
     const room = this.singles-- > 0 ? 1 : Math.min(credit, batchMessages)
     const as = link.schemas.introduce(message)
-    this.batch = { to, Class: message.constructor, codec: codecFor(message), span, as, room, messages: [] }
+    // the next routed message may have another tag or description
+    const Class = message.constructor === Routed ? undefined : message.constructor
+    this.batch = { to, Class, codec: codecFor(message), span, as, room, messages: [] }
     return this.add(this.batch, message)
   }
 

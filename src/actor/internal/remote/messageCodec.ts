@@ -68,6 +68,9 @@ export class Sealed implements Written {
   constructor(readonly _tag: string, readonly bytes: Uint8Array, public schema: ClassSchema) {}
 }
 
+/** A `Sealed` that a router passes on. It waits for credit, as the messages of this node do. */
+export class Routed extends Sealed {}
+
 /** The maximum length of a declaration, in characters; see `shortened`. */
 export const longestDeclaration = 65_536
 
@@ -107,6 +110,11 @@ byClass.set(Sealed, {
   failure: raw,
   schema: { of: 0, message: "", success: "", failure: "" }
 })
+byClass.set(Routed, byClass.get(Sealed)!)
+
+/** Whether the sender has encoded a message with another class than this one. */
+export const isForeign = (Class: AnyClass | undefined, senderSchema: SenderSchema | undefined): boolean =>
+  senderSchema !== undefined && (Class === undefined || codecsOf(Class).schema.of !== senderSchema.as)
 
 /** A writer that is reused, because a new one costs more than the encoding of a small message. */
 let spare: Codec.Writer | undefined
