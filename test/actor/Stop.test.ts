@@ -237,7 +237,7 @@ describe("stop", () => {
       expect(letters.map((letter) => letter.reason)).toEqual(["poison", "terminated"])
     }).pipe(Effect.scoped, local))
 
-  it.effect("law 46: `process` ends at a crash, and the remaining messages become dead letters", () =>
+  it.effect("law 46: `process` continues after a restart", () =>
     Effect.gen(function*() {
       const journal: Array<string> = []
       const letters = yield* listen((system) => system.deadLetters)
@@ -254,8 +254,8 @@ describe("stop", () => {
       yield* pass("1 second")
       yield* Fiber.join(stop)
       yield* settle
-      expect(journal).toEqual(["+a.1", "a.1:1", "-a.1"])
-      expect(letters.map((letter) => letter.reason)).toEqual(["poison", "terminated"])
+      expect(journal).toEqual(["+a.1", "a.1:1", "-a.1", "+a.2", "a.2:2", "-a.2"])
+      expect(letters.map((letter) => letter.reason)).toEqual(["poison"])
     }).pipe(Effect.scoped, local))
 
   it.effect("an actor whose handler stops it and then throws stays terminated", () =>

@@ -145,6 +145,8 @@ export interface System {
 
 /** A group, as its children use it. */
 export interface GroupLifecycle {
+  /** A child that waits for its restart was stopped, and has messages to handle first. */
+  onDrain(child: Cell): void
   /** Returns whether a child that ended for this reason is started again. */
   restartsAfter(child: Cell, reason: Reason): boolean
   /** Called when an instance of a child has ended, by itself or because the group ended it. */

@@ -65,13 +65,22 @@ class GroupImpl implements GroupLifecycle {
     if (!this.restartsAfter(child, reason)) return finish(child, reason) // the child terminates
     this.ended.set(child, reason)
     this.tell(child, "failed")
-    if (this.group.strategy === "one-for-one") {
-      // each child restarts independently, so the backoff of one does not delay the others
-      return supervise(child, Effect.suspend(() => this.restart(child, reason)), () => endIfStopped(child))
-    }
+    if (this.group.strategy === "one-for-one") return this.restartAlone(child, reason)
+    if (child.stopRequested) this.onDrain(child)
     if (this.working) return
     this.working = true
     supervise(this.cell, this.work, () => {})
+  }
+
+  /** A group that stops restarts nothing but the children that drain. */
+  onDrain(child: Cell): void {
+    if (this.cell.status !== CLOSED || child.extras?.supervisor !== undefined) return
+    this.restartAlone(child, this.ended.get(child) ?? stopped)
+  }
+
+  /** The backoff of this child does not delay the others. */
+  private restartAlone(child: Cell, reason: Reason): void {
+    supervise(child, Effect.suspend(() => this.restart(child, reason)), () => endIfStopped(child))
   }
 
   gone(child: Cell): void {
@@ -137,7 +146,7 @@ class GroupImpl implements GroupLifecycle {
   }
 
   private affected(child: Cell): Array<Cell> {
-    if (this.group.strategy === "one-for-one") return [child]
+    if (this.group.strategy === "one-for-one" || this.cell.status === CLOSED) return [child]
     const all = [...this.restarts.keys()]
     return this.group.strategy === "one-for-all" ? all : all.slice(all.indexOf(child))
   }

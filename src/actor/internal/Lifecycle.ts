@@ -35,6 +35,16 @@ const beginning = new WeakSet<Cell>()
  */
 const endings = new WeakMap<Cell, AnyFiber>()
 
+/** Whether a stop would still let the actor handle messages. Until it has, its supervision stays in force. */
+const hasBacklog = ({ extras, halt, mailbox, notes, options, verdict }: Cell): boolean =>
+  options.drain === "process" && !halt && verdict === undefined &&
+  (mailbox.length > notes || (extras?.senders.length ?? 0) > 0)
+
+/** Whether the actor or an ancestor restarts in order to drain. Its `initial` may then spawn in spite of the stop. */
+export const restartsToDrain = (cell: Cell | undefined): boolean =>
+  cell !== undefined &&
+  ((beginning.has(cell) && cell.status === BUSY && hasBacklog(cell)) || restartsToDrain(cell.parent))
+
 /** Called when the fiber of an instance has ended, normally, by interruption or by a crash. */
 export const onExit = (cell: Cell, exit: AnyExit): void => {
   if (cell.status === CLOSED) return // the actor was abandoned and has already terminated
@@ -55,7 +65,7 @@ export const onCrash = (cell: Cell, cause: Cause.Cause<unknown>): void => {
   const failed: Reason = { _tag: "Failed", cause }
   poison(cell, failed)
   cell.status = GATED
-  if (cell.stopRequested) return finish(cell, failed)
+  if (cell.stopRequested && !hasBacklog(cell)) return finish(cell, failed)
   if (cell.group !== undefined) return cell.group.onExit(cell, failed)
   let decided: Directive
   try {
@@ -84,9 +94,8 @@ const restartAfter = (cell: Cell, cause: Cause.Cause<unknown>): Effect.Effect<vo
     restarts.begin()
     yield* endInstance(cell, Exit.failCause(cause), failed)
     const goesOn = yield* restarts.delay(cause)
-    if (cell.stopRequested || !goesOn) {
-      return yield* Effect.sync(() => finish(cell, cell.stopRequested ? stopped : failed))
-    }
+    const isOver = cell.stopRequested && !hasBacklog(cell)
+    if (isOver || !goesOn) return yield* Effect.sync(() => finish(cell, isOver ? stopped : failed))
     beginInstance(cell, cause)
   })
 
@@ -341,14 +350,18 @@ export const stop = (cell: Cell, millis: number): void => {
   // a remaining entry in the dispatcher's queue finds nothing to run
   if (cell.status === IDLE || (halts && cell.status === READY)) return cell.endParked()
   if (cell.status === GATED) {
-    const supervisor = cell.extras?.supervisor
-    if (supervisor !== undefined) interrupt(supervisor)
-    else if (cell.group !== undefined) finish(cell, cell.verdict ?? stopped)
-    return
+    if (!hasBacklog(cell)) return cancelRestart(cell)
+    cell.group?.onDrain(cell)
   }
   if (halts && cell.status !== BUSY) return // the actor stops itself, and the dispatcher ends it after this message
   if (halts && cell.isHere && millis === cell.options.shutdownMillis) return // `runHere` sets this deadline if it waits
   armDeadline(cell, millis)
+}
+
+const cancelRestart = (cell: Cell): void => {
+  const supervisor = cell.extras?.supervisor
+  if (supervisor !== undefined) interrupt(supervisor)
+  else if (cell.group !== undefined) finish(cell, cell.verdict ?? stopped)
 }
 
 /**
@@ -362,6 +375,7 @@ export const armDeadline = (cell: Cell, millis: number): void => {
     Effect.gen(function*() {
       yield* Durations.sleep(millis)
       cell.halt = true
+      if (cell.status === GATED) return cancelRestart(cell)
       const { fiber } = cell
       if (fiber === undefined || cell.status !== BUSY) return
       interrupt(fiber)

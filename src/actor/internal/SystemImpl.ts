@@ -26,7 +26,7 @@ import { DispatchLoop } from "./DispatchLoop.js"
 import type { Ask } from "./Envelope.js"
 import { type AnyFiber, canWait, type FiberClass, fork, Inheritance, interruptAll, type References } from "./fiber.js"
 import { shared, Table } from "./Handlers.js"
-import { abandon, grant, inTime, stopAll, stopAndWait } from "./Lifecycle.js"
+import { abandon, grant, inTime, restartsToDrain, stopAll, stopAndWait } from "./Lifecycle.js"
 import { Listings } from "./Listings.js"
 import { lapse, unstashAll } from "./MailboxSlowPath.js"
 import { Pace } from "./Pace.js"
@@ -247,7 +247,8 @@ export class SystemImpl implements RemoteSystem {
 
   private refusal(parent: Cell | undefined, name: string): SpawnError["reason"] | undefined {
     // during a restart nothing can be spawned: the child would belong to the old instance and outlive it
-    if (this.closing || parent?.stopRequested === true || (parent?.status ?? IDLE) >= GATED) return "SystemClosing"
+    if ((parent?.status ?? IDLE) >= GATED) return "SystemClosing"
+    if ((this.closing || parent?.stopRequested === true) && !restartsToDrain(parent)) return "SystemClosing"
     return name === "" || name.includes("/") ? "InvalidName" : undefined
   }
 
