@@ -16,9 +16,11 @@ import * as MemoryLog from "synod/services/MemoryLog"
 import * as MultiPaxos from "synod/services/MultiPaxos"
 import * as Pbft from "synod/services/Pbft"
 import * as Raft from "synod/services/Raft"
-import type { Consensus } from "synod/services/ReplicatedStateMachine"
+import { Consensus } from "synod/services/ReplicatedStateMachine"
 import * as SharedLog from "synod/services/SharedLog"
+import { logged } from "../../network/logged.js"
 import { story } from "../shared-log/cluster.js"
+import { soleConsensus } from "../soleConsensus.js"
 import type { Algorithm } from "../support.js"
 import { going, id, memoryGrounds, names, quiet } from "../support.js"
 import { order } from "./clusterSupport.js"
@@ -80,4 +82,13 @@ describe("ClusterStorage", () => {
       Layer.provide(LogConsensus.layer({ node, cluster: "test" }), SharedLog.layerMemory(engine, node))
     return quiet(story(keeps(consensus, engine.cut("a")), 50))
   })
+})
+
+it.scoped.each([true, false])("the start warns unless preemptiveShutdown is on (%s)", (preemptiveShutdown) => {
+  const lines: Array<string> = []
+  const needs = [ShardingConfig.layer({ preemptiveShutdown }), Layer.succeed(Consensus, soleConsensus())] as const
+  return Layer.build(Layer.provide(ClusterStorage.layerRunners(), needs)).pipe(
+    Effect.map(() => expect(lines.some((line) => line.includes("preemptiveShutdown"))).toBe(!preemptiveShutdown)),
+    Effect.provide(logged(lines))
+  )
 })

@@ -26,6 +26,11 @@ export const make = (
 ): Effect.Effect<RunnerStorage["Type"], StartError, Consensus | ShardingConfig | Scope.Scope> =>
   Effect.gen(function*() {
     const config = yield* ShardingConfig
+    if (!config.preemptiveShutdown) {
+      yield* Effect.logWarning(
+        "ClusterStorage: turn preemptiveShutdown on, or a runner that stops may interrupt its callers"
+      )
+    }
     const lease = Duration.toMillis(config.shardLockExpiration)
     // a runner refreshes its locks this often, and stops its entities if that fails for as long
     const interval = Math.min(Duration.toMillis(config.shardLockRefreshInterval), lease / 3)
