@@ -7,6 +7,7 @@
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as NodeId from "../core/NodeId.js"
+import { onEach } from "../edition/Instances.js"
 import * as Network from "../network/Network.js"
 import { Consensus, type StartError } from "../services/ReplicatedStateMachine.js"
 import { makeMemory } from "./internal/stores/memory.js"
@@ -107,7 +108,7 @@ export const layerConsensusWith = (
  * @category layers
  */
 export const layerConsensus: Layer.Layer<ActorStore, ActorStoreError | StartError, Consensus | Network.Network> =
-  layerConsensusWith({})
+  onEach(Consensus, layerConsensusWith({}))
 
 /**
  * @since 0.3.0

@@ -21,6 +21,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { onEach } from "../edition/Instances.js"
 import type { Network } from "../network/Network.js"
 import { replicate } from "../services/DiskState.js"
 import { Consensus, type StartError } from "../services/ReplicatedStateMachine.js"
@@ -60,4 +61,7 @@ export const layerWith = (
  * @since 0.3.0
  * @category layers
  */
-export const layer: Layer.Layer<ActorStore, ActorStoreError | StartError, Consensus | Network> = layerWith({})
+export const layer: Layer.Layer<ActorStore, ActorStoreError | StartError, Consensus | Network> = onEach(
+  Consensus,
+  layerWith({})
+)

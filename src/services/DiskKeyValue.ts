@@ -28,6 +28,7 @@
  */
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
+import { onEach } from "../edition/Instances.js"
 import { onDisk } from "./internal/key-value/diskMachine.js"
 import { expire } from "./internal/key-value/leases.js"
 import { KeyValue, make } from "./KeyValue.js"
@@ -40,11 +41,14 @@ import { Consensus } from "./ReplicatedStateMachine.js"
  * @since 0.2.0
  * @category layers
  */
-export const layer: Layer.Layer<KeyValue, StartError, Consensus> = Layer.scoped(
-  KeyValue,
-  Effect.gen(function*() {
-    const { list, replica } = yield* onDisk(yield* Consensus, KeyValue.machine.name)
-    yield* Effect.forkScoped(expire(replica))
-    return { ...make(replica), list }
-  })
+export const layer: Layer.Layer<KeyValue, StartError, Consensus> = onEach(
+  Consensus,
+  Layer.scoped(
+    KeyValue,
+    Effect.gen(function*() {
+      const { list, replica } = yield* onDisk(yield* Consensus, KeyValue.machine.name)
+      yield* Effect.forkScoped(expire(replica))
+      return { ...make(replica), list }
+    })
+  )
 )

@@ -40,6 +40,7 @@ import * as Context from "effect/Context"
 import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import type * as Scope from "effect/Scope"
+import { onEach } from "../edition/Instances.js"
 import type { Definition } from "./internal/replica/disk/engine.js"
 import type { Held } from "./internal/replica/disk/host.js"
 import { diskMachine } from "./internal/replica/disk/machine.js"
@@ -103,7 +104,10 @@ export const Tag =
     definition: Definition<T, C, R, CI, RI, C0, R0, CI0, RI0>
   ): TagClass<Self, Name, T, C, R> => {
     const tag = Context.Tag(name)<Self, Replica<T, C, R>>()
-    const layer = Layer.scoped(tag, Effect.flatMap(Consensus, (consensus) => replicate(consensus, name, definition)))
+    const layer = onEach(
+      Consensus,
+      Layer.scoped(tag, Effect.flatMap(Consensus, (consensus) => replicate(consensus, name, definition)))
+    )
     // a definition that is refused fails its layer, and not the import of its module
     const machine = { get: () => diskMachine(name, definition) }
     return Object.defineProperty(Object.assign(tag, { layer }), "machine", machine) as TagClass<Self, Name, T, C, R>

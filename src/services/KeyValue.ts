@@ -21,6 +21,7 @@ import * as Effect from "effect/Effect"
 import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
+import { onEach } from "../edition/Instances.js"
 import type { Entry } from "../protocols/key-value/Entries.js"
 import { entryOf } from "../protocols/key-value/Entries.js"
 import type * as Semantics from "../protocols/key-value/KeyValue.js"
@@ -158,16 +159,19 @@ export class KeyValue extends Context.Tag("synod/KeyValue")<KeyValue, KeyValueSe
   /** The machine of the store. */
   static readonly machine = machine("key-value", definition)
   /** The store over an algorithm. */
-  static readonly layer: Layer.Layer<KeyValue, StartError, Consensus> = Layer.scoped(
-    KeyValue,
-    Effect.gen(function*() {
-      const consensus = yield* Consensus
-      const replica = yield* consensus.replicate(KeyValue.machine)
-      yield* Effect.forkScoped(expire(replica))
-      const listing = new KeyListing(replica.read)
-      yield* Effect.addFinalizer(() => Effect.sync(() => listing.end()))
-      return { ...make(replica), list: listing.list }
-    })
+  static readonly layer: Layer.Layer<KeyValue, StartError, Consensus> = onEach(
+    Consensus,
+    Layer.scoped(
+      KeyValue,
+      Effect.gen(function*() {
+        const consensus = yield* Consensus
+        const replica = yield* consensus.replicate(KeyValue.machine)
+        yield* Effect.forkScoped(expire(replica))
+        const listing = new KeyListing(replica.read)
+        yield* Effect.addFinalizer(() => Effect.sync(() => listing.end()))
+        return { ...make(replica), list: listing.list }
+      })
+    )
   )
 }
 

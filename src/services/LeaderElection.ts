@@ -19,6 +19,7 @@ import * as Layer from "effect/Layer"
 import * as Option from "effect/Option"
 import * as Stream from "effect/Stream"
 import type { NodeId } from "../core/NodeId.js"
+import { onEach } from "../edition/Instances.js"
 import { leaderOf } from "../protocols/failure-detector/Omega.js"
 import type { View } from "./FailureDetector.js"
 import { EventuallyPerfect } from "./FailureDetector.js"
@@ -107,15 +108,18 @@ export class LeaderElection extends Context.Tag("synod/LeaderElection")<LeaderEl
  * @since 0.1.0
  * @category layers
  */
-export const layerOmega: Layer.Layer<LeaderElection, never, EventuallyPerfect> = Layer.effect(
-  LeaderElection,
-  Effect.map(EventuallyPerfect, ({ node, view, views }) => {
-    const leadership = ({ nodes, suspected }: View): Leadership => {
-      const leader = leaderOf(nodes, (other) => suspected.has(other) ? "suspected" : "trusted", node)
-      return { leader, isSelf: leader === node, term: undefined }
-    }
-    return make(node, Effect.map(view, leadership), Stream.map(views, leadership))
-  })
+export const layerOmega: Layer.Layer<LeaderElection, never, EventuallyPerfect> = onEach(
+  EventuallyPerfect,
+  Layer.effect(
+    LeaderElection,
+    Effect.map(EventuallyPerfect, ({ node, view, views }) => {
+      const leadership = ({ nodes, suspected }: View): Leadership => {
+        const leader = leaderOf(nodes, (other) => suspected.has(other) ? "suspected" : "trusted", node)
+        return { leader, isSelf: leader === node, term: undefined }
+      }
+      return make(node, Effect.map(view, leadership), Stream.map(views, leadership))
+    })
+  )
 )
 
 /**

@@ -42,6 +42,7 @@ import type * as Scope from "effect/Scope"
 import type * as Stream from "effect/Stream"
 import type { SpawnError } from "../actor/ActorError.js"
 import type { NodeId } from "../core/NodeId.js"
+import { onEach } from "../edition/Instances.js"
 import type { NetworkJoinError } from "../network/NetworkError.js"
 import type { RecoveryFailed } from "../node/NodeError.js"
 import type { Change, Refusal } from "../protocols/replication/Types.js"
@@ -412,6 +413,9 @@ export const Tag =
   ): TagClass<Self, Name, S, C, R> => {
     const tag = Context.Tag(name)<Self, Replica<S, C, R>>()
     const named = machine(name, definition)
-    const layer = Layer.scoped(tag, Effect.flatMap(Consensus, (consensus) => consensus.replicate(named)))
+    const layer = onEach(
+      Consensus,
+      Layer.scoped(tag, Effect.flatMap(Consensus, (consensus) => consensus.replicate(named)))
+    )
     return Object.assign(tag, { machine: named, layer })
   }

@@ -3,7 +3,7 @@ import { expect, it } from "@effect/vitest"
 import { Cron, Effect, Layer, Metric } from "effect"
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
-import { ActorSystem, DistributedLock, Network, Raft, Storage } from "synod"
+import { ActorSystem, DistributedLock, KeyValue, Network, Raft, Storage } from "synod"
 import { scheduleOf } from "../../src/durable/internal/reminders/schedules.js"
 
 const node = (directory: string) =>
@@ -37,4 +37,18 @@ it("a reminder refuses a Cron that it cannot store", () => {
   const fields = { minutes: [0], hours: [0], days: [13], months: [], weekdays: [5] }
   expect(() => scheduleOf({ cron: Cron.make(fields) }, 0)).not.toThrow()
   expect(() => scheduleOf({ cron: Cron.make({ ...fields, onDstOverlap: "later" }) }, 0)).toThrow("onDstOverlap")
+})
+
+it.live("law: a layer has one instance for each foundation", () => {
+  const store = () =>
+    KeyValue.layer.pipe(
+      Layer.provideMerge(Raft.layer({ node: "a", nodes: ["a"] })),
+      Layer.provide([Network.layerMemory(), Layer.fresh(Storage.layerMemory)])
+    )
+  return Effect.gen(function*() {
+    yield* KeyValue.put("key", "outer")
+    expect((yield* Effect.provide(KeyValue.get("key"), store()))._tag).toBe("None")
+    expect((yield* Effect.provide(KeyValue.get("key"), KeyValue.layer))._tag).toBe("Some")
+    yield* KeyValue.put("key", "still open")
+  }).pipe(Effect.provide(store()))
 })
