@@ -67,7 +67,7 @@ const quick = {
   "durable-actors":
     "Interruptions AutomaticKeys Budgets Causes Change Clocks Cron Cycles Damage Digest Fairness Isolation Jobs " +
     "Outages Overload Owners Quarantine Reminders Retries Shrinking Steps Subscribers Waits WrongClocks",
-  "lab/testing": "ActorTest Globals Interruption NodeDefects NodeOptions Nodes Repetition",
+  "lab/testing": "ActorTest FalsePasses Globals Interruption NodeDefects NodeOptions Nodes Repetition",
   "node": "ProtocolNode SlowClose"
 }
 

@@ -136,7 +136,8 @@ export const valid = <A>(
 
 /** Whether a value is an Effect that nobody has run. A Ref, a Fiber or an Option can be an Effect too, but is a result. */
 export const isPendingEffect = (value: unknown): value is Effect.Effect<unknown, unknown> =>
-  Effect.isEffect(value) && Reflect.get(value, "toJSON") === Reflect.get(Effect.sync(() => {}), "toJSON")
+  Effect.isEffect(value) && "toJSON" in value && typeof value.toJSON === "function" &&
+  Reflect.get(Object(value.toJSON()), "_id") === "Effect"
 
 /** Names the options of `check` that have no effect. Released programs may pass them, so they are not refused. */
 export const warnOfIgnored = (options: { readonly strategy?: string }, own: ReadonlyArray<string> = []): void => {
