@@ -100,25 +100,27 @@ const features = {
 const shared = {
   "core/internal/": [""],
   "actor/internal/": ["lab/testing/", "services/internal/(cluster|detector|lock)/", "durable/"],
-  "network/internal/(channels/|config|tls|version)": ["actor/", "services/", "durable/"],
-  "network/internal/faults/links": ["lab/testing/"],
+  "network/internal/(channels/|config|tls|version)": ["actor/", "services/", "durable/", "lab/testing/"],
+  "network/internal/(faults/links|memory/|tcp/(outbound|sockets|tcp))": ["lab/testing/"],
   "node/internal/": ["services/internal/(replica|key-value)/"],
   "storage/internal/": [
     "services/internal/(replica|key-value|sort)/",
     "durable/internal/stores/",
-    "cli/internal/admin/"
+    "cli/internal/admin/",
+    "lab/testing/internal/Globals"
   ],
   "services/internal/(replica|key-value)/": [
     "durable/(internal/stores/|DiskActorStore)",
     "server/",
     "swarm/",
     "cli/internal/admin/",
-    "lab/testing/internal/states/"
+    "lab/testing/internal/(states/|Globals)"
   ],
   "durable/internal/": ["swarm/"],
   "lab/testing/internal/": ["swarm/"],
   "services/internal/sort/scratchFile": ["swarm/"],
   "services/internal/sort/replaceFile": ["cli/internal/output/"],
+  "lab/checker/internal/space/premises": ["cli/internal/check/"],
   "lab/model/internal/Hooks": ["lab/(checker|explorer|simulation)/"],
   "lab/model/internal/(?!Hooks)": ["lab/checker/"]
 }
